@@ -74,9 +74,9 @@ struct RouteTable {
 
 impl RouteTable {
     /// Whether a message has to wait for other routes.
-    fn holds(&self, topic: &Topic) -> bool {
-        self.handovers.holds(topic)
-            || (self.handovers.holds_unrouted && bindings_for(self, topic).is_empty())
+    fn holds_back(&self, topic: &Topic) -> bool {
+        self.handovers.holds_back(topic)
+            || (self.handovers.keeps_unrouted && bindings_for(self, topic).is_empty())
     }
 
     /// All routes that get messages from the session.
@@ -92,7 +92,7 @@ pub(crate) struct Router {
     routes: RwLock<RouteTable>,
     /// Wakes the intake, which marks the subscriptions of new routes as owned.
     replaced: Notify,
-    /// Wakes the intake if it holds a message.
+    /// Wakes the intake if it holds back a message.
     released: Notify,
 }
 
@@ -294,7 +294,7 @@ impl Intake {
                 {
                     let routes = self.router.routes();
                     // A source that is being emptied would lose the message.
-                    if !routes.holds(&delivery.message.topic) || stop.begun.is_cancelled() {
+                    if !routes.holds_back(&delivery.message.topic) || stop.begun.is_cancelled() {
                         break self.take(&routes, delivery, share, &mut order);
                     }
                 }

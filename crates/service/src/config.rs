@@ -367,4 +367,4 @@ fn check_lease_use(root: &Cursor<'_>, exclusive: &[&Name], valid_sessions: usize
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

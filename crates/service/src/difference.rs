@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 
-use bridge_core::{BindingKey, Name};
+use bridge_core::{BindingKey, Name, StateStore, StoreError};
 use bridge_dlq_admin::{PlannedBinding, PlannedSession, ReloadPlan};
 use bridge_runtime::{AppliedBinding, AppliedConfig, BindingSpec, OnRemoved, RouteSpec};
 use bridge_transport_kit::Side;
 
 use crate::applied;
 use crate::config::Config;
+use crate::handover::{PlannedHandover, planned_at_start};
 use crate::sessions::{keeps, roles, wanted};
 
 /// The name of the fields that a transport adds to a binding.
@@ -24,6 +26,7 @@ pub struct ConfigDiff {
     pub(crate) settings: Vec<&'static str>,
     pub(crate) sessions: BTreeMap<Name, SessionChange>,
     pub(crate) bindings: BTreeMap<BindingKey, BindingChange>,
+    handovers: BTreeSet<PlannedHandover>,
 }
 
 /// What a reload does with a session.
@@ -121,6 +124,7 @@ impl ConfigDiff {
             settings: changed(&settings),
             sessions: sessions(old, new),
             bindings: bindings(old, new),
+            handovers: PlannedHandover::between(old, new),
         }
     }
 
@@ -133,6 +137,19 @@ impl ConfigDiff {
             return difference.with_renames(&applied, new);
         }
         difference.with_record(applied, new)
+    }
+
+    /// Adds the handovers that a start with `new` begins or continues, according to the record in `state`.
+    ///
+    /// # Errors
+    /// The store has failed or has not answered.
+    pub async fn with_recorded_sessions(
+        mut self,
+        state: &Arc<dyn StateStore>,
+        new: &Config,
+    ) -> Result<Self, StoreError> {
+        self.handovers.extend(planned_at_start(state, new).await?);
+        Ok(self)
     }
 
     fn with_record(mut self, applied: &AppliedConfig, new: &Config) -> Self {
@@ -212,6 +229,8 @@ impl ConfigDiff {
         match *field.split('.').collect::<Vec<_>>() {
             ["sessions", name, ..] => {
                 let name = Name::parse(name).ok()?;
+                // A handover says whether the client id or the URL has changed.
+                self.handovers.retain(|it| it.from != name && it.to != name);
                 let is_kept = configs.iter().all(|config| is_used(config, &name));
                 if is_kept && self.sessions.get(&name) != Some(&SessionChange::ChangesGroup) {
                     self.sessions.insert(name, SessionChange::Reconnects);
@@ -262,6 +281,10 @@ impl ConfigDiff {
         let settings = settings.map(|field| format!("{field}: changes"));
         let sessions = self.sessions.iter();
         let sessions = sessions.map(|(name, change)| format!("session {name}: {change}"));
+        let handovers = self.handovers.iter().filter(|it| {
+            it.from != it.to || self.sessions.get(&it.from) != Some(&SessionChange::ChangesGroup)
+        });
+        let sessions = sessions.chain(handovers.map(ToString::to_string));
         let bindings = self.bindings.iter().map(|(key, change)| {
             let waits = match waiting(key) {
                 0 => String::new(),
@@ -312,7 +335,7 @@ impl fmt::Display for SessionChange {
         f.write_str(match self {
             Self::Connects => "is new and connects",
             Self::Reconnects => "reconnects",
-Self::ChangesGroup => "reconnects as another consumer group; a new group begins at `start`, so it repeats or skips messages",
+            Self::ChangesGroup => "reconnects as another consumer group; a new group begins at `start`, so it repeats or skips messages",
             Self::Closes => "is no longer used and disconnects",
             Self::Subscribes => "stays connected and changes its subscriptions",
         })

@@ -2,13 +2,15 @@
 //!
 //! The routing of each session is recorded. A start, a reload and a new term of the lease all compare
 //! this record with the configuration. If a session has lost topics that another session now reads,
-//! the bindings of those routes are its *heirs*: they get what the broker still holds for it. A
+//! the bindings of those routes are its *targets*: they get what the broker still has for it. A
 //! session that has no routes any more is *retired*.
 
 mod document;
+mod plan;
 mod progress;
 mod record;
 mod source;
+mod temporary;
 mod term;
 
 use std::collections::BTreeSet;
@@ -17,35 +19,39 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use bridge_config::{Host as _, SystemHost};
-use bridge_core::{BoxFuture, Clock, Name, Permit, Source, SourceState, StateStore, process_task};
-use bridge_runtime::{
-    ConditionType, Handover, HandoverPlan, QueueNames, Runtime, Symptom, TopicSet,
+use bridge_core::{
+    BindingKey, BoxFuture, Clock, Name, Permit, Source, StateStore, StoreError, process_task,
 };
-use bridge_transport_kit::{
-    DesiredSubscriptions, SessionInfo, SessionReader, SessionState, SessionUse, Side, SkippedBy,
-};
+use bridge_runtime::{ConditionType, Handover, HandoverPlan, QueueNames, Runtime, Symptom};
+use bridge_transport_kit::{DesiredSubscriptions, SessionReader, SessionState, SessionUse};
 use futures_util::future::{OptionFuture, join_all};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep_until};
 use tokio_util::task::AbortOnDropHandle;
-use tracing::warn;
 
 use self::document::SourceDocument;
+pub(crate) use self::plan::PlannedHandover;
 use self::progress::StepContext;
-use self::record::{SourceRecord, SourcedRoute};
-use self::source::{READING, TrackedSource, log_left};
+use self::record::{HandoverStage, SourceRecord, SourcedRoute};
+use self::source::{
+    READING, TrackedSource, log_left, present_records, reader_info, sourced_routes,
+};
 use self::term::TermPermit;
 use crate::config::Config;
 use crate::sessions::{self, SessionSupport, Sessions};
 
-/// The time between two steps while heirs wait.
+/// The time between two steps while targets wait.
 const STEP: Duration = Duration::from_millis(20);
 /// The time between two steps otherwise.
 const SLOW_STEP: Duration = Duration::from_millis(500);
 /// How long the bridge tries to read the records of a lease or a data folder, before it goes on without them.
 const READ_TIMEOUT: Duration = Duration::from_secs(7);
-/// How long a reload waits until a substitute has subscribed.
-const SUBSTITUTE_TIMEOUT: Duration = Duration::from_secs(2);
+/// A binding that has not settled a message for this long blocks its source.
+const BLOCKED_AFTER: Duration = Duration::from_secs(1);
+/// The document with the records of the sessions that are not exclusive.
+const SOURCES: &str = "sources";
+/// The document with the records of the exclusive sessions.
+const EXCLUSIVE_SOURCES: &str = "exclusive-sources";
 
 /// The records of the source sessions, and their handovers.
 #[derive(Debug)]
@@ -94,22 +100,12 @@ impl Handovers {
         state: Arc<dyn StateStore>,
         lease: Option<(Arc<dyn Permit>, Arc<dyn StateStore>)>,
     ) -> (Self, Option<LoadedRecords>) {
-        let replica = config.shared_queue().map(|queue| {
-            // Pods may have the same name and folder, and replicas on one machine the same hostname.
-            let hostname = SystemHost::default().hostname().unwrap_or_default();
-            let folder = std::path::absolute(&config.data_dir);
-            format!(
-                "{} {hostname} {}",
-                queue.instance_id,
-                folder.as_ref().unwrap_or(&config.data_dir).display()
-            )
-        });
         let handovers = Self {
             clock: clock.clone(),
-            document: SourceDocument::new((state, "sources"), clock.clone()),
-            replica,
+            document: SourceDocument::new((state, SOURCES), clock.clone()),
+            replica: replica_name(config),
             lease: lease.map(|(permit, state)| LeaseRecords {
-                document: SourceDocument::new((state, "exclusive-sources"), clock.clone()),
+                document: SourceDocument::new((state, EXCLUSIVE_SOURCES), clock.clone()),
                 permit: Arc::new(TermPermit::new(permit)),
                 token: None,
             }),
@@ -179,10 +175,10 @@ impl Handovers {
         self.close_retired(old, sessions, runtime, is_stuck);
         self.free_client_ids(new, sessions);
         while self.closing.join_next().await.is_some() {}
-        let substitutes = before
+        let temporary = before
             .iter()
-            .map(|record| self.substitute(record, &before, (old, new), sessions));
-        for source in join_all(substitutes).await.into_iter().flatten() {
+            .map(|record| self.start_temporary(record, &before, (old, new), sessions));
+        for source in join_all(temporary).await.into_iter().flatten() {
             let reader = source
                 .retired
                 .iter()
@@ -193,64 +189,46 @@ impl Handovers {
         needed
     }
 
-    /// An ephemeral session that connects again with the same client id would miss the messages in
-    /// between. So a substitute with another client id subscribes first, and hands the topics back.
-    async fn substitute(
+    /// Whether a temporary client is handing its topics back. Until it has finished, it cannot cover
+    /// another reload.
+    pub(crate) fn is_temporary_client_busy(&self) -> bool {
+        self.sources.iter().any(|source| {
+            let mut others = self.sources.iter();
+            source.record.stage >= HandoverStage::Draining
+                && others.any(|it| temporary::client_id(&it.record) == source.record.client_id)
+        })
+    }
+
+    /// Starts the temporary client for the session of `record`, as a retired session.
+    async fn start_temporary(
         &self,
         record: &SourceRecord,
         before: &[SourceRecord],
-        (old, new): (&Config, &Config),
+        configs: (&Config, &Config),
         sessions: &Sessions,
     ) -> Option<TrackedSource> {
-        let name = &record.session;
-        let mut next = self.sources.iter().map(|source| &source.record);
-        let next = next.find(|next| next.is_same(record) && !next.is_retired())?;
-        let session = new.sessions.get(&next.session)?;
-        let mut wanted = sessions::wanted(old.routes.iter(), name);
-        let client_id = format!("{}-reload", record.client_id);
-        if record.expiry.is_some()
-            // The substitute of the last reload is still connected.
-            || self.sources.iter().any(|it| it.record.client_id == client_id)
-            || sessions::keeps(old, new, name, Side::Reader)
-            || sessions.readers.get(name)?.state() == SourceState::Down
-            // Such a broker may allow only one client id.
-            || !session.info(READING).limits.is_empty()
-            // The substitute would receive what the session publishes.
-            || wanted.subscriptions.iter().any(|asked| asked.no_local)
-        {
+        let records = || self.sources.iter().map(|source| &source.record);
+        let next = records().find(|next| next.is_same(record) && !next.is_retired())?;
+        let client_id = temporary::client_id(record);
+        let last = before.iter().find(|it| it.client_id == client_id);
+        if last.is_some_and(|it| it.stage < HandoverStage::Draining) {
+            // The temporary client of the last reload still has its subscriptions.
             return None;
         }
-        let filters = wanted.filters().into_iter();
-        wanted.skipped = filters.map(|filter| (filter, SkippedBy::All)).collect();
-        wanted.always_replayed.clear();
-        let usage = SessionUse {
-            roles: READING,
-            wanted,
-        };
-        let session = session.with_client_id(name, &client_id, None)?;
-        let reader =
-            session.start_reader(&usage, self.clock.clone(), None, SessionState::default())?;
-        let deadline = Instant::now() + SUBSTITUTE_TIMEOUT;
-        while !reader.is_answered() {
-            if Instant::now() >= deadline || reader.stats().connect_failures > 0 {
-                warn!(
-                    event = "substitute_failed",
-                    session = %name,
-                    client_id,
-                    "the broker does not accept a second client id: this ephemeral session misses \
-                     the messages that are published while it connects again"
-                );
-                return None;
-            }
-            sleep(STEP).await;
-        }
+        let reader = temporary::start(
+            (record, next),
+            configs,
+            sessions,
+            &self.clock,
+            last.is_none(),
+        );
         let others: Vec<_> = before.iter().filter(|it| *it != record).cloned().collect();
         let mut source = TrackedSource::new(SourceRecord {
             client_id,
             ..record.clone()
         });
+        source.retired = Some(reader.await?);
         source.change(None, &others, &self.routes);
-        source.retired = Some(reader);
         source.hands_over().then_some(source)
     }
 
@@ -263,17 +241,16 @@ impl Handovers {
         if let Some(lease) = self.lease.as_mut().filter(|_| are_exclusive) {
             lease.document.open(&records);
         } else {
-            records.retain(|record| {
-                self.replica.is_none()
-                    || record.replica == self.replica
-                    || session_with_client_id(config, record).is_some()
-            });
+            records.retain(|record| is_own(record, self.replica.as_deref(), config));
             self.document.open(&records);
         }
         // A reload may have retired a session before its record was read. It keeps its one reader.
+        let mut absorbed = Vec::new();
         for source in self.sources.iter_mut().filter(|it| it.retired.is_some()) {
-            if let Some(at) = records.iter().position(|it| it.is_same(&source.record)) {
-                source.record.absorb(records.remove(at));
+            if let Some(at) = records.iter().position(|it| it.is_same(&source.record))
+                && source.record.absorb(records.remove(at))
+            {
+                absorbed.push(source.record.clone());
             }
         }
         let is_replaced = |it: &TrackedSource| records.iter().any(|new| new.is_same(&it.record));
@@ -283,6 +260,12 @@ impl Handovers {
         self.sources.extend(added);
         // The other records already have the present routing, so they do not say what was before.
         self.compare(config, first);
+        for source in &mut self.sources {
+            // Nobody has waited for these messages.
+            if absorbed.iter().any(|it| it.is_same(&source.record)) {
+                source.record.stop_waiting();
+            }
+        }
         for source in self.sources.iter_mut().skip(first) {
             // At a reload, such a session ends its subscriptions by itself.
             if !source.is_needed() && source.record.expiry.is_some() {
@@ -292,11 +275,11 @@ impl Handovers {
             let has_waited = |name| are_exclusive && config.is_exclusive(name);
             if is_running
                 && !source
-                    .heirs
+                    .targets
                     .iter()
-                    .all(|heir| has_waited(&heir.route.spec.source))
+                    .all(|target| has_waited(&target.route.spec.source))
             {
-                (source.record.caught_up, source.record.overtaken) = (true, true);
+                source.record.stop_waiting();
             }
         }
     }
@@ -304,29 +287,18 @@ impl Handovers {
     /// Replaces the records by those of `config`, and returns the old ones. Those from the index
     /// `first` on say which bindings already had a topic.
     fn compare(&mut self, config: &Config, first: usize) -> Vec<SourceRecord> {
-        let sourced = config.routes.iter().map(|route| SourcedRoute {
-            spec: route.clone(),
-            topics: TopicSet::of(route),
-            source: reader_info(config, &route.source).unwrap_or_default(),
-        });
-        self.routes = sourced.map(Arc::new).collect();
-        let present = config.sessions.keys();
-        let present = present
-            .filter_map(|name| SourceRecord::new(name, config.is_exclusive(name), &self.routes));
-        let mut present: Vec<_> = present.collect();
+        self.routes = sourced_routes(config);
+        let mut present = present_records(config, &self.routes);
         for source in &mut self.sources {
             source.record.rename(|key| self.names.present(key).clone());
         }
         let before: Vec<_> = self.sources.iter().map(|it| it.record.clone()).collect();
         for (source, old) in self.sources.iter_mut().zip(&before) {
-            let is_claimed = |new: &SourceRecord| before.iter().any(|it| it.is_same(new));
-            let found = present
-                .iter()
-                .position(|new| old.is_same(new) || (old.continues_as(new) && !is_claimed(new)));
-            let others = before.get(first..).unwrap_or_default();
-            source.change(found.map(|at| present.remove(at)), others, &self.routes);
-            let is_abandoned = config.reload.abandon_sessions.contains(&old.client_id);
-            if found.is_none() && source.hands_over() && is_abandoned {
+            let found = old.take_from(&mut present, &before);
+            let is_abandoned =
+                found.is_none() && config.reload.abandon_sessions.contains(&old.client_id);
+            source.change(found, before.get(first..).unwrap_or_default(), &self.routes);
+            if is_abandoned && source.hands_over() {
                 log_left(old, "its client id is in reload.abandon_sessions");
                 source.end_handover();
             }
@@ -374,6 +346,7 @@ impl Handovers {
                 sources.filter(|it| (it.record.is_exclusive && lease.is_some()) == in_lease);
             let records = sources.map(|source| SourceRecord {
                 replica: self.replica.clone().filter(|_| !in_lease),
+                stage: source.record.stage.min(HandoverStage::Subscribing),
                 ..source.record.clone()
             });
             records.filter(SourceRecord::outlasts_process).collect()
@@ -426,12 +399,12 @@ impl Handovers {
             let Some(reader) = source.reader(&sessions.readers) else {
                 continue;
             };
-            handovers.extend(source.heirs.iter().map(|heir| Handover {
+            handovers.extend(source.targets.iter().map(|target| Handover {
                 from: reader.clone(),
-                to: heir.binding.clone(),
-                topics: heir.topics.clone(),
-                unless: heir.unless.clone(),
-                holds: !source.record.overtaken,
+                to: target.binding.clone(),
+                topics: target.topics.clone(),
+                unless: target.unless.clone(),
+                is_awaited: source.record.is_awaited_by(target),
             }));
         }
         runtime.set_handovers(HandoverPlan {
@@ -443,7 +416,13 @@ impl Handovers {
     /// Completes when [`Self::step`] has something to do. The future can be dropped at any time.
     pub(crate) async fn due(&mut self) -> Option<LoadedRecords> {
         let handovers = self.sources.iter().filter(|it| it.hands_over());
-        let pause = handovers.map(|it| if it.record.overtaken { SLOW_STEP } else { STEP });
+        let pause = handovers.map(|it| {
+            if it.record.is_awaited() {
+                STEP
+            } else {
+                SLOW_STEP
+            }
+        });
         let timer = pause.min().map(|pause| sleep_until(self.last_step + pause));
         let term = async {
             let Some(lease) = &mut self.lease else {
@@ -480,14 +459,17 @@ impl Handovers {
         }
         has_changed |= self.follow_lease();
         let elapsed = std::mem::replace(&mut self.last_step, Instant::now()).elapsed();
-        let holding = self.sources.iter().filter(|it| !it.record.overtaken);
-        let heirs = holding.flat_map(|source| &source.heirs);
+        // In the first stage, the new sessions have not subscribed, and get nothing to hold back.
+        let subscribed = self.sources.iter();
+        let subscribed = subscribed.filter(|it| it.record.stage != HandoverStage::CatchingUp);
+        let holding_back = subscribed.flat_map(TrackedSource::waiting_sessions);
         let spawn = |work: BoxFuture<'static, ()>| {
             AbortOnDropHandle::new(tokio::spawn(process_task(self.clock.clone(), work)))
         };
         let context = StepContext {
             readers: &sessions.readers,
-            held: &heirs.map(|heir| heir.route.spec.source.clone()).collect(),
+            holding_back: &holding_back.cloned().collect(),
+            is_blocked: &|binding: &BindingKey| runtime.source_wait(binding) >= BLOCKED_AFTER,
             // After a pause of the process, the old session needs time too.
             elapsed: elapsed.min(SLOW_STEP),
             spawn: &spawn,
@@ -576,7 +558,7 @@ impl Handovers {
     }
 
     /// Tells each reader its subscriptions, lets the exclusive sessions connect if all is prepared, and
-    /// shows the sessions that cannot be read.
+    /// shows the sessions that cannot be read or that wait.
     pub(crate) fn subscribe(&self, config: &Config, sessions: &Sessions) {
         for (name, reader) in &sessions.readers {
             drop(reader.resubscribe(self.wanted(config, name)));
@@ -589,10 +571,10 @@ impl Handovers {
         if let Some(lease) = self.active_lease().filter(|_| !self.needs_start) {
             lease.permit.admit(lease.token);
         }
-        let symptoms = self.sources.iter().filter_map(TrackedSource::symptom);
+        let symptoms = self.sources.iter().flat_map(TrackedSource::symptoms);
         let symptoms = symptoms.chain(self.unread_symptom());
-        let left_behind = sessions.left_behind.lock();
-        *left_behind.unwrap_or_else(PoisonError::into_inner) = symptoms.collect();
+        let shown = sessions.handover_symptoms.lock();
+        *shown.unwrap_or_else(PoisonError::into_inner) = symptoms.collect();
     }
 }
 
@@ -614,10 +596,11 @@ impl SessionSupport for Handovers {
     }
 
     fn wanted(&self, config: &Config, name: &Name) -> DesiredSubscriptions {
-        let catching_up = self.sources.iter().filter(|it| !it.record.caught_up);
-        let waiting = catching_up.flat_map(|source| &source.heirs);
-        let waiting = waiting.filter(|heir| heir.route.spec.source == *name);
-        let waiting: BTreeSet<_> = waiting.map(|heir| &heir.binding.route).collect();
+        let catching_up = self.sources.iter();
+        let catching_up = catching_up.filter(|it| it.record.stage == HandoverStage::CatchingUp);
+        let waiting = catching_up.flat_map(TrackedSource::waiting);
+        let waiting = waiting.filter(|target| target.route.spec.source == *name);
+        let waiting: BTreeSet<_> = waiting.map(|target| &target.binding.route).collect();
         let routes = config
             .routes
             .iter()
@@ -645,8 +628,34 @@ fn retired_subscriptions(keeps_others: bool) -> DesiredSubscriptions {
     }
 }
 
-fn reader_info(config: &Config, name: &Name) -> Option<SessionInfo> {
-    Some(config.sessions.get(name)?.info(READING))
+/// The handovers that a start with `config` begins or continues, according to the records in `state`.
+pub(crate) async fn planned_at_start(
+    state: &Arc<dyn StateStore>,
+    config: &Config,
+) -> Result<BTreeSet<PlannedHandover>, StoreError> {
+    let mut records = document::read(&(state.clone(), SOURCES)).await?;
+    let replica = replica_name(config);
+    records.retain(|record| is_own(record, replica.as_deref(), config));
+    records.extend(document::read(&(state.clone(), EXCLUSIVE_SOURCES)).await?);
+    Ok(PlannedHandover::since(&records, config))
+}
+
+/// The name of this replica in a document that others share.
+fn replica_name(config: &Config) -> Option<String> {
+    let queue = config.shared_queue()?;
+    // Pods may have the same name and folder, and replicas on one machine the same hostname.
+    let hostname = SystemHost::default().hostname().unwrap_or_default();
+    let folder = std::path::absolute(&config.data_dir);
+    let folder = folder.as_ref().unwrap_or(&config.data_dir).display();
+    Some(format!("{} {hostname} {folder}", queue.instance_id))
+}
+
+/// Whether a record belongs to `replica`. All replicas are members of a consumer group.
+fn is_own(record: &SourceRecord, replica: Option<&str>, config: &Config) -> bool {
+    replica.is_none()
+        || record.is_group
+        || record.replica.as_deref() == replica
+        || session_with_client_id(config, record).is_some()
 }
 
 /// The session of `config` that would read with the client id of `record`.
@@ -680,3 +689,6 @@ fn loses_status(old: &Config, new: &Config, record: &SourceRecord) -> bool {
                 && it.reader_id.as_ref() != Some(&record.client_id)
         })
 }
+
+#[cfg(test)]
+mod tests;

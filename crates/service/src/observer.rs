@@ -58,7 +58,7 @@ struct Applied {
     writers: BTreeMap<Name, Arc<dyn SessionWriter>>,
     /// The sessions whose reader and writer share a connection.
     one_connection: BTreeSet<Name>,
-    left_behind: Arc<Mutex<Vec<Symptom>>>,
+    handover_symptoms: Arc<Mutex<Vec<Symptom>>>,
 }
 
 impl Applied {
@@ -67,7 +67,7 @@ impl Applied {
             config: Arc::new(config.clone()),
             described: Arc::new(describe(config)),
             certificates: symptoms::certificate_files(config),
-            left_behind: sessions.left_behind.clone(),
+            handover_symptoms: sessions.handover_symptoms.clone(),
             readers: sessions.readers.clone(),
             writers: sessions.writers.clone(),
             one_connection: (config.sessions.keys())
@@ -145,8 +145,8 @@ impl Observer {
             let summary = "the checkpoints of the trail are not sent";
             Symptom::new(ConditionType::TrailIncomplete, summary).because(problem)
         }));
-        let left_behind = applied.left_behind.lock();
-        found.extend(left_behind.unwrap_or_else(PoisonError::into_inner).clone());
+        let of_handovers = applied.handover_symptoms.lock();
+        found.extend(of_handovers.unwrap_or_else(PoisonError::into_inner).clone());
         for (session, _, stats) in applied.connections() {
             found.extend(symptoms::losses(session, &stats));
             found.extend(symptoms::collisions(session, &stats));

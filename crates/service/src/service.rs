@@ -2,6 +2,7 @@
 //! configuration.
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
@@ -17,7 +18,7 @@ use bridge_transport_kit::Suffix;
 use futures_util::future::OptionFuture;
 use tokio::runtime::Handle;
 use tokio::task::{JoinSet, spawn_blocking};
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
@@ -28,7 +29,7 @@ use crate::config::Config;
 use crate::difference::ConfigDiff;
 use crate::environment::Environment;
 use crate::error::ServiceError;
-use crate::handover::Handovers;
+use crate::handover::{Handovers, LoadedRecords};
 use crate::lease::Lease;
 use crate::listener::ListenerTask;
 use crate::observer::Observer;
@@ -50,6 +51,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSES_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often the record of the applied configuration is read for the changes of other replicas.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+/// How long a reload waits for the temporary client of the reload before it.
+const TEMPORARY_CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A running bridge. Call [`Service::run_until`], or else [`Service::interrupted`] in a loop: a
 /// replica learns of messages in a shared queue, exclusive sessions begin a term, and topics move to
@@ -327,7 +330,8 @@ impl Service {
     /// A route names a session that the configuration does not have.
     pub async fn reload(&mut self, config: Config) -> Result<ConfigDiff, ServiceError> {
         let current = self.observer.config();
-        let applied = self.recorder.applied().await;
+        let recorder = self.recorder.clone();
+        let applied = self.with_handovers(recorder.applied()).await?;
         let difference = ConfigDiff::between(&current, &config).with_renames(&applied, &config);
         if difference.is_empty() {
             // A value may have moved into a variable, which `plan` may read from now on.
@@ -338,10 +342,14 @@ impl Service {
         if is_same || !difference.restart.is_empty() {
             return Ok(difference);
         }
-        let applied = self
-            .recorder
-            .apply(applied::wanted(&config), self.clock.wall())
-            .await;
+        let recording = recorder.apply(applied::wanted(&config), self.clock.wall());
+        let applied = self.with_handovers(recording).await?;
+        let deadline = Instant::now() + TEMPORARY_CLIENT_TIMEOUT;
+        while self.handovers.is_temporary_client_busy()
+            && let Ok(loaded) = timeout_at(deadline, self.handovers.due()).await
+        {
+            self.step_handovers(loaded)?;
+        }
         if let Some(lease) = &self.lease {
             lease.reconfigure(&config);
         }
@@ -359,8 +367,33 @@ impl Service {
         (self.refreshing, self.refresh_at) = (JoinSet::new(), Instant::now());
         self.use_record(applied);
         self.start_missing(&config)?;
-        self.sessions.subscribed(&config, &self.handovers).await;
+        let subscribed = self.sessions.subscribed(&config, &self.handovers);
+        self.with_handovers(subscribed).await?;
         Ok(difference)
+    }
+
+    /// Waits for `work`. Meanwhile the handovers go on, and exclusive sessions can begin a term.
+    async fn with_handovers<T>(
+        &mut self,
+        work: impl Future<Output = T>,
+    ) -> Result<T, ServiceError> {
+        let mut work = pin!(work);
+        loop {
+            tokio::select! {
+                biased;
+                result = &mut work => return Ok(result),
+                loaded = self.handovers.due() => self.step_handovers(loaded)?,
+            }
+        }
+    }
+
+    fn step_handovers(&mut self, loaded: Option<LoadedRecords>) -> Result<(), ServiceError> {
+        let config = self.observer.config();
+        let (sessions, runtime) = (&mut self.sessions, &mut self.runtime);
+        if self.handovers.step(loaded, &config, sessions, runtime) {
+            self.start_missing(&config)?;
+        }
+        Ok(())
     }
 
     /// Starts the connections that do not exist yet, and lets the routes of `config` use them.
@@ -387,26 +420,21 @@ impl Service {
     pub async fn interrupted(&mut self) -> ServiceError {
         loop {
             tokio::select! {
-                            biased;
-                            failure = self.runtime.failed() => return failure.into(),
-                            failure = ListenerTask::failed(&mut self.listeners) => return failure,
-                            change = self.storage.changed() => match change {
-                                StoreChange::Closed => return bridge_core::StoreError::Closed.into(),
-                                StoreChange::MoreMessages => {
-            (self.has_new_messages, self.refresh_at) = (true, Instant::now());
+                biased;
+                failure = self.runtime.failed() => return failure.into(),
+                failure = ListenerTask::failed(&mut self.listeners) => return failure,
+                change = self.storage.changed() => match change {
+                    StoreChange::Closed => return bridge_core::StoreError::Closed.into(),
+                    StoreChange::MoreMessages => {
+                        (self.has_new_messages, self.refresh_at) = (true, Instant::now());
+                    }
+                },
+                loaded = self.handovers.due() => if let Err(failure) = self.step_handovers(loaded) {
+                    return failure;
+                },
+                Some(Ok(applied)) = self.refreshing.join_next() => self.refreshed(applied),
+                () = sleep_until(self.refresh_at), if self.refreshing.is_empty() => self.refresh(),
             }
-                            },
-                            loaded = self.handovers.due() => {
-                                let config = self.observer.config();
-                                if self.handovers.step(loaded, &config, &mut self.sessions, &mut self.runtime)
-                                    && let Err(failure) = self.start_missing(&config)
-                                {
-                                    return failure;
-                                }
-                                        }
-                            Some(Ok(applied)) = self.refreshing.join_next() => self.refreshed(applied),
-                            () = sleep_until(self.refresh_at), if self.refreshing.is_empty() => self.refresh(),
-                        }
         }
     }
 

@@ -42,8 +42,8 @@ pub(crate) struct Sessions {
     /// Connections that are not in the current configuration, with their client ids. The runtime
     /// closes each one when it has no more messages to send.
     leaving: BTreeMap<Name, (Arc<dyn SessionWriter>, Option<String>)>,
-    /// The sessions of earlier configurations whose messages cannot be read.
-    pub(crate) left_behind: Arc<Mutex<Vec<Symptom>>>,
+    /// What is wrong with the handovers between the sessions.
+    pub(crate) handover_symptoms: Arc<Mutex<Vec<Symptom>>>,
 }
 
 impl Sessions {
@@ -165,12 +165,17 @@ impl Sessions {
     }
 
     /// Waits a short time until the brokers have answered the subscriptions.
-    pub(crate) async fn subscribed(&self, config: &Config, support: &(dyn SessionSupport + Sync)) {
-        let readers = self.readers.iter();
-        join_all(
-            readers.map(|(name, reader)| resubscribe(&**reader, support.wanted(config, name))),
-        )
-        .await;
+    pub(crate) fn subscribed(
+        &self,
+        config: &Config,
+        support: &dyn SessionSupport,
+    ) -> impl Future<Output = ()> + use<> {
+        let waits = self.readers.iter().map(|(name, reader)| {
+            let (reader, wanted) = (reader.clone(), support.wanted(config, name));
+            async move { resubscribe(&*reader, wanted).await }
+        });
+        let all = join_all(waits);
+        async { drop(all.await) }
     }
 
     pub(crate) fn sources(&self) -> BTreeMap<Name, Arc<dyn Source>> {

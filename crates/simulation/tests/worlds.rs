@@ -69,6 +69,11 @@ fn i33_changes_without_the_database_and_beside_the_old_file_keep_the_promises() 
 }
 
 #[test]
+fn i08_a_binding_gets_no_backlog_of_topics_that_it_has_taken_from_nobody() {
+    keep_the_promises([2_406_743_091, 2_406_743_443].into_iter());
+}
+
+#[test]
 fn worlds_with_both_directions_on_one_connection_keep_the_promises() {
     keep_the_promises(TWO_WAY..TWO_WAY + 24);
 }

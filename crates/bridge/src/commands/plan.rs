@@ -105,9 +105,16 @@ fn report_invalid(ConfigErrors(report): &ConfigErrors) -> anyhow::Result<ExitCod
 
 /// What a start with `new` changes.
 fn compare(old: &Config, new: &Config) -> anyhow::Result<ReloadPlan> {
-    let recorder = ConfigRecorder::new(bridge_service::state_of(old), None);
-    let applied = block_on(async { Ok(recorder.refresh().await?) });
-    let applied = applied.context("cannot read what the bridge has last applied")?;
+    let state = bridge_service::state_of(old);
+    let recorded = block_on(async {
+        let applied = ConfigRecorder::new(state.clone(), None).refresh().await?;
+        let difference = ConfigDiff::since(&applied, old, new);
+        Ok((
+            applied,
+            difference.with_recorded_sessions(&state, new).await?,
+        ))
+    });
+    let (applied, difference) = recorded.context("cannot read what the bridge has last applied")?;
     // If there is no data folder yet, no messages wait.
     let waiting = JournalSnapshot::of(&old.data_dir).map(|snapshot| {
         let bindings = snapshot.inspection().bindings.into_iter();
@@ -116,7 +123,6 @@ fn compare(old: &Config, new: &Config) -> anyhow::Result<ReloadPlan> {
     let waiting: BTreeMap<BindingKey, BindingInfo> = waiting.unwrap_or_default();
     let count = |info: &BindingInfo| info.queue.quantity.entries + info.deferred.quantity.entries;
     let names = applied.queue_names();
-    let difference = ConfigDiff::since(&applied, old, new);
     Ok(difference.planned(&|key| {
         names
             .of(key)

@@ -95,6 +95,35 @@ async fn i27_what_a_dead_consumer_left_is_claimed_beside_a_key_that_is_no_stream
 }
 
 #[tokio::test]
+async fn i33_a_route_that_leaves_its_consumer_group_is_reported_and_the_group_keeps_its_messages() {
+    let redis = RedisServer::start().await;
+    let session = format!("url: '{}', start: latest", redis.source().0);
+    let mut site = receiving(&session, "[s]", "outbox").await;
+    site.subscribed().await;
+    let mut subscriber = site.subscriber().await;
+    site.bridge.kill().await;
+    redis.call("XADD s * payload waiting").await;
+
+    // The name of the session is a part of the default name of the group.
+    let path = site.installation.config_path();
+    let renamed = std::fs::read_to_string(&path).unwrap();
+    let renamed = renamed.replace("other", "renamed");
+    std::fs::write(&path, &renamed).unwrap();
+    let plan = command(&site, "plan").await.1;
+    assert!(plan.contains("outside of its consumer group"), "{plan}");
+    site.bridge.relaunch();
+    site.subscribed().await;
+    assert!(site.bridge.output().contains("group_not_handed_over"));
+    redis.call("XADD s * payload new").await;
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().payload, "new");
+
+    let old_group = renamed.replace("start: latest", "group: test.other");
+    std::fs::write(&path, old_group).unwrap();
+    site.bridge.sighup();
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().payload, "waiting");
+}
+
+#[tokio::test]
 async fn i29_start_latest_skips_only_what_was_there_before_the_first_start() {
     let redis = RedisServer::start().await;
     redis.call("XADD s * payload old").await;

@@ -71,10 +71,10 @@ pub struct Handover {
     pub to: BindingKey,
     /// The topics of the earlier configuration.
     pub topics: TopicSet,
-    /// The topics that the binding got from another session at that time.
+    /// The topics that the binding does not need from this source.
     pub unless: Vec<TopicSet>,
-    /// The session of the route waits with the same topics, because `from` has older messages (I08).
-    pub holds: bool,
+    /// The session of the route holds back the same topics, because `from` has older messages (I08).
+    pub is_awaited: bool,
 }
 
 /// All handovers of a bridge.
@@ -90,8 +90,8 @@ pub struct HandoverPlan {
 #[derive(Debug, Default)]
 pub(crate) struct SourceHandovers {
     outgoing: Vec<(Handover, RouteSpec, Arc<RunningBinding>)>,
-    held: Vec<(Handover, RouteSpec)>,
-    pub(super) holds_unrouted: bool,
+    incoming: Vec<(Handover, RouteSpec)>,
+    pub(super) keeps_unrouted: bool,
 }
 
 impl SourceHandovers {
@@ -102,7 +102,7 @@ impl SourceHandovers {
         (name, source): (Option<&Name>, &Arc<dyn Source>),
     ) -> Self {
         let mut own = Self {
-            holds_unrouted: plan.is_incomplete && source.redelivers(),
+            keeps_unrouted: plan.is_incomplete && source.redelivers(),
             ..Self::default()
         };
         for handover in &plan.handovers {
@@ -114,17 +114,17 @@ impl SourceHandovers {
             if Arc::ptr_eq(&handover.from, source) {
                 own.outgoing
                     .push((handover.clone(), route.clone(), binding.clone()));
-            } else if handover.holds && name == Some(&route.source) {
-                own.held.push((handover.clone(), route.clone()));
+            } else if handover.is_awaited && name == Some(&route.source) {
+                own.incoming.push((handover.clone(), route.clone()));
             }
         }
         own
     }
 
     /// Whether a message has to wait until another source has delivered its older ones.
-    pub(super) fn holds(&self, topic: &Topic) -> bool {
-        let mut held = self.held.iter();
-        held.any(|(handover, route)| handover.moves(route, topic))
+    pub(super) fn holds_back(&self, topic: &Topic) -> bool {
+        let mut incoming = self.incoming.iter();
+        incoming.any(|(handover, route)| handover.moves(route, topic))
     }
 
     /// Adds the bindings that get a message under the earlier routing.

@@ -1,6 +1,6 @@
 //! Starts and ends the intakes of source sessions.
 //!
-//! A *retired* source has no route any more. It is read until its broker has delivered what it holds
+//! A *retired* source has no route any more. It is read until its broker has delivered what it has
 //! for an earlier configuration, and its messages go where the [`HandoverPlan`] says.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use bridge_core::{MessageIds, Name, Source, process_task};
+use bridge_core::{BindingKey, MessageIds, Name, Source, process_task};
 use futures_util::future::join_all;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
@@ -83,6 +83,14 @@ impl Runtime {
         self.set_routers(&self.overview.topology.current());
     }
 
+    /// For how long a binding has kept a source waiting for an acknowledgement.
+    pub fn source_wait(&self, binding: &BindingKey) -> Duration {
+        let topology = self.overview.topology.current();
+        let binding = topology.bindings.get(binding);
+        let waited = binding.and_then(|binding| binding.status().unacknowledged_for);
+        waited.unwrap_or_default()
+    }
+
     /// Lets the intake of each source serve the routes of `topology`, and adds the sources to it.
     pub(super) fn route_sources(
         &mut self,
@@ -110,12 +118,12 @@ impl Runtime {
     fn set_routers(&self, topology: &Topology) {
         // No Local only holds for one client id. So until the old session has unsubscribed, the
         // messages of a two-way route would come back through it.
-        let holding = self
+        let awaited = self
             .handovers
             .handovers
             .iter()
-            .filter(|handover| handover.holds);
-        let moving: BTreeSet<_> = holding.map(|handover| &handover.to.route).collect();
+            .filter(|handover| handover.is_awaited);
+        let moving: BTreeSet<_> = awaited.map(|handover| &handover.to.route).collect();
         let two_way = topology.routes.iter().filter(|route| {
             moving.contains(&route.name) && route.subscriptions.iter().any(|asked| asked.no_local)
         });

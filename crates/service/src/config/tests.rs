@@ -56,7 +56,7 @@ fn validate_bytes(bytes: Vec<u8>) -> (Option<Config>, Report) {
     Registry::default().validate_source(source, path, &Imagined)
 }
 
-fn good(text: &str) -> Config {
+pub(crate) fn good(text: &str) -> Config {
     let (config, report) = validate(text);
     config.unwrap_or_else(|| panic!("{}", report.render(ColorMode::Plain)))
 }

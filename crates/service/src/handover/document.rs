@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Clock, StateStore, StoreError, process_task};
+use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -22,6 +23,15 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A store, and the name of a document in it.
 type DocumentPlace = (Arc<dyn StateStore>, &'static str);
+
+/// A record in a document.
+#[derive(Serialize, Deserialize)]
+struct StoredRecord {
+    #[serde(flatten)]
+    record: SourceRecord,
+    /// All earlier feeds are late. Older versions of the bridge need this field, and write only this.
+    overtaken: bool,
+}
 
 /// A document with records. It is first read, and then written.
 #[derive(Debug)]
@@ -147,7 +157,7 @@ impl SourceDocument {
 }
 
 /// A damaged document counts as empty.
-async fn read((store, name): &DocumentPlace) -> Result<Vec<SourceRecord>, StoreError> {
+pub(super) async fn read((store, name): &DocumentPlace) -> Result<Vec<SourceRecord>, StoreError> {
     let text = in_time(store.load(name)).await?;
     let records = parse(text.as_deref()).inspect_err(|error| log_forgotten(name, error));
     Ok(records.unwrap_or_default())
@@ -159,7 +169,7 @@ fn log_forgotten(document: &str, error: &dyn std::error::Error) {
         document,
         %error,
         "cannot read the record of the source sessions: if a route has moved to another session, \
-         the messages that the broker holds for the old one are not forwarded"
+         the messages that the broker has for the old one are not forwarded"
     );
 }
 
@@ -180,8 +190,7 @@ async fn keep_saved(
             let mut all = parse(text).unwrap_or_default();
             all.retain(|record| !written.iter().any(|own| own.is_same(record)));
             all.extend(own.iter().cloned());
-            let text = (!all.is_empty()).then(|| serde_json::json!(all).to_string());
-            (text, ())
+            ((!all.is_empty()).then(|| to_text(all)), ())
         });
         let result = in_time(update).await;
         attempts.send_replace(own.clone());
@@ -201,8 +210,23 @@ async fn keep_saved(
     }
 }
 
-fn parse(text: Option<&str>) -> serde_json::Result<Vec<SourceRecord>> {
-    serde_json::from_str(text.unwrap_or("[]"))
+pub(super) fn parse(text: Option<&str>) -> serde_json::Result<Vec<SourceRecord>> {
+    let stored: Vec<StoredRecord> = serde_json::from_str(text.unwrap_or("[]"))?;
+    let records = stored.into_iter().map(|mut stored| {
+        if stored.overtaken {
+            stored.record.stop_waiting();
+        }
+        stored.record
+    });
+    Ok(records.collect())
+}
+
+pub(super) fn to_text(records: Vec<SourceRecord>) -> String {
+    let stored = records.into_iter().map(|record| StoredRecord {
+        overtaken: !record.earlier.is_empty() && !record.is_awaited(),
+        record,
+    });
+    serde_json::json!(stored.collect::<Vec<_>>()).to_string()
 }
 
 async fn in_time<T>(call: impl Future<Output = Result<T, StoreError>>) -> Result<T, StoreError> {

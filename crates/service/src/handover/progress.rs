@@ -1,14 +1,14 @@
 //! Takes one source session through the stages of a handover.
 //!
-//! | stage | the old session | the sessions of the heirs | ends when |
+//! | stage | the old session | the new sessions | ends when |
 //! |---|---|---|---|
 //! | catching up | keeps its subscriptions | do not subscribe yet | the backlog has settled |
-//! | subscribing | keeps its subscriptions | subscribe, and hold the messages | all are granted |
-//! | draining | unsubscribes | hold the messages | the rest has settled |
-//! | restoring | | fetch the retained values, if they did not hold all the time | the values have arrived |
+//! | subscribing | keeps its subscriptions | subscribe, and hold back the messages | all are granted |
+//! | draining | unsubscribes | hold back the messages | the rest has settled |
+//! | restoring | | fetch the retained values, if they have stopped waiting | the values have arrived |
 //!
-//! A broker drops messages if a session holds them for long (I31). Because of the first stage, the
-//! other two take only moments. Each wait also has a limit.
+//! A broker drops messages if a session holds them back for long (I31). Because of the first stage, the
+//! next two take only moments. Each wait also has a limit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,20 +22,20 @@ use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 
-use super::record::{Heir, SourceRecord};
+use super::record::{HandoverStage, HandoverTarget, SourceRecord};
 
-/// How long the heirs wait for an old session that is not connected.
+/// How long the new sessions wait for an old session that is not connected.
 const DOWN_LIMIT: Duration = Duration::from_secs(2);
-/// How long they hold messages for an old session that holds messages itself.
-const HELD_LIMIT: Duration = Duration::from_millis(500);
-/// How long they hold messages while the old session delivers.
-const HOLD_LIMIT: Duration = Duration::from_secs(5);
-/// How long they hold messages while the old session waits for room, which they would need too.
-const STALLED_LIMIT: Duration = Duration::from_secs(60);
-/// A connected session that receives nothing of its backlog for this long waits for room.
-const STALL: Duration = Duration::from_secs(1);
 /// How long they wait with their subscriptions while the old session delivers. That costs no message.
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(300);
+/// How long they hold back messages while the old session delivers.
+const DRAIN_LIMIT: Duration = Duration::from_secs(5);
+/// How long they hold back messages while something blocks the old session that would not block them.
+const BLOCKED_LIMIT: Duration = Duration::from_millis(500);
+/// How long they hold back messages that their bindings could not take anyway.
+const NO_ROOM_LIMIT: Duration = Duration::from_secs(60);
+/// It is a condition if they hold back messages for this long.
+const REPORT_AFTER: Duration = Duration::from_secs(2);
 /// The delay before an interrupted fetch of retained values is repeated.
 const FETCH_RETRY: Duration = Duration::from_secs(1);
 
@@ -45,8 +45,10 @@ pub(super) type Readers = BTreeMap<Name, Arc<dyn SessionReader>>;
 /// What a step needs to know.
 pub(super) struct StepContext<'a> {
     pub(super) readers: &'a Readers,
-    /// The sessions that hold messages as heirs.
-    pub(super) held: &'a BTreeSet<Name>,
+    /// The sessions that hold back messages for another one.
+    pub(super) holding_back: &'a BTreeSet<Name>,
+    /// Whether a binding keeps its source waiting.
+    pub(super) is_blocked: &'a dyn Fn(&BindingKey) -> bool,
     /// The time since the last step.
     pub(super) elapsed: Duration,
     pub(super) spawn: &'a dyn Fn(BoxFuture<'static, ()>) -> AbortOnDropHandle<()>,
@@ -55,163 +57,144 @@ pub(super) struct StepContext<'a> {
 /// The part of a handover that begins anew with each start and each change.
 #[derive(Debug, Default)]
 pub(super) struct HandoverProgress {
-    stage: HandoverStage,
     /// The task that ends with the stage.
     task: Option<AbortOnDropHandle<()>>,
-    /// The part of the limit that the heirs have waited.
+    /// The part of the limit that the new sessions have waited.
     waited: f64,
-    /// How many messages the old session had received at the last step.
-    received: u64,
-    /// For how long it has received none.
-    idle: Duration,
-    /// The heirs that had their subscriptions when `task` began.
+    /// For how long they have held back messages.
+    held_back: Duration,
+    /// The targets that had their subscriptions when `task` began.
     granted: Vec<BindingKey>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub(super) enum HandoverStage {
-    /// Includes catching up, as long as the record says so.
-    #[default]
-    Subscribing,
-    Draining,
-    Restoring,
-    Done,
-}
-
 impl HandoverProgress {
-    pub(super) const fn stage(&self) -> HandoverStage {
-        self.stage
+    /// Whether the new sessions have held back messages for so long that an operator has to know.
+    pub(super) fn is_slow(&self) -> bool {
+        self.held_back >= REPORT_AFTER
     }
 
-    /// Moves on as far as possible. The caller applies a changed stage or record before the next step.
-    /// `reader` is that of the old session, if the bridge has its settings.
+    /// Moves on as far as possible, and returns whether the handover is complete. The caller applies a
+    /// changed record before the next step. `reader` is that of the old session.
     pub(super) fn step(
         &mut self,
-        (record, heirs): (&mut SourceRecord, &mut Vec<Heir>),
-        reader: Option<&Arc<dyn SessionReader>>,
+        (record, targets): (&mut SourceRecord, &mut Vec<HandoverTarget>),
+        reader: &Arc<dyn SessionReader>,
         context: &StepContext<'_>,
-    ) {
+    ) -> bool {
         let is_over = self.task.take_if(|task| task.is_finished()).is_some();
-        let Some(reader) = reader else {
-            (record.caught_up, record.overtaken) = (true, true);
-            return;
-        };
-        let is_confirmed = heirs.iter().all(|heir| is_granted(heir, context.readers));
-        let is_waiting = heirs.iter().any(|heir| {
-            let reader = context.readers.get(&heir.route.spec.source);
-            reader.is_some_and(|reader| reader.state() != SourceState::Down)
+        let is_waiting = targets.iter().any(|target| {
+            let reader = context.readers.get(&target.route.spec.source);
+            record.is_awaited_by(target) && reader.is_some_and(|it| it.state() != SourceState::Down)
         });
         if is_waiting {
-            let is_held = !record.is_retired() && context.held.contains(&record.session);
-            let limit = self.limit(record, &**reader, is_held, context.elapsed);
+            let limit = limit(record, targets, &**reader, context);
             self.waited += context.elapsed.div_duration_f64(limit);
+            self.held_back += context.elapsed;
         }
         let await_backlog = || {
             let reader = reader.clone();
             (context.spawn)(async move { reader.backlog_settled().await }.boxed())
         };
-        match self.stage {
-            HandoverStage::Subscribing if !record.caught_up => {
-                if is_over || self.waited >= 1.0 {
-                    (record.caught_up, *self) = (true, Self::default());
-                } else {
-                    self.task.get_or_insert_with(await_backlog);
-                }
+        let granted = targets.iter().filter(|it| is_granted(it, context.readers));
+        let granted: Vec<_> = granted.map(|target| target.binding.clone()).collect();
+        match record.stage {
+            HandoverStage::CatchingUp if is_over || self.waited >= 1.0 => {
+                (record.stage, *self) = (HandoverStage::Subscribing, Self::default());
             }
-            HandoverStage::Subscribing if is_confirmed => {
-                (self.stage, self.task) = (HandoverStage::Draining, None);
+            HandoverStage::CatchingUp => {
+                self.held_back = Duration::ZERO;
+                self.task.get_or_insert_with(await_backlog);
             }
-            // Some heirs cannot subscribe, so the old subscriptions stay. The other heirs would get
+            HandoverStage::Subscribing if granted.len() == targets.len() => {
+                (record.stage, self.task) = (HandoverStage::Draining, None);
+            }
+            HandoverStage::Subscribing if record.is_awaited() => {}
+            // Some targets cannot subscribe, so the old subscriptions stay. The other targets would get
             // each message twice.
-            HandoverStage::Subscribing if record.overtaken => {
-                let granted = heirs
-                    .iter()
-                    .filter(|heir| is_granted(heir, context.readers));
-                let granted: Vec<_> = granted.map(|heir| heir.binding.clone()).collect();
-                if is_over {
-                    heirs.retain(|it| {
-                        !(granted.contains(&it.binding) && self.granted.contains(&it.binding))
-                    });
-                } else if self.task.is_none() && !granted.is_empty() {
+            HandoverStage::Subscribing if is_over => targets.retain(|it| {
+                !(granted.contains(&it.binding) && self.granted.contains(&it.binding))
+            }),
+            HandoverStage::Subscribing => {
+                if self.task.is_none() && !granted.is_empty() {
                     (self.granted, self.task) = (granted, Some(await_backlog()));
                 }
             }
-            HandoverStage::Draining if is_over && record.overtaken => {
-                self.task = Some((context.spawn)(restore(heirs, context.readers).boxed()));
-                self.stage = HandoverStage::Restoring;
-            }
-            HandoverStage::Draining | HandoverStage::Restoring if is_over => {
-                self.stage = HandoverStage::Done;
+            HandoverStage::Draining if is_over => {
+                if record.earlier.iter().all(|it| !it.is_late) {
+                    return true;
+                }
+                // The new sessions have to read the values.
+                record.stop_waiting();
+                self.task = Some((context.spawn)(restore(targets, context.readers).boxed()));
+                record.stage = HandoverStage::Restoring;
             }
             HandoverStage::Draining => _ = self.task.get_or_insert_with(await_backlog),
-            _ => {}
+            HandoverStage::Restoring => return is_over,
         }
-        if self.waited >= 1.0 && self.stage <= HandoverStage::Draining && !record.overtaken {
-            record.overtaken = true;
+        if self.waited >= 1.0 && record.is_awaited() {
+            record.stop_waiting();
             warn!(
                 event = "handover_out_of_order",
                 session = %record.session,
                 client_id = record.client_id,
                 "the new session of a route no longer waits for the old one: messages that the \
-                 broker holds for the old session are forwarded later, behind newer ones"
+                 broker has for the old session are forwarded later, behind newer ones"
             );
         }
-    }
-
-    fn limit(
-        &mut self,
-        record: &SourceRecord,
-        reader: &dyn SessionReader,
-        is_held: bool,
-        elapsed: Duration,
-    ) -> Duration {
-        let received = reader.stats().received;
-        let is_idle = std::mem::replace(&mut self.received, received) == received;
-        self.idle = if is_idle {
-            self.idle + elapsed
-        } else {
-            Duration::ZERO
-        };
-        let is_stalled = self.idle >= STALL;
-        let is_draining = self.stage == HandoverStage::Draining;
-        match (reader.state(), record.caught_up) {
-            (SourceState::Down, _) => DOWN_LIMIT,
-            (_, false) if is_stalled => Duration::MAX,
-            (_, false) => CATCH_UP_LIMIT,
-            (_, true) if is_held => HELD_LIMIT,
-            (_, true) if is_stalled && is_draining && reader.is_answered() => STALLED_LIMIT,
-            (_, true) => HOLD_LIMIT,
-        }
+        false
     }
 }
 
-fn is_granted(heir: &Heir, readers: &Readers) -> bool {
-    readers.get(&heir.route.spec.source).is_some_and(|reader| {
-        let refused = TopicSet {
-            filters: reader
-                .refused()
-                .into_iter()
-                .map(|(filter, _)| filter)
-                .collect(),
-            except: Vec::new(),
-        };
-        reader.is_answered() && !refused.overlaps(&heir.route.topics)
-    })
+/// How long the new sessions would wait if the old one stayed as it is now.
+fn limit(
+    record: &SourceRecord,
+    targets: &[HandoverTarget],
+    reader: &dyn SessionReader,
+    context: &StepContext<'_>,
+) -> Duration {
+    let has_no_room = targets.iter().any(|it| (context.is_blocked)(&it.binding));
+    let is_blocked = (record.feeds.iter()).any(|it| (context.is_blocked)(&it.binding));
+    // Sessions may wait for each other in a circle.
+    let holds_back = !record.is_retired() && context.holding_back.contains(&record.session);
+    match record.stage {
+        _ if reader.state() == SourceState::Down => DOWN_LIMIT,
+        HandoverStage::CatchingUp if has_no_room || is_blocked => Duration::MAX,
+        HandoverStage::CatchingUp => CATCH_UP_LIMIT,
+        _ if has_no_room => NO_ROOM_LIMIT,
+        _ if is_blocked || holds_back => BLOCKED_LIMIT,
+        _ => DRAIN_LIMIT,
+    }
 }
 
-/// Fetches the retained values for the heirs, because older ones have arrived late (I08).
-fn restore(heirs: &[Heir], readers: &Readers) -> impl Future<Output = ()> + use<> {
+fn is_granted(target: &HandoverTarget, readers: &Readers) -> bool {
+    readers
+        .get(&target.route.spec.source)
+        .is_some_and(|reader| {
+            let refused = TopicSet {
+                filters: reader
+                    .refused()
+                    .into_iter()
+                    .map(|(filter, _)| filter)
+                    .collect(),
+                except: Vec::new(),
+            };
+            reader.is_answered() && !refused.overlaps(&target.route.topics)
+        })
+}
+
+/// Fetches the retained values for the targets, because older ones have arrived late (I08).
+fn restore(targets: &[HandoverTarget], readers: &Readers) -> impl Future<Output = ()> + use<> {
     let mut by_route = BTreeMap::new();
-    for heir in heirs {
-        let reader = readers.get(&heir.route.spec.source);
+    for target in targets {
+        let reader = readers.get(&target.route.spec.source);
         if let Some(reader) =
-            reader.filter(|_| heir.route.spec.retained_replays != ReplayPolicy::Skip)
+            reader.filter(|_| target.route.spec.retained_replays != ReplayPolicy::Skip)
         {
-            let new = || (reader.clone(), heir.route.topics.clone(), Vec::new());
+            let new = || (reader.clone(), target.route.topics.clone(), Vec::new());
             let (_, _, bindings) = by_route
-                .entry(heir.route.spec.name.clone())
+                .entry(target.route.spec.name.clone())
                 .or_insert_with(new);
-            bindings.push(heir.binding.clone());
+            bindings.push(target.binding.clone());
         }
     }
     async move {

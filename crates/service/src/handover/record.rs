@@ -1,4 +1,4 @@
-//! What is recorded about each source session, and which bindings inherit its earlier topics. No I/O.
+//! What is recorded about each source session, and which bindings get its earlier topics. No I/O.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,13 +8,16 @@ use bridge_runtime::{RouteSpec, TopicSet};
 use bridge_transport_kit::SessionInfo;
 use serde::{Deserialize, Serialize};
 
-/// One client id at one broker, and what it was read for. It has no secrets.
+/// One client id or consumer group at one broker, and what it was read for. It has no secrets.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct SourceRecord {
     /// The latest name of the session.
     #[serde(with = "text")]
     pub(super) session: Name,
     pub(super) client_id: String,
+    /// `client_id` is the name of a consumer group, whose messages are not handed over.
+    #[serde(default)]
+    pub(super) is_group: bool,
     pub(super) servers: Vec<String>,
     /// How long the broker keeps the session; `None` if it is ephemeral.
     pub(super) expiry: Option<Duration>,
@@ -25,14 +28,43 @@ pub(super) struct SourceRecord {
     pub(super) replica: Option<String>,
     /// The present routing. Without one, the session is retired.
     pub(super) feeds: Vec<Feed>,
-    /// The earlier routing, for which the broker may still hold messages.
+    /// The earlier routing, for which the broker may still have messages.
     pub(super) earlier: Vec<EarlierFeed>,
-    /// The heirs no longer wait with their subscriptions.
-    pub(super) caught_up: bool,
-    /// The heirs no longer wait with their messages, so the earlier ones may arrive late.
-    pub(super) overtaken: bool,
+    /// The stage of the handover, if there is an earlier routing.
+    #[serde(rename = "caught_up")]
+    pub(super) stage: HandoverStage,
     /// Since when the earlier messages cannot be read, in milliseconds since 1970.
     pub(super) unreachable_since: Option<u64>,
+}
+
+/// How far a handover is. Only the end of the first stage is stored: a start repeats the others.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(from = "bool", into = "bool")]
+pub(super) enum HandoverStage {
+    /// The old session delivers its backlog. The new sessions do not subscribe yet.
+    CatchingUp,
+    /// The new sessions subscribe, and hold back their messages.
+    Subscribing,
+    /// The old session unsubscribes, and delivers the rest.
+    Draining,
+    /// The new sessions fetch the retained values, because old messages have arrived late.
+    Restoring,
+}
+
+impl From<bool> for HandoverStage {
+    fn from(is_caught_up: bool) -> Self {
+        if is_caught_up {
+            Self::Subscribing
+        } else {
+            Self::CatchingUp
+        }
+    }
+}
+
+impl From<HandoverStage> for bool {
+    fn from(stage: HandoverStage) -> Self {
+        stage != HandoverStage::CatchingUp
+    }
 }
 
 /// The topics that one binding gets from a session.
@@ -53,6 +85,9 @@ pub(super) struct EarlierFeed {
     /// The client ids of those sessions.
     #[serde(default)]
     pub(super) other_ids: Vec<String>,
+    /// The new sessions no longer wait for these messages, so they may arrive behind newer ones.
+    #[serde(default)]
+    pub(super) is_late: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -69,22 +104,47 @@ struct StoredTopics {
 pub(super) struct SourcedRoute {
     pub(super) spec: RouteSpec,
     pub(super) topics: TopicSet,
+    /// A consumer group stands in the place of the client id.
     pub(super) source: SessionInfo,
 }
 
 /// A binding that now gets topics of an earlier feed from another session.
 #[derive(Debug)]
-pub(super) struct Heir {
+pub(super) struct HandoverTarget {
     pub(super) binding: BindingKey,
     pub(super) route: Arc<SourcedRoute>,
-    /// The topics of the earlier feed.
+    /// The index of the feed in [`SourceRecord::earlier`].
+    feed: usize,
+    /// The topics of that feed.
     pub(super) topics: TopicSet,
-    /// The topics that the binding already had.
+    /// The topics that the binding does not need from the old session.
     pub(super) unless: Vec<TopicSet>,
 }
 
+impl SourcedRoute {
+    /// All routes of a configuration. `info` returns the facts about a session.
+    pub(super) fn all(
+        routes: &[RouteSpec],
+        info: impl Fn(&Name) -> Option<SessionInfo>,
+    ) -> Vec<Arc<Self>> {
+        let sourced = routes.iter().map(|route| {
+            let mut source = info(&route.source).unwrap_or_default();
+            if source.group.is_some() {
+                (source.reader_id, source.servers) = (source.group.clone(), source.urls.clone());
+            }
+            Arc::new(Self {
+                spec: route.clone(),
+                topics: TopicSet::of(route),
+                source,
+            })
+        });
+        sourced.collect()
+    }
+}
+
 impl SourceRecord {
-    /// The record of a session with these routes; `None` if its protocol has no client ids.
+    /// The record of a session with these routes; `None` if its protocol has neither client ids nor
+    /// groups.
     pub(super) fn new(
         session: &Name,
         is_exclusive: bool,
@@ -101,14 +161,14 @@ impl SourceRecord {
         Some(Self {
             session: session.clone(),
             client_id: info.reader_id.clone()?,
+            is_group: info.group.is_some(),
             servers: info.servers.clone(),
             expiry: info.session_expiry,
             is_exclusive,
             replica: None,
             feeds: feeds.collect(),
             earlier: Vec::new(),
-            caught_up: false,
-            overtaken: false,
+            stage: HandoverStage::Subscribing,
             unreachable_since: None,
         })
     }
@@ -122,28 +182,54 @@ impl SourceRecord {
         self.client_id == other.client_id && self.is_at(&other.servers)
     }
 
-    /// Whether `other` is the same session, or may be: a broker can have several addresses.
-    pub(super) fn continues_as(&self, other: &Self) -> bool {
-        self.is_same(other) || (self.client_id == other.client_id && self.session == other.session)
+    /// Takes this session out of the records of a new configuration, if it is there. `before` has all
+    /// records from before the change.
+    pub(super) fn take_from(&self, present: &mut Vec<Self>, before: &[Self]) -> Option<Self> {
+        // A broker can have several addresses.
+        let may_be_same = |new: &Self| {
+            (self.client_id == new.client_id && self.session == new.session)
+                && !before.iter().any(|it| it.is_same(new))
+        };
+        let mut all = present.iter();
+        let at = all.position(|new| self.is_same(new) || may_be_same(new))?;
+        Some(present.remove(at))
+    }
+
+    /// Whether the session of `target` still waits for the messages of this session.
+    pub(super) fn is_awaited_by(&self, target: &HandoverTarget) -> bool {
+        self.earlier.get(target.feed).is_some_and(|it| !it.is_late)
+    }
+
+    /// Whether any new session still waits for the messages of this one.
+    pub(super) fn is_awaited(&self) -> bool {
+        self.earlier.iter().any(|it| !it.is_late)
+    }
+
+    /// Lets the new sessions go on without waiting for this one.
+    pub(super) fn stop_waiting(&mut self) {
+        self.stage = self.stage.max(HandoverStage::Subscribing);
+        for earlier in &mut self.earlier {
+            earlier.is_late = true;
+        }
     }
 
     pub(super) const fn is_retired(&self) -> bool {
         self.feeds.is_empty()
     }
 
-    /// Whether the broker may hold messages for the session after a restart.
+    /// Whether the broker may have messages for the session after a restart.
     pub(super) const fn outlasts_process(&self) -> bool {
-        self.expiry.is_some() || !(self.earlier.is_empty() || self.is_retired())
+        self.is_group || self.expiry.is_some() || !(self.earlier.is_empty() || self.is_retired())
     }
 
-    /// The record after a change, and its heirs. `present` is the session in the new configuration, if routes read
+    /// The record after a change, and its targets. `present` is the session in the new configuration, if routes read
     /// from it there, and `before` has all records from before the change.
     pub(super) fn changed(
         &self,
         present: Option<Self>,
         before: &[Self],
         routes: &[Arc<SourcedRoute>],
-    ) -> (Self, Vec<Heir>) {
+    ) -> (Self, Vec<HandoverTarget>) {
         let mut next = present.unwrap_or_else(|| Self {
             feeds: Vec::new(),
             ..self.clone()
@@ -163,72 +249,95 @@ impl SourceRecord {
                 feed: feed.clone(),
                 others: feeds.filter(overlaps).cloned().collect(),
                 other_ids: others.map(|other| other.client_id.clone()).collect(),
+                is_late: false,
             }
         });
-        let mut earlier: Vec<_> = self.earlier.iter().cloned().chain(lost).collect();
-        let mut heirs = Vec::new();
-        earlier.retain(|earlier| {
-            let before = heirs.len();
-            heirs.extend(
-                routes
-                    .iter()
-                    .flat_map(|route| next.heirs_in(route, earlier)),
-            );
-            heirs.len() > before
-        });
-        let goes_on = earlier.iter().any(|it| self.earlier.contains(it));
-        next.earlier = earlier;
-        next.overtaken = goes_on && self.overtaken;
-        next.unreachable_since = self.unreachable_since.filter(|_| goes_on);
-        next.caught_up = (goes_on && self.caught_up) || !next.serves(&heirs);
-        (next, heirs)
+        let lost: Vec<_> = lost.collect();
+        let (mut targets, mut may_catch_up) = (Vec::new(), true);
+        (next.earlier, next.unreachable_since) = (Vec::new(), None);
+        for (index, earlier) in self.earlier.iter().chain(&lost).enumerate() {
+            let found = routes
+                .iter()
+                .flat_map(|route| next.targets_in(route, earlier, routes));
+            let found: Vec<_> = found.collect();
+            if found.is_empty() {
+                continue;
+            }
+            if index < self.earlier.len() {
+                next.unreachable_since = self.unreachable_since;
+                // Sessions that have subscribed and hold back messages must not wait long.
+                may_catch_up &= earlier.is_late || self.stage == HandoverStage::CatchingUp;
+            }
+            targets.extend(found);
+            next.earlier.push(earlier.clone());
+        }
+        next.stage = if may_catch_up && next.is_awaited() && next.serves(&targets) {
+            HandoverStage::CatchingUp
+        } else {
+            HandoverStage::Subscribing
+        };
+        (next, targets)
     }
 
-    /// The bindings of `route` that get the messages which the broker holds for `earlier`: the same
-    /// binding, and any binding that is new to these topics of the same broker.
-    fn heirs_in(&self, route: &Arc<SourcedRoute>, earlier: &EarlierFeed) -> Vec<Heir> {
-        let topics = &earlier.feed.topics;
-        let is_own = !self.is_retired() && route.spec.source == self.session;
-        if is_own || !route.topics.overlaps(topics) {
+    /// The bindings of `route` that get the messages which the broker has for `earlier`: the same
+    /// binding, and any binding that is new to these topics of the same broker. `earlier` becomes the
+    /// next earlier feed of this record.
+    fn targets_in(
+        &self,
+        route: &Arc<SourcedRoute>,
+        earlier: &EarlierFeed,
+        routes: &[Arc<SourcedRoute>],
+    ) -> Vec<HandoverTarget> {
+        let (topics, id) = (&earlier.feed.topics, route.source.reader_id.as_ref());
+        let is_own = |route: &SourcedRoute| !self.is_retired() && route.spec.source == self.session;
+        let is_at_broker = self.is_at(&route.source.servers);
+        let is_same_group = self.is_group && is_at_broker && id == Some(&self.client_id);
+        if is_own(route) || is_same_group || !route.topics.overlaps(topics) {
             return Vec::new();
         }
-        let heir = |binding: BindingKey| {
-            let had = earlier
-                .others
-                .iter()
-                .filter(|other| other.binding == binding);
-            let unless: Vec<_> = had.map(|other| other.topics.clone()).collect();
-            let had_all = |had: &TopicSet| had.covers(topics) || had.covers(&route.topics);
-            let is_new = self.is_at(&route.source.servers) && !unless.iter().any(had_all);
-            (binding == earlier.feed.binding || is_new).then(|| Heir {
+        // Another binding does not replace the earlier one for the topics that this one still takes.
+        // It gets them only if they move to its session, which has no copies of its own.
+        let has_copies = id.is_some_and(|id| earlier.other_ids.contains(id));
+        let kept = routes.iter().find(|it| {
+            (has_copies || is_own(it)) && it.spec.keys().any(|key| key == earlier.feed.binding)
+        });
+        let target = |binding: BindingKey| {
+            let is_same = binding == earlier.feed.binding;
+            let had = earlier.others.iter().filter(|it| it.binding == binding);
+            let kept = kept.filter(|_| !is_same).map(|it| &it.topics);
+            let unless: Vec<_> = had.map(|it| &it.topics).chain(kept).cloned().collect();
+            let has_all = |had: &TopicSet| had.covers(topics) || had.covers(&route.topics);
+            (is_same || (is_at_broker && !unless.iter().any(has_all))).then(|| HandoverTarget {
                 binding,
                 route: route.clone(),
+                feed: self.earlier.len(),
                 topics: topics.clone(),
                 unless,
             })
         };
-        route.spec.keys().filter_map(heir).collect()
+        route.spec.keys().filter_map(target).collect()
     }
 
-    /// Whether the earlier subscriptions bring the heirs all their messages, so that the heirs can
-    /// wait with their own.
-    fn serves(&self, heirs: &[Heir]) -> bool {
-        let is_served = |Heir { route, .. }: &Heir| {
-            let mut earlier = self.earlier.iter();
+    /// Whether the earlier subscriptions bring the targets that wait all their messages, so that their
+    /// sessions can subscribe later.
+    fn serves(&self, targets: &[HandoverTarget]) -> bool {
+        let awaited = || self.earlier.iter().filter(|it| !it.is_late);
+        let is_served = |HandoverTarget { route, .. }: &HandoverTarget| {
             // A two-way route publishes nothing during the handover, so that has to be short.
             self.is_at(&route.source.servers)
                 && route.spec.subscriptions.iter().all(|asked| !asked.no_local)
-                && earlier.any(|earlier| earlier.feed.topics.covers(&route.topics))
+                && awaited().any(|earlier| earlier.feed.topics.covers(&route.topics))
         };
-        // Such an heir or its session already gets some of the topics, which would have to wait.
-        let had_topics = |Heir { binding, route, .. }: &Heir| {
+        // Such a target or its session already gets some of the topics, which would have to wait.
+        let had_topics = |HandoverTarget { binding, route, .. }: &HandoverTarget| {
             let id = route.source.reader_id.as_ref();
-            self.earlier.iter().any(|earlier| {
+            awaited().any(|earlier| {
                 earlier.others.iter().any(|other| other.binding == *binding)
                     || id.is_some_and(|id| earlier.other_ids.contains(id))
             })
         };
-        self.expiry.is_some() && heirs.iter().all(|it| is_served(it) && !had_topics(it))
+        let mut waiting = targets.iter().filter(|it| self.is_awaited_by(it));
+        self.expiry.is_some() && waiting.all(|it| is_served(it) && !had_topics(it))
     }
 
     /// Gives each binding its present name.
@@ -240,24 +349,23 @@ impl SourceRecord {
         }
     }
 
-    /// Adds the stored routing of this retired session. [`Self::changed`] has to follow.
-    pub(super) fn absorb(&mut self, mut stored: Self) {
+    /// Adds the stored routing of this retired session. [`Self::changed`] has to follow. Returns
+    /// whether there was any.
+    pub(super) fn absorb(&mut self, mut stored: Self) -> bool {
         stored.feeds.retain(|old| {
             let mut known = self.earlier.iter().map(|it| &it.feed);
             !known.any(|it| it.binding == old.binding && it.topics.covers(&old.topics))
         });
-        if !(stored.feeds.is_empty() && stored.earlier.is_empty()) {
-            // Nobody has waited for these messages.
-            (self.caught_up, self.overtaken) = (true, true);
-        }
+        let has_more = !(stored.feeds.is_empty() && stored.earlier.is_empty());
         self.feeds = stored.feeds;
         self.earlier.extend(stored.earlier);
+        has_more
     }
 
     /// Ends the handover.
     pub(super) fn forget_earlier(&mut self) {
         self.earlier.clear();
-        (self.caught_up, self.overtaken, self.unreachable_since) = (false, false, None);
+        (self.stage, self.unreachable_since) = (HandoverStage::Subscribing, None);
     }
 }
 

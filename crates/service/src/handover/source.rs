@@ -1,14 +1,14 @@
-//! One source session with its record, its heirs and the state of its handover.
+//! One source session with its record, its targets and the state of its handover.
 
 use std::sync::Arc;
 
-use bridge_core::{SourceState, Timestamp};
+use bridge_core::{Name, SourceState, Timestamp};
 use bridge_runtime::{ConditionType, Symptom};
-use bridge_transport_kit::{Roles, Session, SessionReader};
+use bridge_transport_kit::{Roles, Session, SessionInfo, SessionReader};
 use tracing::{info, warn};
 
-use super::progress::{HandoverProgress, HandoverStage, Readers, StepContext};
-use super::record::{Heir, SourceRecord, SourcedRoute};
+use super::progress::{HandoverProgress, Readers, StepContext};
+use super::record::{HandoverStage, HandoverTarget, SourceRecord, SourcedRoute};
 use crate::config::Config;
 
 /// The roles of a session that is only read.
@@ -20,8 +20,8 @@ pub(super) const READING: Roles = Roles {
 #[derive(Debug)]
 pub(super) struct TrackedSource {
     pub(super) record: SourceRecord,
-    /// There are heirs exactly while a handover lasts.
-    pub(super) heirs: Vec<Heir>,
+    /// There are targets exactly while a handover lasts.
+    pub(super) targets: Vec<HandoverTarget>,
     /// The reader, if the session is retired.
     pub(super) retired: Option<Arc<dyn SessionReader>>,
     progress: HandoverProgress,
@@ -31,7 +31,7 @@ impl TrackedSource {
     pub(super) fn new(record: SourceRecord) -> Self {
         Self {
             record,
-            heirs: Vec::new(),
+            targets: Vec::new(),
             retired: None,
             progress: HandoverProgress::default(),
         }
@@ -44,33 +44,54 @@ impl TrackedSource {
         before: &[SourceRecord],
         routes: &[Arc<SourcedRoute>],
     ) {
-        let (new, heirs) = self.record.changed(present, before, routes);
+        let (new, targets) = self.record.changed(present, before, routes);
         if self.record.expiry.is_some() && !self.record.is_same(&new) {
             log_left(
                 &self.record,
                 "the session has another address now, which may be another broker",
             );
         }
-        if !heirs.is_empty() && self.record.earlier != new.earlier {
+        if !targets.is_empty() && !new.is_group && self.record.earlier != new.earlier {
             info!(
                 event = "handover_started",
                 session = %new.session,
                 client_id = new.client_id,
-                "another session takes topics of this one: the messages that the broker holds for \
+                "another session takes topics of this one: the messages that the broker has for \
                  this session are still forwarded"
             );
         }
-        // The heirs or their connections may be others now.
-        (self.record, self.heirs, self.progress) = (new, heirs, HandoverProgress::default());
+        // The targets or their connections may be others now.
+        (self.record, self.targets, self.progress) = (new, targets, HandoverProgress::default());
+        if self.record.is_group && self.hands_over() {
+            warn!(
+                event = "group_not_handed_over",
+                session = %self.record.session,
+                group = self.record.client_id,
+                "topics of this consumer group are now read by another group or session, which may \
+                 repeat or skip messages; to go on where this group has stopped, set `group` to its name"
+            );
+            self.end_handover();
+        }
+    }
+
+    /// The targets whose sessions wait for this one.
+    pub(super) fn waiting(&self) -> impl Iterator<Item = &HandoverTarget> {
+        let targets = self.targets.iter();
+        targets.filter(|target| self.record.is_awaited_by(target))
+    }
+
+    /// The sessions of these targets.
+    pub(super) fn waiting_sessions(&self) -> impl Iterator<Item = &Name> {
+        self.waiting().map(|target| &target.route.spec.source)
     }
 
     pub(super) fn end_handover(&mut self) {
         self.record.forget_earlier();
-        (self.heirs, self.progress) = (Vec::new(), HandoverProgress::default());
+        (self.targets, self.progress) = (Vec::new(), HandoverProgress::default());
     }
 
     pub(super) const fn hands_over(&self) -> bool {
-        !self.heirs.is_empty()
+        !self.targets.is_empty()
     }
 
     pub(super) const fn is_needed(&self) -> bool {
@@ -86,7 +107,7 @@ impl TrackedSource {
     }
 
     pub(super) fn keeps_subscriptions(&self) -> bool {
-        self.hands_over() && self.progress.stage() == HandoverStage::Subscribing
+        self.hands_over() && self.record.stage <= HandoverStage::Subscribing
     }
 
     /// The settings for a retired session without a reader. Its own ones are best, but the login of
@@ -111,43 +132,56 @@ impl TrackedSource {
     /// Moves the handover on. It ends if it is complete, or if the broker has nothing any more.
     /// Returns whether anything has changed.
     pub(super) fn step(&mut self, context: &StepContext<'_>, now: Timestamp) -> bool {
-        let state = |Self {
-                         record, progress, ..
-                     }: &Self| {
-            (
-                progress.stage(),
-                record.caught_up,
-                record.overtaken,
-                record.unreachable_since,
-            )
+        let state = |it: &Self| {
+            let record = &it.record;
+            let handover = (record.stage, record.is_awaited(), it.targets.len());
+            (handover, record.unreachable_since, it.progress.is_slow())
         };
-        let heirs = self.heirs.len();
         let (before, reader) = (state(self), self.reader(context.readers).cloned());
         let record = &mut self.record;
-        self.progress
-            .step((record, &mut self.heirs), reader.as_ref(), context);
+        let is_complete = if let Some(reader) = &reader {
+            let handover = (&mut *record, &mut self.targets);
+            self.progress.step(handover, reader, context)
+        } else {
+            record.stop_waiting();
+            false
+        };
         let is_down = reader.is_none_or(|reader| reader.state() == SourceState::Down);
-        let is_left = is_down && record.overtaken && record.is_retired();
+        let is_left = is_down && !record.is_awaited() && record.is_retired();
         let since = record.unreachable_since.unwrap_or(now.as_millis());
         record.unreachable_since = is_left.then_some(since);
         let waited = now.since(Timestamp::from_millis(since));
-        if self.progress.stage() == HandoverStage::Done {
+        if is_complete {
             info!(
                 event = "handover_finished",
                 session = %record.session,
                 client_id = record.client_id,
-                "the broker holds no more messages for the topics that another session has taken"
+                "the broker has no more messages for the topics that another session has taken"
             );
         } else if is_left && waited >= record.expiry.unwrap_or_default() {
             log_left(record, "it is not connected, and its session has ended");
         } else {
-            return before != state(self) || heirs != self.heirs.len();
+            return before != state(self);
         }
         self.end_handover();
         true
     }
 
-    pub(super) fn symptom(&self) -> Option<Symptom> {
+    pub(super) fn symptoms(&self) -> impl Iterator<Item = Symptom> {
+        let held_up = self.waiting_sessions().filter(|_| self.progress.is_slow());
+        let held_up = held_up.map(|session| {
+            let cause = format!(
+                "it takes topics of the client id {}, and waits for the older messages",
+                self.record.client_id
+            );
+            let summary = format!("source {session} is held up");
+            let symptom = Symptom::new(ConditionType::SourceHeldUp, summary);
+            symptom.because(cause).of_session(session)
+        });
+        held_up.chain(self.left_behind())
+    }
+
+    fn left_behind(&self) -> Option<Symptom> {
         let record = &self.record;
         let summary = format!(
             "the broker {} may hold messages for the client id {} of the earlier session {}",
@@ -167,6 +201,20 @@ impl TrackedSource {
     }
 }
 
+pub(super) fn reader_info(config: &Config, name: &Name) -> Option<SessionInfo> {
+    Some(config.sessions.get(name)?.info(READING))
+}
+
+pub(super) fn sourced_routes(config: &Config) -> Vec<Arc<SourcedRoute>> {
+    SourcedRoute::all(&config.routes, |name| reader_info(config, name))
+}
+
+/// The records of the sessions that `routes` read from.
+pub(super) fn present_records(config: &Config, routes: &[Arc<SourcedRoute>]) -> Vec<SourceRecord> {
+    let record = |name| SourceRecord::new(name, config.is_exclusive(name), routes);
+    config.sessions.keys().filter_map(record).collect()
+}
+
 pub(super) fn log_left(record: &SourceRecord, why: &str) {
     warn!(
         event = "session_left_at_broker",
@@ -174,6 +222,6 @@ pub(super) fn log_left(record: &SourceRecord, why: &str) {
         client_id = record.client_id,
         broker = record.servers.join(", "),
         why,
-        "the bridge does not fetch the messages that this broker may still hold for this client id"
+        "the bridge does not fetch the messages that this broker may still have for this client id"
     );
 }

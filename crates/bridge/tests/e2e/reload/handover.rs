@@ -11,6 +11,7 @@ use bridge_testkit::{
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 
+use crate::admin_cli::site::run;
 use crate::setup::{BRIDGE, TIMEOUT, publish, subscriber};
 
 /// Messages go to the topics `t/0` to `t/7`.
@@ -160,6 +161,26 @@ impl Plant {
         self.check(&format!("{by:?} to {layout:?} with {}", self.common))
             .await;
         self.collector.tally().duplicates() - repeats
+    }
+
+    async fn reload(&self, layout: Layout<'_>) {
+        let reloads = self.logged("config_reloaded");
+        self.write(layout);
+        self.bridge.sighup();
+        self.until_logged("config_reloaded", reloads + 1).await;
+    }
+
+    /// Reloads the layouts without a pause between them, while messages arrive.
+    async fn reload_under_load(&mut self, layouts: &[Layout<'_>]) {
+        let (stop, stopped) = oneshot::channel();
+        let live = tokio::spawn(trickle(self.source.port(), self.sent, stopped));
+        self.collector.until(self.sent + TOPICS, TIMEOUT).await;
+        for layout in layouts {
+            self.reload(*layout).await;
+        }
+        self.until_handed_over().await;
+        stop.send(()).unwrap();
+        self.sent = live.await.unwrap();
     }
 
     async fn until_handed_over(&self) {
@@ -329,6 +350,67 @@ async fn case_103_a_stock_broker_drops_nothing_meanwhile() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_steady_traffic_does_not_hide_the_end_of_the_backlog_from_a_split() {
+    let source = Mosquitto::builder().stock().max_queued_messages(200);
+    let source = source.start().await;
+    // On a slow line, some messages are always in flight.
+    let proxy = Proxy::start(source.port()).await;
+    proxy.delay(Duration::from_millis(10));
+    let mut plant = Plant::start_at(source, proxy.url(), ("protocol: 3.1.1", ""), AT_FIRST).await;
+    let rest = ("r", "session: a, topics: [t/0, t/1, t/2, t/3, t/4, t/5]");
+    let part = ("part", "session: b, topics: [t/6, t/7]");
+    plant.reload_under_load(&[(&[A, B], &[rest, part])]).await;
+    assert_eq!(plant.logged("handover_out_of_order"), 0);
+    plant.check("a split").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i32_a_session_that_waits_for_another_one_is_a_condition() {
+    const TOLD: &str = "source b is held up";
+    let source = large_broker().await;
+    let proxy = Proxy::start(source.port()).await;
+    let direct = format!("client_id: b, url: \"{}\"", source.url());
+    let mut plant = Plant::start_at(source, proxy.url(), ("protocol: 5", ""), AT_FIRST).await;
+    proxy.stall();
+    plant.reload((&[A, ("b", &direct)], &[ON_B])).await;
+    plant.until_told(TOLD, true).await;
+    proxy.resume();
+    plant.until_told(TOLD, false).await;
+    plant.until_handed_over().await;
+    plant.check("the old session was silent").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_a_handover_goes_on_while_the_reload_waits_for_another_broker() {
+    let source = large_broker().await;
+    let proxy = Proxy::start(source.port()).await;
+    let silent = format!("client_id: c, url: \"{}\"", proxy.url());
+    let c = ("c", &*silent);
+    let layout: Layout<'_> = (&[A, c], &[ON_A, ("other", "session: c, topics: [x]")]);
+    let plant = Plant::start(source, "protocol: 5", "", layout).await;
+    proxy.stall();
+    let other = ("other", "session: c, topics: [z]");
+    plant.reload((&[B, c], &[ON_B, other])).await;
+    let log = plant.bridge.stderr();
+    let (during, _) = log.split_once("config_reloaded").unwrap();
+    assert!(during.contains("leftover_subscription_ended"), "{log}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn plan_shows_without_a_bridge_that_the_start_will_hand_topics_over() {
+    let mut plant = Plant::start(large_broker().await, "protocol: 5", "", AT_FIRST).await;
+    plant.stop().await;
+    plant.write((&[("a", "client_id: new")], &[ON_A]));
+    let path = plant.installation.config_path();
+    let plan = run(&["plan", "--config", path.to_str().unwrap()], &[], b"").await;
+    let (plan, expected) = (
+        plan.all(),
+        "session a: hands topics over to its new client id",
+    );
+    assert!(plan.contains(expected), "{plan}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i33_topics_move_between_sessions_by_reload() {
     walk(By::Reload, "protocol: 5", "", &MOVES[..5]).await;
     walk(By::Reload, "protocol: 3.1.1", "", RENAMES).await;
@@ -401,6 +483,30 @@ async fn i33_an_ephemeral_session_that_connects_again_with_its_client_id_misses_
             .change(By::Reload, 0, (&[("b", "client_id: a")], &[ON_B]))
             .await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_an_ephemeral_session_misses_nothing_if_one_reload_follows_another_at_once() {
+    let source = large_broker().await;
+    let proxy = Proxy::start(source.port()).await;
+    proxy.delay(Duration::from_millis(10));
+    let common = ("session_mode: ephemeral", "");
+    let mut plant = Plant::start_at(source, proxy.url(), common, AT_FIRST).await;
+    let changed: Layout<'_> = (&[("a", "client_id: a, keep_alive: 41s")], &[ON_A]);
+    plant.reload_under_load(&[changed, AT_FIRST, changed]).await;
+    assert_eq!(plant.logged("temporary_client_failed"), 0);
+    plant.check("three reloads").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i29_access_rules_that_hide_the_topics_from_the_temporary_client_are_reported() {
+    let acl = "pattern write t/#\npattern read %c/#\n";
+    let source = Mosquitto::builder().terse().acl(acl).start().await;
+    let layout: Layout<'_> = (&[("a", "client_id: t")], &[ON_A]);
+    let mut plant = Plant::start(source, "session_mode: ephemeral", "", layout).await;
+    let changed: Layout<'_> = (&[("a", "client_id: t, keep_alive: 41s")], &[ON_A]);
+    plant.reload_under_load(&[changed]).await;
+    assert_eq!(plant.logged("temporary_client_failed"), 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
