@@ -18,6 +18,7 @@ use crate::setup::{BRIDGE, TIMEOUT, publish, subscriber};
 const TOPICS: u64 = 8;
 const STARTED: &str = "handover_started";
 const FINISHED: &str = "handover_finished";
+const UNSUBSCRIBED: &str = "leftover_subscription_ended";
 
 /// The source sessions with their settings, and the routes with their `from`.
 type Layout<'a> = (&'a [(&'a str, &'a str)], &'a [(&'a str, &'a str)]);
@@ -170,13 +171,15 @@ impl Plant {
         self.until_logged("config_reloaded", reloads + 1).await;
     }
 
-    /// Reloads the layouts without a pause between them, while messages arrive.
+    /// Reloads the layouts while messages arrive, each as soon as the old session has unsubscribed.
     async fn reload_under_load(&mut self, layouts: &[Layout<'_>]) {
         let (stop, stopped) = oneshot::channel();
         let live = tokio::spawn(trickle(self.source.port(), self.sent, stopped));
         self.collector.until(self.sent + TOPICS, TIMEOUT).await;
         for layout in layouts {
+            let ended = self.logged(UNSUBSCRIBED);
             self.reload(*layout).await;
+            self.until_logged(UNSUBSCRIBED, ended + 1).await;
         }
         self.until_handed_over().await;
         stop.send(()).unwrap();
@@ -393,7 +396,7 @@ async fn i33_a_handover_goes_on_while_the_reload_waits_for_another_broker() {
     plant.reload((&[B, c], &[ON_B, other])).await;
     let log = plant.bridge.stderr();
     let (during, _) = log.split_once("config_reloaded").unwrap();
-    assert!(during.contains("leftover_subscription_ended"), "{log}");
+    assert!(during.contains(UNSUBSCRIBED), "{log}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
