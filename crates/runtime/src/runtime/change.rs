@@ -1,7 +1,7 @@
 //! Changing routes and sessions while messages are being sent. A start is a change from an empty
 //! configuration.
 //!
-//! Unchanged parts continue: sessions keep tsuccessor connections, and bindings keep the messages that
+//! Unchanged parts continue: sessions keep their connections, and bindings keep the messages that
 //! they are sending.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -52,7 +52,7 @@ impl Runtime {
                 .insert(name.clone(), session.unwrap_or_default());
         }
         let mut topology = Topology::default();
-        // The running bindings by tsuccessor present names. If two bindings are merged, only one of them keeps running.
+        // The running bindings by their present names. If two bindings are merged, only one of them keeps running.
         let names = self.overview.topology.names.current();
         let running = before.removed.iter().filter(|binding| !binding.has_ended());
         let mut running: Vec<_> = running.chain(before.bindings.values()).collect();
@@ -121,7 +121,7 @@ impl Runtime {
         }
     }
 
-    /// Lets the removed bindings of `applied` finish with tsuccessor waiting messages, after a restart or
+    /// Lets the removed bindings of `applied` finish with their waiting messages, after a restart or
     /// a takeover. `connect` is asked for a destination that no configured binding uses; it is closed
     /// here when the last of these bindings has ended.
     pub fn resume_removals(

@@ -123,7 +123,7 @@ impl KnownFilters {
                 }
             }
         }
-        pending().await
+        pending::<()>().await;
     }
 
     /// The entries of this session. Another session may have the same client id at other brokers.
