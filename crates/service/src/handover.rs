@@ -338,6 +338,17 @@ impl Handovers {
         self.lease.as_ref().filter(|lease| lease.document.is_open())
     }
 
+    /// The persistent sessions whose present routing is not stored yet.
+    fn unrecorded(&self) -> BTreeSet<Name> {
+        let records = self.sources.iter().map(|source| &source.record);
+        let unrecorded = records.filter(|record| {
+            let lease = self.active_lease().filter(|_| record.is_exclusive);
+            let document = lease.map_or(&self.document, |lease| &lease.document);
+            record.expiry.is_some() && !record.is_retired() && !document.has_stored(record)
+        });
+        unrecorded.map(|record| record.session.clone()).collect()
+    }
+
     fn save(&self) {
         let lease = self.active_lease();
         let records = |in_lease: bool| {
@@ -468,6 +479,7 @@ impl Handovers {
         };
         let context = StepContext {
             readers: &sessions.readers,
+            unrecorded: &self.unrecorded(),
             holding_back: &holding_back.cloned().collect(),
             is_blocked: &|binding: &BindingKey| runtime.source_wait(binding) >= BLOCKED_AFTER,
             // After a pause of the process, the old session needs time too.

@@ -48,6 +48,8 @@ struct DocumentWriter {
     wanted: watch::Sender<Vec<SourceRecord>>,
     /// The records of the latest attempt to write.
     attempted: watch::Receiver<Vec<SourceRecord>>,
+    /// The records of the latest write that has succeeded.
+    stored: watch::Receiver<Vec<SourceRecord>>,
     _task: AbortOnDropHandle<()>,
 }
 
@@ -115,19 +117,28 @@ impl SourceDocument {
     pub(super) fn open(&mut self, own: &[SourceRecord]) {
         let (wanted, changes) = watch::channel(own.to_vec());
         let (attempts, attempted) = watch::channel(own.to_vec());
+        let (successes, stored) = watch::channel(own.to_vec());
         let writing = process_task(
             self.clock.clone(),
-            keep_saved(self.place.clone(), changes, attempts),
+            keep_saved(self.place.clone(), changes, attempts, successes),
         );
         self.writer = Some(DocumentWriter {
             wanted,
             attempted,
+            stored,
             _task: AbortOnDropHandle::new(tokio::spawn(writing)),
         });
     }
 
     pub(super) const fn is_open(&self) -> bool {
         self.writer.is_some()
+    }
+
+    /// Whether the store has the present routing of this session.
+    pub(super) fn has_stored(&self, record: &SourceRecord) -> bool {
+        let is_equal = |it: &SourceRecord| it.is_same(record) && it.feeds == record.feeds;
+        let writer = self.writer.as_ref();
+        writer.is_some_and(|writer| writer.stored.borrow().iter().any(is_equal))
     }
 
     /// Stops reading and writing.
@@ -177,6 +188,7 @@ async fn keep_saved(
     (store, name): DocumentPlace,
     mut changes: watch::Receiver<Vec<SourceRecord>>,
     attempts: watch::Sender<Vec<SourceRecord>>,
+    successes: watch::Sender<Vec<SourceRecord>>,
 ) {
     // The records of this replica that the document may have.
     let mut written = attempts.borrow().clone();
@@ -195,6 +207,7 @@ async fn keep_saved(
         let result = in_time(update).await;
         attempts.send_replace(own.clone());
         let Err(error) = result else {
+            successes.send_replace(own.clone());
             (written, fails) = (own, false);
             continue;
         };

@@ -47,6 +47,8 @@ pub(super) struct StepContext<'a> {
     pub(super) readers: &'a Readers,
     /// The sessions that hold back messages for another one.
     pub(super) holding_back: &'a BTreeSet<Name>,
+    /// The persistent sessions whose present routing is not stored yet.
+    pub(super) unrecorded: &'a BTreeSet<Name>,
     /// Whether a binding keeps its source waiting.
     pub(super) is_blocked: &'a dyn Fn(&BindingKey) -> bool,
     /// The time since the last step.
@@ -91,6 +93,7 @@ impl HandoverProgress {
             self.waited += context.elapsed.div_duration_f64(limit);
             self.held_back += context.elapsed;
         }
+        let awaits_record = awaits_record(record, targets, context);
         let await_backlog = || {
             let reader = reader.clone();
             (context.spawn)(async move { reader.backlog_settled().await }.boxed())
@@ -101,10 +104,12 @@ impl HandoverProgress {
             HandoverStage::CatchingUp if is_over || self.waited >= 1.0 => {
                 (record.stage, *self) = (HandoverStage::Subscribing, Self::default());
             }
+            HandoverStage::CatchingUp if awaits_record => self.held_back = Duration::ZERO,
             HandoverStage::CatchingUp => {
                 self.held_back = Duration::ZERO;
                 self.task.get_or_insert_with(await_backlog);
             }
+            HandoverStage::Subscribing if awaits_record => self.task = None,
             HandoverStage::Subscribing if granted.len() == targets.len() => {
                 (record.stage, self.task) = (HandoverStage::Draining, None);
             }
@@ -145,6 +150,17 @@ impl HandoverProgress {
     }
 }
 
+/// Whether the old session has to keep its subscriptions because a new one is not recorded. After
+/// another change, nobody would know that the broker has messages for that one (I33).
+fn awaits_record(
+    record: &SourceRecord,
+    targets: &[HandoverTarget],
+    context: &StepContext<'_>,
+) -> bool {
+    let mut sessions = targets.iter().map(|target| &target.route.spec.source);
+    record.expiry.is_some() && sessions.any(|name| context.unrecorded.contains(name))
+}
+
 /// How long the new sessions would wait if the old one stayed as it is now.
 fn limit(
     record: &SourceRecord,
@@ -154,11 +170,12 @@ fn limit(
 ) -> Duration {
     let has_no_room = targets.iter().any(|it| (context.is_blocked)(&it.binding));
     let is_blocked = (record.feeds.iter()).any(|it| (context.is_blocked)(&it.binding));
+    let is_unrecorded = awaits_record(record, targets, context);
     // Sessions may wait for each other in a circle.
     let holds_back = !record.is_retired() && context.holding_back.contains(&record.session);
     match record.stage {
         _ if reader.state() == SourceState::Down => DOWN_LIMIT,
-        HandoverStage::CatchingUp if has_no_room || is_blocked => Duration::MAX,
+        HandoverStage::CatchingUp if has_no_room || is_blocked || is_unrecorded => Duration::MAX,
         HandoverStage::CatchingUp => CATCH_UP_LIMIT,
         _ if has_no_room => NO_ROOM_LIMIT,
         _ if is_blocked || holds_back => BLOCKED_LIMIT,

@@ -86,7 +86,7 @@ pub async fn judge_changes(
             judge.the_last_version_is_in_force(&leftover);
             judge.repeats_are_few();
             judge.order_holds();
-            judge.retained_values_are_the_newest(&retained);
+            judge.retained_values_are_the_newest(&retained, &leftover);
         });
     }
     findings
@@ -357,6 +357,16 @@ impl ReceiverJudge<'_> {
             let Some(mut end) = served.min().map(|at| *at + OVERLAP) else {
                 continue;
             };
+            // Both sessions keep their subscriptions until the change is recorded.
+            for fault in &self.plan.faults {
+                let away = self.times.begun + fault.at;
+                if matches!(fault.trouble, Trouble::DatabaseAway(_) | Trouble::LeaseAway)
+                    && Some(away) <= rolled_out
+                    && begun <= fault.at + fault.lasts
+                {
+                    end = end.max(away + fault.lasts + OVERLAP);
+                }
+            }
             for &(number, at, retain) in &messages {
                 if at > end {
                     break;
@@ -450,8 +460,28 @@ impl ReceiverJudge<'_> {
         }
     }
 
+    /// Whether `old` has arrived as a repeat, and a removal has kept the repeat of `newest` from
+    /// following it.
+    fn repeats_were_cut_off(
+        &self,
+        topic: &str,
+        (old, newest): (u64, u64),
+        leftover: &Leftover,
+    ) -> bool {
+        let last = &self.layouts[self.layouts.len() - 1];
+        let is_stored = leftover.waiting.contains_key(&newest) || leftover.dead.contains(&newest);
+        let is_unrouted =
+            last.route_for(self.receiver, topic).is_none() && !self.owed(topic).contains(&newest);
+        let arrivals = self.arrivals.iter().filter(|one| one.number == Some(old));
+        arrivals.count() > 1 && (is_stored || is_unrouted)
+    }
+
     /// I08: the destination retains the newest of the retained messages that have arrived.
-    fn retained_values_are_the_newest(&mut self, retained: &BTreeMap<String, u64>) {
+    fn retained_values_are_the_newest(
+        &mut self,
+        retained: &BTreeMap<String, u64>,
+        leftover: &Leftover,
+    ) {
         if self.plan.source_protocol == ProtocolLevel::V311 {
             // The source does not pass the retain flag on.
             return;
@@ -465,7 +495,9 @@ impl ReceiverJudge<'_> {
             // Only replicas that share a queue know of each other's values.
             let is_unknown = self.has_two_journals()
                 && there.is_some_and(|old| self.changed_hands(old, Instant::now()));
-            if there != newest && !is_unknown {
+            let values = there.zip(newest);
+            let is_cut_off = |values| self.repeats_were_cut_off(topic, values, leftover);
+            if there != newest && !values.is_some_and(is_cut_off) && !is_unknown {
                 let seen = format!("{topic} retains {there:?}, but {newest:?} is the newest");
                 self.find("I08", seen);
             }
