@@ -76,6 +76,7 @@ impl RouteTable {
     /// Whether a message has to wait for other routes.
     fn holds_back(&self, topic: &Topic) -> bool {
         self.handovers.holds_back(topic)
+            || self.handovers.may_be_owed(topic)
             || (self.handovers.keeps_unrouted && bindings_for(self, topic).is_empty())
     }
 

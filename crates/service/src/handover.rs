@@ -328,8 +328,10 @@ impl Handovers {
         let mut records = self.sources.iter().map(|source| &source.record);
         (self.waits_for_database() && records.any(|it| it.expiry.is_some())).then(|| {
             let summary = "the record of the source sessions cannot be read from the database";
-            Symptom::new(ConditionType::StoreFailing, summary)
-                .because("a persistent session stops at the first message that no route takes")
+            Symptom::new(ConditionType::StoreFailing, summary).because(
+                "a persistent session stops at the first message that no route takes, or that \
+                 another session reads too",
+            )
         })
     }
 
@@ -403,6 +405,26 @@ impl Handovers {
         std::mem::take(&mut self.started)
     }
 
+    /// Each reader whose record is not known yet, with the routes of other sessions at its broker.
+    fn possible_handovers(&self, sessions: &Sessions) -> Vec<(Arc<dyn Source>, Name)> {
+        let mut possible = Vec::new();
+        for source in &self.sources {
+            let record = &source.record;
+            let is_unknown = self.waits_for_database() && !record.is_exclusive && !record.is_group;
+            let Some(reader) = source.reader(&sessions.readers).filter(|_| is_unknown) else {
+                continue;
+            };
+            for route in &self.routes {
+                let is_own = !record.is_retired() && route.spec.source == record.session;
+                if !is_own && record.is_at(&route.source.servers) {
+                    let from: Arc<dyn Source> = reader.clone();
+                    possible.push((from, route.spec.name.clone()));
+                }
+            }
+        }
+        possible
+    }
+
     /// Gives the runtime the handovers, which it has to apply.
     pub(crate) fn route(&self, sessions: &Sessions, runtime: &mut Runtime) {
         let mut handovers = Vec::new();
@@ -421,6 +443,7 @@ impl Handovers {
         runtime.set_handovers(HandoverPlan {
             handovers,
             is_incomplete: self.waits_for_database(),
+            possible: self.possible_handovers(sessions),
         });
     }
 

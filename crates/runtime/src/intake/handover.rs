@@ -84,6 +84,9 @@ pub struct HandoverPlan {
     pub handovers: Vec<Handover>,
     /// There may be more. So a message that no route takes waits, if its source would keep it.
     pub is_incomplete: bool,
+    /// Sources, each with a route that it may have served earlier. While the plan is incomplete, the
+    /// messages that this route takes wait in the same way.
+    pub possible: Vec<(Arc<dyn Source>, Name)>,
 }
 
 /// The handovers in which one source takes part, each with the route of its binding.
@@ -92,6 +95,8 @@ pub(crate) struct SourceHandovers {
     outgoing: Vec<(Handover, RouteSpec, Arc<RunningBinding>)>,
     incoming: Vec<(Handover, RouteSpec)>,
     pub(super) keeps_unrouted: bool,
+    /// The routes of other sessions that may have moved there from this source.
+    possible: Vec<RouteSpec>,
 }
 
 impl SourceHandovers {
@@ -105,6 +110,12 @@ impl SourceHandovers {
             keeps_unrouted: plan.is_incomplete && source.redelivers(),
             ..Self::default()
         };
+        for (from, route) in &plan.possible {
+            if own.keeps_unrouted && Arc::ptr_eq(from, source) {
+                let found = topology.routes.iter().find(|it| it.name == *route);
+                own.possible.extend(found.cloned());
+            }
+        }
         for handover in &plan.handovers {
             let mut routes = topology.routes.iter();
             let route = routes.find(|route| route.name == handover.to.route);
@@ -125,6 +136,17 @@ impl SourceHandovers {
     pub(super) fn holds_back(&self, topic: &Topic) -> bool {
         let mut incoming = self.incoming.iter();
         incoming.any(|(handover, route)| handover.moves(route, topic))
+    }
+
+    /// Whether a route of another session may need a message from this source, and would not get it.
+    pub(super) fn may_be_owed(&self, topic: &Topic) -> bool {
+        let gets_it = |route: &RouteSpec| {
+            self.outgoing.iter().any(|(handover, known, _)| {
+                known.name == route.name && handover.moves(known, topic)
+            })
+        };
+        let mut possible = self.possible.iter();
+        possible.any(|route| route.matches(topic) && !gets_it(route))
     }
 
     /// Adds the bindings that get a message under the earlier routing.

@@ -22,6 +22,8 @@ const REPEATS: usize = 20;
 const OVERLAP: Duration = Duration::from_secs(5);
 /// How long the bridge may need to record its filters after the database has returned.
 const RECORD_RETRY: Duration = Duration::from_secs(20);
+/// How long a process may need from its start until it has recorded its configuration.
+const START: Duration = Duration::from_millis(100);
 
 /// What the stores of all replicas have for one receiver at the end.
 #[derive(Debug, Default)]
@@ -302,13 +304,25 @@ impl ReceiverJudge<'_> {
             .count()
     }
 
+    /// Like [`Self::is_forgotten`], for the first process that starts with the version that the plan
+    /// rolls out at `at`. The database may have gone away since the end of the process before it.
+    fn is_start_forgotten(&self, at: Duration) -> bool {
+        let faults = self.plan.faults.iter();
+        let changes = faults.filter(|fault| matches!(fault.trouble, Trouble::Change(_)));
+        changes.enumerate().any(|(index, fault)| {
+            let given = self.bridges.iter().map(|one| one.configured()[index + 1]);
+            let started = given.min().map(|given| given + fault.lasts + START);
+            fault.at == at && started.is_some_and(|started| self.is_forgotten(started))
+        })
+    }
+
     /// Whether a `renamed_from` has left the file before it could be recorded. The old binding then
     /// counts as removed.
     fn has_unrecorded_rename(&self) -> bool {
         let mut rollouts = self.plan.rollouts().zip(self.plan.rollouts().skip(1));
         rollouts.any(|((at, rollout), (next, _))| {
             matches!(rollout.edit, Edit::RenameBinding(how) if how.declared)
-                && self.is_forgotten(self.times.begun + at)
+                && (self.is_forgotten(self.times.begun + at) || self.is_start_forgotten(at))
                 && self.plan.faults.iter().any(|fault| {
                     matches!(fault.trouble, Trouble::DatabaseAway(_))
                         && (fault.at..fault.at + fault.lasts + RECORD_RETRY).contains(&next)
@@ -439,6 +453,29 @@ impl ReceiverJudge<'_> {
         })
     }
 
+    /// Whether the topic moved to another client id, and the old session held this message back until
+    /// the database returned, because its process had started without the record.
+    fn waited_for_the_record(&self, topic: &str, number: u64, arrived: Instant) -> bool {
+        let client_id = |layout: &Layout| {
+            let route = &layout.routes[layout.route_for(self.receiver, topic)?];
+            Some(layout.sessions[route.source].client_id.clone())
+        };
+        let moves = self.layouts.windows(2).zip(self.plan.rollouts());
+        let mut moves = moves.filter(|(pair, _)| client_id(&pair[0]) != client_id(&pair[1]));
+        let left = self.source.released.get(&number);
+        let left = left.map_or(arrived, |left| arrived.min(*left));
+        moves.next().is_some_and(|(_, (moved, _))| {
+            self.plan.faults.iter().any(|fault| {
+                let end = fault.at + fault.lasts;
+                let mut ends = self.bridges.iter().flat_map(Bridge::ends);
+                matches!(fault.trouble, Trouble::DatabaseAway(_))
+                    && moved <= end + SOON
+                    && self.times.begun + end <= left
+                    && ends.any(|ended| *ended <= self.times.begun + end)
+            })
+        })
+    }
+
     /// I08: the messages of a topic arrive in order. Only the first arrival of each one counts.
     /// A receiver that newly takes a topic may get its retained value and its backlog late.
     fn order_holds(&mut self) {
@@ -451,6 +488,7 @@ impl ReceiverJudge<'_> {
             (number < *newest
                 && self.owed(topic).contains(&number)
                 && !self.changed_hands(number, arrival.at)
+                && !self.waited_for_the_record(topic, number, arrival.at)
                 && !self.old_session_was_away(topic, number, arrival.at))
             .then(|| format!("{number} arrived after {newest} at {}", arrival.topic))
         });
