@@ -197,6 +197,7 @@ impl ControlShared {
         let store = Arc::new(BindingQueues {
             store,
             names: topology.names.clone(),
+            sends_since: std::sync::Mutex::default(),
         });
         Arc::new(Self {
             queues: store.clone(),

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
 use bridge_core::{
@@ -19,6 +19,8 @@ use futures_util::future::{join_all, try_join_all};
 const MARGIN: Duration = Duration::from_secs(2);
 /// How long the earlier routes may still get messages after a change has begun.
 const CHANGE_TIME: Duration = Duration::from_secs(10);
+/// How long another process may still run with the earlier routes.
+const ROLLOUT_TIME: Duration = Duration::from_secs(3600);
 
 /// The names under which the store has the messages of each binding. It only contains the bindings
 /// that have other names than their own.
@@ -44,6 +46,8 @@ pub(crate) struct SharedNames(Arc<RwLock<Arc<QueueNames>>>);
 pub(crate) struct BindingQueues {
     pub(crate) store: Arc<dyn Store>,
     pub(crate) names: SharedNames,
+    /// Since when this process sends the messages of each binding that has predecessors.
+    pub(crate) sends_since: Mutex<BTreeMap<BindingKey, Timestamp>>,
 }
 
 // === impl QueueNames ===
@@ -139,26 +143,47 @@ impl BindingQueues {
     ) -> Option<(BindingKey, Timestamp)> {
         let names = self.names.current();
         let predecessors = names.predecessors.get(binding)?.iter();
+        let taken_over = self.taken_over(binding, clock.wall());
         let barriers = predecessors.filter_map(|(other, changed)| {
-            // Messages that were received just before the change may get the new routes.
             let margin = u64::try_from(MARGIN.as_millis()).unwrap_or_default();
-            let earliest = Timestamp::from_millis(changed.as_millis().saturating_sub(margin));
-            if (*changed..changed.after(MARGIN)).contains(&clock.wall()) {
-                return Some((other.clone(), earliest));
-            }
+            let before =
+                |at: Timestamp| Timestamp::from_millis(at.as_millis().saturating_sub(margin));
+            // Messages that were received just before the change may get the new routes.
+            let is_recent = (*changed..changed.after(MARGIN)).contains(&clock.wall());
+            let recent = is_recent.then(|| before(*changed));
             let oldest = self.usage(other).oldest;
             // A replica with another file may have filled a superseded queue at any time.
             let is_superseded = names.superseded.contains(other);
-            let oldest = oldest.filter(|at| is_superseded || *at < changed.after(CHANGE_TIME))?;
-            let barrier = if names.succeeds(other, binding) {
-                // The bindings wait for each other. The one with the oldest message may send it.
-                oldest.after(Duration::from_millis(1))
-            } else {
-                earliest.after(oldest.since(*changed))
-            };
-            Some((other.clone(), barrier.max(earliest)))
+            // The process that had the queue before this one may have had the old file.
+            let inherited = taken_over.after(MARGIN).min(changed.after(ROLLOUT_TIME));
+            let end = inherited.max(changed.after(CHANGE_TIME));
+            let oldest = oldest.filter(|at| is_superseded || *at < end);
+            // `changed` is only the last time. This binding may have got the topics long before, from
+            // an earlier change or because this replica was the first to apply it.
+            let queued = oldest.map(|oldest| {
+                if names.succeeds(other, binding) {
+                    // The bindings wait for each other. The one with the oldest message may send it.
+                    oldest.after(Duration::from_millis(1))
+                } else {
+                    before(oldest)
+                }
+            });
+            Some((other.clone(), recent.into_iter().chain(queued).min()?))
         });
         barriers.min_by_key(|(_, barrier)| *barrier)
+    }
+
+    /// Another process may have stored the messages that were received before the returned time.
+    fn taken_over(&self, binding: &BindingKey, now: Timestamp) -> Timestamp {
+        let sends = self.sends(binding);
+        let since = self.sends_since.lock();
+        let mut since = since.unwrap_or_else(PoisonError::into_inner);
+        if sends {
+            *since.entry(binding.clone()).or_insert(now)
+        } else {
+            since.remove(binding);
+            now
+        }
     }
 
     fn any(&self, binding: &BindingKey, test: impl FnMut(&BindingKey) -> bool) -> bool {

@@ -96,6 +96,12 @@ impl Lane {
         }
     }
 
+    /// Makes the writes of the messages that are in memory now due.
+    pub(crate) fn write_arrivals(&mut self) {
+        let number = self.entries.next_number();
+        self.writer.write_through(number);
+    }
+
     pub(super) fn is_write_due(&self, entry: &LaneEntry) -> bool {
         self.write_at(entry).is_some_and(|at| at <= self.now())
     }

@@ -93,6 +93,7 @@ impl Runtime {
             .filter(|name| !topology.sources.contains_key(*name))
             .collect();
         self.overview.topology.set(topology);
+        self.store_at_predecessors();
         self.update_restorers(&before);
         for name in gone {
             self.overview.metrics.forget_source(name);
@@ -161,6 +162,21 @@ impl Runtime {
         if topology.removed.len() > count {
             topology.removed.retain(|binding| !binding.has_ended());
             self.overview.topology.set(topology);
+        }
+    }
+
+    /// A binding that waits for another one stores its messages at once. So the other one has to store
+    /// the older ones too. After a kill, the source would deliver them again behind the newer ones (I08).
+    fn store_at_predecessors(&self) {
+        let topology = self.overview.topology.current();
+        let names = self.overview.topology.names.current();
+        for binding in topology.bindings.values().chain(&topology.removed) {
+            let key = binding.key();
+            let mut predecessors = names.predecessors.values().flatten();
+            if predecessors.any(|(other, _)| other == names.present(&key)) {
+                binding.lane().write_arrivals();
+                binding.wake.notify_one();
+            }
         }
     }
 

@@ -20,6 +20,10 @@ use crate::world::Surroundings;
 const REPEATS: usize = 20;
 /// How long a handover may take if the source has no backlog.
 const OVERLAP: Duration = Duration::from_secs(5);
+/// A new session waits 5 s for an old one that delivers. The source sees a little less of this time.
+const LONG_BACKLOG: Duration = Duration::from_secs(4);
+/// The longest pause of a session that delivers a backlog.
+const BACKLOG_PAUSE: Duration = Duration::from_secs(1);
 /// How long the bridge may need to record its filters after the database has returned.
 const RECORD_RETRY: Duration = Duration::from_secs(20);
 /// How long a process may need from its start until it has recorded its configuration.
@@ -476,6 +480,30 @@ impl ReceiverJudge<'_> {
         })
     }
 
+    /// Whether the topic moved to another client id, and the source then delivered for so long while
+    /// this message waited there that the new session had to go on, or the broker would drop messages.
+    fn old_backlog_was_long(&self, topic: &str, number: u64, arrived: Instant) -> bool {
+        let reader = |layout: &Layout| {
+            let index = layout.route_for(self.receiver, topic)?;
+            let session = &layout.sessions[layout.routes[index].source];
+            Some(session.client_id.clone())
+        };
+        let mut changes = self.layouts.windows(2).zip(self.plan.rollouts());
+        let moved = changes.find(|(pair, _)| reader(&pair[0]) != reader(&pair[1]));
+        let published = self.published(topic).find(|one| one.0 == number);
+        let (Some((_, (moved, _))), Some((_, published, _))) = (moved, published) else {
+            return false;
+        };
+        let own = self.source.sent.get(&number).into_iter().flatten();
+        let received = own.copied().filter(|at| *at <= arrived).max();
+        let waited = published.max(self.times.begun + moved)..=received.unwrap_or(published);
+        let sent = self.source.sent.values().flatten().copied();
+        let mut sent: Vec<_> = sent.filter(|at| waited.contains(at)).collect();
+        sent.sort_unstable();
+        sent.chunk_by(|a, b| *b - *a <= BACKLOG_PAUSE)
+            .any(|run| run[run.len() - 1] - run[0] >= LONG_BACKLOG)
+    }
+
     /// I08: the messages of a topic arrive in order. Only the first arrival of each one counts.
     /// A receiver that newly takes a topic may get its retained value and its backlog late.
     fn order_holds(&mut self) {
@@ -488,6 +516,7 @@ impl ReceiverJudge<'_> {
             (number < *newest
                 && self.owed(topic).contains(&number)
                 && !self.changed_hands(number, arrival.at)
+                && !self.old_backlog_was_long(topic, number, arrival.at)
                 && !self.waited_for_the_record(topic, number, arrival.at)
                 && !self.old_session_was_away(topic, number, arrival.at))
             .then(|| format!("{number} arrived after {newest} at {}", arrival.topic))
