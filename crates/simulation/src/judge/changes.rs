@@ -226,6 +226,28 @@ impl ReceiverJudge<'_> {
             })
     }
 
+    /// Like [`Self::drain_has_no_session`], for a session that has got another name since the removal.
+    fn drain_session_was_renamed(&self) -> bool {
+        let last = &self.layouts[self.layouts.len() - 1];
+        let former_name = |route: usize| {
+            self.layouts.iter().rev().find_map(|layout| {
+                let mut bindings = layout.routes.get(route)?.present();
+                let binding = bindings.find(|one| one.receiver == self.receiver)?;
+                Some(layout.sessions[binding.sink].name.now.clone())
+            })
+        };
+        let has_ended = self.bridges.iter().any(|one| !one.ends().is_empty());
+        (has_ended || self.plan.pair)
+            && last.routes.iter().enumerate().any(|(index, route)| {
+                route.bindings.iter().any(|one| {
+                    (one.receiver, one.on_removed) == (self.receiver, OnRemoved::Drain)
+                        && one.is_removed
+                        && former_name(index)
+                            .is_some_and(|it| it != last.sessions[one.sink].name.now)
+                })
+            })
+    }
+
     /// I33: a message that the old and the new configuration take arrives, or is still stored.
     fn nothing_is_lost(&mut self, leftover: &Leftover) {
         let owed = TOPICS.iter().flat_map(|topic| self.owed(topic));
@@ -254,6 +276,7 @@ impl ReceiverJudge<'_> {
         let silent: Vec<_> = waiting.keys().filter(|one| !waiting[one]).collect();
         let may_wait = self.was_removed(OnRemoved::Keep, true)
             || self.drain_has_no_session()
+            || self.drain_session_was_renamed()
             || self.has_unrecorded_rename()
             || self.has_two_journals();
         if !silent.is_empty() {
@@ -288,13 +311,13 @@ impl ReceiverJudge<'_> {
         }
     }
 
-    /// Whether the database was away at this time, and a process has ended before it could record
-    /// what it did then.
+    /// Whether the database or the lease was away at this time, and a process has ended before it could
+    /// record what it did then.
     fn is_forgotten(&self, at: Instant) -> bool {
         self.plan.faults.iter().any(|fault| {
             let begun = self.times.begun + fault.at;
             let mut ends = self.bridges.iter().flat_map(Bridge::ends);
-            matches!(fault.trouble, Trouble::DatabaseAway(_))
+            matches!(fault.trouble, Trouble::DatabaseAway(_) | Trouble::LeaseAway)
                 && begun <= at
                 && ends.any(|end| (at..begun + fault.lasts + RECORD_RETRY).contains(end))
         })
@@ -504,6 +527,39 @@ impl ReceiverJudge<'_> {
             .any(|run| run[run.len() - 1] - run[0] >= LONG_BACKLOG)
     }
 
+    /// Whether this message may have waited in the kept queue of a removed binding while another route
+    /// had its topic, and has arrived after the return of that binding.
+    fn was_kept(&self, topic: &str, number: u64, arrived: Instant) -> bool {
+        let Some(received) = self.source.sent.get(&number).map(|times| times[0]) else {
+            return false;
+        };
+        let route_for = |layout: &Layout| layout.route_for(self.receiver, topic);
+        let is_kept = |layout: &Layout, route: usize| {
+            layout.routes[route].bindings.iter().any(|one| {
+                let session = &layout.sessions[one.sink];
+                let has_session = layout.present_sessions().any(|present| present == session);
+                let stays = one.on_removed == OnRemoved::Keep
+                    || (one.on_removed == OnRemoved::Drain && !has_session);
+                one.is_removed && one.receiver == self.receiver && stays
+            })
+        };
+        // Each version with the time at which the next one begins.
+        let mut versions = self.layouts.iter().zip(self.plan.rollouts()).enumerate();
+        versions.any(|(version, (layout, (next, _)))| {
+            let earlier = self.layouts[..version].iter().enumerate();
+            let earlier = earlier.filter(|(index, _)| Some(received) <= self.left_by(*index));
+            let mut routes = earlier.filter_map(|(_, one)| route_for(one));
+            self.times.begun + next <= arrived
+                && route_for(layout).is_some()
+                && routes.any(|route| is_kept(layout, route))
+        })
+    }
+
+    /// When no process receives messages with this version any more, which must not be the last one.
+    fn left_by(&self, version: usize) -> Option<Instant> {
+        self.rolled_out(version + 1).map(|at| at + OVERLAP)
+    }
+
     /// I08: the messages of a topic arrive in order. Only the first arrival of each one counts.
     /// A receiver that newly takes a topic may get its retained value and its backlog late.
     fn order_holds(&mut self) {
@@ -516,6 +572,7 @@ impl ReceiverJudge<'_> {
             (number < *newest
                 && self.owed(topic).contains(&number)
                 && !self.changed_hands(number, arrival.at)
+                && !self.was_kept(topic, number, arrival.at)
                 && !self.old_backlog_was_long(topic, number, arrival.at)
                 && !self.waited_for_the_record(topic, number, arrival.at)
                 && !self.old_session_was_away(topic, number, arrival.at))
@@ -564,6 +621,11 @@ impl ReceiverJudge<'_> {
                 && there.is_some_and(|old| self.changed_hands(old, Instant::now()));
             let values = there.zip(newest);
             let is_cut_off = |values| self.repeats_were_cut_off(topic, values, leftover);
+            let is_unknown = is_unknown
+                || there.is_some_and(|old| {
+                    let mut arrivals = self.arrivals.iter().filter(|one| one.number == Some(old));
+                    arrivals.any(|one| self.was_kept(topic, old, one.at))
+                });
             if there != newest && !values.is_some_and(is_cut_off) && !is_unknown {
                 let seen = format!("{topic} retains {there:?}, but {newest:?} is the newest");
                 self.find("I08", seen);
