@@ -19,7 +19,7 @@ use crate::timeline::{KnownTimelines, TimelineReporter};
 
 /// How often each of several hosts is asked for its timeline.
 const MONITOR_INTERVAL: Duration = Duration::from_secs(1);
-/// How often a host is asked that has refused to tell it.
+/// How often a host is asked again if it has refused to tell its timeline.
 const REFUSED_MONITOR_INTERVAL: Duration = Duration::from_secs(600);
 /// How long a host may take to tell its timeline.
 const MONITOR_TIMEOUT: Duration = Duration::from_secs(5);

@@ -54,7 +54,7 @@ pub struct AppliedBinding {
     is_merged: bool,
     /// The bindings from which it has taken topics, each with the time of that change.
     predecessors: BTreeMap<String, u64>,
-    /// What it needs when it is removed. With `None`, its messages are kept.
+    /// The settings for its removal. With `None`, its messages are kept.
     #[serde(deserialize_with = "removal::or_none")]
     removal: Option<RemovalSettings>,
     /// The former name that the configuration gives.
@@ -172,7 +172,7 @@ impl AppliedConfig {
             successor
                 .predecessors
                 .insert(predecessor.clone(), next.applied_at);
-            // Both configurations take these messages, so `on_removed` is not about them (I33).
+            // Both configurations take these messages, so `on_removed` does not apply (I33).
             let destination = successor.destination.clone();
             if let Some(old) = next.bindings.get_mut(&predecessor)
                 && old.is_removed
@@ -231,8 +231,8 @@ impl AppliedConfig {
         }
     }
 
-    /// Adds the predecessors of a change from `before` to `after` at one replica. It has filled its
-    /// queues by its own file until now, also if another replica has recorded the change earlier.
+    /// Adds the predecessors of a change from `before` to `after` at this replica. The replica has
+    /// filled its queues by its old file until now, also if another replica has recorded the change earlier.
     fn with_order_of(mut self, before: &Self, after: &Self) -> Self {
         let has_returned = |key: &String| {
             before

@@ -158,8 +158,8 @@ impl BindingQueues {
             let inherited = taken_over.after(MARGIN).min(changed.after(ROLLOUT_TIME));
             let end = inherited.max(changed.after(CHANGE_TIME));
             let oldest = oldest.filter(|at| is_superseded || *at < end);
-            // `changed` is only the last time. This binding may have got the topics long before, from
-            // an earlier change or because this replica was the first to apply it.
+            // The barrier follows `oldest`, because this binding may have got the topics long before
+            // `changed`: from an earlier change, or because this replica applied the change first.
             let queued = oldest.map(|oldest| {
                 if names.succeeds(other, binding) {
                     // The bindings wait for each other. The one with the oldest message may send it.

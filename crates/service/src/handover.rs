@@ -261,7 +261,7 @@ impl Handovers {
         // The other records already have the present routing, so they do not say what was before.
         self.compare(config, first);
         for source in &mut self.sources {
-            // Nobody has waited for these messages.
+            // The new sessions have not waited for the messages of the stored routing.
             if absorbed.iter().any(|it| it.is_same(&source.record)) {
                 source.record.stop_waiting();
             }

@@ -30,7 +30,7 @@ const RIGHTS: [(&str, TableRights); 12] = [
     ("bridge_retained", ALL),
     ("bridge_state", ALL),
 ];
-/// What a replica needs later: to adopt the queues of another one, and for the trail.
+/// The rights that a replica needs to adopt the queues of another replica, and for the trail.
 const LATER_RIGHTS: [(&str, TableRights); 4] = [
     ("bridge_lease", ALL),
     ("bridge_trail", ALL),

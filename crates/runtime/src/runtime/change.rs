@@ -111,7 +111,7 @@ impl Runtime {
         }
     }
 
-    /// Another replica may have read the sources of these routes. Tsuccessor messages that are only in
+    /// Another replica may have read the sources of these routes. Their messages that are only in
     /// memory are left to the source, so that they do not arrive again behind newer ones.
     pub fn leave_unstored(&self, routes: &BTreeSet<Name>) {
         for (key, binding) in &self.overview.topology.current().bindings {

@@ -8,7 +8,7 @@
 //! | restoring | | fetch the retained values, if they have stopped waiting | the values have arrived |
 //!
 //! A broker drops messages if a session holds them back for long (I31). Because of the first stage, the
-//! next two take only moments. Each wait also has a limit.
+//! next two take only moments. The time for which a session holds back messages also has a limit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,15 +26,15 @@ use super::record::{HandoverStage, HandoverTarget, SourceRecord};
 
 /// How long the new sessions wait for an old session that is not connected.
 const DOWN_LIMIT: Duration = Duration::from_secs(2);
-/// How long they wait with their subscriptions while the old session delivers. That costs no message.
+/// How long the new sessions wait before they subscribe, while the old session delivers.
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(300);
-/// How long they hold back messages while the old session delivers.
+/// How long the new sessions hold back messages while the old session delivers.
 const DRAIN_LIMIT: Duration = Duration::from_secs(5);
-/// How long they hold back messages while something blocks the old session that would not block them.
+/// How long the new sessions hold back messages while only the old session is blocked.
 const BLOCKED_LIMIT: Duration = Duration::from_millis(500);
-/// How long they hold back messages that their bindings could not take anyway.
+/// How long the new sessions hold back messages that their bindings could not take anyway.
 const NO_ROOM_LIMIT: Duration = Duration::from_secs(60);
-/// It is a condition if they hold back messages for this long.
+/// A session that holds back messages for this long is reported as a condition.
 const REPORT_AFTER: Duration = Duration::from_secs(2);
 /// The delay before an interrupted fetch of retained values is repeated.
 const FETCH_RETRY: Duration = Duration::from_secs(1);
@@ -151,7 +151,7 @@ impl HandoverProgress {
 }
 
 /// Whether the old session has to keep its subscriptions because a new one is not recorded. After
-/// another change, nobody would know that the broker has messages for that one (I33).
+/// another change, the bridge would not know that the broker has messages for the new session (I33).
 fn awaits_record(
     record: &SourceRecord,
     targets: &[HandoverTarget],

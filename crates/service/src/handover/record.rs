@@ -222,8 +222,8 @@ impl SourceRecord {
         self.is_group || self.expiry.is_some() || !(self.earlier.is_empty() || self.is_retired())
     }
 
-    /// The record after a change, and its targets. `present` is the session in the new configuration, if routes read
-    /// from it there, and `before` has all records from before the change.
+    /// The record after a change, and its targets. `present` is the session in the new
+    /// configuration, if routes read from it there. `before` has all records from before the change.
     pub(super) fn changed(
         &self,
         present: Option<Self>,
