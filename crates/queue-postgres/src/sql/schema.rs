@@ -30,9 +30,8 @@ const RIGHTS: [(&str, TableRights); 12] = [
     ("bridge_retained", ALL),
     ("bridge_state", ALL),
 ];
-/// The rights that a replica needs to adopt the queues of another replica, and for the trail.
-const LATER_RIGHTS: [(&str, TableRights); 4] = [
-    ("bridge_lease", ALL),
+/// The rights for the trail. A replica starts without them.
+const TRAIL_RIGHTS: [(&str, TableRights); 3] = [
     ("bridge_trail", ALL),
     ("bridge_trail_block", ALL),
     ("bridge_trail_segment", ALL),
@@ -50,7 +49,7 @@ impl Prepare for SchemaSetup {
 /// Checks the rights of a replica and the version of the tables. Changes nothing.
 pub(super) async fn check(client: &Connection) -> Result<(), ConnectError> {
     client.check_rights(&RIGHTS, true).await?;
-    client.check_rights(&LATER_RIGHTS, true).await?;
+    client.check_rights(&TRAIL_RIGHTS, true).await?;
     if client.has_table("bridge_schema").await? {
         check_version(version(client).await?)?;
     }

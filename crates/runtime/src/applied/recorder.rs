@@ -36,6 +36,8 @@ struct KnownRecord {
     /// That document, reconciled with `wanted`.
     applied: Arc<AppliedConfig>,
     is_unsaved: bool,
+    /// The store has been asked before.
+    was_asked: bool,
 }
 
 impl ConfigRecorder {
@@ -129,8 +131,8 @@ impl ConfigRecorder {
         edit: &(dyn Fn(&mut AppliedConfig) + Sync),
     ) -> Result<(), StoreError> {
         let name = AppliedConfig::DOCUMENT;
-        let is_start = known.stored.is_none() && known.wanted.is_some();
-        let after = if is_start && !self.is_shared() {
+        let is_first = !std::mem::replace(&mut known.was_asked, true);
+        let after = if is_first && !self.is_shared() {
             FIRST_READ_TIMEOUT
         } else {
             STORE_TIMEOUT

@@ -65,6 +65,8 @@ pub(super) struct HandoverProgress {
     waited: f64,
     /// For how long they have held back messages.
     held_back: Duration,
+    /// For how long a new session has been missing in the stored record.
+    unrecorded: Duration,
     /// The targets that had their subscriptions when `task` began.
     granted: Vec<BindingKey>,
 }
@@ -73,6 +75,11 @@ impl HandoverProgress {
     /// Whether the new sessions have held back messages for so long that an operator has to know.
     pub(super) fn is_slow(&self) -> bool {
         self.held_back >= REPORT_AFTER
+    }
+
+    /// Whether the handover has waited for the store for so long that an operator has to know.
+    pub(super) fn awaits_store(&self) -> bool {
+        self.unrecorded >= REPORT_AFTER
     }
 
     /// Moves on as far as possible, and returns whether the handover is complete. The caller applies a
@@ -94,6 +101,11 @@ impl HandoverProgress {
             self.held_back += context.elapsed;
         }
         let awaits_record = awaits_record(record, targets, context);
+        self.unrecorded = if awaits_record {
+            self.unrecorded + context.elapsed
+        } else {
+            Duration::ZERO
+        };
         let await_backlog = || {
             let reader = reader.clone();
             (context.spawn)(async move { reader.backlog_settled().await }.boxed())

@@ -135,7 +135,8 @@ impl TrackedSource {
         let state = |it: &Self| {
             let record = &it.record;
             let handover = (record.stage, record.is_awaited(), it.targets.len());
-            (handover, record.unreachable_since, it.progress.is_slow())
+            let waits = (it.progress.is_slow(), it.progress.awaits_store());
+            (handover, record.unreachable_since, waits)
         };
         let (before, reader) = (state(self), self.reader(context.readers).cloned());
         let record = &mut self.record;
@@ -178,7 +179,17 @@ impl TrackedSource {
             let symptom = Symptom::new(ConditionType::SourceHeldUp, summary);
             symptom.because(cause).of_session(session)
         });
-        held_up.chain(self.left_behind())
+        let unrecorded = (self.hands_over() && self.progress.awaits_store()).then(|| {
+            let summary = format!(
+                "the handover from the client id {} waits",
+                self.record.client_id
+            );
+            Symptom::new(ConditionType::StoreFailing, summary).because(
+                "the record of the new session cannot be saved, so messages may arrive twice; the \
+                 log has the error as routing_not_remembered",
+            )
+        });
+        held_up.chain(unrecorded).chain(self.left_behind())
     }
 
     fn left_behind(&self) -> Option<Symptom> {

@@ -538,6 +538,50 @@ async fn i33_a_start_without_the_database_drops_nothing_of_a_route_that_has_move
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_without_the_database_a_moved_route_keeps_the_messages_that_another_route_takes_too() {
+    let mut server = Postgres::start().await;
+    let same = ("same", "session: a, topics: [t/#]");
+    let top = shared_queue(&server);
+    let mut plant = Plant::start(large_broker().await, "protocol: 5", &top, AT_FIRST).await;
+    plant.stop().await;
+    server.stop().await;
+    plant.send(200).await;
+    plant.write((&[A, B], &[ON_B, same]));
+    // Only `r` publishes to the collector.
+    let path = plant.installation.config_path();
+    let yaml = fs::read_to_string(&path).unwrap();
+    let (head, tail) = yaml.rsplit_once("session: cloud").unwrap();
+    fs::write(path, format!("{head}session: cloud, add_prefix: x/{tail}")).unwrap();
+    plant.bridge.relaunch();
+    wait_until("both sessions connect", TIMEOUT, || {
+        let log = plant.source.log();
+        log.matches(" as a (").count() == 2 && log.contains(" as b (")
+    })
+    .await;
+    server.restart().await;
+    plant.collector.until(plant.sent, TIMEOUT).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i32_a_handover_that_cannot_be_recorded_is_a_condition_and_the_old_session_goes_on() {
+    let mut plant = Plant::start(large_broker().await, "protocol: 5", "", AT_FIRST).await;
+    let state = plant.installation.data_dir().join("state");
+    let aside = state.with_extension("aside");
+    fs::rename(&state, &aside).unwrap();
+    fs::write(&state, "").unwrap();
+    plant.reload((&[B], &[ON_B])).await;
+    plant
+        .until_logged("the handover from the client id a waits", 1)
+        .await;
+    plant.check("without the record").await;
+    assert_eq!(plant.logged(UNSUBSCRIBED), 0);
+    fs::remove_file(&state).unwrap();
+    fs::rename(aside, state).unwrap();
+    plant.until_handed_over().await;
+    plant.check("with the record").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i33_a_new_session_that_cannot_connect_costs_no_message_and_doubles_none_for_good() {
     let mut plant = Plant::start(large_broker().await, "protocol: 5", "", AT_FIRST).await;
     let down = ("c", "client_id: c, url: \"mqtt://127.0.0.1:1\"");
