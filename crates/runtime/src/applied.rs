@@ -111,7 +111,7 @@ impl AppliedConfig {
                 binding.is_merged |=
                     old.is_merged || present != key && self.bindings.contains_key(present);
                 binding.predecessors.extend(old.predecessors.clone());
-            } else if !old.is_removed || !old.queues.iter().all(|name| is_empty(name)) {
+            } else if !old.is_removed || self.is_needed(old, is_empty) {
                 let removed = AppliedBinding {
                     is_removed: true,
                     is_paused: false,
@@ -138,6 +138,16 @@ impl AppliedConfig {
             next.choose_queue(key, is_empty);
         }
         next
+    }
+
+    /// Whether a removed binding has messages, or would have to wait for older ones if it returned (I08).
+    fn is_needed(&self, removed: &AppliedBinding, is_empty: &dyn Fn(&str) -> bool) -> bool {
+        let has_messages = |it: &AppliedBinding| !it.queues.iter().all(|name| is_empty(name));
+        has_messages(removed)
+            || self.bindings.iter().any(|(key, other)| {
+                let mut names = other.queues.iter().chain([key]);
+                names.any(|name| removed.predecessors.contains_key(name)) && has_messages(other)
+            })
     }
 
     /// Notes in `next` which bindings take topics from another one to the same place, as in a split of

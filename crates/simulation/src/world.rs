@@ -81,7 +81,7 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     attend(&mut bridges, Instant::now() + BEFORE).await;
     let start = Instant::now();
     bridges.iter_mut().for_each(Bridge::count_writes_from_now);
-    tokio::join!(
+    let ((), (), happened) = tokio::join!(
         around.publish(plan, start),
         around.publish_back(plan, start),
         around.disturb(plan, start, &mut bridges)
@@ -102,7 +102,9 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     let quiet = if is_short { SHORT_QUIET } else { QUIET };
     attend(&mut bridges, Instant::now() + quiet).await;
     let mut findings = match &bridges[..] {
-        all if plan.changes.is_some() => judge::judge_changes(plan, all, &around, times).await,
+        all if plan.changes.is_some() => {
+            judge::judge_changes(plan, &happened, all, &around, times).await
+        }
         [bridge] => judge::judge(plan, bridge, &around, times).await,
         pair => judge::judge_pair(plan, pair, &around, times).await,
     };
@@ -209,14 +211,17 @@ impl Surroundings {
 
     /// Starts and ends every fault when it is due. Samples the metrics at the last message, and
     /// before a fault ends.
-    async fn disturb(&self, plan: &Plan, start: Instant, bridges: &mut [Bridge]) {
-        let turns = plan.faults.iter().flat_map(|fault| {
+    ///
+    /// Returns the faults with their real times: a stop or a kill delays everything behind it.
+    async fn disturb(&self, plan: &Plan, start: Instant, bridges: &mut [Bridge]) -> Vec<Fault> {
+        let mut happened = plan.faults.clone();
+        let turns = plan.faults.iter().enumerate().flat_map(|(index, fault)| {
             let Fault { at, lasts, .. } = fault;
             // A fault ends at the same instance at which it began.
             let instance = usize::try_from(at.subsec_millis()).unwrap_or(0) % bridges.len();
             [
-                (*at, Some((true, fault, instance))),
-                (*at + *lasts, Some((false, fault, instance))),
+                (*at, Some((true, index, instance))),
+                (*at + *lasts, Some((false, index, instance))),
             ]
         });
         let mut turns: Vec<_> = turns.collect();
@@ -224,11 +229,15 @@ impl Surroundings {
         turns.sort_by_key(|(at, ..)| *at);
         for (at, turn) in turns {
             attend(bridges, start + at).await;
-            let Some((begins, fault, instance)) = turn else {
+            let Some((begins, index, instance)) = turn else {
                 bridges.iter_mut().for_each(Bridge::sample);
                 continue;
             };
-            if !begins {
+            let (fault, real) = (&plan.faults[index], &mut happened[index]);
+            if begins {
+                real.at = start.elapsed();
+            } else {
+                real.lasts = start.elapsed().saturating_sub(real.at);
                 bridges[instance].sample();
             }
             if plan.unfenced && !begins && fault.trouble == Trouble::Halt {
@@ -242,6 +251,7 @@ impl Surroundings {
             }
             self.turn(trouble, begins, &mut bridges[instance]).await;
         }
+        happened
     }
 
     async fn turn(&self, trouble: &Trouble, begins: bool, bridge: &mut Bridge) {

@@ -503,6 +503,7 @@ async fn run(
             biased;
             () = session.run(side, cancel) => {}
             () = drain_cut_off => {}
+            () = known_filters.keep_adding(|| shared.state.get() == SourceState::Down) => {}
         }
         ended.cancel();
     };

@@ -205,6 +205,18 @@ impl SourceRecord {
         self.earlier.iter().any(|it| !it.is_late)
     }
 
+    /// Whether topics return to this session in `next`, while the broker may have older messages for it
+    /// than for the session that had them in between.
+    pub(super) fn is_overtaken_in(&self, next: &Self) -> bool {
+        let has = |record: &Self, old: &Feed| {
+            let mut feeds = record.feeds.iter();
+            feeds.any(|it| it.binding == old.binding && it.topics.covers(&old.topics))
+        };
+        let mut awaited = self.earlier.iter().filter(|it| !it.is_late);
+        self.stage != HandoverStage::CatchingUp
+            && awaited.any(|it| has(next, &it.feed) && !has(self, &it.feed))
+    }
+
     /// Lets the new sessions go on without waiting for this one.
     pub(super) fn stop_waiting(&mut self) {
         self.stage = self.stage.max(HandoverStage::Subscribing);

@@ -60,6 +60,15 @@ impl TrackedSource {
                  this session are still forwarded"
             );
         }
+        if self.record.is_overtaken_in(&new) {
+            warn!(
+                event = "handover_out_of_order",
+                session = %new.session,
+                client_id = new.client_id,
+                "a route returns to this session before its handover has finished: messages that the \
+                 broker still has for this session may be forwarded behind newer ones"
+            );
+        }
         // The targets or their connections may be others now.
         (self.record, self.targets, self.progress) = (new, targets, HandoverProgress::default());
         if self.record.is_group && self.hands_over() {

@@ -13,7 +13,9 @@ use tokio::time::Instant;
 use super::{Finding, SOON, Times, few};
 use crate::bridge::Bridge;
 use crate::broker::{Arrival, Record, matches, number_of};
-use crate::plan::{BINDINGS, DESTINATIONS, Edit, Layout, Plan, SOURCE, TOPICS, Trouble, stem};
+use crate::plan::{
+    BINDINGS, DESTINATIONS, Edit, Fault, Layout, Plan, SOURCE, TOPICS, Trouble, stem,
+};
 use crate::world::Surroundings;
 
 /// How many messages a change or a fault may repeat at a receiver, in addition to those in flight.
@@ -39,6 +41,8 @@ struct Leftover {
 
 struct ReceiverJudge<'a> {
     plan: &'a Plan,
+    /// The faults of the plan, with the times at which they really began and ended.
+    happened: &'a [Fault],
     layouts: &'a [Layout],
     bridges: &'a [Bridge],
     times: Times,
@@ -55,6 +59,7 @@ struct ReceiverJudge<'a> {
 /// Checks all receivers when the world has become quiet.
 pub async fn judge_changes(
     plan: &Plan,
+    happened: &[Fault],
     bridges: &[Bridge],
     around: &Surroundings,
     times: Times,
@@ -77,6 +82,7 @@ pub async fn judge_changes(
         around.brokers[SOURCE].with_record(|source| {
             let mut judge = ReceiverJudge {
                 plan,
+                happened,
                 layouts: &layouts,
                 bridges,
                 times,
@@ -314,7 +320,7 @@ impl ReceiverJudge<'_> {
     /// Whether the database or the lease was away at this time, and a process has ended before it could
     /// record what it did then.
     fn is_forgotten(&self, at: Instant) -> bool {
-        self.plan.faults.iter().any(|fault| {
+        self.happened.iter().any(|fault| {
             let begun = self.times.begun + fault.at;
             let mut ends = self.bridges.iter().flat_map(Bridge::ends);
             matches!(fault.trouble, Trouble::DatabaseAway(_) | Trouble::LeaseAway)
@@ -331,30 +337,36 @@ impl ReceiverJudge<'_> {
             .count()
     }
 
-    /// Like [`Self::is_forgotten`], for the first process that starts with the version that the plan
-    /// rolls out at `at`. The database may have gone away since the end of the process before it.
-    fn is_start_forgotten(&self, at: Duration) -> bool {
-        let faults = self.plan.faults.iter();
-        let changes = faults.filter(|fault| matches!(fault.trouble, Trouble::Change(_)));
-        changes.enumerate().any(|(index, fault)| {
-            let given = self.bridges.iter().map(|one| one.configured()[index + 1]);
-            let started = given.min().map(|given| given + fault.lasts + START);
-            fault.at == at && started.is_some_and(|started| self.is_forgotten(started))
+    /// Whether a rename could not be recorded before the file lost what shows it: its `renamed_from`,
+    /// or the destination by which it is recognised. The old binding then counts as removed.
+    fn has_unrecorded_rename(&self) -> bool {
+        let changes = self.happened.iter().filter_map(|one| match one.trouble {
+            Trouble::Change(rollout) => Some((one, rollout.edit)),
+            _ => None,
+        });
+        changes.clone().enumerate().any(|(index, (change, edit))| {
+            let (Edit::RenameBinding(how) | Edit::RenameRoute(how)) = edit else {
+                return false;
+            };
+            let hiding = changes.clone().skip(index + 1).find(|(_, edit)| {
+                how.declared || matches!(edit, Edit::RenameBinding(next) if next.declared)
+            });
+            hiding.is_some_and(|(next, _)| self.is_unrecorded_at(change, next.at))
         })
     }
 
-    /// Whether a `renamed_from` has left the file before it could be recorded. The old binding then
-    /// counts as removed.
-    fn has_unrecorded_rename(&self) -> bool {
-        let mut rollouts = self.plan.rollouts().zip(self.plan.rollouts().skip(1));
-        rollouts.any(|((at, rollout), (next, _))| {
-            matches!(rollout.edit, Edit::RenameBinding(how) if how.declared)
-                && (self.is_forgotten(self.times.begun + at) || self.is_start_forgotten(at))
-                && self.plan.faults.iter().any(|fault| {
-                    matches!(fault.trouble, Trouble::DatabaseAway(_))
-                        && (fault.at..fault.at + fault.lasts + RECORD_RETRY).contains(&next)
-                })
-        })
+    /// Whether no process may have been able to record a change until `next`.
+    fn is_unrecorded_at(&self, change: &Fault, next: Duration) -> bool {
+        // A process runs with the new file when the change ends, at the latest.
+        let given = self.times.begun + change.at;
+        let recorded = given + change.lasts + START;
+        let mut ends = self.bridges.iter().flat_map(Bridge::ends);
+        let had_no_time = ends.any(|end| (self.times.begun + next..=recorded).contains(end));
+        let is_still_away = self.happened.iter().any(|fault| {
+            matches!(fault.trouble, Trouble::DatabaseAway(_))
+                && (fault.at..fault.at + fault.lasts + RECORD_RETRY).contains(&next)
+        });
+        had_no_time || (is_still_away && (self.is_forgotten(given) || self.is_forgotten(recorded)))
     }
 
     /// I09: each change and each fault repeats only a few messages.
@@ -399,7 +411,7 @@ impl ReceiverJudge<'_> {
                 continue;
             };
             // Both sessions keep their subscriptions until the change is recorded.
-            for fault in &self.plan.faults {
+            for fault in self.happened {
                 let away = self.times.begun + fault.at;
                 if matches!(fault.trouble, Trouble::DatabaseAway(_) | Trouble::LeaseAway)
                     && Some(away) <= rolled_out
@@ -456,19 +468,24 @@ impl ReceiverJudge<'_> {
                 || self.plan.has(|trouble| *trouble == Trouble::LeaseAway))
     }
 
-    /// Whether the topic moved to another client id, and the old session could not be read while this
-    /// message waited in it. The new session waits only a short time for the old one, so that it
-    /// never stops for good.
-    fn old_session_was_away(&self, topic: &str, number: u64, arrived: Instant) -> bool {
+    /// When the plan gives the topic to another client id.
+    fn moves(&self, topic: &str) -> Vec<Duration> {
         let client_id = |layout: &Layout| {
             let route = &layout.routes[layout.route_for(self.receiver, topic)?];
             Some(layout.sessions[route.source].client_id.clone())
         };
-        let moves = self.layouts.windows(2).zip(self.plan.rollouts());
-        let mut moves = moves.filter(|(pair, _)| client_id(&pair[0]) != client_id(&pair[1]));
+        let changes = self.layouts.windows(2).zip(self.plan.rollouts());
+        let moves = changes.filter(|(pair, _)| client_id(&pair[0]) != client_id(&pair[1]));
+        moves.map(|(_, (at, _))| at).collect()
+    }
+
+    /// Whether the topic moved to another client id, and the old session could not be read while this
+    /// message waited in it. The new session waits only a short time for the old one, so that it
+    /// never stops for good.
+    fn old_session_was_away(&self, topic: &str, number: u64, arrived: Instant) -> bool {
         let received = self.source.sent.get(&number).and_then(|times| times.last());
         let received = received.map_or(arrived, |last| arrived.min(*last)) - self.times.begun;
-        moves.next().is_some_and(|(_, (moved, _))| {
+        self.moves(topic).first().is_some_and(|&moved| {
             self.plan.faults.iter().any(|fault| {
                 let is_outage = matches!(
                     fault.trouble,
@@ -483,15 +500,9 @@ impl ReceiverJudge<'_> {
     /// Whether the topic moved to another client id, and the old session held this message back until
     /// the database returned, because its process had started without the record.
     fn waited_for_the_record(&self, topic: &str, number: u64, arrived: Instant) -> bool {
-        let client_id = |layout: &Layout| {
-            let route = &layout.routes[layout.route_for(self.receiver, topic)?];
-            Some(layout.sessions[route.source].client_id.clone())
-        };
-        let moves = self.layouts.windows(2).zip(self.plan.rollouts());
-        let mut moves = moves.filter(|(pair, _)| client_id(&pair[0]) != client_id(&pair[1]));
         let left = self.source.released.get(&number);
         let left = left.map_or(arrived, |left| arrived.min(*left));
-        moves.next().is_some_and(|(_, (moved, _))| {
+        self.moves(topic).first().is_some_and(|&moved| {
             self.plan.faults.iter().any(|fault| {
                 let end = fault.at + fault.lasts;
                 let mut ends = self.bridges.iter().flat_map(Bridge::ends);
@@ -503,23 +514,28 @@ impl ReceiverJudge<'_> {
         })
     }
 
-    /// Whether the topic moved to another client id, and the source then delivered for so long while
-    /// this message waited there that the new session had to go on, or the broker would drop messages.
+    /// Whether the topic moved to another client id, and the backlog with this message outlasted the
+    /// handover: the topic moved again, or the source delivered for so long that the new session had to
+    /// go on, or the broker would drop messages.
     fn old_backlog_was_long(&self, topic: &str, number: u64, arrived: Instant) -> bool {
-        let reader = |layout: &Layout| {
-            let index = layout.route_for(self.receiver, topic)?;
-            let session = &layout.sessions[layout.routes[index].source];
-            Some(session.client_id.clone())
-        };
-        let mut changes = self.layouts.windows(2).zip(self.plan.rollouts());
-        let moved = changes.find(|(pair, _)| reader(&pair[0]) != reader(&pair[1]));
+        let moves = self.moves(topic).into_iter();
+        let moves: Vec<_> = moves.map(|at| self.times.begun + at).collect();
         let published = self.published(topic).find(|one| one.0 == number);
-        let (Some((_, (moved, _))), Some((_, published, _))) = (moved, published) else {
+        let (Some(&moved), Some((_, published, _))) = (moves.first(), published) else {
             return false;
         };
         let own = self.source.sent.get(&number).into_iter().flatten();
         let received = own.copied().filter(|at| *at <= arrived).max();
-        let waited = published.max(self.times.begun + moved)..=received.unwrap_or(published);
+        let is_older_than_subscription = |moved: Instant| {
+            let mut all = self.source.subscribed.iter();
+            !all.any(|(at, filter)| matches(filter, topic) && (moved..published).contains(at))
+        };
+        if moves.windows(2).any(|pair| {
+            published <= pair[1] && Some(pair[1]) <= received && is_older_than_subscription(pair[0])
+        }) {
+            return true;
+        }
+        let waited = published.max(moved)..=received.unwrap_or(published);
         let sent = self.source.sent.values().flatten().copied();
         let mut sent: Vec<_> = sent.filter(|at| waited.contains(at)).collect();
         sent.sort_unstable();
@@ -584,8 +600,8 @@ impl ReceiverJudge<'_> {
         }
     }
 
-    /// Whether `old` has arrived as a repeat, and a removal has kept the repeat of `newest` from
-    /// following it.
+    /// Whether `old` has arrived as a repeat or from an ended process, and a removal has kept the repeat
+    /// of `newest` from following it.
     fn repeats_were_cut_off(
         &self,
         topic: &str,
@@ -597,7 +613,8 @@ impl ReceiverJudge<'_> {
         let is_unrouted =
             last.route_for(self.receiver, topic).is_none() && !self.owed(topic).contains(&newest);
         let arrivals = self.arrivals.iter().filter(|one| one.number == Some(old));
-        arrivals.count() > 1 && (is_stored || is_unrouted)
+        (arrivals.count() > 1 || self.changed_hands(old, Instant::now()))
+            && (is_stored || is_unrouted)
     }
 
     /// I08: the destination retains the newest of the retained messages that have arrived.
@@ -616,8 +633,10 @@ impl ReceiverJudge<'_> {
             });
             let newest = arrived.last();
             let there = retained.get(&format!("{}/{topic}", self.receiver)).copied();
-            // Only replicas that share a queue know of each other's values.
-            let is_unknown = self.has_two_journals()
+            // Only replicas that share a queue know of each other's values, and only through the database.
+            let mut sent = self.arrivals.iter().filter(|one| one.number == newest);
+            let is_unrecorded = sent.all(|one| self.is_forgotten(one.at));
+            let is_unknown = (self.has_two_journals() || is_unrecorded)
                 && there.is_some_and(|old| self.changed_hands(old, Instant::now()));
             let values = there.zip(newest);
             let is_cut_off = |values| self.repeats_were_cut_off(topic, values, leftover);

@@ -20,6 +20,7 @@ use std::{fs, io};
 
 use bridge_core::{StateStore, StoreError};
 use bridge_transport_kit::SessionState;
+use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
@@ -38,6 +39,13 @@ const AT_STOP: &str = "at stop";
 pub(super) type FilterAudiences = BTreeMap<String, String>;
 type FiltersByBroker = BTreeMap<String, FilterAudiences>;
 
+/// What a write does with the filters that the record already has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Recorded {
+    Replace,
+    Keep,
+}
+
 /// The known filters of one session.
 #[derive(Debug)]
 pub(super) struct KnownFilters {
@@ -46,6 +54,8 @@ pub(super) struct KnownFilters {
     /// The name of the document.
     document: String,
     cache: Mutex<FilterCache>,
+    /// Wakes [`Self::keep_adding`].
+    changed: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -67,6 +77,7 @@ impl KnownFilters {
             config,
             state,
             cache: Mutex::default(),
+            changed: Notify::new(),
         }
     }
 
@@ -126,6 +137,31 @@ impl KnownFilters {
         pending::<()>().await;
     }
 
+    /// Adds unsaved filters to the record while no connection runs [`Self::retry`]. Never completes.
+    ///
+    /// A new connection or another replica may write at the same time. So this removes nothing, and
+    /// the changes still count as unsaved.
+    pub(super) async fn keep_adding(&self, is_down: impl Fn() -> bool) {
+        loop {
+            self.changed.notified().await;
+            loop {
+                sleep(RETRY_INTERVAL).await;
+                let (store, unsaved) = (&*self.state.own, self.unsaved());
+                if unsaved.values().all(BTreeMap::is_empty) {
+                    break;
+                }
+                if is_down() && self.write(store, &unsaved, Recorded::Keep).await {
+                    break;
+                }
+            }
+        }
+    }
+
+    fn unsaved(&self) -> FiltersByBroker {
+        let brokers = self.cache().unsaved.clone().into_iter();
+        brokers.map(|key| (key.clone(), self.at(&key))).collect()
+    }
+
     /// The entries of this session. Another session may have the same client id at other brokers.
     async fn read(&self, store: &dyn StateStore, limit: Duration) -> io::Result<FiltersByBroker> {
         let loaded = timeout(limit, store.load(&self.document)).await;
@@ -153,7 +189,8 @@ impl KnownFilters {
                 let ended = found
                     .keys()
                     .map(|key| (key.clone(), FilterAudiences::new()));
-                self.write(&**other, &ended.collect()).await;
+                self.write(&**other, &ended.collect(), Recorded::Replace)
+                    .await;
             }
         }
         let Some(path) = self
@@ -213,18 +250,23 @@ impl KnownFilters {
                 let mut cache = self.cache();
                 cache.unsaved.insert(broker.clone());
                 cache.by_broker.insert(broker, filters);
+                self.changed.notify_one();
             }
         }
-        let unsaved = self.cache().unsaved.clone().into_iter();
-        let unsaved: FiltersByBroker = unsaved.map(|key| (key.clone(), self.at(&key))).collect();
-        let is_saved = unsaved.is_empty() || self.write(&*self.state.own, &unsaved).await;
+        let (store, unsaved) = (&*self.state.own, self.unsaved());
+        let is_saved = unsaved.is_empty() || self.write(store, &unsaved, Recorded::Replace).await;
         if is_saved {
             self.cache().unsaved.clear();
         }
         is_saved
     }
 
-    async fn write(&self, store: &(dyn StateStore + 'static), changes: &FiltersByBroker) -> bool {
+    async fn write(
+        &self,
+        store: &(dyn StateStore + 'static),
+        changes: &FiltersByBroker,
+        recorded: Recorded,
+    ) -> bool {
         let is_current = self.cache().is_current;
         let update = store.update(&self.document, |text| {
             // A damaged document was reported when it was read.
@@ -232,6 +274,12 @@ impl KnownFilters {
             let mut all: FiltersByBroker = all.unwrap_or_default();
             for (broker, filters) in changes {
                 let saved = all.entry(broker.clone()).or_default();
+                if recorded == Recorded::Keep {
+                    let mut both = filters.clone();
+                    both.append(saved);
+                    *saved = both;
+                    continue;
+                }
                 // Filters that could not be read stay, so that a later connection ends them.
                 saved.retain(|_, _| !is_current);
                 saved.extend(filters.clone());
