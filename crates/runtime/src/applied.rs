@@ -177,8 +177,15 @@ impl AppliedConfig {
                 successors.map(|(successor, _)| ((*successor).clone(), predecessor.clone())),
             );
         }
-        for (successor, predecessor) in found {
-            let successor = next.bindings.entry(successor).or_default();
+        for (key, predecessor) in found {
+            // The predecessor may itself still wait for older messages of these topics.
+            let earlier = before.get(&predecessor).map(|it| &it.predecessors);
+            let earlier = earlier.into_iter().flatten().filter(|(it, _)| **it != key);
+            let earlier: Vec<_> = earlier.map(|(it, at)| (it.clone(), *at)).collect();
+            let successor = next.bindings.entry(key).or_default();
+            for (other, changed) in earlier {
+                successor.predecessors.entry(other).or_insert(changed);
+            }
             successor
                 .predecessors
                 .insert(predecessor.clone(), next.applied_at);

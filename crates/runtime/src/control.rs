@@ -102,7 +102,7 @@ pub enum ControlError {
     StillSending,
     /// The record of the applied configuration has other bindings than this configuration.
     #[error(
-        "the store has recorded another configuration; let the bridge and all its replicas apply this file first"
+        "the bridge has not run with this file yet; start or reload it, and each replica, and try again"
     )]
     NotApplied,
     /// The record of the applied configuration could not be written.

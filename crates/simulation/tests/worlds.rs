@@ -74,6 +74,12 @@ fn i08_a_binding_gets_no_backlog_of_topics_that_it_has_taken_from_nobody() {
 }
 
 #[test]
+fn i33_moves_without_the_record_and_splits_in_a_pair_keep_the_promises() {
+    let seeds = [2_533_001_021, 2_533_000_334, 2_533_000_219, 2_543_000_011];
+    keep_the_promises(seeds.into_iter());
+}
+
+#[test]
 fn worlds_with_both_directions_on_one_connection_keep_the_promises() {
     keep_the_promises(TWO_WAY..TWO_WAY + 24);
 }

@@ -157,6 +157,18 @@ fn i08_a_binding_that_takes_topics_from_another_one_follows_it() {
 }
 
 #[test]
+fn i08_after_two_splits_the_last_binding_also_follows_the_first_one() {
+    let files = [
+        "a/o:plant:x,y,z:cloud",
+        "a/o:plant:x:cloud b/o:plant:y,z:cloud",
+        "a/o:plant:x:cloud b/o:plant:y:cloud c/o:plant:z:cloud",
+    ];
+    let applied = apply(&files, false);
+    let followed: Vec<_> = applied.bindings["c/o"].predecessors.keys().collect();
+    assert_eq!(followed, ["a/o", "b/o"]);
+}
+
+#[test]
 fn a_running_binding_keeps_its_queue_when_another_replica_merges_it() {
     let (old, new) = ("r/a:plant:s:x r/b:plant:t:x", "r/b:plant:s,t:x<r/a");
     let mut running = config(old);

@@ -432,7 +432,8 @@ pub(crate) fn removed_binding(
     let main = match drain {
         Some((stalled, outage)) => (waiting > 0 && stalled >= STUCK_AFTER).then(|| {
             let stuck = removed("and its destination does not take the waiting messages");
-            stuck.because(counts).during(outage.as_ref())
+            let cause = format!("{counts}; they are sent as soon as it takes them");
+            stuck.because(cause).during(outage.as_ref())
         }),
         None if waiting > 0 => Some(removed("but messages still wait there").because(counts)),
         None => {

@@ -175,7 +175,7 @@ impl PendingRoutes<'_> {
                 } else if let Some(other) = taken.insert(former.clone(), key) {
                     let message =
                         format_args!("`{other}` already takes over the queue of `{former}`");
-                    field.error(message, "remove one `renamed_from`");
+                    field.error(message, "remove one `renamed_from`; a split needs none, because the old queue is sent first");
                 }
             }
         }
