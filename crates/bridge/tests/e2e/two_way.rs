@@ -432,6 +432,25 @@ async fn i08_with_new_client_ids_no_old_value_replaces_one_that_was_published_me
 }
 
 #[tokio::test]
+async fn new_client_ids_make_no_loop_while_the_record_cannot_be_saved() {
+    let mut site = Site::start("protocol: 5", BOTH).await;
+    site.seen().await;
+    let state = site.installation.data_dir().join("state");
+    fs::rename(&state, state.with_extension("aside")).unwrap();
+    fs::write(&state, "").unwrap();
+    let path = site.installation.config_path();
+    let yaml = fs::read_to_string(&path).unwrap();
+    fs::write(path, yaml.replace("client_id: bridge", "client_id: new")).unwrap();
+    site.bridge.sighup();
+    wait_until("both sessions are handed over", TIMEOUT, || {
+        site.bridge.stderr().matches("handover_finished").count() == 2
+    })
+    .await;
+    site.publish(PLANT, [site.message(PLANT, "a", 1)]).await;
+    assert_eq!(site.seen().await, [["a=1"], ["a=1"]]);
+}
+
+#[tokio::test]
 async fn i08_after_a_kill_no_old_value_replaces_one_that_was_published_meanwhile() {
     for (session, routes) in replaying_cases() {
         let value = (PLANT, RawPublish::new("xyz/a", "old"));

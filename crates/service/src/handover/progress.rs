@@ -169,8 +169,12 @@ fn awaits_record(
     targets: &[HandoverTarget],
     context: &StepContext<'_>,
 ) -> bool {
-    let mut sessions = targets.iter().map(|target| &target.route.spec.source);
-    record.expiry.is_some() && sessions.any(|name| context.unrecorded.contains(name))
+    let routes = targets.iter().map(|target| &target.route.spec);
+    // On a route in both directions, the old session would send back what the new one publishes.
+    let mut subscriptions = routes.clone().flat_map(|route| &route.subscriptions);
+    let is_two_way = subscriptions.any(|asked| asked.no_local);
+    let mut sessions = routes.map(|route| &route.source);
+    record.expiry.is_some() && !is_two_way && sessions.any(|name| context.unrecorded.contains(name))
 }
 
 /// How long the new sessions would wait if the old one stayed as it is now.
