@@ -8,6 +8,7 @@ mod recorder;
 mod removal;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use bridge_core::{BindingKey, Name, Timestamp, TopicFilter};
 use serde::{Deserialize, Serialize};
@@ -52,8 +53,10 @@ pub struct AppliedBinding {
     queues: Vec<String>,
     /// It has got a queue that existed beside its own, and may have sent newer values before that.
     is_merged: bool,
-    /// The bindings from which it has taken topics, each with the time of that change.
+    /// The bindings from which it has taken topics, each with the time of the last such change.
     predecessors: BTreeMap<String, u64>,
+    /// The time of the first such change.
+    first_taken: BTreeMap<String, u64>,
     /// The settings for its removal. With `None`, its messages are kept.
     #[serde(deserialize_with = "removal::or_none")]
     removal: Option<RemovalSettings>,
@@ -110,7 +113,9 @@ impl AppliedConfig {
                 binding.is_paused |= old.is_paused;
                 binding.is_merged |=
                     old.is_merged || present != key && self.bindings.contains_key(present);
-                binding.predecessors.extend(old.predecessors.clone());
+                for (other, changes) in old.predecessors() {
+                    binding.follow(other, changes);
+                }
             } else if !old.is_removed || self.is_needed(old, is_empty) {
                 let removed = AppliedBinding {
                     is_removed: true,
@@ -179,16 +184,13 @@ impl AppliedConfig {
         }
         for (key, predecessor) in found {
             // The predecessor may itself still wait for older messages of these topics.
-            let earlier = before.get(&predecessor).map(|it| &it.predecessors);
-            let earlier = earlier.into_iter().flatten().filter(|(it, _)| **it != key);
-            let earlier: Vec<_> = earlier.map(|(it, at)| (it.clone(), *at)).collect();
-            let successor = next.bindings.entry(key).or_default();
-            for (other, changed) in earlier {
-                successor.predecessors.entry(other).or_insert(changed);
+            let earlier = before.get(&predecessor).into_iter();
+            let earlier = earlier.flat_map(|it| it.predecessors());
+            let successor = next.bindings.entry(key.clone()).or_default();
+            for (other, changes) in earlier.filter(|(other, _)| **other != key) {
+                successor.follow(other, changes);
             }
-            successor
-                .predecessors
-                .insert(predecessor.clone(), next.applied_at);
+            successor.follow(&predecessor, next.applied_at..=next.applied_at);
             // Both configurations take these messages, so `on_removed` does not apply (I33).
             let destination = successor.destination.clone();
             if let Some(old) = next.bindings.get_mut(&predecessor)
@@ -260,14 +262,11 @@ impl AppliedConfig {
         };
         for (key, binding) in &mut self.bindings {
             let own = after.bindings.get(key).into_iter();
-            for (other, changed) in own.flat_map(|it| &it.predecessors) {
-                let changed = if has_returned(other) {
-                    after.applied_at
-                } else {
-                    *changed
-                };
-                let known = binding.predecessors.entry(other.clone()).or_default();
-                *known = changed.max(*known);
+            for (other, changes) in own.flat_map(AppliedBinding::predecessors) {
+                binding.follow(other, changes);
+                if has_returned(other) {
+                    binding.follow(other, after.applied_at..=after.applied_at);
+                }
             }
         }
         self
@@ -461,12 +460,14 @@ impl AppliedConfig {
             names
                 .superseded
                 .extend(binding.is_superseded().then(|| key.clone()));
-            for (other, changed) in &binding.predecessors {
+            for (other, changes) in binding.predecessors() {
                 let Ok(other) = other.parse() else { continue };
                 let other = names.present(&other).clone();
                 if other != key && self.is_sent(&other) {
                     let predecessors = names.predecessors.entry(key.clone()).or_default();
-                    predecessors.push((other, Timestamp::from_millis(*changed)));
+                    let [first, last] =
+                        [*changes.start(), *changes.end()].map(Timestamp::from_millis);
+                    predecessors.push((other, first..=last));
                 }
             }
         }
@@ -488,6 +489,20 @@ impl AppliedConfig {
 }
 
 impl AppliedBinding {
+    /// Its predecessors, each with the times of the first and the last change that gave it topics.
+    fn predecessors(&self) -> impl Iterator<Item = (&String, RangeInclusive<u64>)> {
+        let all = self.predecessors.iter();
+        all.map(|(other, last)| (other, *self.first_taken.get(other).unwrap_or(last)..=*last))
+    }
+
+    fn follow(&mut self, other: &str, changes: RangeInclusive<u64>) {
+        let (first, last) = changes.into_inner();
+        let known = self.first_taken.entry(other.to_owned()).or_insert(first);
+        *known = first.min(*known);
+        let known = self.predecessors.entry(other.to_owned()).or_default();
+        *known = last.max(*known);
+    }
+
     /// Whether it is removed, and drains because other bindings have taken its topics.
     pub fn is_superseded(&self) -> bool {
         self.removal.as_ref().is_some_and(|it| it.is_superseded)

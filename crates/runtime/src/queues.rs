@@ -2,6 +2,7 @@
 //! names, merged in the order of arrival (decision 37).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::slice;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
@@ -33,8 +34,9 @@ pub struct QueueNames {
     pub(crate) merged: BTreeSet<BindingKey>,
     /// The removed bindings that drain because others have taken their topics.
     pub(crate) superseded: BTreeSet<BindingKey>,
-    /// The bindings from which a binding has taken topics, each with the time of that change.
-    pub(crate) predecessors: BTreeMap<BindingKey, Vec<(BindingKey, Timestamp)>>,
+    /// The bindings from which a binding has taken topics, each with the times of the first and the
+    /// last such change.
+    pub(crate) predecessors: BTreeMap<BindingKey, Vec<(BindingKey, RangeInclusive<Timestamp>)>>,
 }
 
 /// The current [`QueueNames`], shared by all readers.
@@ -144,7 +146,8 @@ impl BindingQueues {
         let names = self.names.current();
         let predecessors = names.predecessors.get(binding)?.iter();
         let taken_over = self.taken_over(binding, clock.wall());
-        let barriers = predecessors.filter_map(|(other, changed)| {
+        let barriers = predecessors.filter_map(|(other, changes)| {
+            let changed = changes.end();
             let margin = u64::try_from(MARGIN.as_millis()).unwrap_or_default();
             let before =
                 |at: Timestamp| Timestamp::from_millis(at.as_millis().saturating_sub(margin));
@@ -163,7 +166,9 @@ impl BindingQueues {
             let queued = oldest.map(|oldest| {
                 if names.succeeds(other, binding) {
                     // The bindings wait for each other. The one with the oldest message may send it.
-                    oldest.after(Duration::from_millis(1))
+                    // That is slow, so it only applies to messages that a change may concern.
+                    let next = oldest.after(Duration::from_millis(1));
+                    next.max(before(*changes.start()))
                 } else {
                     before(oldest)
                 }
@@ -332,7 +337,8 @@ impl Store for BindingQueues {
         let message = late.as_ref().unwrap_or(message);
         let has_newer = |key| self.any(key, |name| self.store.has_newer(name, topic, message));
         // A binding that has taken the topic cannot wait for a queue that is adopted later.
-        let is_ours = |(other, changed): &(BindingKey, Timestamp)| {
+        let is_ours = |(other, changes): &(BindingKey, RangeInclusive<Timestamp>)| {
+            let changed = changes.end();
             other == names.present(binding) && message.received < changed.after(CHANGE_TIME)
         };
         let mut successors = names.predecessors.iter();
