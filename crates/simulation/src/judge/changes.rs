@@ -402,7 +402,10 @@ impl ReceiverJudge<'_> {
         let (released, mut backlog) = (&self.source.released, BTreeSet::new());
         let changes = self.layouts.windows(2).zip(self.plan.rollouts());
         for (index, (pair, (begun, _))) in changes.enumerate() {
-            if subscriptions(&pair[0]) == subscriptions(&pair[1]) {
+            // A renamed binding looks new until the bridge has read its record, and a new binding
+            // gets the backlog of a removed one.
+            let is_recorded = !self.is_forgotten(self.times.begun + begun);
+            if subscriptions(&pair[0]) == subscriptions(&pair[1]) && is_recorded {
                 continue;
             }
             let rolled_out = self.rolled_out(index + 1);
@@ -443,12 +446,12 @@ impl ReceiverJudge<'_> {
         for number in self.arrivals.iter().filter_map(|one| one.number) {
             *counts.entry(number).or_default() += 1;
         }
-        let mut copied = self.backlog_of_changes();
+        let mut numbers = self.backlog_of_changes();
         let topics = TOPICS
             .iter()
             .filter(|topic| self.unrecorded_filters(topic) > 0);
-        copied.extend(topics.flat_map(|topic| self.published(topic).map(|one| one.0)));
-        let copies = copied
+        numbers.extend(topics.flat_map(|topic| self.published(topic).map(|one| one.0)));
+        let copies = numbers
             .into_iter()
             .filter_map(|n| counts.get(&n).min(self.source.copies.get(&n)));
         copies.map(|count| count - 1).sum()
@@ -521,21 +524,21 @@ impl ReceiverJudge<'_> {
         let moves = self.moves(topic).into_iter();
         let moves: Vec<_> = moves.map(|at| self.times.begun + at).collect();
         let published = self.published(topic).find(|one| one.0 == number);
-        let (Some(&moved), Some((_, published, _))) = (moves.first(), published) else {
+        let (Some(&first_move), Some((_, published, _))) = (moves.first(), published) else {
             return false;
         };
         let own = self.source.sent.get(&number).into_iter().flatten();
         let received = own.copied().filter(|at| *at <= arrived).max();
-        let is_older_than_subscription = |moved: Instant| {
+        let is_older_than_subscription = |first_move: Instant| {
             let mut all = self.source.subscribed.iter();
-            !all.any(|(at, filter)| matches(filter, topic) && (moved..published).contains(at))
+            !all.any(|(at, filter)| matches(filter, topic) && (first_move..published).contains(at))
         };
         if moves.windows(2).any(|pair| {
             published <= pair[1] && Some(pair[1]) <= received && is_older_than_subscription(pair[0])
         }) {
             return true;
         }
-        let waited = published.max(moved)..=received.unwrap_or(published);
+        let waited = published.max(first_move)..=received.unwrap_or(published);
         let sent = self.source.sent.values().flatten().copied();
         let mut sent: Vec<_> = sent.filter(|at| waited.contains(at)).collect();
         sent.sort_unstable();
