@@ -152,6 +152,8 @@ fn worlds_that_have_failed_keep_the_promises() {
         1_255_228_840,
         // I32: a silent database was a condition only of the bindings that had tried to use it.
         1_723_325_520,
+        // I32: a replica that never got the lease of its queue had no condition.
+        931_639_694,
     ];
     keep_the_promises(seeds.into_iter());
 }

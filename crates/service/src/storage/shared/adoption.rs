@@ -30,7 +30,8 @@ pub(super) struct Adopter {
     pub(super) other_lease: Box<dyn Fn() -> Arc<dyn LeaseStore> + Send + Sync>,
     /// The leases of the other replicas. Each is observed for some time before it counts as free.
     pub(super) leases: HashMap<String, Arc<dyn LeaseStore>>,
-    /// Since when each of these leases cannot be read, although the database answers.
+    /// Since when each of these leases, or that of this replica, cannot be used, although the
+    /// database answers.
     pub(super) unreachable: HashMap<String, Instant>,
     /// What the latest look around has found.
     pub(super) symptoms: watch::Sender<Vec<Symptom>>,
@@ -78,7 +79,12 @@ impl Adopter {
         let others = timeout(after, self.own.others()).await;
         let others = others.unwrap_or_else(|_| Err(unanswered()))?;
         if !self.own.is_open() {
-            return Ok(Vec::new());
+            let since = self.unreachable.entry(self.own.name());
+            let lasts = since.or_insert_with(Instant::now).elapsed() >= MAX_SILENCE;
+            let summary = "this replica cannot open its queue, or take over others";
+            let symptom = Symptom::new(ConditionType::StoreFailing, summary)
+                .because("the database answers, but this replica does not have its lease yet");
+            return Ok(Vec::from_iter(lasts.then_some(symptom)));
         }
         self.leases.retain(|name, _| others.contains(name));
         self.unreachable.retain(|name, _| others.contains(name));
