@@ -518,7 +518,7 @@ impl ReceiverJudge<'_> {
     }
 
     /// Whether the topic moved to another client id, and the backlog with this message outlasted the
-    /// handover: the topic moved again, or the source delivered for so long that the new session had to
+    /// handover: another move came in between, or the source delivered for so long that the new session had to
     /// go on, or the broker would drop messages.
     fn old_backlog_was_long(&self, topic: &str, number: u64, arrived: Instant) -> bool {
         let moves = self.moves(topic).into_iter();
@@ -529,13 +529,21 @@ impl ReceiverJudge<'_> {
         };
         let own = self.source.sent.get(&number).into_iter().flatten();
         let received = own.copied().filter(|at| *at <= arrived).max();
-        let is_older_than_subscription = |first_move: Instant| {
+        let is_older_than_subscription = |since: Instant| {
             let mut all = self.source.subscribed.iter();
-            !all.any(|(at, filter)| matches(filter, topic) && (first_move..published).contains(at))
+            !all.any(|(at, filter)| matches(filter, topic) && (since..published).contains(at))
         };
-        if moves.windows(2).any(|pair| {
-            published <= pair[1] && Some(pair[1]) <= received && is_older_than_subscription(pair[0])
-        }) {
+        let others = self
+            .plan
+            .rollouts()
+            .filter(|(_, rollout)| matches!(rollout.edit, Edit::Move | Edit::RenameSession { .. }));
+        let others = others.map(|(at, _)| self.times.begun + at);
+        let others: Vec<_> = others.chain(moves.iter().copied()).collect();
+        let is_interrupted = |own: &Instant| {
+            let overlaps = |at: &Instant| at != own && *own < *at + SOON && Some(*at) <= received;
+            others.iter().any(overlaps) && is_older_than_subscription(*own)
+        };
+        if moves.iter().any(is_interrupted) {
             return true;
         }
         let waited = published.max(first_move)..=received.unwrap_or(published);
