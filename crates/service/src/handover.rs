@@ -32,7 +32,7 @@ use tokio_util::task::AbortOnDropHandle;
 use self::document::SourceDocument;
 pub(crate) use self::plan::PlannedHandover;
 use self::progress::StepContext;
-use self::record::{HandoverStage, SourceRecord, SourcedRoute};
+use self::record::{HandoverStage, HandoverTarget, SourceRecord, SourcedRoute};
 use self::source::{
     READING, TrackedSource, log_left, present_records, reader_info, sourced_routes,
 };
@@ -340,6 +340,13 @@ impl Handovers {
         self.lease.as_ref().filter(|lease| lease.document.is_open())
     }
 
+    /// The targets whose routes do not subscribe yet, because an old session is catching up.
+    fn unsubscribed(&self) -> impl Iterator<Item = &HandoverTarget> {
+        let sources = self.sources.iter();
+        let catching_up = sources.filter(|it| it.record.stage == HandoverStage::CatchingUp);
+        catching_up.flat_map(TrackedSource::waiting)
+    }
+
     /// The persistent sessions whose present routing is not stored yet.
     fn unrecorded(&self) -> BTreeSet<Name> {
         let records = self.sources.iter().map(|source| &source.record);
@@ -500,7 +507,9 @@ impl Handovers {
         let spawn = |work: BoxFuture<'static, ()>| {
             AbortOnDropHandle::new(tokio::spawn(process_task(self.clock.clone(), work)))
         };
+        let unsubscribed = self.unsubscribed().map(|it| it.binding.route.clone());
         let context = StepContext {
+            unsubscribed: &unsubscribed.collect(),
             readers: &sessions.readers,
             unrecorded: &self.unrecorded(),
             holding_back: &holding_back.cloned().collect(),
@@ -631,9 +640,7 @@ impl SessionSupport for Handovers {
     }
 
     fn wanted(&self, config: &Config, name: &Name) -> DesiredSubscriptions {
-        let catching_up = self.sources.iter();
-        let catching_up = catching_up.filter(|it| it.record.stage == HandoverStage::CatchingUp);
-        let waiting = catching_up.flat_map(TrackedSource::waiting);
+        let waiting = self.unsubscribed();
         let waiting = waiting.filter(|target| target.route.spec.source == *name);
         let waiting: BTreeSet<_> = waiting.map(|target| &target.binding.route).collect();
         let routes = config

@@ -80,6 +80,11 @@ fn i33_moves_without_the_record_and_splits_in_a_pair_keep_the_promises() {
 }
 
 #[test]
+fn i33_an_old_session_stays_subscribed_while_another_one_catches_up_for_the_same_route() {
+    keep_the_promises([2_931_643_651].into_iter());
+}
+
+#[test]
 fn worlds_with_both_directions_on_one_connection_keep_the_promises() {
     keep_the_promises(TWO_WAY..TWO_WAY + 24);
 }

@@ -49,6 +49,8 @@ pub(super) struct StepContext<'a> {
     pub(super) holding_back: &'a BTreeSet<Name>,
     /// The persistent sessions whose present routing is not stored yet.
     pub(super) unrecorded: &'a BTreeSet<Name>,
+    /// The routes that do not subscribe yet, because an old session is catching up.
+    pub(super) unsubscribed: &'a BTreeSet<Name>,
     /// Whether a binding keeps its source waiting.
     pub(super) is_blocked: &'a dyn Fn(&BindingKey) -> bool,
     /// The time since the last step.
@@ -110,7 +112,9 @@ impl HandoverProgress {
             let reader = reader.clone();
             (context.spawn)(async move { reader.backlog_settled().await }.boxed())
         };
-        let granted = targets.iter().filter(|it| is_granted(it, context.readers));
+        let granted = targets.iter().filter(|it| {
+            !context.unsubscribed.contains(&it.binding.route) && is_granted(it, context.readers)
+        });
         let granted: Vec<_> = granted.map(|target| target.binding.clone()).collect();
         match record.stage {
             HandoverStage::CatchingUp if is_over || self.waited >= 1.0 => {
