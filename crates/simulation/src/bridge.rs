@@ -18,7 +18,8 @@ use bridge_queue::simulation::{CrashPoint, JournalDriver, SimDisk};
 use bridge_queue::{Journal, JournalOptions};
 use bridge_runtime::{
     BindingSpec, CatchUp, Condition, Control, DeadLetterBounds, DeadLetterFilter, DeferralSpec,
-    JobKind, OnDeadLettersFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, RuntimeStatus,
+    JobKind, JobState, OnDeadLettersFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec,
+    RuntimeStatus,
 };
 use bridge_service::{
     Config, Environment, Identity, JournalSettings, LogLevel, Mode, Observer, Registry, Service,
@@ -610,6 +611,15 @@ impl Bridge {
             .note("bridge", format_args!("life {} is killed", self.life));
         if let Some(metrics) = self.metrics() {
             self.count_dropped(&metrics);
+        }
+        // A deletion may be on disk before the process has counted it.
+        let jobs = self.control().and_then(|control| control.jobs().ok());
+        for job in jobs.into_iter().flatten() {
+            if job.kind == JobKind::Delete && job.state == JobState::Running {
+                for binding in &self.bindings {
+                    *self.dropped.entry(binding).or_default() += job.among.saturating_sub(job.done);
+                }
+            }
         }
         self.network.end_process(self.life);
         if let Some(work) = self.running.take().and_then(|running| running.journal) {
