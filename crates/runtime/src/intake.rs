@@ -9,8 +9,8 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, MessageId, MessageIds,
-    Name, QoS, RetainedReplay, Source, StoredMessage, Subscription, Topic, TopicFilter,
+    Backoff, Clock, Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, MessageId,
+    MessageIds, Name, QoS, RetainedReplay, Source, StoredMessage, Subscription, Topic, TopicFilter,
     UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
@@ -198,6 +198,7 @@ impl IntakeStop {
 pub(crate) struct Intake {
     pub(crate) session: Name,
     pub(crate) ids: MessageIds,
+    pub(crate) clock: Arc<dyn Clock>,
     pub(crate) source: Arc<dyn Source>,
     pub(crate) router: Arc<Router>,
     pub(crate) backoff: Backoff,
@@ -305,6 +306,7 @@ impl Intake {
                     () = stop.begun.cancelled() => {}
                     () = released => {}
                 }
+                order.held_back(delivery.received, self.clock.wall());
             }
         }
     }

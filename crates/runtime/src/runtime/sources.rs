@@ -159,6 +159,7 @@ impl Runtime {
         let intake = Intake {
             session: name.clone(),
             ids: MessageIds::new(rand::random()),
+            clock: self.overview.clock.clone(),
             source: source.clone(),
             router: intake_handle.router.clone(),
             backoff: self.backoff,
