@@ -54,6 +54,8 @@ struct Plant {
     installation: Installation,
     bridge: BridgeProcess,
     sent: u64,
+    /// The time between two live messages.
+    pause: Duration,
 }
 
 impl Plant {
@@ -83,6 +85,7 @@ impl Plant {
             installation,
             bridge,
             sent: 0,
+            pause: Duration::from_millis(2),
         };
         // A standby is ready too, so only a message proves the subscription.
         wait_for("the first message", TIMEOUT, async || {
@@ -136,7 +139,7 @@ impl Plant {
         }
         self.send(backlog).await;
         let (stop, stopped) = oneshot::channel();
-        let live = tokio::spawn(trickle(self.source.port(), self.sent, stopped));
+        let live = tokio::spawn(trickle(self.source.port(), self.sent, self.pause, stopped));
         self.write(layout);
         match by {
             By::Reload | By::Kill => {
@@ -174,7 +177,7 @@ impl Plant {
     /// Reloads the layouts while messages arrive, each as soon as the old session has unsubscribed.
     async fn reload_under_load(&mut self, layouts: &[Layout<'_>]) {
         let (stop, stopped) = oneshot::channel();
-        let live = tokio::spawn(trickle(self.source.port(), self.sent, stopped));
+        let live = tokio::spawn(trickle(self.source.port(), self.sent, self.pause, stopped));
         self.collector.until(self.sent + TOPICS, TIMEOUT).await;
         for layout in layouts {
             let ended = self.logged(UNSUBSCRIBED);
@@ -273,12 +276,17 @@ fn message(number: u64) -> RawPublish {
 }
 
 /// Publishes about 300 messages per second, from the number `next` on. Returns the next number.
-async fn trickle(port: u16, mut next: u64, mut stop: oneshot::Receiver<()>) -> u64 {
+async fn trickle(
+    port: u16,
+    mut next: u64,
+    pause: Duration,
+    mut stop: oneshot::Receiver<()>,
+) -> u64 {
     let mut client = RawClient::connect(port, "trickle").await.unwrap();
     while stop.try_recv().is_err() {
         assert!(client.publish(message(next)).await.unwrap() < 0x80);
         next += 1;
-        sleep(Duration::from_millis(2)).await;
+        sleep(pause).await;
     }
     next
 }
@@ -360,6 +368,8 @@ async fn i33_steady_traffic_does_not_hide_the_end_of_the_backlog_from_a_split() 
     let proxy = Proxy::start(source.port()).await;
     proxy.delay(Duration::from_millis(10));
     let mut plant = Plant::start_at(source, proxy.url(), ("protocol: 3.1.1", ""), AT_FIRST).await;
+    // The messages of two round trips and a pause have to fit into the broker's window of 20.
+    plant.pause = Duration::from_millis(8);
     let rest = ("r", "session: a, topics: [t/0, t/1, t/2, t/3, t/4, t/5]");
     let part = ("part", "session: b, topics: [t/6, t/7]");
     plant.reload_under_load(&[(&[A, B], &[rest, part])]).await;
