@@ -214,7 +214,7 @@ reload:
             (
                 "out: {",
                 "other: { qos: 1,",
-                "binding two/out is removed".into(),
+                "binding two/out is removed or renamed".into(),
             ),
             (
                 "grace: 10m",
