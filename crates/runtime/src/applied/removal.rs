@@ -69,7 +69,11 @@ impl RemovalSettings {
             templates.iter().map(text).collect()
         };
         // Any literal text in a header may be a secret.
-        let has_literal = headers.iter().any(|(_, value)| value.masked("") != *value);
+        let is_literal = |(_, value): &(String, TextTemplate)| value.masked("") != *value;
+        // So may literal text in a query. It is recorded only if the file asks for more than `keep`.
+        let mut query = parameters.iter().filter(|it| it.0.starts_with("query."));
+        let has_literal = headers.iter().any(is_literal)
+            || (spec.on_removed == OnRemoved::Keep && query.any(is_literal));
         Self {
             is_superseded: false,
             on_removed: spec.on_removed,
