@@ -55,7 +55,7 @@ pub struct AppliedBinding {
     is_merged: bool,
     /// The bindings from which it has taken topics, each with the time of the last such change.
     predecessors: BTreeMap<String, u64>,
-    /// The time of the first such change.
+    /// For each predecessor, the time of the first such change. Times are milliseconds since 1970.
     first_taken: BTreeMap<String, u64>,
     /// The settings for its removal. With `None`, its messages are kept.
     #[serde(deserialize_with = "removal::or_none")]
@@ -495,6 +495,7 @@ impl AppliedBinding {
         all.map(|(other, last)| (other, *self.first_taken.get(other).unwrap_or(last)..=*last))
     }
 
+    /// Adds a predecessor, or widens the time span of its changes.
     fn follow(&mut self, other: &str, changes: RangeInclusive<u64>) {
         let (first, last) = changes.into_inner();
         let known = self.first_taken.entry(other.to_owned()).or_insert(first);

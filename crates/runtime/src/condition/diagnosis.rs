@@ -432,7 +432,7 @@ pub(crate) fn removed_binding(
     let main = match drain {
         Some((stalled, outage)) => (waiting > 0 && stalled >= STUCK_AFTER).then(|| {
             let stuck = removed("and its destination does not take the waiting messages");
-            let cause = format!("{counts}; they are sent as soon as it takes them");
+            let cause = format!("{counts}; the bridge keeps trying to send them");
             stuck.because(cause).during(outage.as_ref())
         }),
         None if waiting > 0 => Some(removed("but messages still wait there").because(counts)),

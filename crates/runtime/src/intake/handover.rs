@@ -95,7 +95,7 @@ pub(crate) struct SourceHandovers {
     outgoing: Vec<(Handover, RouteSpec, Arc<RunningBinding>)>,
     incoming: Vec<(Handover, RouteSpec)>,
     pub(super) keeps_unrouted: bool,
-    /// The routes of other sessions that may have moved there from this source.
+    /// The routes of other sessions that this source may have served earlier.
     possible: Vec<RouteSpec>,
 }
 

@@ -23,8 +23,8 @@ pub(super) struct RetainedOrder {
 }
 
 impl RetainedOrder {
-    /// The messages since `received` have waited until `now` for another session. Its values are
-    /// older, although they have arrived later.
+    /// The messages since `received` have waited until `now` for another session. Their values are
+    /// newer than those of that session, so they get later times.
     pub(super) fn held_back(&mut self, received: Timestamp, now: Timestamp) {
         self.held_back = received..now.after(Duration::from_millis(1));
     }

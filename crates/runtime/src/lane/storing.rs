@@ -96,7 +96,7 @@ impl Lane {
         }
     }
 
-    /// Makes the writes of the messages that are in memory now due.
+    /// Lets the lane store the messages that it has only in memory, without waiting for their delivery.
     pub(crate) fn write_arrivals(&mut self) {
         let number = self.entries.next_number();
         self.writer.write_through(number);

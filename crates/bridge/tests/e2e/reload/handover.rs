@@ -189,6 +189,19 @@ impl Plant {
         self.sent = live.await.unwrap();
     }
 
+    /// Starts the bridge again, and the stopped database only when the sessions `a` and `b` are
+    /// connected. Returns when all messages have arrived.
+    async fn start_before(&mut self, server: &mut Postgres) {
+        self.bridge.relaunch();
+        wait_until("both sessions connect", TIMEOUT, || {
+            let log = self.source.log();
+            log.matches(" as a (").count() == 2 && log.contains(" as b (")
+        })
+        .await;
+        server.restart().await;
+        self.collector.until(self.sent, TIMEOUT).await;
+    }
+
     async fn until_handed_over(&self) {
         wait_until("the end of the handover", TIMEOUT, || {
             let log = self.bridge.stderr();
@@ -532,14 +545,7 @@ async fn i33_a_start_without_the_database_drops_nothing_of_a_route_that_has_move
     server.stop().await;
     plant.send(500).await;
     plant.write((&[A, B], &[ON_B, OTHER_ON_A]));
-    plant.bridge.relaunch();
-    wait_until("both sessions connect", TIMEOUT, || {
-        let log = plant.source.log();
-        log.matches(" as a (").count() == 2 && log.contains(" as b (")
-    })
-    .await;
-    server.restart().await;
-    plant.collector.until(plant.sent, TIMEOUT).await;
+    plant.start_before(&mut server).await;
     plant.until_logged(FINISHED, 1).await;
     wait_for("I08: the newest values", TIMEOUT, async || {
         (plant.values().await == plant.newest()).then_some(())
@@ -562,14 +568,7 @@ async fn i33_without_the_database_a_moved_route_keeps_the_messages_that_another_
     let yaml = fs::read_to_string(&path).unwrap();
     let (head, tail) = yaml.rsplit_once("session: cloud").unwrap();
     fs::write(path, format!("{head}session: cloud, add_prefix: x/{tail}")).unwrap();
-    plant.bridge.relaunch();
-    wait_until("both sessions connect", TIMEOUT, || {
-        let log = plant.source.log();
-        log.matches(" as a (").count() == 2 && log.contains(" as b (")
-    })
-    .await;
-    server.restart().await;
-    plant.collector.until(plant.sent, TIMEOUT).await;
+    plant.start_before(&mut server).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
