@@ -205,16 +205,8 @@ impl Service {
             (config, &sessions),
             clock.clone(),
         );
-        let checkpoints = config.audit.checkpoints.clone().map(|settings| {
-            CheckpointTask::spawn(
-                config.bridge_id.clone(),
-                settings,
-                runtime.control(),
-                observer.clone(),
-            )
-        });
         let mut service = Self {
-            checkpoints,
+            checkpoints: None,
             environment,
             clock,
             sessions,
@@ -244,6 +236,11 @@ impl Service {
         }
         service.storage.begin();
         service.listen(config, admin, monitor)?;
+        // The first checkpoint is sent at once, so its binding has to run by now.
+        service.checkpoints = config.audit.checkpoints.clone().map(|settings| {
+            let bridge = config.bridge_id.clone();
+            CheckpointTask::spawn(bridge, settings, control, service.observer())
+        });
         if !service.environment.checks_conditions {
             service.watch_conditions();
         }
