@@ -20,6 +20,14 @@ bridge:
 # Replicas on one host need a folder and ports of their own: use a variable, as in /var/lib/bridge/${NAME}.
 data_dir: /var/lib/bridge
 
+# How much memory and disk space the bridge may use. `mqtt-bridge check` shows the budgets on this machine.
+limits:
+  # The memory for everything that grows with messages, topics and routes. The program itself needs up to 32 MiB more.
+  # The default is half of the limit of the container or service, or else a quarter of the memory of the machine.
+  memory: 128 MiB
+  # The disk space for everything in `data_dir`. The default is taken from the size of its volume.
+  disk: 2 GiB
+
 # Where messages wait. Without this section, they wait in the journal in `data_dir`. With it, they wait in a PostgreSQL
 # database that all replicas share. If a replica does not return, another one sends its messages. The leases are in the
 # same database, so remove the sections `journal` and `lease` when you add this one.

@@ -1,6 +1,7 @@
 //! Replaces `${NAME}` and `${NAME:-default}` in the values of a file. The file is already parsed,
 //! so the value of a variable can never become YAML.
 
+use super::memory::MachineMemory;
 use super::nonce::Nonce;
 use super::parse_error::ParseError;
 
@@ -15,6 +16,10 @@ pub trait Host {
     fn hostname(&self) -> Result<String, String>;
     /// Digits that no other replica has. They stay the same while the process runs.
     fn nonce(&self) -> Nonce;
+    /// The memory that this process can get, if it is known.
+    fn memory(&self) -> Option<MachineMemory> {
+        None
+    }
     /// Whether `field`, which is written as `text`, may read its variables and open its file. If
     /// not, it gets stand-ins that are the same on every machine.
     fn permits(&self, _field: &str, _text: &str) -> bool {

@@ -1,5 +1,5 @@
-//! What the configuration takes from this machine: environment variables, hostname and random
-//! numbers.
+//! What the configuration takes from this machine: environment variables, hostname, memory and
+//! random numbers.
 
 use std::cell::Cell;
 use std::env::VarError;
@@ -10,6 +10,7 @@ use rand::TryRng as _;
 use rand::rngs::SysRng;
 
 use super::env::Host;
+use super::memory::MachineMemory;
 use super::nonce::{Nonce, NonceSeed};
 use super::references::References;
 
@@ -51,6 +52,10 @@ impl Host for SystemHost {
         });
         drawn.clone()
     }
+
+    fn memory(&self) -> Option<MachineMemory> {
+        MachineMemory::read(|path| std::fs::read_to_string(path).ok())
+    }
 }
 
 /// The real machine, for a text whose author may not look around on it. The text can use a variable
@@ -90,6 +95,10 @@ impl Host for RestrictedHost<'_> {
 
     fn nonce(&self) -> Nonce {
         self.machine.nonce()
+    }
+
+    fn memory(&self) -> Option<MachineMemory> {
+        self.machine.memory()
     }
 
     fn permits(&self, field: &str, text: &str) -> bool {

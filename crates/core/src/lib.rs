@@ -21,6 +21,7 @@ pub mod codec;
 mod dead_letter_selector;
 pub mod escape;
 mod id;
+mod memory;
 mod message;
 mod outage;
 mod permit;
@@ -35,12 +36,14 @@ mod state;
 mod store;
 mod template;
 mod topic;
+mod user_properties;
 mod verdict;
 
 pub use backoff::{Backoff, InvalidBackoff};
 pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};
 pub use dead_letter_selector::DeadLetterSelector;
 pub use id::{BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, Seq};
+pub use memory::MemoryBudget;
 pub use message::{Expiry, Message, PayloadFormat, Properties, QoS};
 pub use outage::{Outage, ReconnectOutcome};
 pub use permit::{Permission, Permit};
@@ -67,4 +70,5 @@ pub use template::{
     TopicTemplate,
 };
 pub use topic::{InvalidFilter, InvalidTopic, Topic, TopicFilter, TopicSearch};
+pub use user_properties::UserProperties;
 pub use verdict::{AckPacket, DeliveryPath, DisconnectClass, Disposition, ReasonCodeRule, Verdict};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::{Timestamp, Topic};
+use crate::{Timestamp, Topic, UserProperties};
 
 /// Quality of service, MQTT 5 §4.3.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -64,8 +64,8 @@ pub struct Properties {
     pub response_topic: Option<String>,
     /// Correlation data.
     pub correlation_data: Option<Bytes>,
-    /// User properties, in order; a name may occur more than once.
-    pub user_properties: Vec<(String, String)>,
+    /// User properties.
+    pub user_properties: UserProperties,
 }
 
 /// An application message: a source has delivered it, or a sink will publish it.
@@ -113,17 +113,16 @@ impl Message {
         Expiry::In(u32::try_from(whole).unwrap_or(seconds).min(seconds))
     }
 
-    /// The size of all texts and the payload in bytes, for limits. It is not the encoded size.
+    /// The bytes of the topic, the payload and the properties, for limits. In memory, in a packet and in
+    /// a store, the message takes only a fixed number of bytes more.
     pub fn size(&self) -> u64 {
         let properties = &self.properties;
-        let pairs = properties.user_properties.iter();
         let size = self.topic.as_str().len()
             + self.payload.len()
             + properties.content_type.as_ref().map_or(0, String::len)
             + properties.response_topic.as_ref().map_or(0, String::len)
-            + properties.correlation_data.as_ref().map_or(0, Bytes::len)
-            + pairs.map(|(k, v)| k.len() + v.len()).sum::<usize>();
-        size as u64
+            + properties.correlation_data.as_ref().map_or(0, Bytes::len);
+        size as u64 + properties.user_properties.size()
     }
 }
 

@@ -83,6 +83,12 @@ pub trait Source: Send + Sync + fmt::Debug {
         true
     }
 
+    /// Says how many bytes of received messages may wait for [`Source::next`] from now on (I34). One
+    /// message may exceed the limit.
+    fn limit_memory(&self, bytes: u64) {
+        let _ = bytes;
+    }
+
     /// Begins an orderly stop. Some sources lose unacknowledged messages when their session ends.
     /// Such a source ends its subscriptions now, and the caller must still take and settle the
     /// messages that it has already received: see [`UnsettledMessages`].

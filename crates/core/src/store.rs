@@ -100,6 +100,12 @@ pub trait Store: Send + Sync + fmt::Debug {
     /// Cheap.
     fn usage(&self, binding: &BindingKey) -> StoreUsage;
 
+    /// How many entries of all bindings the store keeps in an index in memory. The bindings keep them
+    /// below [`MemoryBudget::index_entries`](crate::MemoryBudget::index_entries). Cheap.
+    fn indexed_entries(&self) -> u64 {
+        0
+    }
+
     /// Whether [`Store::read_dead_letters`] may find something. Replicas that share a store find the
     /// dead letters of all, but count only their own in [`Store::usage`].
     fn has_dead_letters(&self, binding: &BindingKey) -> bool {

@@ -58,7 +58,7 @@ prop_compose! {
             content_type,
             response_topic: response_topic.map(|topic| topic.as_str().to_owned()),
             correlation_data,
-            user_properties,
+            user_properties: user_properties.into(),
         }
     }
 }
@@ -103,7 +103,12 @@ pub(crate) fn publish(message: &Message, packet_id: u16) -> codec::RawPublish {
     properties.extend(from.content_type.map(RawProperty::ContentType));
     properties.extend(from.response_topic.map(RawProperty::ResponseTopic));
     properties.extend(from.correlation_data.map(RawProperty::CorrelationData));
-    properties.extend(from.user_properties.into_iter().map(RawProperty::User));
+    properties.extend(
+        from.user_properties
+            .to_vec()
+            .into_iter()
+            .map(RawProperty::User),
+    );
     codec::RawPublish {
         topic: message.topic.as_str().to_owned(),
         payload: message.payload.clone(),

@@ -20,6 +20,8 @@ use crate::{AckKind, Protocol, ProtocolViolation};
 const MAX_CONTROL_PACKET: usize = 1 << 20;
 /// The largest size of topic and packet id in a PUBLISH.
 const MAX_PUBLISH_HEADER: usize = 2 + MAX_TEXT + 2;
+/// A smaller payload is copied out of the read buffer.
+const MIN_SHARED_PAYLOAD: usize = 128 << 10;
 const MALFORMED_PUBLISH: ProtocolViolation = ProtocolViolation::Malformed { packet: "PUBLISH" };
 
 /// Reads the packets of one connection.
@@ -158,9 +160,9 @@ impl Decoder {
         let content = topic.and_then(|topic| {
             let message = Message {
                 topic,
-                // An empty slice of `packet` would keep the memory of the whole packet in use.
-                payload: if packet.is_empty() {
-                    Bytes::new()
+                // A slice keeps the whole read buffer in memory for as long as the message waits.
+                payload: if packet.len() < MIN_SHARED_PAYLOAD.max(read * 8) {
+                    Bytes::copy_from_slice(&packet)
                 } else {
                     packet
                 },
@@ -424,12 +426,12 @@ fn read(
     subscription_ids: &mut Vec<u32>,
 ) -> bool {
     let mut sound = true;
-    let mut text = |bytes: &[u8]| {
+    let mut text = |bytes| {
         let text = std::str::from_utf8(bytes)
             .ok()
             .filter(|text| !text.contains('\0'));
         sound &= text.is_some();
-        text.map(str::to_owned)
+        text
     };
     for (id, value) in all {
         match (id, value) {
@@ -445,16 +447,18 @@ fn read(
             }
             (id::TOPIC_ALIAS, PropertyValue::Number(number)) => *alias = u16::try_from(number).ok(),
             (id::SUBSCRIPTION_ID, PropertyValue::Number(number)) => subscription_ids.push(number),
-            (id::CONTENT_TYPE, PropertyValue::Text(bytes)) => properties.content_type = text(bytes),
+            (id::CONTENT_TYPE, PropertyValue::Text(bytes)) => {
+                properties.content_type = text(bytes).map(str::to_owned);
+            }
             (id::RESPONSE_TOPIC, PropertyValue::Text(bytes)) => {
-                properties.response_topic = text(bytes);
+                properties.response_topic = text(bytes).map(str::to_owned);
             }
             (id::CORRELATION_DATA, PropertyValue::Text(bytes)) => {
                 properties.correlation_data = Some(Bytes::copy_from_slice(bytes));
             }
             (id::USER_PROPERTY, PropertyValue::Pair(name, value)) => {
                 if let (Some(name), Some(value)) = (text(name), text(value)) {
-                    properties.user_properties.push((name, value));
+                    properties.user_properties.push(name, value);
                 }
             }
             _ => {}

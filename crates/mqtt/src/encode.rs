@@ -96,10 +96,10 @@ pub fn publish_size(protocol: Protocol, message: &Message) -> usize {
 
 /// Whether all texts in `properties` can be encoded in a packet, MQTT 5 §1.5.4 and §1.5.6.
 pub fn fits(properties: &Properties) -> bool {
-    let text = |text: &String| text.len() <= MAX_TEXT && !text.contains('\0');
+    let text = |text: &str| text.len() <= MAX_TEXT && !text.contains('\0');
     let mut pairs = properties.user_properties.iter();
     let data = properties.correlation_data.as_ref();
-    properties.content_type.as_ref().is_none_or(text)
+    properties.content_type.as_deref().is_none_or(text)
         // MQTT 5 §3.3.2.3.5.
         && properties.response_topic.as_ref().is_none_or(|topic| text(topic) && !topic.contains(['+', '#']))
         && data.is_none_or(|data| data.len() <= MAX_TEXT)
@@ -186,7 +186,7 @@ fn put_properties(out: &mut BytesMut, properties: &Properties) {
             put_text(out, text);
         }
     }
-    for (name, value) in &properties.user_properties {
+    for (name, value) in properties.user_properties.iter() {
         out.put_u8(id::USER_PROPERTY);
         put_text(out, name.as_bytes());
         put_text(out, value.as_bytes());

@@ -129,7 +129,7 @@ fn a_message_comes_back_whole() {
     stored.message.retain = true;
     stored.message.payload = vec![0, 255, 10].into();
     stored.message.properties.message_expiry = Some(9);
-    stored.message.properties.user_properties = vec![("k".into(), "v".into()); 2];
+    stored.message.properties.user_properties = vec![("k".into(), "v".into()); 2].into();
     let stored = Arc::new(stored);
     let (journal, _) = open(folder.path());
     block_on(journal.put(stored.clone(), vec![queue(&key)])).unwrap();

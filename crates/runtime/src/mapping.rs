@@ -5,7 +5,7 @@ use std::num::NonZeroU8;
 
 use bridge_core::{
     ConnectionLimits, Expiry, Message, Name, Outgoing, Reason, StoredMessage, TemplateContext,
-    TextTemplate, Timestamp, Topic,
+    TextTemplate, Timestamp, Topic, UserProperties,
 };
 
 use crate::BindingSpec;
@@ -87,26 +87,22 @@ pub(crate) fn outgoing(
 }
 
 /// Replaces the user properties with this name. An empty value only removes them.
-fn set_header(pairs: &mut Vec<(String, String)>, (name, value): (String, String)) {
-    pairs.retain(|(known, _)| !known.eq_ignore_ascii_case(&name));
+fn set_header(pairs: &mut UserProperties, (name, value): (String, String)) {
+    pairs.remove(|known| known.eq_ignore_ascii_case(&name));
     if !value.is_empty() {
-        pairs.push((name, value));
+        pairs.push(&name, &value);
     }
 }
 
 /// Increases the hop count of a message, or refuses the message if the count has reached `most`.
-fn count_hop(pairs: &mut Vec<(String, String)>, most: NonZeroU8) -> Result<(), MappingError> {
-    let known = pairs.iter_mut().find(|(name, _)| name == HOPS);
-    let before = known.as_ref().and_then(|(_, count)| count.parse().ok());
+fn count_hop(pairs: &mut UserProperties, most: NonZeroU8) -> Result<(), MappingError> {
+    let before = pairs.get(HOPS).and_then(|count| count.parse().ok());
     let hops: u32 = before.unwrap_or(0);
     if hops >= u32::from(most.get()) {
         return Err(MappingError::Refused(Reason::TooManyHops));
     }
-    let hops = (hops + 1).to_string();
-    match known {
-        Some((_, count)) => *count = hops,
-        None => pairs.push((HOPS.to_owned(), hops)),
-    }
+    pairs.remove(|name| name == HOPS);
+    pairs.push(HOPS, &(hops + 1).to_string());
     Ok(())
 }
 
@@ -227,23 +223,23 @@ mod tests {
         let mut spec = binding();
         let mut message = stored(None);
         let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
-        message.message.properties.user_properties = vec![pair("a", "1")];
+        message.message.properties.user_properties = vec![pair("a", "1")].into();
         let unchanged = map(&message, &spec, 0).unwrap().properties;
-        assert_eq!(unchanged.user_properties, [pair("a", "1")]);
+        assert_eq!(unchanged.user_properties.to_vec(), [pair("a", "1")]);
         spec.max_hops = NonZeroU8::new(2);
         for hops in ["1", "2"] {
             let out = map(&message, &spec, 0).unwrap();
             let expected = [pair("a", "1"), pair(HOPS, hops)];
-            assert_eq!(out.properties.user_properties, expected);
+            assert_eq!(out.properties.user_properties.to_vec(), expected);
             message.message = out;
         }
         assert_eq!(
             map(&message, &spec, 0),
             Err(MappingError::Refused(Reason::TooManyHops))
         );
-        message.message.properties.user_properties = vec![pair(HOPS, "many")];
+        message.message.properties.user_properties = vec![pair(HOPS, "many")].into();
         let out = map(&message, &spec, 0).unwrap();
-        assert_eq!(out.properties.user_properties, [pair(HOPS, "1")]);
+        assert_eq!(out.properties.user_properties.to_vec(), [pair(HOPS, "1")]);
     }
 
     #[test]
@@ -256,7 +252,8 @@ mod tests {
             pair("id", "9"),
             pair("secret", "9"),
             pair("unit", "K"),
-        ];
+        ]
+        .into();
         spec.envelope.id_header = Some("id".to_owned());
         spec.envelope.headers = vec![header("sensor", "{topic[1]}"), header("secret", "")];
         let expected = [
@@ -265,7 +262,11 @@ mod tests {
             pair("id", &message.id.to_string()),
         ];
         assert_eq!(
-            map(&message, &spec, 0).unwrap().properties.user_properties,
+            map(&message, &spec, 0)
+                .unwrap()
+                .properties
+                .user_properties
+                .to_vec(),
             expected
         );
     }

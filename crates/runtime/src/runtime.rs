@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BindingKey, Clock, Name, Sink, Source, Store, StoreError, StoredMessage,
+    UserProperties,
 };
 use bridge_trail::Trail;
 use futures_util::future::join_all;
@@ -60,7 +61,7 @@ pub struct RuntimeParts {
 }
 
 /// Changes the user properties with which a message is sent to a binding. The stored message stays as it is.
-pub type Annotate = fn(&StoredMessage, &BindingKey, &mut Vec<(String, String)>);
+pub type Annotate = fn(&StoredMessage, &BindingKey, &mut UserProperties);
 
 /// Why a runtime does not start.
 #[derive(Debug, thiserror::Error)]

@@ -2,6 +2,7 @@
 //! settings are declared in the crates that use them (decision 27).
 
 mod data_dir;
+pub(crate) mod limits;
 mod loops;
 mod routes;
 mod sessions;
@@ -16,7 +17,7 @@ use std::time::Duration;
 
 use bridge_config::types::{FilePath, Sections, duration, or_off};
 use bridge_config::{Cursor, References, Schema};
-use bridge_core::{BindingKey, Name};
+use bridge_core::{BindingKey, MemoryBudget, Name};
 use bridge_dlq_admin::{AdminOptions, AdminSection, MonitorSection};
 use bridge_lease::{InvalidOwner, LeaseConfig, LeaseLocation, LeaseOwner, LeaseSection};
 use bridge_runtime::{RouteSection, RouteSpec};
@@ -24,6 +25,7 @@ use bridge_transport_kit::{BridgeContext, Identity, Mode, Session, TransportProv
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use self::limits::LimitSettings;
 use self::sessions::{SessionTable, TransportSchemas};
 use self::store::{JournalSettings, SharedQueue, StoreConfig};
 use crate::storage::StoreProvider;
@@ -35,6 +37,10 @@ pub struct Config {
     pub bridge_id: Name,
     /// The folder for everything that the bridge stores.
     pub data_dir: PathBuf,
+    /// The budgets as the file has them.
+    pub limits: LimitSettings,
+    /// `limits.memory`, or its default on this machine.
+    pub memory: MemoryBudget,
     /// The store in which messages wait.
     pub store: StoreConfig,
     /// The settings of the journal.
@@ -113,6 +119,8 @@ struct RootSection {
     /// may use it.
     #[schemars(required)]
     data_dir: Option<FilePath>,
+    /// How much memory and disk space the bridge may use.
+    limits: LimitSettings,
     /// Where messages wait: the name of one store, with its settings; without this section, they
     /// wait in the journal in `data_dir`.
     #[serde(rename = "store")]
@@ -329,6 +337,8 @@ pub(crate) fn read(
     Some(Config {
         bridge_id: bridge_id?,
         data_dir,
+        limits: fields.limits,
+        memory: fields.limits.memory_budget(root),
         store,
         journal,
         trail,

@@ -98,6 +98,7 @@ impl ConfigDiff {
         let restart = [
             ("bridge.id", old.bridge_id != new.bridge_id),
             ("data_dir", old.data_dir != new.data_dir),
+            ("limits", old.limits != new.limits),
             ("store", old.store != new.store),
             ("journal", old.journal != new.journal),
             ("trail", old.trail != new.trail || old.audit != new.audit),

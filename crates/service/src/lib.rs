@@ -42,6 +42,7 @@ pub use bridge_transport_kit::{Identity, Mode, Suffix};
 #[cfg(feature = "redis")]
 pub use bridge_transport_redis::Redis;
 pub use clock::TrackedClock;
+pub use config::limits::LimitSettings;
 pub use config::store::{JournalSettings, SharedQueue, StoreConfig, StoreSettings};
 pub use config::{Config, LogLevel, ReloadSettings};
 pub use config_file::{ConfigFile, log_warnings};

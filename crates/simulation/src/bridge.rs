@@ -434,6 +434,8 @@ impl Bridge {
         Config {
             bridge_id: name("bridge"),
             data_dir: DATA_DIR.into(),
+            limits: bridge_service::LimitSettings::default(),
+            memory: bridge_core::MemoryBudget::default(),
             renamed_from: self.renamed_from.clone(),
             store,
             journal: JournalSettings {

@@ -136,7 +136,7 @@ pub fn a_message_comes_back_as_it_was(test: &mut dyn StoreUnderTest) {
             content_type: Some(String::new()),
             response_topic: Some("answer".to_owned()),
             correlation_data: Some(vec![0].into()),
-            user_properties: vec![("k".into(), "1".into()), ("k".into(), String::new())],
+            user_properties: vec![("k".into(), "1".into()), ("k".into(), String::new())].into(),
         },
     };
     let mut empty = (*message(2)).clone();

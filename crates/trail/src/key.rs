@@ -173,7 +173,7 @@ mod tests {
 
     fn key(setting: &str, payload: impl Into<Vec<u8>>) -> Option<String> {
         let mut message = Message::new(Topic::parse("t").unwrap(), payload.into());
-        message.properties.user_properties = vec![("Order-Id".into(), "ORDER-1".into())];
+        message.properties.user_properties = vec![("Order-Id".into(), "ORDER-1".into())].into();
         TrailKey::parse(setting).unwrap().of(&message)
     }
 

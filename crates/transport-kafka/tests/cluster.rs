@@ -160,6 +160,7 @@ async fn i07_an_offset_is_committed_when_all_records_before_it_have_settled() {
                 .message
                 .properties
                 .user_properties
+                .to_vec()
                 .contains(&("kafka-offset".to_owned(), offset.to_string()))
         );
         delivery.acknowledge
@@ -202,7 +203,13 @@ async fn i07_start_latest_is_committed_before_the_first_record_arrives() {
         .await;
         send(&sink, "t").await
     });
-    let headers = first.unwrap().unwrap().message.properties.user_properties;
+    let headers = first
+        .unwrap()
+        .unwrap()
+        .message
+        .properties
+        .user_properties
+        .to_vec();
     assert!(headers.contains(&("kafka-offset".to_owned(), "1".to_owned())));
     source.close().await;
 }

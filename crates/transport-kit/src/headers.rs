@@ -30,11 +30,7 @@ pub fn of(properties: &Properties) -> impl Iterator<Item = (&str, Cow<'_, [u8]>)
         .into_iter()
         .filter_map(|(name, value)| Some((name, Cow::Borrowed(value?))))
         .filter(|(name, _)| !pairs.iter().any(|(own, _)| own.eq_ignore_ascii_case(name)))
-        .chain(
-            pairs
-                .iter()
-                .map(|(name, value)| (name.as_str(), to_bytes(value))),
-        )
+        .chain(pairs.iter().map(|(name, value)| (name, to_bytes(value))))
 }
 
 /// Adds a received header to `properties`.
@@ -45,16 +41,14 @@ pub fn add(properties: &mut Properties, name: &[u8], value: &[u8]) {
         // A broker closes the connection on a response topic that is not a topic.
         RESPONSE_TOPIC if Topic::parse(&text).is_ok() => properties.response_topic = Some(text),
         CORRELATION_DATA => properties.correlation_data = Some(value.to_vec().into()),
-        _ => properties.user_properties.push((name, text)),
+        _ => properties.user_properties.push(&name, &text),
     }
 }
 
 /// Sets a user property, and removes others of this name.
-pub fn set(properties: &mut Properties, name: &str, value: String) {
-    properties
-        .user_properties
-        .retain(|(known, _)| known != name);
-    properties.user_properties.push((name.to_owned(), value));
+pub fn set(properties: &mut Properties, name: &str, value: impl AsRef<str>) {
+    properties.user_properties.remove(|known| known == name);
+    properties.user_properties.push(name, value.as_ref());
 }
 
 /// The bytes as text. If MQTT does not allow them in a text (MQTT 5 §1.5.4), the result is
@@ -87,7 +81,7 @@ mod tests {
         fn any_bytes_of_a_header_come_back(value: Vec<u8>) {
             let mut properties = Properties::default();
             add(&mut properties, b"name", &value);
-            assert!(!properties.user_properties[0].1.contains(char::is_control));
+            assert!(!properties.user_properties.to_vec()[0].1.contains(char::is_control));
             assert_eq!(of(&properties).collect::<Vec<_>>(), [("name", value.into())]);
         }
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bridge_config::{Cursor, Schema};
 use bridge_core::{
     Envelope, InvalidTemplate, Name, QoS, TemplateContext, TemplateProblem, Topic, TopicFilter,
-    TopicShape, TopicTemplate,
+    TopicShape, TopicTemplate, UserProperties,
 };
 
 use crate::{Identity, Roles, Session};
@@ -235,7 +235,9 @@ impl RouteContext<'_> {
                 continue;
             };
             for (name, template) in envelope.headers.iter().chain(&envelope.parameters) {
-                if let Err(why) = template.render(&self.template_context(&topic), &[]) {
+                if let Err(why) =
+                    template.render(&self.template_context(&topic), &UserProperties::default())
+                {
                     section.error(
                         format_args!("`{name}` cannot be filled in for `{filter}`: {why}"),
                         "levels count from 0: use fewer levels, or another filter",

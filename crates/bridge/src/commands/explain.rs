@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use bridge_config::ColorMode;
 use bridge_core::quantity::{show_duration, show_size};
-use bridge_core::{Name, TemplateContext, TextTemplate, Topic, TopicFilter};
+use bridge_core::{Name, TemplateContext, TextTemplate, Topic, TopicFilter, UserProperties};
 use bridge_runtime::{
     BindingSpec, CatchUpOrder, DeliveryMode, OnDeadLettersFull, OnExpired, OnFull, RetainPolicy,
     RouteSpec,
@@ -397,7 +397,11 @@ impl<'a> RouteMatch<'a> {
         };
         let render = |(name, template): &(String, TextTemplate), may_be_secret: bool| {
             let masked = may_be_secret.then(|| template.masked("•••"));
-            let value = match masked.as_ref().unwrap_or(template).render(&context, &[]) {
+            let value = match masked
+                .as_ref()
+                .unwrap_or(template)
+                .render(&context, &UserProperties::default())
+            {
                 Ok(value) => value,
                 Err(why) => format!("cannot be filled in: {why}"),
             };

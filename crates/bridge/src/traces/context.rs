@@ -5,7 +5,7 @@
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use bridge_core::{BindingKey, StoredMessage};
+use bridge_core::{BindingKey, StoredMessage, UserProperties};
 
 const PARENT: &str = "traceparent";
 const STATE: &str = "tracestate";
@@ -53,22 +53,18 @@ impl Context {
 
 /// Names the bridge's span in the user properties `pairs` of a message that goes to `binding`. So the spans of its
 /// consumers become children of the bridge's span. A message whose trace is not recorded keeps its properties.
-pub(crate) fn propagate(
-    stored: &StoredMessage,
-    binding: &BindingKey,
-    pairs: &mut Vec<(String, String)>,
-) {
+pub(crate) fn propagate(stored: &StoredMessage, binding: &BindingKey, pairs: &mut UserProperties) {
     let context = Context::of(stored, binding);
     if !context.is_sampled() {
         return;
     }
     // The state belongs to the trace of the sender.
     let is_new = context.parent.is_none();
-    pairs.retain(|(name, _)| name != PARENT && !(is_new && name == STATE));
+    pairs.remove(|name| name == PARENT || (is_new && name == STATE));
     let Context {
         trace, span, flags, ..
     } = context;
-    pairs.push((PARENT.to_owned(), format!("00-{trace}-{span}-{flags:02x}")));
+    pairs.push(PARENT, &format!("00-{trace}-{span}-{flags:02x}"));
 }
 
 /// The state that the sender gave the trace, which the exported span repeats.
@@ -77,9 +73,7 @@ pub(super) fn state(stored: &StoredMessage) -> Option<&str> {
 }
 
 fn value<'a>(stored: &'a StoredMessage, name: &str) -> Option<&'a str> {
-    let mut pairs = stored.message.properties.user_properties.iter();
-    let (_, value) = pairs.find(|(known, _)| known == name)?;
-    Some(value)
+    stored.message.properties.user_properties.get(name)
 }
 
 /// The trace, the span and the flags of a `traceparent`, if it is valid. Later versions may add fields at the end.
@@ -129,7 +123,7 @@ mod tests {
     fn sent(stored: &StoredMessage, binding: &str) -> Vec<(String, String)> {
         let mut pairs = stored.message.properties.user_properties.clone();
         propagate(stored, &binding.parse().unwrap(), &mut pairs);
-        pairs
+        pairs.to_vec()
     }
 
     #[test]
@@ -169,7 +163,7 @@ mod tests {
         assert!(!Context::of(&stored, &"all/a".parse().unwrap()).is_sampled());
         assert_eq!(
             sent(&stored, "all/a"),
-            stored.message.properties.user_properties
+            stored.message.properties.user_properties.to_vec()
         );
     }
 

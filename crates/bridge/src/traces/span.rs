@@ -163,7 +163,8 @@ mod tests {
             message.properties.user_properties = vec![
                 ("traceparent".to_owned(), parent.to_owned()),
                 ("tracestate".to_owned(), state.clone()),
-            ];
+            ]
+            .into();
             let span = of(&passed).unwrap();
             let expected = if exported { &state } else { "" };
             assert_eq!(span.span_context.trace_state().header(), expected);

@@ -74,7 +74,8 @@ async fn a_folder() -> (tempfile::TempDir, Journal) {
     let payload_format = Reason::Broker(ReasonCode::new(0x99));
     let mut hostile = stored(20, "sensors/\u{1b}[2Jx", b"line one\nline two \x1b[31m");
     hostile.message.properties.content_type = Some("text/plain\r\nid: forged".to_owned());
-    hostile.message.properties.user_properties = vec![("k\u{202e}".to_owned(), "v".to_owned())];
+    hostile.message.properties.user_properties =
+        vec![("k\u{202e}".to_owned(), "v".to_owned())].into();
     hostile.cause = Some(RedriveOrigin {
         id: id(19),
         redrives: 1,

@@ -333,17 +333,15 @@ async fn properties(place: Place) -> Carried {
         ("b".to_owned(), "1".to_owned()),
         ("a".to_owned(), "2".to_owned()),
         ("b".to_owned(), "3".to_owned()),
-    ];
+    ]
+    .into();
     deliver(&writer, sent.clone()).await;
     let mut arrived = take(&reader).await.properties;
     reader.close().await;
     writer.close().await;
-    let added = arrived.user_properties.split_off(
-        arrived
-            .user_properties
-            .len()
-            .min(sent.properties.user_properties.len()),
-    );
+    let mut pairs = arrived.user_properties.to_vec();
+    let added = pairs.split_off(pairs.len().min(sent.properties.user_properties.len()));
+    arrived.user_properties = pairs.into();
     if arrived == sent.properties {
         Carried::With(added.into_iter().map(|(name, _)| name).collect())
     } else {

@@ -221,7 +221,7 @@ async fn nothing_changes_on_the_way_to_the_database_and_back() {
         let received = Timestamp::from_millis(number);
         let mut message = Message::new(Topic::parse("t/1").unwrap(), vec![0, 159]);
         message.retain = true;
-        message.properties.user_properties = vec![("a".to_owned(), "\u{e4}".to_owned())];
+        message.properties.user_properties = vec![("a".to_owned(), "\u{e4}".to_owned())].into();
         let stored = StoredMessage {
             id: MessageId::new(received, [7; 10]),
             cause: Some(RedriveOrigin {

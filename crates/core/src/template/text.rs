@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::{InvalidTemplate, RenderError, TemplateContext, TemplatePart, TemplateProblem, parse};
+use crate::UserProperties;
 
 /// A template for any text. It has the placeholders of a [`TopicTemplate`](super::TopicTemplate),
 /// and `{header[name]}`: the first user property with this name, in upper or lower case, or nothing.
@@ -53,7 +54,7 @@ impl TextTemplate {
     pub fn render(
         &self,
         context: &TemplateContext<'_>,
-        headers: &[(String, String)],
+        headers: &UserProperties,
     ) -> Result<String, RenderError> {
         let parts = self.0.iter().map(|part| match part {
             TextPart::Common(part) => part.render(context),
@@ -127,7 +128,7 @@ mod tests {
             session: &name,
             route: &name,
         };
-        let headers = [("Unit".to_owned(), "K".to_owned())];
+        let headers = UserProperties::from_iter([("Unit", "K")]);
         let render = |text| {
             TextTemplate::parse(text)
                 .unwrap()

@@ -391,7 +391,7 @@ impl PropertiesInput {
             content_type: text("properties.content_type", self.content_type.as_ref())?,
             response_topic: response_topic.cloned(),
             correlation_data: correlation.map(Into::into),
-            user_properties: self.user_properties.clone(),
+            user_properties: self.user_properties.clone().into(),
         })
     }
 }

@@ -68,7 +68,7 @@ impl Transport for JsonLines {
 
 impl Connection {
     async fn exchange(&self, message: &Message) -> Result<Answer, LinkFault> {
-        let headers: BTreeMap<_, _> = message.properties.user_properties.iter().cloned().collect();
+        let headers: BTreeMap<_, _> = message.properties.user_properties.iter().collect();
         let payload = String::from_utf8_lossy(&message.payload);
         let line = serde_json::json!([message.topic.as_str(), headers, payload]);
         let stream = &mut *self.stream.lock().await;

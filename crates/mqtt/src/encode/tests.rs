@@ -250,8 +250,8 @@ fn i05_a_text_that_is_too_long_or_none_fits_into_no_packet() {
     let texts: [Change; 4] = [
         |properties, text| properties.content_type = Some(text),
         |properties, text| properties.response_topic = Some(text),
-        |properties, text| properties.user_properties = vec![(text, String::new())],
-        |properties, text| properties.user_properties = vec![(String::new(), text)],
+        |properties, text| properties.user_properties = vec![(text, String::new())].into(),
+        |properties, text| properties.user_properties = vec![(String::new(), text)].into(),
     ];
     for (number, change) in texts.into_iter().enumerate() {
         let longest = with(change, &longest);

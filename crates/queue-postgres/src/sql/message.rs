@@ -1,14 +1,16 @@
 //! Messages as rows, and back.
 
+use std::fmt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bridge_core::{
     BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, Name, PayloadFormat, Placement,
     Properties, QoS, Reason, ReasonCode, RedriveOrigin, Seq, StoreError, StoredEntry,
-    StoredMessage, Timestamp, Topic,
+    StoredMessage, Timestamp, Topic, UserProperties,
 };
 use data_encoding::BASE64;
-use serde::{Deserialize, Serialize};
+use serde::de::{SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use tokio_postgres::Row;
 use uuid::Uuid;
 
@@ -55,8 +57,32 @@ struct PropertiesJson {
     /// In Base64.
     #[serde(skip_serializing_if = "Option::is_none")]
     correlation_data: Option<String>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    user_properties: Vec<(String, String)>,
+    #[serde(skip_serializing_if = "UserProperties::is_empty")]
+    #[serde(serialize_with = "write_pairs", deserialize_with = "read_pairs")]
+    user_properties: UserProperties,
+}
+
+fn write_pairs<S: Serializer>(pairs: &UserProperties, to: S) -> Result<S::Ok, S::Error> {
+    to.collect_seq(pairs.iter())
+}
+
+/// Reads one pair at a time, because a list of `String`s would be ten times as large as its JSON.
+fn read_pairs<'de, D: Deserializer<'de>>(from: D) -> Result<UserProperties, D::Error> {
+    struct PairsVisitor;
+
+    impl<'de> Visitor<'de> for PairsVisitor {
+        type Value = UserProperties;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("a list of names with values")
+        }
+
+        fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Self::Value, A::Error> {
+            std::iter::from_fn(|| list.next_element::<(String, String)>().transpose()).collect()
+        }
+    }
+
+    from.deserialize_seq(PairsVisitor)
 }
 
 /// `None` if the message has no properties.

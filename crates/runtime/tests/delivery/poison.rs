@@ -334,7 +334,7 @@ async fn i06_a_broker_that_closes_on_large_messages_gets_all_others_of_their_top
             fixture.source.arrive_with(topic, |message| {
                 if round == 10 {
                     let text = ("large".to_owned(), "x".repeat(4_000));
-                    message.properties.user_properties.push(text);
+                    message.properties.user_properties.push(&text.0, &text.1);
                 }
             });
         }

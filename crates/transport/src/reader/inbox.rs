@@ -11,8 +11,6 @@ use tokio::sync::Notify;
 
 /// The memory for a delivery in addition to its message.
 const OVERHEAD: u64 = 512;
-/// The memory for a user property in addition to its texts.
-const PAIR_OVERHEAD: u64 = 80;
 
 /// Deliveries in order of arrival, limited in bytes.
 ///
@@ -182,9 +180,7 @@ impl InboxQueue {
 }
 
 fn cost(delivery: &Delivery) -> u64 {
-    // A user property can have only five bytes in the packet, but needs two strings in memory.
-    let pairs = delivery.message.properties.user_properties.len() as u64;
-    delivery.message.size() + OVERHEAD + pairs * PAIR_OVERHEAD
+    delivery.message.size() + OVERHEAD
 }
 
 #[cfg(test)]

@@ -29,7 +29,8 @@ async fn every_qos_crosses_with_all_its_properties() {
                 ("b".to_owned(), "1".to_owned()),
                 ("a".to_owned(), "2".to_owned()),
                 ("b".to_owned(), "3".to_owned()),
-            ],
+            ]
+            .into(),
         };
         let answer = publish(&writer, sent.clone()).await;
         assert!(!code(&answer).is_refusal());

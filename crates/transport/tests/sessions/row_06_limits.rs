@@ -144,7 +144,7 @@ async fn i05_what_the_broker_cannot_take_is_refused_here_and_costs_nothing() {
         LocalRefusal::PropertyInvalid
     );
     let mut long = message("t", "x", QoS::AtLeastOnce);
-    long.properties.user_properties = vec![("k".to_owned(), "v".repeat(65_536))];
+    long.properties.user_properties = vec![("k".to_owned(), "v".repeat(65_536))].into();
     assert_eq!(refusal(&writer, long).await, LocalRefusal::PropertyInvalid);
 
     let answer = publish(&writer, message("t", "x", QoS::AtLeastOnce)).await;
@@ -163,7 +163,7 @@ async fn a_packet_of_exactly_the_maximum_size_goes_and_one_byte_more_does_not() 
     let of_size = |payload: usize| {
         let mut message = message("topic", vec![1; payload], QoS::AtLeastOnce);
         message.properties.message_expiry = Some(60);
-        message.properties.user_properties = vec![("k".to_owned(), "v".to_owned())];
+        message.properties.user_properties = vec![("k".to_owned(), "v".to_owned())].into();
         message
     };
     // The size: fixed header 3, topic 7, packet id 2, property length 1, expiry 5, user property 7.

@@ -193,7 +193,7 @@ async fn aliases_are_resolved_and_what_belongs_to_the_connection_stays_there() {
             .collect()
     };
     assert_eq!(
-        first.properties.user_properties,
+        first.properties.user_properties.to_vec(),
         pairs(&[("b", "1"), ("a", "2")])
     );
     assert_eq!(first.properties.content_type.as_deref(), Some("text/plain"));

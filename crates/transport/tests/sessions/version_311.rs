@@ -35,7 +35,7 @@ fn with_properties(qos: QoS) -> Message {
         payload_format: Some(PayloadFormat::Utf8),
         message_expiry: Some(60),
         content_type: Some("text/plain".to_owned()),
-        user_properties: vec![("a".to_owned(), "b".repeat(300))],
+        user_properties: vec![("a".to_owned(), "b".repeat(300))].into(),
         ..Properties::default()
     };
     message

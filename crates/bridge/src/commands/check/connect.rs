@@ -8,7 +8,9 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bridge_config::ColorMode;
 use bridge_core::quantity::show_size;
-use bridge_core::{Message, Name, Outgoing, SystemClock, TemplateContext, TextTemplate, Topic};
+use bridge_core::{
+    Message, Name, Outgoing, SystemClock, TemplateContext, TextTemplate, Topic, UserProperties,
+};
 use bridge_lease::{LeaseStoreError, PostgresLease};
 use bridge_postgres::ConnectError;
 use bridge_queue::{JournalSnapshot, LockHolder};
@@ -173,13 +175,14 @@ fn test_messages(config: &Config, session: &Name) -> Vec<Outgoing> {
                     continue;
                 };
                 let render = |(name, template): &(String, TextTemplate)| {
-                    Some((name.clone(), template.render(&context, &[]).ok()?))
+                    Some((
+                        name.clone(),
+                        template.render(&context, &UserProperties::default()).ok()?,
+                    ))
                 };
                 let mut message = Message::new(target, Vec::new());
-                message
-                    .properties
-                    .user_properties
-                    .extend(binding.envelope.headers.iter().filter_map(render));
+                message.properties.user_properties =
+                    binding.envelope.headers.iter().filter_map(render).collect();
                 let parameters = binding
                     .envelope
                     .parameters

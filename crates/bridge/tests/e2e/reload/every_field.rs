@@ -16,6 +16,8 @@ const CHANGES: &[(&str, &str)] = &[
     ("  id: plant-7\n", "  id: plant-8\n"),
     ("instance_id: plant-7-0", "instance_id: plant-7-1"),
     ("data_dir: ", "data_dir: other-"),
+    ("memory: 128 MiB", "memory: 256 MiB"),
+    ("disk: 2 GiB", "disk: 3 GiB"),
     ("segment_size: 8 MiB", "segment_size: 16 MiB"),
     ("on_audit_failure: continue", "on_audit_failure: refuse"),
     ("keep: 7d", "keep: 30d"),

@@ -80,7 +80,7 @@ impl PropertiesView {
             content_type: properties.content_type.clone(),
             response_topic: properties.response_topic.clone(),
             correlation_data: correlation.map(|data| STANDARD.encode(data)),
-            user_properties: properties.user_properties.clone(),
+            user_properties: properties.user_properties.to_vec(),
         }
     }
 }

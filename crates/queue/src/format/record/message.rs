@@ -2,7 +2,7 @@
 
 use bridge_core::{
     Message, MessageId, Name, PayloadFormat, Properties, QoS, RedriveOrigin, StoredMessage,
-    Timestamp, Topic,
+    Timestamp, Topic, UserProperties,
 };
 use bytes::Bytes;
 
@@ -27,11 +27,32 @@ impl MessageHead {
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut reader = ByteReader::new(bytes);
-        Ok(Self {
-            received: Timestamp::from_millis(reader.u64()?),
-            size: reader.u32()?,
-        })
+        let (received, content) = (Timestamp::from_millis(reader.u64()?), reader.u32()?);
+        // Damage behind the head shows when the message is read.
+        let pairs = count_pairs(&mut reader).unwrap_or_default();
+        let overhead = pairs.saturating_mul(UserProperties::PAIR_OVERHEAD);
+        let size = content.saturating_add(u32::try_from(overhead).unwrap_or(u32::MAX));
+        Ok(Self { received, size })
     }
+}
+
+/// The size in the record. It leaves out the lengths of the user properties.
+fn content_size(message: &Message) -> u64 {
+    let pairs = message.properties.user_properties.len() as u64;
+    message.size() - pairs * UserProperties::PAIR_OVERHEAD
+}
+
+/// The number of user properties. `reader` is at the id of the message.
+fn count_pairs(reader: &mut ByteReader<'_>) -> Result<u64, DecodeError> {
+    reader.array::<16>()?;
+    let flags = reader.u8()?;
+    if flags & PROPERTIES == 0 {
+        return Ok(0);
+    }
+    decode_cause(reader, flags)?;
+    let (_session, _topic) = (reader.short()?, reader.long()?);
+    decode_single_properties(reader)?;
+    reader.varint()
 }
 
 const RETAIN: u8 = 0b0000_0100;
@@ -49,11 +70,11 @@ const FORMAT_UTF8: u8 = 0b0010_0000;
 
 /// Appends a message. The payload comes last and has no length field.
 pub(crate) fn encode_message(out: &mut Vec<u8>, stored: &StoredMessage) {
-    let head = MessageHead::of(stored);
     let message = &stored.message;
     let properties = &message.properties;
-    out.extend_from_slice(&head.received.as_millis().to_le_bytes());
-    out.extend_from_slice(&head.size.to_le_bytes());
+    out.extend_from_slice(&stored.received.as_millis().to_le_bytes());
+    let size = u32::try_from(content_size(message)).unwrap_or(u32::MAX);
+    out.extend_from_slice(&size.to_le_bytes());
     out.extend_from_slice(&stored.id.to_bytes());
     let has_properties = *properties != Properties::default();
     let flag = |set: bool, bit: u8| if set { bit } else { 0 };
@@ -104,7 +125,7 @@ fn encode_properties(out: &mut Vec<u8>, properties: &Properties) {
         put_long(out, bytes);
     }
     put_varint(out, properties.user_properties.len() as u64);
-    for (name, value) in &properties.user_properties {
+    for (name, value) in properties.user_properties.iter() {
         put_long(out, name.as_bytes());
         put_long(out, value.as_bytes());
     }
@@ -117,14 +138,7 @@ pub(crate) fn decode_message(bytes: &[u8]) -> Result<StoredMessage, DecodeError>
     let size = reader.u32()?;
     let id = MessageId::from_bytes(reader.array()?);
     let flags = reader.u8()?;
-    let cause = match (flags & CAUSE != 0, flags & REDRIVES != 0) {
-        (false, false) => None,
-        (false, true) => return Err(DecodeError("a number of redrives without a cause")),
-        (true, counted) => Some(RedriveOrigin {
-            id: MessageId::from_bytes(reader.array()?),
-            redrives: if counted { reader.u32()? } else { 1 },
-        }),
-    };
+    let cause = decode_cause(&mut reader, flags)?;
     let session = std::str::from_utf8(reader.short()?)
         .ok()
         .and_then(|text| Name::parse(text).ok())
@@ -143,7 +157,7 @@ pub(crate) fn decode_message(bytes: &[u8]) -> Result<StoredMessage, DecodeError>
         retain: flags & RETAIN != 0,
         properties,
     };
-    if message.size() != u64::from(size) {
+    if content_size(&message) != u64::from(size) {
         return Err(DecodeError("the size of the message is wrong"));
     }
     Ok(StoredMessage {
@@ -155,7 +169,32 @@ pub(crate) fn decode_message(bytes: &[u8]) -> Result<StoredMessage, DecodeError>
     })
 }
 
+fn decode_cause(
+    reader: &mut ByteReader<'_>,
+    flags: u8,
+) -> Result<Option<RedriveOrigin>, DecodeError> {
+    Ok(match (flags & CAUSE != 0, flags & REDRIVES != 0) {
+        (false, false) => None,
+        (false, true) => return Err(DecodeError("a number of redrives without a cause")),
+        (true, counted) => Some(RedriveOrigin {
+            id: MessageId::from_bytes(reader.array()?),
+            redrives: if counted { reader.u32()? } else { 1 },
+        }),
+    })
+}
+
 fn decode_properties(reader: &mut ByteReader<'_>) -> Result<Properties, DecodeError> {
+    let mut properties = decode_single_properties(reader)?;
+    for _ in 0..reader.varint()? {
+        properties
+            .user_properties
+            .push(reader.text()?, reader.text()?);
+    }
+    Ok(properties)
+}
+
+/// Decodes the properties before the user properties.
+fn decode_single_properties(reader: &mut ByteReader<'_>) -> Result<Properties, DecodeError> {
     let flags = reader.u8()?;
     let has = |bit: u8| flags & bit != 0;
     let message_expiry = has(EXPIRY).then(|| reader.u32()).transpose()?;
@@ -175,19 +214,12 @@ fn decode_properties(reader: &mut ByteReader<'_>) -> Result<Properties, DecodeEr
         (false, true) => Some(PayloadFormat::Utf8),
         (true, true) => return Err(DecodeError("two payload formats at once")),
     };
-    let count = reader.varint()?;
-    let mut user_properties = Vec::new();
-    for _ in 0..count {
-        let name = reader.text()?.to_owned();
-        let value = reader.text()?.to_owned();
-        user_properties.push((name, value));
-    }
     Ok(Properties {
         payload_format,
         message_expiry,
         content_type,
         response_topic,
         correlation_data,
-        user_properties,
+        user_properties: UserProperties::default(),
     })
 }

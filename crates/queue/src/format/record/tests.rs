@@ -30,7 +30,7 @@ fn any_properties() -> impl Strategy<Value = Properties> {
                 content_type: content,
                 response_topic: response,
                 correlation_data: correlation.map(Bytes::from),
-                user_properties: user,
+                user_properties: user.into(),
             },
         )
 }
