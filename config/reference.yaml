@@ -25,7 +25,8 @@ limits:
   # The memory for everything that grows with messages, topics and routes. The program itself needs up to 32 MiB more.
   # The default is half of the limit of the container or service, or else a quarter of the memory of the machine.
   memory: 128 MiB
-  # The disk space for everything in `data_dir`. The default is taken from the size of its volume.
+  # The disk space for the journal and the trail in `data_dir`. The default, and the most that they get, is nine tenths of
+  # what other files leave of the volume.
   disk: 2 GiB
 
 # Where messages wait. Without this section, they wait in the journal in `data_dir`. With it, they wait in a PostgreSQL
@@ -61,7 +62,8 @@ limits:
 
 # The journal: the files with the waiting messages and the dead letters.
 journal:
-  # The size of one file. The bridge frees disk space one file at a time.
+  # The size of one file. The bridge frees disk space one file at a time, so it makes smaller files if `limits.disk` has
+  # room for fewer than 64.
   segment_size: 8 MiB
 
 # The trail: a record of what happened to each message. `mqtt-bridge find` searches it. It contains no payloads.
@@ -438,8 +440,8 @@ routes:
           max_entries: 1000000
           max_bytes: 1 GiB
           on_full: backpressure
-          # Messages that have waited longer expire (see `on_expired`). They leave the queue when the destination is
-          # connected again, or when the queue is full and a new message needs their room. Without this field there is no
+          # Messages that have waited longer expire (see `on_expired`). With `store.postgres`, they leave the queue only
+          # when the destination is connected again, or when a new message needs their room. Without this field there is no
           # limit.
           max_age: 7d
           # What happens to a message that was received with QoS 0, if the destination is not connected:

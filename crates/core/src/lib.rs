@@ -62,8 +62,8 @@ pub use source::{
 pub use state::{MemoryState, StateStore};
 pub use store::{
     BoxFuture, DeadLetterInfo, DeferInfo, Durability, Move, MoveResult, Placement, PutTarget,
-    Quantity, ReadFrom, ReadLimit, RedriveOrigin, Store, StoreError, StoreFuture, StoreUsage,
-    StoredEntry, StoredMessage, View,
+    Quantity, ReadFrom, ReadLimit, RedriveOrigin, Store, StoreError, StoreFuture, StoreRoom,
+    StoreUsage, StoredEntry, StoredMessage, View,
 };
 pub use template::{
     InvalidTemplate, RenderError, TemplateContext, TemplateProblem, TextTemplate, TopicShape,

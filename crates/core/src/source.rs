@@ -89,6 +89,12 @@ pub trait Source: Send + Sync + fmt::Debug {
         let _ = bytes;
     }
 
+    /// How many messages the source probably delivers without an acknowledgement. The bridge lets at
+    /// most half of them wait for one sync. The default is for a sender that waits for each answer.
+    fn window(&self) -> u64 {
+        1
+    }
+
     /// Begins an orderly stop. Some sources lose unacknowledged messages when their session ends.
     /// Such a source ends its subscriptions now, and the caller must still take and settle the
     /// messages that it has already received: see [`UnsettledMessages`].

@@ -147,6 +147,11 @@ pub trait Store: Send + Sync + fmt::Debug {
         false
     }
 
+    /// Lets the store wait up to `delay` before it writes later puts of messages from `session`, so
+    /// that they share one sync. Puts that wait now are written at once. Any other change ends the
+    /// wait too. A put still completes only when it is durable.
+    fn delay_puts(&self, _session: &Name, _delay: Duration) {}
+
     /// Completes when all earlier calls are durable, including [`Store::settle`].
     fn flush(&self) -> StoreFuture<()>;
 }
@@ -384,6 +389,42 @@ pub struct StoreUsage {
     pub dead_letters: Quantity,
     /// When the oldest message of the queue was received.
     pub oldest: Option<Timestamp>,
+    /// What the binding may add; `None` if the store has no budget.
+    pub room: Option<StoreRoom>,
+}
+
+/// What the budget of a store leaves for one binding (I34). The store does not refuse more: the
+/// caller applies the policy of the binding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct StoreRoom {
+    /// For the queue. The bytes are those of [`Quantity::on_disk`].
+    pub queue: Quantity,
+    /// For dead letters, in the same way.
+    pub dead_letters: Quantity,
+}
+
+impl Quantity {
+    /// About how many bytes a record needs in addition to its message.
+    const RECORD_OVERHEAD: u64 = 80;
+
+    /// One entry of this size.
+    pub const fn one(bytes: u64) -> Self {
+        Self { entries: 1, bytes }
+    }
+
+    /// The same entries with about the size that they have on disk.
+    #[must_use]
+    pub const fn on_disk(self) -> Self {
+        let overhead = self.entries.saturating_mul(Self::RECORD_OVERHEAD);
+        Self {
+            entries: self.entries,
+            bytes: self.bytes.saturating_add(overhead),
+        }
+    }
+
+    const fn fits_into(self, room: Self) -> bool {
+        self.entries <= room.entries && self.on_disk().bytes <= room.bytes
+    }
 }
 
 impl AddAssign for StoreUsage {
@@ -393,6 +434,8 @@ impl AddAssign for StoreUsage {
         self.dead_letters += other.dead_letters;
         let oldest = self.oldest.into_iter().chain(other.oldest);
         self.oldest = oldest.min();
+        // New messages get the first name of a binding.
+        self.room = self.room.or(other.room);
     }
 }
 
@@ -470,6 +513,19 @@ impl StoreError {
 }
 
 impl StoreUsage {
+    /// Whether the budget has room for `more` in the queue. An empty queue takes one message of any
+    /// size, because otherwise that message could never be sent.
+    pub fn queue_takes(&self, more: Quantity) -> bool {
+        self.queue.entries + more.entries <= 1
+            || self.room.is_none_or(|room| more.fits_into(room.queue))
+    }
+
+    /// Whether the budget has room for `more` dead letters. The first one always fits.
+    pub fn dead_letters_take(&self, more: Quantity) -> bool {
+        self.dead_letters.entries + more.entries <= 1
+            || (self.room).is_none_or(|room| more.fits_into(room.dead_letters))
+    }
+
     /// How long the oldest message of the queue has waited.
     pub fn oldest_age(&self, now: Timestamp) -> Duration {
         self.oldest

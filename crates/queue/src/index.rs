@@ -17,6 +17,7 @@ use crate::format::record::SeqRange;
 use crate::index::dead_letters::{DeadLetterCause, DeadLetterIndex};
 use crate::index::entry::{EntryLocation, FrameLocation, IndexEntry, QueuedEntry, RefusedEntry};
 use crate::index::segments::SegmentTable;
+use crate::space::SpaceLedger;
 
 pub(crate) mod dead_letters;
 pub(crate) mod effect;
@@ -60,6 +61,14 @@ impl EntryView {
         Self::DeadLetter(info.into(), info.size().try_into().unwrap_or(u32::MAX))
     }
 
+    pub(crate) const fn view(self) -> View {
+        match self {
+            Self::Queue => View::Queue,
+            Self::Deferred => View::Deferred,
+            Self::DeadLetter(..) => View::DeadLetters,
+        }
+    }
+
     /// The position in the order of views; an entry never moves to a lower one.
     const fn rank(self) -> u8 {
         match self {
@@ -100,6 +109,7 @@ pub(crate) struct JournalIndex {
     by_key: HashMap<BindingKey, SlotId>,
     by_name: HashMap<Arc<str>, SlotId>,
     pub(crate) segments: SegmentTable,
+    pub(crate) space: SpaceLedger,
 }
 
 impl JournalIndex {
@@ -179,6 +189,8 @@ impl JournalIndex {
             size,
         } = entry;
         self.segments.add_entry(location);
+        self.space
+            .add(id, entry_view.view(), frame_bytes(location, info));
         let Some(slot) = self.slots.get_mut(id.0) else {
             return;
         };
@@ -231,15 +243,16 @@ impl JournalIndex {
         if let Some(QueuedEntry { location, size, .. }) = slot.queue.remove(seq) {
             slot.queue_bytes -= u64::from(size);
             self.segments.remove_entry(location);
+            self.space.subtract(id, View::Queue, location.len.into());
             return Some(RemovedEntry { location, size });
         }
-        let held = if let Some(held) = slot.deferred.remove(seq) {
+        let (held, view) = if let Some(held) = slot.deferred.remove(seq) {
             slot.deferred_bytes -= u64::from(held.size);
-            held
+            (held, View::Deferred)
         } else {
             let (held, _) = slot.dead.remove(seq)?;
             slot.dead_bytes -= u64::from(held.size);
-            held
+            (held, View::DeadLetters)
         };
         let RefusedEntry {
             location,
@@ -247,6 +260,7 @@ impl JournalIndex {
             size,
         } = held;
         self.segments.remove_entry(location);
+        self.space.subtract(id, view, frame_bytes(location, info));
         if info != location {
             self.segments.remove_info(info);
         }
@@ -325,6 +339,9 @@ impl JournalIndex {
             }
             _ => slot.deferred.insert(seq, held),
         }
+        let view = entry_view.view();
+        self.space.subtract(id, view, frame_bytes(own, old));
+        self.space.add(id, view, frame_bytes(own, info));
         if old != own {
             self.segments.remove_info(old);
         }
@@ -356,10 +373,7 @@ impl JournalIndex {
             return Some((View::Queue, entry_location(queued.location), None));
         }
         let (entry_view, held) = self.find_deferred_or_dead(id, seq)?;
-        let view = match entry_view {
-            EntryView::DeadLetter(..) => View::DeadLetters,
-            _ => View::Deferred,
-        };
+        let view = entry_view.view();
         Some((view, entry_location(held.location), Some(held.info)))
     }
 
@@ -473,6 +487,11 @@ impl JournalIndex {
             ]
         })
     }
+}
+
+/// The bytes on disk of a message and its refusal details, which may be in the same frame.
+fn frame_bytes(message: FrameLocation, info: FrameLocation) -> u64 {
+    u64::from(message.len) + if info == message { 0 } else { info.len.into() }
 }
 
 /// An entry, the location of its refusal details, and its size.

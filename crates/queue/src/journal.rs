@@ -4,26 +4,28 @@ use std::path::Path;
 use std::sync::mpsc::{self, Sender};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, DeadLetterSelector, Durability, Move, MoveResult, Placement, PutTarget, Quantity,
-    ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry,
+    BindingKey, DeadLetterSelector, Durability, Move, MoveResult, Name, Placement, PutTarget,
+    Quantity, ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry,
     StoredMessage, Timestamp, Topic, View,
 };
 use futures_channel::oneshot;
 
 use crate::disk::lock::{self, FolderLock};
 use crate::disk::{FileSystem, FolderLayout, OnSync, RealFileSystem};
-use crate::index::SlotId;
 use crate::index::segments::SegmentState;
+use crate::index::{EntryView, SlotId};
 use crate::open::report::RecoveryReport;
 use crate::open::{io_error, open};
 use crate::options::{JournalOptions, OpenError};
 use crate::read::{JournalReader, ReadJob, ReadSelection, ReaderJob};
 use crate::shared::{
-    JournalShared, JournalState, JournalStats, MoveKind, PutRequest, PutSlot, Responder,
-    WriteRequest,
+    DelayedPuts, JournalShared, JournalState, JournalStats, MoveKind, PutRequest, PutSlot,
+    Responder, WriteRequest,
 };
+use crate::space::JournalBudget;
 use crate::write::JournalWriter;
 use crate::write::pipeline::WritePipeline;
 
@@ -162,6 +164,16 @@ impl Journal {
         );
     }
 
+    /// Sets the space that the journal may take, and the bindings that have a guaranteed share of
+    /// it. [`Store::usage`] then says how much room each binding has, and compaction keeps the files
+    /// within the budget as long as the callers keep to this room.
+    pub fn set_budget(&self, budget: JournalBudget, bindings: &[BindingKey]) {
+        let index = &mut self.shared.lock().index;
+        let slots: Vec<_> = bindings.iter().map(|key| index.intern(key)).collect();
+        index.space.set_budget(budget, &slots);
+        self.shared.wake();
+    }
+
     /// The metrics of the journal.
     pub fn stats(&self) -> JournalStats {
         let guard = self.shared.lock();
@@ -214,12 +226,17 @@ impl Journal {
 
     fn usage_of(state: &mut JournalState, key: &BindingKey) -> StoreUsage {
         let Some(slot) = state.index.slot_of(key) else {
-            return StoreUsage::default();
+            return StoreUsage {
+                room: state.index.space.room(None),
+                ..StoreUsage::default()
+            };
         };
         let [queue, deferred, dead] = state.index.quantities(slot);
         let head = state.index.head(slot).map(|entry| entry.received);
+        let room = state.index.space.room(Some(slot));
         let traffic = state.pending(slot);
         StoreUsage {
+            room,
             queue: sum(queue, traffic.queued),
             deferred: sum(deferred, traffic.deferred),
             dead_letters: sum(dead, traffic.dead),
@@ -272,6 +289,8 @@ impl Store for Journal {
         for PutTarget { binding, placement } in to {
             let slot = state.index.intern(&binding);
             let name = state.index.name(slot);
+            let view = EntryView::of(&placement).view();
+            (state.index.space).add(slot, view, Quantity::one(size).on_disk().bytes);
             let traffic = state.pending(slot);
             if placement == Placement::Queue {
                 traffic.received.push_back(message.received);
@@ -286,14 +305,31 @@ impl Store for Journal {
                 epoch: traffic.epoch,
             });
         }
+        let wakes = state.delay_put(&message.session);
         state.requests.push_back(WriteRequest::Put(PutRequest {
             message,
             places,
             answer,
         }));
         drop(guard);
-        self.shared.wake();
+        if wakes {
+            self.shared.wake();
+        }
         answered(result)
+    }
+
+    fn delay_puts(&self, session: &Name, delay: Duration) {
+        let mut state = self.shared.lock();
+        if delay.is_zero() {
+            state.put_delays.remove(session);
+        } else {
+            state.put_delays.insert(session.clone(), delay);
+        }
+        let DelayedPuts { count, .. } = std::mem::take(&mut state.delayed);
+        drop(state);
+        if count > 0 {
+            self.shared.wake();
+        }
     }
 
     fn resume(&self, binding: &BindingKey) {

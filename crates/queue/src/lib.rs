@@ -47,6 +47,7 @@ mod options;
 mod read;
 mod retained;
 mod shared;
+mod space;
 mod state;
 #[cfg(any(test, fuzzing, feature = "simulation"))]
 mod testing;
@@ -65,6 +66,7 @@ pub use open::salvage::DamagedRecord;
 pub use open::{LockedFolder, lock_folder};
 pub use options::{JournalOptions, OpenError};
 pub use shared::JournalStats;
+pub use space::JournalBudget;
 pub use state::StateFolder;
 #[cfg(any(test, fuzzing))]
 pub use testing::hostile;

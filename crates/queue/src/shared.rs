@@ -1,14 +1,14 @@
 //! The state that the callers, the writer and the reader of a journal share: the index and the
 //! pending requests.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::{Wake, Waker};
 use std::thread::{self, Thread};
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, MessageId, MoveResult, Placement, Quantity, Seq, StoreError,
+    DeadLetterInfo, DeferInfo, MessageId, MoveResult, Name, Placement, Quantity, Seq, StoreError,
     StoredMessage, Timestamp,
 };
 use futures_channel::oneshot;
@@ -89,11 +89,24 @@ pub(crate) struct PendingWrites {
     pub(crate) moving: HashMap<u64, u32>,
 }
 
+/// The puts among the requests that may wait for a later sync.
+#[derive(Debug, Default)]
+pub(crate) struct DelayedPuts {
+    pub(crate) count: usize,
+    /// The shortest of their delays.
+    delay: Option<Duration>,
+    /// When the writer first saw one of them.
+    since: Option<Duration>,
+}
+
 #[derive(Debug)]
 pub(crate) struct JournalState {
     pub(crate) index: JournalIndex,
     pub(crate) retained: RetainedTimes,
     pub(crate) requests: VecDeque<WriteRequest>,
+    /// How long the puts of each source session may wait, if they may.
+    pub(crate) put_delays: BTreeMap<Name, Duration>,
+    pub(crate) delayed: DelayedPuts,
     pending: Vec<PendingWrites>,
     /// The number of pending settles.
     pub(crate) settles: usize,
@@ -154,6 +167,8 @@ impl JournalShared {
                 index,
                 retained: RetainedTimes::read(&*disk, &layout),
                 requests: VecDeque::new(),
+                put_delays: BTreeMap::new(),
+                delayed: DelayedPuts::default(),
                 pending: Vec::new(),
                 settles: 0,
                 settles_since: None,
@@ -238,6 +253,27 @@ impl JournalState {
         &mut self.pending[number]
     }
 
+    /// Counts a new put of `session` as delayed, if it may wait. Returns whether the writer has to
+    /// learn of it now.
+    pub(crate) fn delay_put(&mut self, session: &Name) -> bool {
+        let Some(&delay) = self.put_delays.get(session) else {
+            return true;
+        };
+        self.delayed.count += 1;
+        let is_earlier = self.delayed.delay.is_none_or(|known| delay < known);
+        if is_earlier {
+            self.delayed.delay = Some(delay);
+        }
+        is_earlier
+    }
+
+    /// Until when the requests may wait, if all of them are delayed puts.
+    pub(crate) fn delayed_until(&mut self, now: Duration) -> Option<Duration> {
+        let delayed = &mut self.delayed;
+        let delay = (delayed.delay).filter(|_| delayed.count == self.requests.len())?;
+        Some(delayed.since.get_or_insert(now).saturating_add(delay))
+    }
+
     /// The latest time at which the pending settles have to be written, if there are any.
     pub(crate) fn settles_due_at(
         &mut self,
@@ -251,7 +287,9 @@ impl JournalState {
         let due = if self.settles >= options.settle_count {
             since
         } else {
-            since.saturating_add(options.settle_delay)
+            // A full queue drops a message for each put. These settles share the sync of the puts.
+            let own = since.saturating_add(options.settle_delay);
+            self.delayed_until(now).map_or(own, |puts| puts.max(own))
         };
         Some(self.settles_not_before.map_or(due, |hold| hold.max(due)))
     }

@@ -13,9 +13,11 @@ use tracing::error;
 
 use crate::disk::reserve::SpaceReserve;
 use crate::open::RecoveredJournal;
+use crate::options::JournalOptions;
 use crate::read::fetch::FrameFetcher;
 use crate::retained::RetainedFile;
-use crate::shared::{JournalShared, Settles, WriteRequest};
+use crate::shared::{DelayedPuts, JournalShared, Settles, WriteRequest};
+use crate::space::JournalBudget;
 use crate::write::active::{ActiveSegment, AppendResult};
 use crate::write::background::BackgroundWork;
 use crate::write::batch::WriteBatch;
@@ -54,6 +56,9 @@ type FailedWrite = (Vec<WriteRequest>, Settles, StoreError);
 #[derive(Debug)]
 pub(crate) struct JournalWriter {
     pub(crate) shared: Arc<JournalShared>,
+    /// The options of the journal, with sizes that suit `budget`.
+    pub(crate) options: JournalOptions,
+    budget: Option<JournalBudget>,
     pub(crate) active: Option<ActiveSegment>,
     /// The number of the next record, after those that are still being written.
     pub(crate) next_seq: u64,
@@ -85,6 +90,8 @@ impl JournalWriter {
         );
         Self {
             fetcher: FrameFetcher::new(shared.disk.clone(), shared.layout.clone()),
+            options: shared.options,
+            budget: None,
             shared,
             active,
             next_seq,
@@ -153,17 +160,30 @@ impl JournalWriter {
     /// due.
     fn take_requests(&mut self) -> (bool, bool) {
         let mut state = self.shared.lock();
-        self.work.append(&mut state.requests);
+        if let Some(budget) = state.index.space.budget()
+            && self.budget.replace(budget) != Some(budget)
+        {
+            self.options = budget.fit(self.shared.options);
+            self.compaction.may_be_due = true;
+        }
         let closing = state.closing;
-        let due = state.settles_due_at(&self.shared.options, self.now);
-        (closing, due.is_some_and(|due| closing || due <= self.now))
+        let is_due = |at: Duration| closing || at <= self.now;
+        let settles = state.settles_due_at(&self.options, self.now);
+        let settles_due = settles.is_some_and(is_due);
+        if settles_due || state.delayed_until(self.now).is_none_or(is_due) {
+            state.delayed = DelayedPuts::default();
+            self.work.append(&mut state.requests);
+        }
+        (closing, settles_due)
     }
 
-    /// The time at which pending settles, a retry of compaction or the sync of the retained times are due.
+    /// The time at which delayed puts, pending settles, a retry of compaction or the sync of the
+    /// retained times are due.
     fn due_at(&self) -> Option<Duration> {
-        let options = &self.shared.options;
-        let settles = self.shared.lock().settles_due_at(options, self.now);
-        let others = [self.compaction.due_at(), self.retained.due_at];
+        let mut state = self.shared.lock();
+        let settles = state.settles_due_at(&self.options, self.now);
+        let puts = state.delayed_until(self.now);
+        let others = [puts, self.compaction.due_at(), self.retained.due_at];
         others.into_iter().flatten().chain(settles).min()
     }
 

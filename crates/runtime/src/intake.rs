@@ -3,6 +3,7 @@
 
 pub(crate) mod handover;
 mod retained_order;
+mod sync_pacer;
 
 use std::pin::{Pin, pin};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
@@ -10,8 +11,8 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, Clock, Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, MessageId,
-    MessageIds, Name, QoS, RetainedReplay, Source, StoredMessage, Subscription, Topic, TopicFilter,
-    UnsettledMessages,
+    MessageIds, Name, QoS, RetainedReplay, Source, Store, StoredMessage, Subscription, Topic,
+    TopicFilter, UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use tokio::sync::futures::Notified;
@@ -21,6 +22,7 @@ use tracing::warn;
 
 use self::handover::{HandoverPlan, SourceHandovers};
 use self::retained_order::RetainedOrder;
+use self::sync_pacer::{PacedMessage, SyncPacer};
 use crate::binding::{self, RunningBinding};
 use crate::metrics::SourceMetrics;
 use crate::pressure::SourcePressure;
@@ -200,6 +202,7 @@ pub(crate) struct Intake {
     pub(crate) ids: MessageIds,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) source: Arc<dyn Source>,
+    pub(crate) store: Arc<dyn Store>,
     pub(crate) router: Arc<Router>,
     pub(crate) backoff: Backoff,
     pub(crate) metrics: SourceMetrics,
@@ -223,6 +226,7 @@ impl Intake {
             () = self.record_discarded() => {}
             () = self.serve(&stop) => {}
         }
+        self.store.delay_puts(&self.session, Duration::ZERO);
         self.session
     }
 
@@ -273,7 +277,7 @@ impl Intake {
 
     async fn serve(&self, stop: &IntakeStop) {
         let mut over = pin!(self.stopped(stop));
-        let mut order = RetainedOrder::default();
+        let (mut order, mut syncs) = (RetainedOrder::default(), SyncPacer::default());
         let mut replaced = pin!(self.router.replaced.notified());
         loop {
             let delivery = tokio::select! {
@@ -297,7 +301,7 @@ impl Intake {
                     let routes = self.router.routes();
                     // A source that is being emptied would lose the message.
                     if !routes.holds_back(&delivery.message.topic) || stop.begun.is_cancelled() {
-                        break self.take(&routes, delivery, share, &mut order);
+                        break self.take(&routes, delivery, share, &mut order, &mut syncs);
                     }
                 }
                 tokio::select! {
@@ -367,9 +371,13 @@ impl Intake {
         );
     }
 
+    fn is_short_of_memory(&self) -> bool {
+        self.unsettled.available_permits() < UNSETTLED_KIB as usize / 4
+    }
+
     /// How soon a message that arrives now has to be written, so that the source does not wait (I31).
     fn urgency(&self, qos: QoS) -> Urgency {
-        if self.unsettled.available_permits() < UNSETTLED_KIB as usize / 4 {
+        if self.is_short_of_memory() {
             return Urgency::SourceWaits;
         }
         match qos {
@@ -383,12 +391,28 @@ impl Intake {
         }
     }
 
+    /// Tells the store how long it may wait with this message and the next ones.
+    fn pace_syncs(&self, syncs: &mut SyncPacer, new: &Delivery, to: &[Arc<RunningBinding>]) {
+        let message = PacedMessage {
+            received: new.received,
+            bytes: new.message.size(),
+            is_in_window: new.message.qos != QoS::AtMostOnce,
+        };
+        let is_urgent = || {
+            self.is_short_of_memory() || to.iter().any(|binding| binding.lock().waits_for_sync())
+        };
+        if let Some(delay) = syncs.arrive(message, || self.source.window(), is_urgent) {
+            self.store.delay_puts(&self.session, delay);
+        }
+    }
+
     fn take(
         &self,
         routes: &RouteTable,
         mut delivery: Delivery,
         share: tokio::sync::OwnedSemaphorePermit,
         order: &mut RetainedOrder,
+        syncs: &mut SyncPacer,
     ) {
         self.metrics.received.inc();
         if delivery.redelivered {
@@ -407,6 +431,7 @@ impl Intake {
             self.trail.with_key(key).record(message, record);
         }
         let urgency = self.urgency(delivery.message.qos);
+        self.pace_syncs(syncs, &delivery, &bindings);
         if let Some(replay) = &delivery.replay {
             delivery.message.qos = replay.qos;
             if keep_receivers(routes, replay, &mut bindings) {

@@ -207,7 +207,7 @@ impl Lane {
         mut token: SettlementToken,
         usage: UsageFn<'_>,
     ) -> (EntryHandle, bool) {
-        self.reporter.arrived(&self.time);
+        self.reporter.arrived(&self.time, message.message.size());
         let number = self.entries.next_number();
         if token.source_waits() {
             self.writer.write_through(number);
@@ -224,9 +224,14 @@ impl Lane {
             return (handle, false);
         }
         entry.live_first = self.passes_the_queue(message);
-        let writes = !self.entries.has(EntryGroup::Unwritten)
+        let is_due = self.is_write_due(&entry);
+        if let Some(token) = entry.token.as_mut().filter(|_| is_due) {
+            // The source waits for the store now, so other bindings cannot help it by writing.
+            token.release_window();
+        }
+        let writes = is_due
+            && !self.entries.has(EntryGroup::Unwritten)
             && self.writer.is_ready(self.now())
-            && self.is_write_due(&entry)
             && self.queue_has_room(entry.size(), usage);
         if writes {
             entry.begin_write();

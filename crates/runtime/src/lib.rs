@@ -15,6 +15,7 @@ mod applied;
 mod binding;
 mod condition;
 mod control;
+mod covered_outage;
 mod intake;
 mod lane;
 mod mapping;
@@ -47,6 +48,7 @@ pub use control::{
     MessageFilter, MessageLocation, MessageState, OfflineRuntime, RedriveOptions, RedriveVerdict,
     Selection,
 };
+pub use covered_outage::{ArrivalRate, covered_outage};
 pub use intake::handover::{Handover, HandoverPlan, TopicSet};
 pub use intake::subscriptions_of;
 pub use queues::{QueueNames, merge_pages};
@@ -60,5 +62,7 @@ pub use spec::{
     OnDeadLettersFull, OnExpired, OnFull, OnRemoved, Qos0Policy, QueueBounds, ReplayPolicy,
     RetainPolicy, RouteSpec,
 };
-pub use status::{BindingStatus, RemovedStatus, RuntimeStatus, ServiceFacts, StatusReader};
+pub use status::{
+    BindingStatus, Budgets, RemovedStatus, RuntimeStatus, ServiceFacts, StatusReader,
+};
 pub use tap::{TapEventKind, TapFilter, TapReceiver, TapRecord};

@@ -191,8 +191,8 @@ pub struct QueueBounds {
     /// What happens when the queue is full.
     #[schemars(extend("default" = "backpressure"))]
     pub on_full: OnFull,
-    /// Messages that have waited longer expire: see `on_expired`; they leave the queue when the
-    /// destination is connected again, or when the queue is full and a new message needs their room;
+    /// Messages that have waited longer expire: see `on_expired`; with `store.postgres`, they leave
+    /// the queue only when the destination is connected again, or when a new message needs their room;
     /// no limit if left out.
     #[schemars(transform = duration("1s", "365d"))]
     pub max_age: Option<Duration>,

@@ -17,6 +17,7 @@ use crate::condition::diagnosis::{self, BindingFacts, SourceFacts};
 use crate::condition::{
     BindingTrend, Condition, ConditionChange, ConditionList, Severity, StallWatch, Symptom,
 };
+use crate::covered_outage::covered_outage;
 use crate::intake::UNSETTLED_KIB;
 use crate::metrics::RuntimeMetrics;
 use crate::topology::{SharedTopology, Topology};
@@ -42,8 +43,19 @@ pub struct ServiceFacts {
     pub standby: BTreeSet<Name>,
     /// The sessions that read and write on one connection.
     pub one_connection: BTreeSet<Name>,
-    /// The free space for the queues in bytes, if it is known.
-    pub free_bytes: Option<u64>,
+    /// The budgets for memory and disk.
+    pub budgets: Budgets,
+}
+
+/// The budgets of the bridge in bytes (I34).
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Budgets {
+    /// For memory.
+    pub memory: Option<u64>,
+    /// For the journal and the trail; `None` if the messages wait elsewhere.
+    pub disk: Option<u64>,
+    /// What the journal and the trail take.
+    pub disk_used: Option<u64>,
 }
 
 /// The status of the bridge, for health checks and the API. The default describes a bridge without
@@ -62,6 +74,11 @@ pub struct RuntimeStatus {
     pub bindings: Vec<BindingStatus>,
     /// Bindings that are not in the configuration any more, and still have messages.
     pub removed: BTreeMap<BindingKey, RemovedStatus>,
+    /// The budgets for memory and disk.
+    pub budgets: Budgets,
+    /// How long all destinations may be away at the present rate before a queue is full; `None` while
+    /// no messages arrive.
+    pub covered_outage: Option<Duration>,
 }
 
 /// The status of a binding that is not in the configuration any more.
@@ -138,6 +155,7 @@ impl StatusReader {
         let mut memory = self.memory();
         let (topology, now) = (self.topology.current(), self.now());
         let mut status = sessions(&topology, &service.standby);
+        status.budgets = service.budgets;
         memory
             .trends
             .retain(|key, _| topology.bindings.contains_key(key));
@@ -234,6 +252,11 @@ impl StatusReader {
             .iter()
             .map(|(.., usage, _)| usage.queue.bytes)
             .sum();
+        status.covered_outage =
+            covered_outage(bindings.iter().map(|(_, spec, key, usage, lane)| {
+                let trend = memory.trends.entry(key.clone()).or_default();
+                (&spec.queue, usage, trend.arrival_rate(lane, now.monotonic))
+            }));
         let mut symptoms = Vec::new();
         let mut verdicts: BTreeMap<&Name, u64> = BTreeMap::new();
         for (_, spec, .., lane) in &bindings {
@@ -271,13 +294,7 @@ impl StatusReader {
                 may_send: self.store.may_send(&key),
                 waits_for: (topology.bindings.get(&key))
                     .and_then(|it| Some(it.store.waits_for(&key, &*self.clock)?.0)),
-                // Queues that grow together share the disk as they have so far.
-                free_bytes: service.free_bytes.map_or(u64::MAX, |free| {
-                    free / queued_bytes
-                        .checked_div(usage.queue.bytes)
-                        .unwrap_or(1)
-                        .max(1)
-                }),
+                queued_bytes,
                 now,
             };
             let own = facts.symptoms();

@@ -54,6 +54,7 @@ pub use observer::{Observer, describe};
 pub use registry::Registry;
 pub use service::Service;
 pub use sessions::session_use;
+pub use storage::disk::DiskBudget;
 pub use storage::journal::journal_options;
 pub use storage::postgres::{shared_messages, shared_state, shared_trail};
 pub use storage::shared::{Replica, SharedDatabase};

@@ -130,6 +130,7 @@ impl Observer {
     fn facts(&self) -> ServiceFacts {
         let (mut facts, applied) = (ServiceFacts::default(), self.applied());
         facts.one_connection.clone_from(&applied.one_connection);
+        facts.budgets.memory = Some(applied.config.memory.bytes());
         self.storage.add_facts(&mut facts);
         if let Some(lease) = &self.lease {
             lease.add_facts(&mut facts);

@@ -154,6 +154,7 @@ impl Service {
             None => None,
         };
         let (trail, trail_keeper) = open_trail(config, &*storage, &clock).await?;
+        storage.use_trail(&trail);
         let folder = || Arc::new(StateFolder::of_data_dir(&config.data_dir)) as _;
         let state: Arc<dyn StateStore> = storage.state().unwrap_or_else(folder);
         let own_store = storage.replicas().is_none().then(|| storage.store());

@@ -1,6 +1,6 @@
 //! Where messages wait, and the contract between the service and a store.
 
-mod disk;
+pub(crate) mod disk;
 pub(crate) mod journal;
 pub(crate) mod postgres;
 pub(crate) mod shared;
@@ -14,7 +14,7 @@ use bridge_core::{
     BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, Replicas, StateStore, Store,
 };
 use bridge_runtime::{QueueNames, ServiceFacts};
-use bridge_trail::TrailStorage;
+use bridge_trail::{Trail, TrailStorage};
 
 use crate::config::Config;
 use crate::config::store::StoreSettings;
@@ -80,6 +80,11 @@ pub trait OpenStore: Send + Sync + fmt::Debug {
     /// Called when the former names of the bindings may have changed.
     fn use_names(&self, names: Arc<QueueNames>) {
         let _ = names;
+    }
+
+    /// Called once with the open trail, which may share a disk with this store.
+    fn use_trail(&self, trail: &Trail) {
+        let _ = trail;
     }
 
     /// Called once, when the routes run.

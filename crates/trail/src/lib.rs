@@ -168,6 +168,14 @@ impl Trail {
         }
     }
 
+    /// Replaces [`TrailRetention::max_bytes`]. The oldest records that do not fit any more are deleted
+    /// within about a second.
+    pub fn set_max_bytes(&self, bytes: u64) {
+        if let Some(recorder) = &self.recorder {
+            recorder.set_max_bytes(bytes);
+        }
+    }
+
     /// Whether there is no trail.
     pub const fn is_off(&self) -> bool {
         self.storage.is_none()

@@ -60,6 +60,10 @@ struct RecordBuffer {
     retention_problem: Option<String>,
     /// A copy of [`TrailWriter::head`].
     head: Option<Checkpoint>,
+    /// The latest limit from [`Recorder::set_max_bytes`], and whether the writer has yet to learn
+    /// of a lower one.
+    max_bytes: Option<u64>,
+    has_less_space: bool,
     closing: bool,
     /// The thread has ended, so nothing is recorded any more.
     has_ended: bool,
@@ -139,7 +143,10 @@ impl RecordBuffer {
     }
 
     fn is_idle(&self) -> bool {
-        self.records.is_empty() && self.problem.is_none() && !self.should_flush()
+        self.records.is_empty()
+            && self.problem.is_none()
+            && !self.has_less_space
+            && !self.should_flush()
     }
 }
 
@@ -171,6 +178,18 @@ impl Recorder {
         let wakes = waiting.records.len() == 1 || waiting.should_flush();
         drop(waiting);
         if wakes {
+            self.changed.notify_one();
+        }
+    }
+
+    pub(crate) fn set_max_bytes(&self, bytes: u64) {
+        let mut waiting = self.lock();
+        if waiting
+            .max_bytes
+            .replace(bytes)
+            .is_none_or(|old| bytes < old)
+        {
+            waiting.has_less_space = true;
             self.changed.notify_one();
         }
     }
@@ -280,6 +299,10 @@ impl Recorder {
         let (began, mut waiting) = (Instant::now(), self.lock());
         let (mut records, events) = (waiting.records.len(), waiting.events.len());
         let closing = waiting.closing;
+        waiting.has_less_space = false;
+        if let Some(bytes) = waiting.max_bytes {
+            writer.set_max_bytes(bytes);
+        }
         flushes.append(&mut waiting.flushes);
         drop(waiting);
         // While this fails, the buffer keeps the rest, within its limits.

@@ -504,6 +504,13 @@ impl TrailWriter {
         }
     }
 
+    /// Changes the space for the segments. The next write deletes what does not fit any more.
+    pub(crate) const fn set_max_bytes(&mut self, bytes: u64) {
+        let less = self.limits.max_bytes.saturating_sub(bytes);
+        self.bytes_until_retention = self.bytes_until_retention.saturating_sub(less);
+        self.limits.max_bytes = bytes;
+    }
+
     /// Deletes the segments that are too old, and the oldest ones while the trail is too large.
     fn apply_retention(&mut self, now: Timestamp) {
         let applied = self.storage.catalog().and_then(|mut catalog| {
@@ -567,7 +574,7 @@ impl TrailWriter {
     /// still reports it.
     fn expire(&mut self, segment: &TrailSegment, end: Timestamp, now: Timestamp) -> io::Result<()> {
         // While the storage fails, this returns here, so the records do not pile up.
-        self.append_pending(now)?;
+        self.append_unless_full(now)?;
         let failed_before = self.unreadable.take() == Some(segment.number);
         let record = match self.retention_record(segment, now) {
             Ok(record) => record,
@@ -591,10 +598,19 @@ impl TrailWriter {
         if let Some(record) = record {
             let event = ChainEvent::Retention(record).to_bytes();
             self.pending.push_back(PendingBlock::Event(event));
-            self.append_pending(now)?;
+            self.append_unless_full(now)?;
         }
         self.unsummarised.retain(|old| old.number != segment.number);
         self.storage.delete(segment.number, Some(end))
+    }
+
+    /// On a full disk, the record of a deletion can only be written after the deletion.
+    fn append_unless_full(&mut self, now: Timestamp) -> io::Result<()> {
+        use io::ErrorKind::{QuotaExceeded, StorageFull};
+        match self.append_pending(now) {
+            Err(error) if matches!(error.kind(), StorageFull | QuotaExceeded) => Ok(()),
+            other => other,
+        }
     }
 
     /// `None` for a segment without blocks. Somebody else may have written the segment, and the

@@ -179,7 +179,7 @@ pub(crate) const TESTS: &[Requirement] = &[
                 || succeeds("unshare --user --map-root-user --uts --net --mount true")
         },
         only_for: Some(
-            "binary(=full_disk) | test(the_first_steps_work) | test(what_compose_runs) | test(on_three_hosts) | test(comes_back_under_its_name)",
+            "binary(=full_disk) | test(the_first_steps_work) | test(what_compose_runs) | test(on_three_hosts) | test(comes_back_under_its_name) | test(another_program_has_filled)",
         ),
     },
     Requirement {

@@ -1,5 +1,6 @@
 //! `mqtt-bridge check`: shows all errors of a configuration file at once.
 
+mod budgets;
 mod connect;
 mod limits;
 
@@ -41,6 +42,9 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         if let Some(limits) = config.as_ref().and_then(limits::to_json) {
             answer.insert("limits".to_owned(), limits);
         }
+        if let Some((budgets, _)) = config.as_ref().map(budgets::measure) {
+            answer.insert("budgets".to_owned(), serde_json::to_value(budgets)?);
+        }
         let sessions = config.map(|config| identities::to_json(&config.identities));
         answer.insert("sessions".to_owned(), sessions.into());
         if let Some(brokers) = &brokers {
@@ -67,10 +71,11 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         let bindings: usize = config.routes.iter().map(|route| route.bindings.len()).sum();
         let ok = paint.green("ok");
         output::print(format!(
-            "{ok}: {}: sessions {sessions}, routes {routes}, bindings {bindings}\n{}{}",
+            "{ok}: {}: sessions {sessions}, routes {routes}, bindings {bindings}\n{}{}{}",
             report.file(),
             identities::render(&config.identities),
-            limits::render(&config)
+            limits::render(&config),
+            budgets::render(&config)
         ))?;
         if let Some(brokers) = args.connect.run(&config)? {
             output::print(brokers.render(paint))?;

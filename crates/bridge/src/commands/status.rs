@@ -110,6 +110,9 @@ fn add_bridge(text: &mut Text, bridge: &BridgeView) {
     let configured = bridge.configured.as_ref();
     facts.extend(configured.map(|at| format!("configuration read at {at}")));
     text.line(facts.join(", "));
+    if bridge.budgets.memory_bytes.is_some() {
+        text.line(format::budgets(&bridge.budgets, "the present rate"));
+    }
     text.line("");
 }
 

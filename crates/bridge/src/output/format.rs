@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use bridge_dlq_admin::types::BudgetsView;
 use bytesize::ByteSize;
 
 /// Bytes as a table. Each row has the offset, sixteen bytes in hexadecimal, and the same bytes as
@@ -46,6 +47,19 @@ pub(crate) fn tally(done: u64, all: u64, verb: &str, outcomes: &BTreeMap<String,
 /// A size with one decimal: `1.5 KiB`.
 pub(crate) fn size(bytes: u64) -> String {
     ByteSize(bytes).display().iec().to_string()
+}
+
+/// The budgets in one line. `rate` says at which rate they cover the outage.
+pub(crate) fn budgets(budgets: &BudgetsView, rate: &str) -> String {
+    let memory = budgets
+        .memory_bytes
+        .map(|it| format!("memory {}", size(it)));
+    let disk = budgets.disk_bytes.zip(budgets.disk_used_bytes);
+    let disk = disk.map(|(all, used)| format!("disk {} ({} used)", size(all), size(used)));
+    let outage = budgets.covered_outage_seconds.map(Duration::from_secs);
+    let outage = outage.map(|it| format!("enough for an outage of {} at {rate}", age(it)));
+    let parts: Vec<_> = [memory, disk, outage].into_iter().flatten().collect();
+    format!("budgets: {}", parts.join(", "))
 }
 
 /// An age in its two largest units: `1h 5m`.

@@ -76,7 +76,10 @@ fn check_in(folder: &Path, file: &str) -> (String, bool) {
     assert!(!said.contains("hunter2"), "a secret is shown:\n{said}");
     let control = said.chars().find(|c| c.is_control() && *c != '\n');
     assert_eq!(control, None, "a terminal would obey:\n{said}");
-    (said, output.status.code() == Some(0))
+    // The budgets depend on the machine.
+    let lines = said.split_inclusive('\n');
+    let said = lines.filter(|line| !line.starts_with("    budgets: "));
+    (said.collect(), output.status.code() == Some(0))
 }
 
 /// The output for all cases, for a snapshot. Every case must be refused.

@@ -47,7 +47,16 @@ fn bridge(folder: &Path, args: &[&str]) -> Output {
 
 /// The exit status, standard output and standard error of a command.
 fn said(output: &Output) -> String {
-    let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
+    let text = |bytes: &[u8]| {
+        // The budgets depend on the machine.
+        let text = String::from_utf8(bytes.to_vec()).unwrap();
+        let budgets = [("    budgets: ", "\n"), ("  \"budgets\": {", "},\n")];
+        budgets.iter().fold(text, |text, (from, to)| {
+            let parts = text.split_once(from);
+            let parts = parts.and_then(|(before, rest)| Some([before, rest.split_once(to)?.1]));
+            parts.map_or_else(|| text.clone(), |parts| parts.concat())
+        })
+    };
     let code = output.status.code().unwrap();
     let mut all = format!("exit status {code}\n");
     for (name, bytes) in [("stdout", &output.stdout), ("stderr", &output.stderr)] {
@@ -73,6 +82,21 @@ fn check_answers_people() {
     --- stdout
     ok: bridge.yaml: sessions 2, routes 3, bindings 4
     ");
+}
+
+#[test]
+fn check_shows_the_budgets_and_the_outage_that_they_cover() {
+    let limits = "limits: { memory: 128 MiB, disk: 100 MiB }\nroutes:";
+    let folder = folder_with(
+        &TWO_ROUTES
+            .replace("routes:", limits)
+            .replace("max_entries: 10, ", ""),
+    );
+    let answer = bridge(folder.path(), &["check", "bridge.yaml"]).stdout;
+    let answer = String::from_utf8(answer).unwrap();
+    let line =
+        "budgets: memory 128.0 MiB, disk 100.0 MiB (0 B used), enough for an outage of 36m 28s";
+    assert!(answer.contains(line), "{answer}");
 }
 
 #[test]

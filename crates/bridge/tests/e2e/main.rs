@@ -20,6 +20,7 @@ mod compose;
 mod content;
 mod crossing;
 mod denied_filters;
+mod disk;
 #[path = "../interop/embedded.rs"]
 mod embedded;
 mod exclusive;

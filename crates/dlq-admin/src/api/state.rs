@@ -15,8 +15,8 @@ use crate::problem::{Problem, ProblemDetails};
 use crate::rates::{BindingCounts, PerSecond};
 use crate::request::{Json, Query};
 use crate::types::{
-    BindingView, BridgeView, ConditionView, ConnectionView, List, MessageRates, MessageTotals,
-    QueueSize, RemovedBinding, RouteView, SessionView,
+    BindingView, BridgeView, BudgetsView, ConditionView, ConnectionView, List, MessageRates,
+    MessageTotals, QueueSize, RemovedBinding, RouteView, SessionView,
 };
 
 impl From<&Condition> for ConditionView {
@@ -116,6 +116,12 @@ pub(crate) async fn bridge(
         queued: sum(|binding| binding.usage.queue.entries),
         deferred: sum(|binding| binding.usage.deferred.entries),
         dead_letters: sum(|binding| binding.usage.dead_letters.entries),
+        budgets: BudgetsView {
+            memory_bytes: status.budgets.memory,
+            disk_bytes: status.budgets.disk,
+            disk_used_bytes: status.budgets.disk_used,
+            covered_outage_seconds: status.covered_outage.map(|time| time.as_secs()),
+        },
         removed_bindings: status
             .removed
             .iter()

@@ -95,6 +95,27 @@ pub struct BridgeView {
     /// Bindings that are no longer in the configuration, but still have waiting messages.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub removed_bindings: Vec<RemovedBinding>,
+    /// The budgets for memory and disk.
+    #[serde(default)]
+    pub budgets: BudgetsView,
+}
+
+/// The budgets for memory and disk, and the outage that they cover.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, ToSchema)]
+pub struct BudgetsView {
+    /// The budget for memory.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub memory_bytes: Option<u64>,
+    /// The budget for the journal and the trail; absent if the messages wait in a database.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disk_bytes: Option<u64>,
+    /// What the journal and the trail take.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disk_used_bytes: Option<u64>,
+    /// How long all destinations may be away before the first queue is full, at the rate of the last
+    /// minute; absent if no message has arrived in this time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub covered_outage_seconds: Option<u64>,
 }
 
 /// A binding that is no longer in the configuration, but still has messages.

@@ -101,6 +101,7 @@ impl BindingState {
             deferred: self.deferred.quantity(),
             dead_letters: self.dead.own,
             oldest: head.or_else(|| self.received.front().copied()),
+            room: None,
         };
         let [queue, deferred, dead] = self.pending_puts;
         usage.queue += queue;

@@ -30,6 +30,8 @@ pub(crate) struct SegmentState {
     infos: u32,
     /// Segments that may contain entries which records in this segment remove.
     targets: BTreeSet<u32>,
+    /// The length of such records that compaction has copied here. Another copy would free nothing.
+    copied_tombstones: u64,
     /// The range of entries that were copied into this segment.
     copies: Option<SeqRange>,
 }
@@ -38,6 +40,11 @@ impl SegmentState {
     /// About how many bytes are still needed.
     pub(crate) fn live_bytes(&self) -> u64 {
         self.live_bytes.min(self.bytes)
+    }
+
+    /// About how many bytes a copy of this segment would write.
+    fn copy_bytes(&self) -> u64 {
+        self.live_bytes() + self.copied_tombstones * u64::from(!self.targets.is_empty())
     }
 
     /// The bytes that copying may free; the header is not one of them.
@@ -121,6 +128,7 @@ impl SegmentTable {
             live_bytes: 0,
             infos: 0,
             targets: BTreeSet::new(),
+            copied_tombstones: 0,
             copies: None,
         });
         id
@@ -222,6 +230,11 @@ impl SegmentTable {
         self.change(id, |segment| segment.targets.extend(holders));
     }
 
+    /// Records that compaction has copied `bytes` of records that remove entries to the segment `id`.
+    pub(crate) fn add_copied_tombstones(&mut self, id: u32, bytes: u64) {
+        self.change(id, |segment| segment.copied_tombstones += bytes);
+    }
+
     /// Records that the entry `seq` was copied from the segment `old` to `id`. `old` has to be
     /// deleted first: while it exists, the copy is needed to override it.
     pub(crate) fn add_copy(&mut self, id: u32, seq: u64, old: Option<u32>) {
@@ -287,28 +300,32 @@ impl SegmentTable {
             .is_some_and(|last| last.is_dead() && last.frame_bytes() > follower)
     }
 
-    /// The segment to copy forward first. Returns one only if more bytes are unneeded than needed,
-    /// and more than `slack`. So copying never writes more than it frees.
+    /// The bytes of the closed segments that are not needed.
+    pub(crate) const fn unneeded_bytes(&self) -> u64 {
+        let closed = self.closed;
+        closed.frame_bytes.saturating_sub(closed.live_bytes)
+    }
+
+    /// The segment to copy forward first. Returns one if more bytes are unneeded than needed, and
+    /// more than `slack`; then copying never writes more than it frees. If more than `most` bytes are
+    /// unneeded, it may write seven times as much.
     pub(crate) fn compaction_candidate(
         &self,
-        slack: u64,
+        (slack, most): (u64, u64),
         but: impl Fn(u32) -> bool,
     ) -> Option<&SegmentState> {
-        let SegmentTotals {
-            frame_bytes: bytes,
-            live_bytes: live,
-            ..
-        } = self.closed;
-        if bytes.saturating_sub(live) <= live.max(slack) {
-            return None;
-        }
+        let eighths = match self.unneeded_bytes() {
+            unneeded if unneeded > most => 7,
+            unneeded if unneeded > self.closed.live_bytes.max(slack) => 4,
+            _ => return None,
+        };
         let candidates = self.closed().iter().filter(|segment| !but(segment.id));
         // Among equal segments, take the oldest: other segments may have to wait for it.
         let ratio =
-            |segment: &&SegmentState| segment.live_bytes() * 1000 / segment.frame_bytes().max(1);
+            |segment: &&SegmentState| segment.copy_bytes() * 1000 / segment.frame_bytes().max(1);
         candidates
             .min_by_key(ratio)
-            .filter(|segment| segment.live_bytes() * 2 <= segment.frame_bytes())
+            .filter(|segment| segment.copy_bytes() * 8 <= segment.frame_bytes() * eighths)
     }
 
     /// After a copy: if no entry of the segment is left, the segment is not needed any more.

@@ -291,6 +291,7 @@ impl JournalSnapshot {
             deferred,
             dead_letters,
             oldest: index.head(slot).map(|head| head.received),
+            room: None,
         }
     }
 

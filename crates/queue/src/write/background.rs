@@ -43,7 +43,7 @@ impl JournalWriter {
 
     /// Whether the next batch has to begin a new segment.
     pub(super) fn wants_segment(&self) -> bool {
-        let limit = self.shared.options.segment_bytes;
+        let limit = self.options.segment_bytes;
         let has_room = |active: &ActiveSegment| active.len < limit;
         !self.active.as_ref().is_some_and(has_room)
     }

@@ -157,7 +157,7 @@ impl JournalWriter {
         count: usize,
         may: impl Fn(&WriteRequest) -> bool,
     ) -> Vec<WriteRequest> {
-        let options = &self.shared.options;
+        let options = &self.options;
         let mut room = options.batch_bytes.saturating_sub(bytes) as u64;
         let count = count.min(options.batch_records.saturating_sub(records));
         let (mut taken, mut behind) = (Vec::new(), Vec::new());

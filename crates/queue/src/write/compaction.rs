@@ -18,6 +18,7 @@ use crate::format::record::{
 use crate::format::segment::SegmentHeader;
 use crate::index::effect::IndexChange;
 use crate::index::entry::{FrameLocation, IndexEntry};
+use crate::index::segments::SegmentState;
 use crate::index::{EntryView, JournalIndex, SlotId};
 use crate::read::fetch::{FrameAddress, reason_in};
 use crate::read::walk::{WalkItem, walk};
@@ -28,6 +29,8 @@ use crate::write::draft::BatchBuffer;
 
 /// About how many bytes are copied between two batches.
 const COPY_STEP_BYTES: usize = 256 << 10;
+/// How many such steps are made between two batches while the journal outgrows its budget.
+const URGENT_STEPS: usize = 16;
 /// The pause after a failure. It doubles with each further failure.
 const MIN_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The longest pause.
@@ -119,25 +122,44 @@ impl JournalWriter {
         if !self.compaction.may_be_due || self.compaction.is_backing_off(self.now) {
             return false;
         }
-        let options = &self.shared.options;
+        let options = &self.options;
         let state = self.shared.lock();
-        let segments = &state.index.segments;
-        let stuck = |id| self.compaction.stuck.contains(&id);
-        let dead = segments.count_dead();
+        let dead = state.index.segments.count_dead();
         let wanted = self.compaction.copying.is_some()
             || dead * options.segment_bytes > options.slack_bytes
             || (dead > 0 && (!busy || state.stats.full))
             || ends_early(&state)
-            || segments
-                .compaction_candidate(options.slack_bytes, stuck)
-                .is_some();
+            || self.candidate(&state).is_some();
         self.compaction.may_be_due = wanted || dead > 0;
         wanted
     }
 
+    fn candidate<'a>(&self, state: &'a JournalState) -> Option<&'a SegmentState> {
+        let (index, stuck) = (&state.index, &self.compaction.stuck);
+        let most = index.space.max_unneeded(self.options.segment_bytes);
+        let limits = (self.options.slack_bytes, most);
+        (index.segments).compaction_candidate(limits, |id| stuck.contains(&id))
+    }
+
+    /// Does the compaction between two batches.
+    pub(crate) fn compact(&mut self) {
+        for _ in 0..URGENT_STEPS {
+            self.compact_once();
+            if !(self.is_over_budget() && self.needs_compaction(true)) {
+                return;
+            }
+        }
+    }
+
+    fn is_over_budget(&self) -> bool {
+        let (state, segment) = (self.shared.lock(), self.options.segment_bytes);
+        let index = &state.index;
+        index.segments.unneeded_bytes().saturating_sub(segment) > index.space.max_unneeded(segment)
+    }
+
     /// Does one step of compaction. After a failure it pauses for a while, because only disk space
     /// depends on it.
-    pub(crate) fn compact(&mut self) {
+    fn compact_once(&mut self) {
         if self.compaction.is_backing_off(self.now) {
             return;
         }
@@ -148,7 +170,8 @@ impl JournalWriter {
             result = self.compaction_step();
         }
         self.compaction.not_before = None;
-        self.compaction.may_be_due = self.compaction.copying.is_some();
+        // The next segment may be worth a copy too, even if nothing else is written.
+        self.compaction.may_be_due = true;
         match result {
             Ok(()) => self.compaction.retry_delay = None,
             Err(error) => {
@@ -237,13 +260,10 @@ impl JournalWriter {
         }
     }
 
-    /// Begins to copy a segment if more bytes are unneeded than needed.
+    /// Begins to copy a segment if too many bytes are unneeded.
     fn choose_segment(&mut self) -> Result<(), StoreError> {
         let state = self.shared.lock();
-        let segments = &state.index.segments;
-        let Some(victim) = segments.compaction_candidate(self.shared.options.slack_bytes, |id| {
-            self.compaction.stuck.contains(&id)
-        }) else {
+        let Some(victim) = self.candidate(&state) else {
             return Ok(());
         };
         let (id, first_seq, salt) = (victim.id, victim.first_seq, victim.salt);
@@ -494,6 +514,8 @@ impl JournalWriter {
             RecordKind::Delete => encode_delete(out, name, first.start),
             _ => encode_settle(out, name, &ranges),
         });
+        let segments = &mut self.shared.lock().index.segments;
+        segments.add_copied_tombstones(at.segment, at.len.into());
         draft
             .effects
             .extend(ranges.iter().map(|range| IndexChange::End {

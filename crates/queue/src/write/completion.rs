@@ -1,9 +1,9 @@
 //! Completes a batch: applies its effects to the index and answers the callers.
 
-use bridge_core::{Placement, StoreError, View};
+use bridge_core::{Placement, Quantity, StoreError, View};
 use tracing::warn;
 
-use crate::index::SlotId;
+use crate::index::{EntryView, SlotId};
 use crate::shared::{JournalState, MoveKind, PutRequest, PutSlot, WriteRequest};
 use crate::write::JournalWriter;
 use crate::write::batch::WriteBatch;
@@ -116,6 +116,8 @@ impl JournalState {
     fn put_ended(&mut self, put: &PutRequest) {
         let size = put.message.message.size();
         for place in &put.places {
+            let view = EntryView::of(&place.placement).view();
+            (self.index.space).subtract(place.slot, view, Quantity::one(size).on_disk().bytes);
             let traffic = self.pending(place.slot);
             if place.placement == Placement::Queue {
                 traffic.received.pop_front();

@@ -68,8 +68,7 @@ impl RunningBinding {
     ) -> Result<(), InjectError> {
         let size = message.message.size();
         let mut lane = self.lane();
-        let bounds = lane.config().spec.dead_letters;
-        if !bounds.have_room(&self.usage().dead_letters, size) {
+        if !lane.fits_dead_letters(bridge_core::Quantity::default(), size, &self.usage()) {
             return Err(InjectError::Full);
         }
         if self.has_ended() || lane.store_fails_or_waits() {

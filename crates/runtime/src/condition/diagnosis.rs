@@ -43,8 +43,8 @@ pub(crate) struct BindingFacts<'a> {
     pub(crate) may_send: bool,
     /// The binding that has to send its older messages first.
     pub(crate) waits_for: Option<BindingKey>,
-    /// This binding's part of the free space on the disk, in bytes.
-    pub(crate) free_bytes: u64,
+    /// The bytes in the queues of all bindings.
+    pub(crate) queued_bytes: u64,
     pub(crate) now: ClockReading,
 }
 
@@ -279,23 +279,41 @@ impl BindingFacts<'_> {
     fn full_in(&self) -> Option<Duration> {
         let (bounds, queue) = (&self.spec.queue, self.usage.queue);
         let bytes = bounds.max_bytes.saturating_sub(queue.bytes);
-        self.trend.growth()?.time_to_fill(Quantity {
-            entries: bounds.max_entries.saturating_sub(queue.entries),
-            bytes: bytes.min(self.free_bytes),
-        })
+        let mut entries = bounds.max_entries.saturating_sub(queue.entries);
+        if let Some(room) = self.usage.room.map(|room| room.queue) {
+            let fit = room.bytes / queue.on_disk().bytes.checked_div(queue.entries)?;
+            // Queues that grow together share the room as they have so far.
+            let queues = self.queued_bytes.checked_div(queue.bytes).unwrap_or(1);
+            entries = entries.min(fit.min(room.entries) / queues.max(1));
+        }
+        (self.trend.growth()?).time_to_fill(Quantity { entries, bytes })
     }
 
     fn full_queue(&self) -> Option<Symptom> {
         let (bounds, queue) = (&self.spec.queue, self.usage.queue);
         let usual_size = queue.bytes.checked_div(queue.entries)?;
-        (self.lane.waits_for_room || !bounds.have_room(&queue, usual_size)).then(|| {
+        let is_at_bounds = !bounds.have_room(&queue, usual_size);
+        // The budget varies a little with the volume, and a queue that drops does not catch up with it.
+        let entries = match bounds.on_full {
+            OnFull::Backpressure => 1,
+            OnFull::DropOldest | OnFull::DropNewest => 1 + queue.entries / 50,
+        };
+        let bytes = entries * usual_size;
+        let is_at_budget = !self.usage.queue_takes(Quantity { entries, bytes });
+        (self.lane.waits_for_room || is_at_bounds || is_at_budget).then(|| {
             let policy = match bounds.on_full {
                 OnFull::Backpressure => "new messages wait at the source (on_full: backpressure)",
                 OnFull::DropOldest => "the oldest messages are dropped (on_full: drop_oldest)",
                 OnFull::DropNewest => "new messages are dropped (on_full: drop_newest)",
             };
-            Symptom::new(Type::QueueFull, format!("the queue of {BINDINGS} is full"))
-                .because(policy)
+            let full = Symptom::new(Type::QueueFull, format!("the queue of {BINDINGS} is full"));
+            if is_at_budget && !is_at_bounds {
+                full.because(format!(
+                    "its part of the budget (limits) is used up; {policy}"
+                ))
+            } else {
+                full.because(policy)
+            }
         })
     }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bridge_core::Quantity;
 
+use crate::covered_outage::ArrivalRate;
 use crate::lane::{LanePhase, LaneStatus};
 
 /// The length of the queue is noted at most this often.
@@ -13,6 +14,8 @@ const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_SAMPLES: usize = 60;
 /// A queue grows if it is longer than this many samples ago.
 const GROWTH_SAMPLES: usize = 4;
+/// The rate of arrivals is the average over once or twice this time.
+const RATE_PERIOD: Duration = Duration::from_secs(30);
 
 /// What one look at a binding cannot tell.
 #[derive(Debug, Default)]
@@ -27,6 +30,8 @@ pub(crate) struct BindingTrend {
     pub(super) overflowing: StallWatch,
     /// The lengths of the queue since it was last empty.
     lengths: VecDeque<(Duration, Quantity)>,
+    /// What had arrived at the beginnings of the last two periods.
+    arrived: Option<[(Duration, Quantity); 2]>,
 }
 
 /// Measures for how long a counter has not changed although it should.
@@ -64,6 +69,21 @@ impl BindingTrend {
             .update(lane.awaits_store, activity.store_answers, now);
         self.receiving.update(reads, activity.arrivals, now);
         self.note_length(queue, now);
+    }
+
+    /// Notes what has arrived so far, and returns the recent rate.
+    pub(crate) fn arrival_rate(&mut self, lane: &LaneStatus, now: Duration) -> ArrivalRate {
+        let (entries, bytes) = (lane.activity.arrivals, lane.activity.arrived_bytes);
+        let sample = (now, Quantity { entries, bytes });
+        let [older, newer] = self.arrived.get_or_insert([sample; 2]);
+        if now >= newer.0 + RATE_PERIOD {
+            (*older, *newer) = (*newer, sample);
+        }
+        let arrived = Quantity {
+            entries: entries.saturating_sub(older.1.entries),
+            bytes: bytes.saturating_sub(older.1.bytes),
+        };
+        ArrivalRate::new(arrived, now.saturating_sub(older.0))
     }
 
     fn note_length(&mut self, queue: Quantity, now: Duration) {

@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, MessageId, Reason, Seq, StoreUsage, StoredMessage, Timestamp, Topic,
+    DeadLetterInfo, DeferInfo, MessageId, Quantity, Reason, Seq, StoreUsage, StoredMessage,
+    Timestamp, Topic,
 };
 
 use super::entries::{EntryGroup, EntryHandle};
@@ -46,15 +47,15 @@ impl Lane {
     /// Whether the queue has room for a message of an operator. Messages that already wait for room
     /// go first.
     pub(crate) fn has_room_for_operator(&self, size: u64, usage: UsageFn<'_>) -> bool {
-        let mut length = self.queue_length(usage);
+        let mut before = Quantity::default();
         if self
             .entries
             .first(EntryGroup::Unwritten)
             .is_some_and(|(_, entry)| self.is_write_due(entry))
         {
-            length += self.entries.quantity(EntryGroup::Unwritten);
+            before = self.entries.quantity(EntryGroup::Unwritten);
         }
-        self.config.spec.queue.have_room(&length, size)
+        self.fits_queue(before, size, &usage())
     }
 
     /// Whether a message fits into the queue, with half of the bounds left for new messages.
@@ -119,10 +120,9 @@ impl Lane {
     /// Whether there is room for one more dead letter of `size` bytes, including the dead letters
     /// that the store does not have yet.
     pub(crate) fn takes_dead_letter(&self, size: u64, usage: &StoreUsage) -> bool {
-        let mut kept = usage.dead_letters;
-        kept += self.entries.quantity(EntryGroup::GivenUp);
-        kept += self.entries.quantity(EntryGroup::DeadLetterMove);
-        self.config.spec.dead_letters.have_room(&kept, size)
+        let mut before = self.entries.quantity(EntryGroup::GivenUp);
+        before += self.entries.quantity(EntryGroup::DeadLetterMove);
+        self.fits_dead_letters(before, size, usage)
     }
 
     /// Gives up a message that waits in the store. Returns whether that is possible. A message that

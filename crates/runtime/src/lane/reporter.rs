@@ -59,6 +59,7 @@ impl LanePhase {
 pub(crate) struct LaneActivity {
     /// How many messages have come from the source, and when the latest one did.
     pub(crate) arrivals: u64,
+    pub(crate) arrived_bytes: u64,
     pub(crate) last_arrival: Option<Timestamp>,
     /// How many messages were delivered, deferred or given up.
     pub(crate) verdicts: u64,
@@ -143,9 +144,10 @@ impl Reporter {
 
     // === messages ===
 
-    pub(super) fn arrived(&mut self, time: &AgeTracker) {
+    pub(super) fn arrived(&mut self, time: &AgeTracker, bytes: u64) {
         self.config.metrics.received.inc();
         self.activity.arrivals += 1;
+        self.activity.arrived_bytes += bytes;
         self.activity.last_arrival = Some(time.now().wall);
     }
 

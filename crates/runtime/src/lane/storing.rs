@@ -4,7 +4,9 @@
 
 use std::time::Duration;
 
-use bridge_core::{Placement, Quantity, ReadLimit, Seq, StoreError, Timestamp};
+use bridge_core::{
+    LinkState, Placement, Quantity, ReadLimit, Seq, StoreError, StoreUsage, Timestamp,
+};
 use bridge_trail::DropPolicy;
 
 use super::deferrals::{DeferralChange, DeferralId};
@@ -22,6 +24,8 @@ const MAX_DELIVERED_WRITES: ReadLimit = ReadLimit {
     entries: 4_096,
     bytes: 16 << 20,
 };
+/// How often a lane looks for expired messages while its destination is not connected.
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Lane {
     /// Makes the next request to the store, or drops a message for which it has no room.
@@ -44,6 +48,8 @@ impl Lane {
         if let Some(request) = request {
             self.writer.requested();
             self.effects.push_back(request);
+        } else if self.effects.is_empty() {
+            self.expire_in_outage(usage);
         }
     }
 
@@ -106,6 +112,14 @@ impl Lane {
         self.write_at(entry).is_some_and(|at| at <= self.now())
     }
 
+    /// Whether a late sync would delay more than acknowledgements: a message that has to be stored
+    /// before it is sent, or one that waits until a stored message can make room for it.
+    pub(crate) fn waits_for_sync(&self) -> bool {
+        let unwritten = self.entries.first(EntryGroup::Unwritten);
+        (self.config.mode == DeliveryMode::Outbox && self.can_send())
+            || unwritten.is_some_and(|(_, entry)| self.is_write_due(entry) && !self.has_queue())
+    }
+
     /// When writes that wait for a time are due.
     pub(super) fn write_times(&self) -> impl Iterator<Item = Duration> {
         let oldest = self
@@ -123,6 +137,10 @@ impl Lane {
         write
             .into_iter()
             .chain(leave)
+            .chain(
+                self.expires_in_outage()
+                    .then(|| self.now() + EXPIRY_INTERVAL),
+            )
             .chain([self.writer.retry_at()])
     }
 
@@ -144,12 +162,30 @@ impl Lane {
     // === the bounds of the queue ===
 
     pub(super) fn queue_has_room(&self, size: u64, usage: UsageFn<'_>) -> bool {
-        self.lifecycle.is_retired()
-            || self
-                .config
-                .spec
-                .queue
-                .have_room(&self.queue_length(usage), size)
+        self.lifecycle.is_retired() || self.fits_queue(Quantity::default(), size, &usage())
+    }
+
+    /// Whether the bounds of the queue and the budget of the store have room for a message of `size`
+    /// bytes, behind the messages `before` and those that running redrives will add.
+    pub(super) fn fits_queue(&self, mut before: Quantity, size: u64, usage: &StoreUsage) -> bool {
+        before += self.writer.reserved();
+        let mut length = usage.queue;
+        length += before;
+        before += Quantity::one(size);
+        self.config.spec.queue.have_room(&length, size) && usage.queue_takes(before)
+    }
+
+    /// The same for a dead letter, behind `before`.
+    pub(crate) fn fits_dead_letters(
+        &self,
+        mut before: Quantity,
+        size: u64,
+        usage: &StoreUsage,
+    ) -> bool {
+        let mut kept = usage.dead_letters;
+        kept += before;
+        before += Quantity::one(size);
+        self.config.spec.dead_letters.have_room(&kept, size) && usage.dead_letters_take(before)
     }
 
     /// The messages in the queue, and the ones that running redrives will add.
@@ -168,35 +204,65 @@ impl Lane {
             .is_some_and(|most| self.time.age(arrived) > most)
     }
 
+    /// Whether a stored message is older than `queue.max_age`, or than its own expiry interval.
+    fn is_expired(&self, handle: EntryHandle) -> bool {
+        self.entries.get(handle).is_some_and(|entry| {
+            let stored = &entry.message;
+            self.exceeds_max_age(stored.id.created_at())
+                || self.has_expired(stored.received, stored.message.properties.message_expiry)
+        })
+    }
+
+    /// Takes one step to remove the oldest message of the queue: if it has expired, or else if `drops`.
+    /// Returns whether there is such a step.
+    fn remove_oldest(&mut self, drops: bool, usage: UsageFn<'_>) -> bool {
+        match self.load_oldest_waiting() {
+            Err(purpose) => {
+                let read = self.begin_read(purpose);
+                self.effects.extend(read);
+            }
+            // The dead letter of an expired message makes room only when it is written.
+            Ok(Some(oldest)) if self.is_expired(oldest) => {
+                self.expire(oldest);
+                let request = self
+                    .write_dead_letter(usage)
+                    .inspect(|_| self.writer.requested());
+                self.effects.extend(request);
+            }
+            Ok(Some(oldest)) if drops => self.drop_message(oldest, DropPolicy::Oldest),
+            Ok(_) => return false,
+        }
+        true
+    }
+
+    /// Expired messages leave a store with a budget without waiting for their destination, because
+    /// other bindings may need the space.
+    fn expire_in_outage(&mut self, usage: UsageFn<'_>) {
+        if !self.expires_in_outage() {
+            return;
+        }
+        let stored = usage();
+        if stored.room.is_some() && stored.oldest.is_some_and(|at| self.exceeds_max_age(at)) {
+            self.remove_oldest(false, usage);
+        }
+    }
+
+    fn expires_in_outage(&self) -> bool {
+        self.config.spec.queue.max_age.is_some()
+            && self.link.get() == LinkState::Down
+            && !(self.lifecycle.is_stopping() || self.lifecycle.is_restarting())
+            && !self.entries.has(EntryGroup::GivenUp)
+    }
+
     /// Takes one step to make room for the message `new`, as the settings say.
     fn make_room(&mut self, new: EntryHandle, usage: UsageFn<'_>) {
-        let on_full = self.config.spec.queue.on_full;
-        if on_full == OnFull::DropOldest
-            || usage().oldest.is_some_and(|at| self.exceeds_max_age(at))
-        {
-            let is_expired = |lane: &Self, handle| {
-                lane.entries
-                    .get(handle)
-                    .is_some_and(|entry| lane.exceeds_max_age(entry.message.id.created_at()))
-            };
-            match self.load_oldest_waiting() {
-                Err(purpose) => {
-                    let read = self.begin_read(purpose);
-                    return self.effects.extend(read);
-                }
-                // The dead letter of an expired message makes room only when it is written.
-                Ok(Some(oldest)) if is_expired(self, oldest) => {
-                    self.expire(oldest);
-                    let request = self
-                        .write_dead_letter(usage)
-                        .inspect(|_| self.writer.requested());
-                    return self.effects.extend(request);
-                }
-                Ok(Some(oldest)) if on_full == OnFull::DropOldest => {
-                    return self.drop_message(oldest, DropPolicy::Oldest);
-                }
-                Ok(_) => {}
-            }
+        let (on_full, stored) = (self.config.spec.queue.on_full, usage());
+        let drops = on_full == OnFull::DropOldest;
+        let may_have_expired = stored.oldest.is_some_and(|at| self.exceeds_max_age(at))
+            // Only the message itself knows its expiry interval.
+            || (stored.room.is_some() && !self.entries.has(EntryGroup::GivenUp));
+        if (drops || may_have_expired) && self.remove_oldest(drops, usage) {
+            return;
         }
         let is_idle = !self.entries.has(EntryGroup::InFlight) && self.writer.is_idle();
         if on_full == OnFull::DropNewest && self.entries.get(new).is_some_and(LaneEntry::is_unsent)
@@ -236,9 +302,8 @@ impl Lane {
             self.config.spec.dead_letters,
             self.entries.quantity(EntryGroup::GivenUp).entries,
         );
-        let mut kept = usage().dead_letters;
-        kept += self.entries.quantity(EntryGroup::DeadLetterMove);
-        if self.lifecycle.is_retired() || bounds.have_room(&kept, entry.size()) {
+        let moving = self.entries.quantity(EntryGroup::DeadLetterMove);
+        if self.lifecycle.is_retired() || self.fits_dead_letters(moving, entry.size(), &usage()) {
             self.reporter.dead_letter_fits();
             return self.entries.update(handle, |entry| {
                 let DeliveryState::GivenUp { info, requested } = &mut entry.delivery else {

@@ -161,6 +161,7 @@ impl Runtime {
             ids: MessageIds::new(rand::random()),
             clock: self.overview.clock.clone(),
             source: source.clone(),
+            store: self.store.store.clone(),
             router: intake_handle.router.clone(),
             backoff: self.backoff,
             metrics: self.overview.metrics.source(name),

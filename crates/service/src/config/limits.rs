@@ -14,7 +14,8 @@ pub struct LimitSettings {
     /// a quarter of the memory of the machine.
     #[schemars(transform = size("64 MiB", "1024 GiB"))]
     pub memory: Option<u64>,
-    /// The disk space for everything in `data_dir`; the default depends on the size of its volume.
+    /// The disk space for the journal and the trail in `data_dir`; the default, and the most that they
+    /// get, is nine tenths of what other files leave of the volume.
     #[schemars(transform = size("16 MiB", "1048576 GiB"))]
     pub disk: Option<u64>,
 }

@@ -35,7 +35,8 @@ pub struct StoreSettings {
 /// The files with the waiting messages and the dead letters, in `data_dir`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct JournalSettings {
-    /// The size of one file of the journal; the bridge frees disk space one file at a time.
+    /// The size of one file of the journal; the bridge frees disk space one file at a time, so it makes
+    /// smaller files if `limits.disk` has room for fewer than 64.
     #[schemars(transform = size("64 KiB", "1 GiB"), extend("default" = "8 MiB"))]
     pub segment_size: u64,
 }

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use bridge_config::{Cursor, Schema};
 use bridge_core::{BoxFuture, Store};
-use bridge_queue::{Journal, JournalStats, RecoveryReport};
-use bridge_runtime::{ConditionType, RuntimeStartError, ServiceFacts, Symptom};
+use bridge_queue::{Journal, JournalOptions, JournalStats, RecoveryReport};
+use bridge_runtime::{ConditionType, QueueNames, RuntimeStartError, ServiceFacts, Symptom};
+use bridge_trail::Trail;
 use prometheus::core::Collector as _;
 use prometheus::{Histogram, HistogramOpts};
 use tokio::task::spawn_blocking;
 
-use super::disk::DiskSpace;
+use super::disk::{DiskBudget, DividedDisk, bindings_of};
 use super::{OpenStore, StoreContext, StoreProvider};
 use crate::config::Config;
 use crate::config::store::{JOURNAL, JournalSettings, StoreSettings};
@@ -27,7 +28,7 @@ struct JournalStorage {
     journal: Arc<Journal>,
     recovery: RecoveryReport,
     syncs: Histogram,
-    disk: DiskSpace,
+    disk: DividedDisk,
 }
 
 impl StoreProvider for JournalProvider {
@@ -47,21 +48,22 @@ impl StoreProvider for JournalProvider {
         &'a self,
         context: &'a StoreContext<'a>,
     ) -> BoxFuture<'a, Result<Arc<dyn OpenStore>, ServiceError>> {
-        let (folder, options) = (
-            context.config.data_dir.clone(),
-            journal_options(context.config),
-        );
+        let config = context.config.clone();
         let open = move || {
+            let (folder, options) = (config.data_dir.clone(), journal_options(&config));
             let syncs = sync_durations().map_err(RuntimeStartError::from)?;
             let observed = syncs.clone();
             let on_sync = Arc::new(move |took: Duration| observed.observe(took.as_secs_f64()));
             match Journal::open_timed(&folder, options, on_sync) {
-                Ok((journal, recovery)) => Ok(Arc::new(JournalStorage {
-                    journal: Arc::new(journal),
-                    recovery,
-                    syncs,
-                    disk: DiskSpace::of(folder),
-                }) as _),
+                Ok((journal, recovery)) => {
+                    let journal = Arc::new(journal);
+                    Ok(Arc::new(JournalStorage {
+                        disk: DividedDisk::new(journal.clone(), &config),
+                        journal,
+                        recovery,
+                        syncs,
+                    }) as _)
+                }
                 Err(source) => Err(ServiceError::DataDir { folder, source }),
             }
         };
@@ -72,6 +74,19 @@ impl StoreProvider for JournalProvider {
 impl OpenStore for JournalStorage {
     fn store(&self) -> Arc<dyn Store> {
         self.journal.clone()
+    }
+
+    fn use_names(&self, names: Arc<QueueNames>) {
+        self.disk.change(|users| users.names = names);
+    }
+
+    fn use_trail(&self, trail: &Trail) {
+        self.disk.change(|users| users.trail = trail.clone());
+    }
+
+    fn reconfigure(&self, config: &Config) {
+        let bindings = bindings_of(config);
+        self.disk.change(|users| users.bindings = bindings);
     }
 
     fn metrics(&self, samples: &mut Samples) {
@@ -99,8 +114,7 @@ impl OpenStore for JournalStorage {
     }
 
     fn add_facts(&self, facts: &mut ServiceFacts) {
-        facts.free_bytes = self.disk.free_bytes();
-        facts.symptoms.extend(self.disk.symptom());
+        self.disk.add_facts(facts);
         let (lost, damaged) = (self.recovery.lost_records(), self.recovery.new_damage());
         if lost + damaged > 0 {
             let summary = "the journal was damaged when the bridge started";
@@ -118,12 +132,17 @@ impl OpenStore for JournalStorage {
     }
 }
 
-/// The options of the journal from the configuration.
-pub fn journal_options(config: &Config) -> bridge_queue::JournalOptions {
-    bridge_queue::JournalOptions {
+/// The options of the journal from the configuration, with a reserve that suits the volume. This call
+/// blocks the thread.
+pub fn journal_options(config: &Config) -> JournalOptions {
+    let mut options = JournalOptions {
         segment_bytes: config.journal.segment_size,
-        ..bridge_queue::JournalOptions::default()
+        ..JournalOptions::default()
+    };
+    if let Some(budget) = DiskBudget::measure(&config.data_dir, config.limits.disk) {
+        options.reserve_bytes = budget.for_journal().reserve_bytes();
     }
+    options
 }
 
 /// How long each sync of the journal took, from 0.1 ms to 10 s.

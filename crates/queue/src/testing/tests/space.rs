@@ -274,3 +274,83 @@ fn i14_a_disk_is_not_full_while_something_on_it_can_go() {
         }
     }
 }
+
+const BUDGET: u64 = 8 << 20;
+
+/// A journal with the default sizes and two bindings, on a disk that is as large as its budget.
+fn with_budget(disk: &SimDisk) -> Life {
+    disk.set_capacity(Some(BUDGET));
+    let (life, _) = Life::with(disk, JournalOptions::default());
+    let budget = crate::JournalBudget(BUDGET);
+    life.journal.set_budget(budget, &[key(0), key(1)]);
+    life
+}
+
+#[test]
+fn i34_the_files_stay_within_the_budget_however_the_messages_of_two_bindings_are_mixed() {
+    for others in [0, 1, 4] {
+        let mut life = with_budget(&SimDisk::default());
+        let mut waiting = std::collections::VecDeque::new();
+        let size = bridge_core::Quantity::one(4_001);
+        for number in 0..4_000 {
+            while !life.journal.usage(&key(0)).queue_takes(size) {
+                let oldest = waiting.pop_front().unwrap();
+                life.journal.settle(&key(0), &[oldest]);
+            }
+            let message = message_of(number, vec![0; 4_000]);
+            let stored = life.journal.put(message.clone(), vec![queue(0)]);
+            waiting.push_back(life.hear_at_once(stored).unwrap());
+            if number % 4 < others {
+                let stored = life.journal.put(message, vec![queue(1)]);
+                let seq = life.hear_at_once(stored).unwrap();
+                life.journal.settle(&key(1), &[seq]);
+            }
+        }
+        let stats = life.journal.stats();
+        assert_eq!(stats.write_failures, 0, "{stats:?}");
+        assert!(stats.live_bytes > BUDGET * 2 / 5, "{stats:?}");
+        assert!(
+            stats.copied_bytes * 3 <= stats.written_bytes * 2,
+            "{stats:?}"
+        );
+        assert!(others > 0 || stats.copied_bytes < BUDGET / 4, "{stats:?}");
+    }
+}
+
+#[test]
+fn case_114_deleted_dead_letters_give_their_space_back_also_on_a_full_disk() {
+    let disk = SimDisk::default();
+    let mut life = with_budget(&disk);
+    let mut dead = Vec::new();
+    let dead_letter = PutTarget {
+        binding: key(1),
+        placement: Placement::DeadLetter(given_up()),
+    };
+    // Two of five messages are dead letters, in every segment. No segment is mostly unneeded.
+    for number in 0..BUDGET {
+        let is_dead = number % 5 < 2;
+        let to = if is_dead {
+            dead_letter.clone()
+        } else {
+            queue(0)
+        };
+        let stored = life.journal.put(message(number), vec![to]);
+        match life.hear(stored) {
+            Ok(seq) => dead.extend(is_dead.then_some(seq)),
+            Err(StoreError::Full { .. }) => break,
+            Err(error) => panic!("{error}"),
+        }
+    }
+    let (before, queued) = (life.journal.stats(), life.journal.usage(&key(0)).queue);
+    let deletes = dead.into_iter().map(|seq| {
+        let binding = key(1);
+        life.journal.apply(Move::Delete { binding, seq })
+    });
+    for deleted in deletes.collect::<Vec<_>>() {
+        life.hear(deleted).unwrap();
+    }
+    let after = life.journal.stats();
+    assert!(after.bytes < before.bytes * 3 / 4, "{before:?}, {after:?}");
+    drop(life);
+    assert_eq!(with_budget(&disk).journal.usage(&key(0)).queue, queued);
+}

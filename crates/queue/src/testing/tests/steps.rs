@@ -305,3 +305,34 @@ fn i07_random_lives_in_one_thread_agree_with_a_model_and_can_be_had_again() {
         }
     }
 }
+
+#[test]
+fn i07_case_116_delayed_puts_and_settles_share_one_sync_and_are_answered_only_after_it() {
+    let (mut life, _) = Life::with(&SimDisk::default(), JournalOptions::default());
+    let first = life.journal.put(message(0), vec![queue(0)]);
+    let (first, session) = (life.hear(first).unwrap(), message(0).session.clone());
+    let (before, delay) = (life.journal.stats().syncs, Duration::from_secs(1));
+    life.journal.delay_puts(&session, delay);
+    life.journal.settle(&key(0), &[first]);
+    let (mut puts, due) = (Vec::new(), life.now + delay);
+    for number in 1..10 {
+        puts.push(life.journal.put(message(number), vec![queue(0)]));
+        assert_eq!(life.settle_down(), NextWake::Until(Some(due)));
+        life.now += delay / 9 + Duration::from_micros(1);
+    }
+    life.step();
+    assert!(life.is_at_disk() && !puts.iter_mut().any(is_ready));
+    life.settle_down();
+    assert!(puts.iter_mut().all(is_ready));
+    assert_eq!(life.journal.stats().syncs, before + 1);
+
+    // The caller can end the wait, and so does every other request.
+    let mut put = life.journal.put(message(10), vec![queue(0)]);
+    life.journal.delay_puts(&session, delay);
+    life.settle_down();
+    assert!(is_ready(&mut put));
+    let mut put = life.journal.put(message(11), vec![queue(0)]);
+    drop(life.journal.flush());
+    life.settle_down();
+    assert!(is_ready(&mut put));
+}

@@ -1,0 +1,86 @@
+//! Shows the budgets for memory and disk on this machine, and the outage that they cover.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{BindingKey, Quantity, StoreRoom, StoreUsage};
+use bridge_dlq_admin::types::BudgetsView;
+use bridge_runtime::{ArrivalRate, covered_outage};
+use bridge_service::{Config, DiskBudget, TRAIL};
+use bridge_trail::{Trail, TrailFolder, TrailQuery};
+
+use crate::output::format;
+
+/// The rate is the average of this many of the latest records of the trail.
+const RECORDS: usize = 10_000;
+/// Without a trail, this much arrives in each second. The bindings get equal parts of it.
+const ASSUMED: Quantity = Quantity {
+    entries: 100,
+    bytes: 100 * 256,
+};
+
+/// The budgets, and the words for the rate at which they cover their outage.
+pub(super) fn measure(config: &Config) -> (BudgetsView, &'static str) {
+    let disk = (config.shared_queue().is_none())
+        .then(|| DiskBudget::measure(&config.data_dir, config.limits.disk))
+        .flatten();
+    let room = Quantity {
+        entries: config.memory.index_entries(),
+        bytes: disk.map_or(u64::MAX, |disk| disk.room_for_messages()),
+    };
+    let usage = StoreUsage {
+        room: disk.map(|_| StoreRoom {
+            queue: room,
+            dead_letters: room,
+        }),
+        ..StoreUsage::default()
+    };
+    let routes = config.routes.iter();
+    let bindings: Vec<_> = routes
+        .flat_map(|route| route.keys().zip(&route.bindings))
+        .collect();
+    let assumed = ArrivalRate::new(ASSUMED, Duration::from_secs(bindings.len() as u64));
+    let recorded = recorded_rates(config);
+    let outage = covered_outage(bindings.iter().map(|(key, binding)| {
+        let rate = recorded.as_ref().map(|rates| rates.get(key).copied());
+        let rate = rate.map_or(assumed, Option::unwrap_or_default);
+        (&binding.queue, &usage, rate)
+    }));
+    let budgets = BudgetsView {
+        memory_bytes: Some(config.memory.bytes()),
+        disk_bytes: disk.map(|disk| disk.bytes()),
+        disk_used_bytes: disk.map(|disk| disk.used()),
+        covered_outage_seconds: outage.map(|time| time.as_secs()),
+    };
+    let rate = match recorded {
+        Some(_) => "the latest rate in the trail",
+        None => "100 messages/s of 256 B",
+    };
+    (budgets, rate)
+}
+
+pub(super) fn render(config: &Config) -> String {
+    let (budgets, rate) = measure(config);
+    format!("    {}\n", format::budgets(&budgets, rate))
+}
+
+/// The rates of the latest messages; `None` if this user cannot read a trail that covers a second.
+fn recorded_rates(config: &Config) -> Option<BTreeMap<BindingKey, ArrivalRate>> {
+    let folder = Arc::new(TrailFolder::new(config.data_dir.join(TRAIL)));
+    let found = Trail::reading(folder, false).search(&TrailQuery::default(), RECORDS);
+    let records = found.ok()?.records;
+    let times = records.iter().map(|(_, record)| record.id.created_at());
+    let time = times.clone().max()?.since(times.min()?);
+    let mut arrived = BTreeMap::<_, Quantity>::new();
+    for (_, record) in records {
+        let path = record.message_path;
+        if let Some(binding) = path.binding {
+            let size = record.size + path.topic.as_str().len() as u64;
+            *arrived.entry(binding).or_default() += Quantity::one(size);
+        }
+    }
+    let rates = arrived.into_iter();
+    let rates = rates.map(|(binding, arrived)| (binding, ArrivalRate::new(arrived, time)));
+    (time >= Duration::from_secs(1)).then(|| rates.collect())
+}

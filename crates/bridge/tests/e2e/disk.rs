@@ -1,0 +1,314 @@
+//! The disk budget and the number of syncs, with a stock Mosquitto as the source.
+
+use std::fmt::Write as _;
+use std::fs;
+use std::ops::Range;
+use std::process::Stdio;
+use std::time::Duration;
+
+use bridge_testkit::{
+    BindingLedger, BridgeProcess, Installation, MessageCollector, Mosquitto, PortLease, RawClient,
+    RawPublish, numbered, wait_for, wait_until,
+};
+use tokio::io::AsyncReadExt as _;
+use tokio::process::{Child, Command};
+
+use crate::admin_cli::site::{TOKEN, ask};
+use crate::setup::{BRIDGE, TIMEOUT, publish, said};
+
+const MIB: u64 = 1 << 20;
+const BUDGET: &str = "limits: { disk: 16 MiB }";
+/// A publisher waits for the bridge after this many messages, so that a busy machine does not overflow
+/// the queue of the source.
+const CHUNK: u64 = 250;
+
+/// The route `live` has a healthy destination. That of the route `far` is stopped.
+struct TwoRoutes {
+    source: Mosquitto,
+    _cloud: Mosquitto,
+    away: Mosquitto,
+    live: MessageCollector,
+    far: MessageCollector,
+    admin: PortLease,
+    bridge: BridgeProcess,
+    installation: Installation,
+    _volume: Option<Child>,
+}
+
+/// What differs between the tests.
+#[derive(Default)]
+struct Variant {
+    top: &'static str,
+    queue: &'static str,
+    protocol: Option<&'static str>,
+    window: Option<u16>,
+    volume_mib: Option<u64>,
+}
+
+impl TwoRoutes {
+    async fn start(variant: Variant) -> Self {
+        let mut source = Mosquitto::builder().stock().terse();
+        if let Some(window) = variant.window {
+            source = source.max_inflight_messages(window);
+        }
+        let destination = || Mosquitto::builder().terse().max_queued_messages(100_000);
+        let (source, cloud) = (source.start().await, destination().start().await);
+        let mut away = destination().persistence(true).start().await;
+        let live = MessageCollector::start(cloud.port(), "live/#").await;
+        let far = MessageCollector::start(away.port(), "far/#").await;
+        away.stop().await;
+        let (admin, Variant { top, queue, .. }) = (PortLease::take(), &variant);
+        let installation = Installation::with(|monitor| {
+            format!(
+                "bridge: {{ id: test }}
+data_dir: data
+{top}
+monitor: {{ listen: '127.0.0.1:{monitor}' }}
+admin: {{ listen: '127.0.0.1:{}', token_file: token }}
+sessions:
+  plant: {{ url: '{}', client_id: bridge, protocol: '{}' }}
+  cloud: {{ url: '{}', client_id: bridge }}
+  away: {{ url: '{}', client_id: bridge, reconnect: {{ min: 20ms, max: 200ms }} }}
+routes:
+  live:
+    from: {{ session: plant, topics: ['live/#', 'long/#'] }}
+    bindings: {{ out: {{ session: cloud }} }}
+  far:
+    from: {{ session: plant, topics: ['far/#'] }}
+    bindings: {{ out: {{ session: away, queue: {{ {queue} }} }} }}
+",
+                admin.port(),
+                source.url(),
+                variant.protocol.unwrap_or("5"),
+                cloud.url(),
+                away.url(),
+            )
+        });
+        fs::write(installation.config_path().with_file_name("token"), TOKEN).unwrap();
+        let volume = match variant.volume_mib {
+            Some(size) => Some(mount(&installation, size).await),
+            None => None,
+        };
+        let bridge = installation.bridge(BRIDGE).start().await;
+        wait_for("the routes have subscribed", TIMEOUT, async || {
+            let status = ask(&admin, &installation, "status").await.out;
+            status.contains("subscribed").then_some(())
+        })
+        .await;
+        Self {
+            source,
+            _cloud: cloud,
+            away,
+            live,
+            far,
+            admin,
+            bridge,
+            installation,
+            _volume: volume,
+        }
+    }
+
+    async fn ledger(&self, route: &str, done: impl Fn(&BindingLedger) -> bool) -> BindingLedger {
+        BindingLedger::until(&self.bridge, (route, "out"), route, TIMEOUT, done).await
+    }
+
+    /// Publishes messages of `size` bytes for `far`, each followed by one for `live`, which has to
+    /// arrive. Returns the most that the data folder has taken meanwhile.
+    async fn outage(&self, numbers: Range<u64>, size: usize) -> u64 {
+        let mut most = 0;
+        for first in numbers.clone().step_by(usize::try_from(CHUNK).unwrap()) {
+            let chunk = first..numbers.end.min(first + CHUNK);
+            let pair = |number| [numbered("far", number, size), numbered("live", number, 64)];
+            publish(self.source.port(), chunk.clone().flat_map(pair)).await;
+            self.live.until(chunk.end, TIMEOUT).await;
+            most = most.max(self.taken("journal") + self.taken("trail") + MIB);
+        }
+        most
+    }
+
+    /// Healthy traffic that leaves about 10 kB in the trail for each message.
+    async fn fill_the_trail(&self, messages: u64) {
+        let mut random = 1_u64;
+        let mut message = |_| {
+            let mut topic = "long/".to_owned();
+            for _ in 0..1_250 {
+                random = random
+                    .wrapping_mul(6_364_136_223_846_793_005)
+                    .wrapping_add(1);
+                write!(topic, "{:016x}", random ^ (random >> 29)).unwrap();
+            }
+            RawPublish::new(topic, "1")
+        };
+        for sent in (50..=messages).step_by(50) {
+            let chunk: Vec<_> = (0..50).map(&mut message).collect();
+            publish(self.source.port(), chunk).await;
+            self.ledger("live", |ledger| ledger.delivered >= sent).await;
+        }
+    }
+
+    /// The bytes of the files in a folder of the data folder.
+    fn taken(&self, folder: &str) -> u64 {
+        let files = fs::read_dir(self.installation.data_dir().join(folder)).unwrap();
+        let files = files.flatten().flat_map(|file| file.metadata());
+        files.map(|file| file.len()).sum()
+    }
+
+    /// Ends the outage. All messages of `far` that were not dropped have to arrive.
+    async fn deliver(&mut self, numbers: Range<u64>) {
+        self.away.restart().await;
+        self.far.until(numbers.end - numbers.start, TIMEOUT).await;
+        let missing = self.far.tally().missing(numbers.end);
+        assert_eq!(missing, Vec::from_iter(0..numbers.start));
+    }
+}
+
+/// Makes the data folder a small volume, which exists as long as the returned process.
+async fn mount(installation: &Installation, size_mib: u64) -> Child {
+    let point = installation.data_dir().with_file_name("volume");
+    fs::create_dir(&point).unwrap();
+    let script = format!("mount -t tmpfs -o size={size_mib}m tmpfs \"$0\" && echo && exec cat");
+    for namespace in [&["--mount"][..], &["--mount", "--user", "--map-root-user"]] {
+        let mut holder = Command::new("unshare");
+        holder.args(namespace).args(["sh", "-c", &script]);
+        holder.arg(&point).kill_on_drop(true);
+        let holder = holder.stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut holder = holder.spawn().unwrap();
+        if holder.stdout.as_mut().unwrap().read_u8().await.is_ok() {
+            let inside = format!("/proc/{}/root{}", holder.id().unwrap(), point.display());
+            std::os::unix::fs::symlink(inside, installation.data_dir()).unwrap();
+            return holder;
+        }
+    }
+    panic!("this machine does not allow to mount a file system");
+}
+
+#[tokio::test]
+async fn i34_case_114_a_dead_binding_drops_at_its_share_and_healthy_routes_go_on() {
+    const SENT: u64 = 2_000;
+    let mut site = TwoRoutes::start(Variant {
+        top: BUDGET,
+        queue: "on_full: drop_oldest",
+        ..Variant::default()
+    })
+    .await;
+    let most = site.outage(0..SENT, 20_000).await;
+    assert!(most <= 16 * MIB, "{most} bytes");
+    let ledger = site.ledger("far", |it| it.received == SENT).await;
+    assert!(ledger.queued * 20_000 > 6 * MIB, "{ledger}");
+    let status = wait_for("the status names the budget", TIMEOUT, async || {
+        let status = ask(&site.admin, &site.installation, "status").await.out;
+        let cause = "its part of the budget (limits) is used up";
+        status.contains(cause).then_some(status)
+    })
+    .await;
+    assert!(status.contains("disk 16.0 MiB ("), "{status}");
+    assert!(status.contains("at the present rate"), "{status}");
+    site.deliver(ledger.dropped..SENT).await;
+}
+
+#[tokio::test]
+async fn case_114_expired_messages_give_their_space_back_while_the_destination_is_away() {
+    let site = TwoRoutes::start(Variant {
+        top: BUDGET,
+        queue: "max_age: 2s",
+        ..Variant::default()
+    })
+    .await;
+    site.outage(0..200, 20_000).await;
+    site.ledger("far", |ledger| ledger.dropped == 200).await;
+    wait_until("the journal is small again", TIMEOUT, || {
+        site.taken("journal") < MIB
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn i34_case_115_the_trail_gives_way_to_the_messages_of_an_outage() {
+    let mut site = TwoRoutes::start(Variant {
+        top: BUDGET,
+        ..Variant::default()
+    })
+    .await;
+    site.fill_the_trail(1_000).await;
+    let has_trail = |bytes: Range<u64>| bytes.contains(&site.taken("trail"));
+    wait_until("the trail has half", TIMEOUT, || {
+        has_trail(6 * MIB..8 * MIB)
+    })
+    .await;
+    site.outage(0..1_000, 6_500).await;
+    wait_until("the trail is smaller", TIMEOUT, || has_trail(MIB..5 * MIB)).await;
+    let file = site.installation.config_path();
+    let checked = said(&site.installation, &format!("check {}", file.display())).await;
+    assert!(checked.contains("disk 16.0 MiB ("), "{checked}");
+    assert!(checked.contains("latest rate in the trail"), "{checked}");
+    site.deliver(0..1_000).await;
+    said(&site.installation, "trail verify DATA").await;
+}
+
+#[tokio::test]
+async fn case_115_the_trail_gives_way_on_a_volume_that_another_program_has_filled() {
+    let mut site = TwoRoutes::start(Variant {
+        volume_mib: Some(24),
+        ..Variant::default()
+    })
+    .await;
+    site.fill_the_trail(1_000).await;
+    wait_until("the trail is written", TIMEOUT, || {
+        site.taken("trail") > 8 * MIB
+    })
+    .await;
+    site.bridge.kill().await;
+    let other = site.installation.data_dir().join("other");
+    let filled = fs::write(other, vec![0; 24 << 20]).unwrap_err();
+    assert_eq!(filled.kind(), std::io::ErrorKind::StorageFull);
+    site.bridge.relaunch();
+    site.bridge.ready().await;
+    site.outage(0..1_000, 2_000).await;
+    site.deliver(0..1_000).await;
+    said(&site.installation, "trail verify DATA").await;
+}
+
+/// Publishes 100 messages/s in an outage. Returns the syncs for the last 300 of them.
+async fn syncs_in_an_outage(variant: Variant) -> u64 {
+    const SENT: u64 = 900;
+    let mut site = TwoRoutes::start(variant).await;
+    let client = RawClient::connect(site.source.port(), "publisher").await;
+    let (mut client, mut before) = (client.unwrap(), 0);
+    let mut ticks = tokio::time::interval(Duration::from_millis(10));
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let syncs = async |bridge: &BridgeProcess| {
+        let metrics = bridge.metrics().await;
+        metrics.whole("bridge_journal_syncs_total", &[]).unwrap()
+    };
+    for number in 0..SENT {
+        ticks.tick().await;
+        client.publish(numbered("far", number, 100)).await.unwrap();
+        if number == SENT - 300 {
+            before = syncs(&site.bridge).await;
+        }
+    }
+    let syncs = syncs(&site.bridge).await - before;
+    // Some messages wait for their sync now. They must not have been acknowledged (I07).
+    site.bridge.kill().await;
+    site.bridge.relaunch();
+    site.deliver(0..SENT).await;
+    syncs
+}
+
+#[tokio::test]
+async fn case_116_an_outage_syncs_as_rarely_as_the_window_of_the_source_allows() {
+    let on_3_1_1 = |window| Variant {
+        protocol: Some("3.1.1"),
+        window,
+        ..Variant::default()
+    };
+    let (large, stock, single) = tokio::join!(
+        syncs_in_an_outage(Variant::default()),
+        syncs_in_an_outage(on_3_1_1(None)),
+        syncs_in_an_outage(on_3_1_1(Some(1))),
+    );
+    // A busy machine may pause the publisher, after which some messages have syncs of their own.
+    assert!(large <= 30 && stock <= 100, "{large} and {stock} syncs");
+    // With a window of 1, the source gets one message through for each sync, as fast as the disk is.
+    assert!(single >= 30, "{single} syncs");
+}
