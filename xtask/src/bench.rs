@@ -15,13 +15,16 @@ mod figures;
 mod generator;
 mod journal;
 mod load;
+mod message;
+mod minimal;
 mod passage;
 mod relay;
 mod report;
 pub(crate) mod stats;
+mod suite;
 mod usage;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
@@ -29,10 +32,10 @@ use bridge_testkit::find_program;
 use clap::{Args, Subcommand, value_parser};
 use serde_json::Value;
 
-use contender::Contender;
+use contender::{Contender, Entrant, OtherBuild};
 use course::Course;
 use figures::Figures;
-use load::Load;
+use load::{BrokerKind, Load};
 use report::{NOTES, Report};
 use usage::MachineInfo;
 
@@ -53,11 +56,17 @@ pub(crate) struct BenchArgs {
     /// The number of messages in one run
     #[arg(long, default_value_t = 100_000, value_parser = value_parser!(u64).range(1_000..=100_000_000))]
     messages: u64,
-    /// How many times each contender runs
-    #[arg(long, default_value_t = 10, value_parser = value_parser!(u16).range(1..=1_000))]
-    rounds: u16,
+    /// The brokers on both sides of the contender
+    #[arg(long, value_enum, default_value_t = BrokerKind::Mosquitto)]
+    brokers: BrokerKind,
+    /// The number of routes. The messages take them in turn. Needs --brokers minimal
+    #[arg(long, default_value_t = 1, value_parser = value_parser!(u16).range(1..=9_999))]
+    routes: u16,
+    /// The number of destinations of each route. Needs --brokers minimal
+    #[arg(long, default_value_t = 1, value_parser = value_parser!(u8).range(1..=64))]
+    fan_out: u8,
     /// The size of a payload in bytes
-    #[arg(long, default_value_t = 256, value_parser = value_parser!(u32).range(8..=1 << 20))]
+    #[arg(long, default_value_t = 256, value_parser = value_parser!(u32).range(16..=1 << 20))]
     payload: u32,
     /// How many messages may be unanswered on each connection. You can compare several windows
     /// [default: 256; with --rtt 100,1000,10000]
@@ -70,26 +79,42 @@ pub(crate) struct BenchArgs {
     /// Publish this many messages per second, instead of as many as possible
     #[arg(long, value_name = "MESSAGES", value_parser = value_parser!(u32).range(1..=1_000_000))]
     rate: Option<u32>,
-    /// The folder for the journal. It has to be on a real disk [default: target/bench]
-    #[arg(long, value_name = "FOLDER")]
-    data_dir: Option<PathBuf>,
-    /// Measure this binary, and do not build one
-    #[arg(long, value_name = "FILE")]
-    bridge: Option<PathBuf>,
-    /// Wait until other processes use at most this share of the CPUs, in percent. Repeat a run if
-    /// they use more during the run
-    #[arg(long, value_name = "PERCENT", value_parser = value_parser!(u8).range(1..=99))]
-    quiet: Option<u8>,
     /// Run only these contenders [default: all; with --rtt live,relay]
     #[arg(long, value_enum, value_delimiter = ',', value_name = "CONTENDERS")]
     only: Vec<Contender>,
     /// Print the results as JSON: a list with an entry for each window
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    setup: SetupArgs,
+}
+
+/// The arguments that do not describe the load.
+#[derive(Debug, Args)]
+struct SetupArgs {
+    /// How many times each contender runs
+    #[arg(long, default_value_t = 10, value_parser = value_parser!(u16).range(1..=1_000))]
+    rounds: u16,
+    /// The folder for the journal. It has to be on a real disk [default: target/bench]
+    #[arg(long, value_name = "FOLDER")]
+    data_dir: Option<PathBuf>,
+    /// Measure this binary, and do not build one
+    #[arg(long, value_name = "FILE")]
+    bridge: Option<PathBuf>,
+    /// Measure another build beside the present one: a file, a git revision, or `static` for the
+    /// program of the packages. Can be given more than once
+    #[arg(long, value_name = "BUILD")]
+    compare: Vec<String>,
+    /// Wait until other processes use at most this share of the CPUs, in percent. Repeat a run if
+    /// they use more during the run
+    #[arg(long, value_name = "PERCENT", value_parser = value_parser!(u8).range(1..=99))]
+    quiet: Option<u8>,
 }
 
 #[derive(Debug, Subcommand)]
 enum What {
+    /// Measure routes, fan-out, payload sizes and latency, and write the results into the book
+    Suite(SetupArgs),
     /// Measure only the journal, and compare it with a bare file
     Journal(journal::JournalArgs),
     /// Measure lists of a million dead letters, and live messages while a job moves 100,000
@@ -104,111 +129,131 @@ pub(crate) fn run(args: &BenchArgs) -> Result<()> {
     match &args.what {
         Some(What::DeadLetters) => return build::dead_letters(),
         Some(What::Relay(args)) => return relay::run(args),
-        Some(What::Journal(_)) | None => {}
+        Some(What::Journal(_) | What::Suite(_)) | None => {}
     }
     if cfg!(debug_assertions) {
         // A debug build of the load generator would take too much CPU away from the contenders.
         return build::again_in_release();
     }
-    if let Some(What::Journal(args)) = &args.what {
-        return journal::run(args);
-    }
-    if find_program("mosquitto").is_none() {
-        bail!("mosquitto is not installed: run `cargo xtask setup`");
-    }
-    let data_dir = build::data_dir(args.data_dir.as_deref())?;
-    let bridge = match &args.bridge {
-        Some(path) => path.clone(),
-        None => build::bridge()?,
+    let reports = match &args.what {
+        Some(What::Journal(args)) => return journal::run(args),
+        Some(What::Suite(setup)) => {
+            let loads = suite::LOADS.map(|(_, load, contenders)| (load, contenders.to_vec()));
+            let reports = measure(setup, &loads)?;
+            suite::write_into_book(&reports)?;
+            reports
+        }
+        _ => measure(&args.setup, &loads(args)?)?,
     };
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        // For the proxy that delays the traffic, because the load generator blocks the main thread.
-        .worker_threads(1)
-        .enable_all()
-        .build()
-        .context("cannot start the load generator")?;
-    let mut stages = stages(args, &bridge, &data_dir)?;
-    runtime.block_on(measure(args, &mut stages))?;
-    let reports = stages.iter().map(|(_, report)| report);
     if args.json {
-        println!("{:#}", reports.map(Report::to_json).collect::<Value>());
+        let reports = reports.iter().map(Report::to_json);
+        println!("{:#}", reports.collect::<Value>());
     } else {
-        let tables: String = reports.map(Report::render).collect();
+        let tables: String = reports.iter().map(Report::render).collect();
         print!("{tables}{NOTES}");
     }
     Ok(())
 }
 
-/// The conditions and an empty report for each window.
-fn stages(args: &BenchArgs, bridge: &Path, data_dir: &Path) -> Result<Vec<(Course, Report)>> {
+/// The load and the contenders for each window.
+fn loads(args: &BenchArgs) -> Result<Vec<(Load, Vec<Contender>)>> {
     let (mut windows, mut contenders) = match args.rtt {
-        None => (&[256][..], &Contender::ALL[..]),
+        None => (&[Load::DEFAULT.window][..], Contender::ALL.to_vec()),
         Some(_) => (
             &[100, 1_000, 10_000][..],
-            &[Contender::Live, Contender::Relay][..],
+            vec![Contender::Live, Contender::Relay],
         ),
     };
     if !args.window.is_empty() {
         windows = &args.window;
     }
     if !args.only.is_empty() {
-        contenders = &args.only;
+        contenders.clone_from(&args.only);
     }
-    let stage = |&window: &u16| {
+    if (args.routes, args.fan_out) != (1, 1) && args.brokers != BrokerKind::Minimal {
+        bail!("--routes and --fan-out need --brokers minimal");
+    }
+    // The other contenders have only one destination.
+    contenders.retain(|contender| contender.is_ours() || args.fan_out == 1);
+    let load = |&window: &u16| {
         let most = args.rtt.map(|_| MOST_WINDOWS * u64::from(window));
-        let course = Course {
-            bridge: bridge.to_owned(),
-            data_dir: data_dir.to_owned(),
-            load: Load {
-                messages: args.messages.min(most.unwrap_or(u64::MAX)),
-                payload: usize::try_from(args.payload)?,
-                window,
-                round_trip: args.rtt.unwrap_or_default(),
-                rate: args.rate,
-            },
+        let load = Load {
+            messages: args.messages.min(most.unwrap_or(u64::MAX)),
+            payload: usize::try_from(args.payload)?,
+            window,
+            round_trip: args.rtt.unwrap_or_default(),
+            rate: args.rate,
+            brokers: args.brokers,
+            routes: args.routes,
+            fan_out: args.fan_out,
         };
-        let report = Report::new(course.load, contenders);
-        Ok((course, report))
+        Ok((load, contenders.clone()))
     };
-    windows.iter().map(stage).collect()
+    windows.iter().map(load).collect()
 }
 
-async fn measure(args: &BenchArgs, stages: &mut [(Course, Report)]) -> Result<()> {
-    for round in 1..=args.rounds {
-        for (course, report) in &mut *stages {
-            for contender in report.contenders() {
-                let window = course.load.window;
-                let (figures, broker) = undisturbed(course, contender, args.quiet)
-                    .await
-                    .with_context(|| format!("round {round}, window {window}, {contender}"))?;
-                let rounds = args.rounds;
-                eprintln!("round {round}/{rounds}  window {window:<5}  {contender:<17} {figures}");
-                report.add(contender, figures, broker);
+/// Builds the programs and runs all rounds. Returns a report for each load.
+fn measure(setup: &SetupArgs, loads: &[(Load, Vec<Contender>)]) -> Result<Vec<Report>> {
+    if find_program("mosquitto").is_none() {
+        bail!("mosquitto is not installed: run `cargo xtask setup`");
+    }
+    let data_dir = build::data_dir(setup.data_dir.as_deref())?;
+    let bridge = setup.bridge.clone().map_or_else(build::bridge, Ok)?;
+    let others = setup.compare.iter().map(|name| {
+        let (name, program) = build::other(name)?;
+        Ok(OtherBuild { name, program })
+    });
+    let others = others.collect::<Result<Vec<_>>>()?;
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        // For the proxy that delays the traffic, because the load generator blocks the main thread.
+        .worker_threads(1)
+        .enable_all()
+        .build()
+        .context("cannot start the load generator")?;
+    let mut reports: Vec<_> = loads
+        .iter()
+        .map(|(load, contenders)| Report::new(*load, Entrant::all(contenders, &others)))
+        .collect();
+    let rounds = setup.rounds;
+    for round in 1..=rounds {
+        for (number, (&(load, _), report)) in (1..).zip(loads.iter().zip(&mut reports)) {
+            let course = Course {
+                bridge: bridge.clone(),
+                data_dir: data_dir.clone(),
+                load,
+            };
+            let place = format!("round {round}/{rounds}, load {number}/{}", loads.len());
+            for entrant in report.entrants() {
+                let (figures, broker) = runtime
+                    .block_on(undisturbed(&course, &entrant, setup.quiet))
+                    .with_context(|| format!("{place}, {entrant}"))?;
+                eprintln!("{place}  {entrant:<28} {figures}");
+                report.add(&entrant, figures, broker);
             }
         }
     }
-    Ok(())
+    Ok(reports)
 }
 
 /// Does one run. Repeats it until other processes have used at most `limit` percent of the CPUs.
 async fn undisturbed(
     course: &Course,
-    contender: Contender,
+    entrant: &Entrant,
     limit: Option<u8>,
 ) -> Result<(Figures, String)> {
     let Some(limit) = limit.map(f64::from) else {
-        return course.run(contender).await;
+        return course.run(entrant).await;
     };
     let end = Instant::now() + TIMEOUT;
     while Instant::now() < end {
         if MachineInfo::elsewhere_within(QUIET_CHECK).await? > limit {
             continue;
         }
-        let (figures, broker) = course.run(contender).await?;
+        let (figures, broker) = course.run(entrant).await?;
         if figures.elsewhere <= limit {
             return Ok((figures, broker));
         }
-        eprintln!("disturbed, repeat: {contender:<17} {figures}");
+        eprintln!("disturbed, repeat: {entrant:<28} {figures}");
     }
     bail!("the machine was not quiet within {TIMEOUT:?}")
 }

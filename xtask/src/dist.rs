@@ -261,6 +261,13 @@ fn archive(build: &Build, documents: &Documents, licences: &str, name: &str) -> 
     gzip(&files.tar(&format!("{name}/"))?)
 }
 
+/// Builds the static program of the packages for this machine, and returns its path.
+pub(crate) fn static_program() -> Result<PathBuf> {
+    let target = format!("{}-unknown-linux-musl", std::env::consts::ARCH);
+    output(Command::new("rustup").args(["target", "add", &target]))?;
+    Ok(build(&target, &mut Report::new(false))?.path)
+}
+
 /// The target of this machine.
 fn host() -> Result<String> {
     let output = output(Command::new("rustc").args(["--print", "host-tuple"]))?;

@@ -6,6 +6,9 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 
+use crate::dist;
+use crate::step::output;
+
 /// The `f_type` of a tmpfs, see statfs(2). A tmpfs is in memory, so syncing it costs nothing.
 const TMPFS_MAGIC: u64 = 0x0102_1994;
 
@@ -47,11 +50,39 @@ pub(crate) fn bridge() -> Result<PathBuf> {
 
 /// Like [`bridge`], with these features, which are separated by commas.
 pub(crate) fn bridge_with(features: &str) -> Result<PathBuf> {
-    let output = cargo()
-        .args(["build", "--release", "-p", "bridge", "--bin", "mqtt-bridge"])
+    release_build(cargo().current_dir(root()), features)
+}
+
+/// The name and the program of another build: a file, `static`, or a git revision.
+pub(crate) fn other(build: &str) -> Result<(String, PathBuf)> {
+    let path = Path::new(build);
+    if let Some(name) = path.file_name().filter(|_| path.is_file()) {
+        return Ok((name.to_string_lossy().into(), fs::canonicalize(path)?));
+    }
+    if build == "static" {
+        return Ok((build.to_owned(), dist::static_program()?));
+    }
+    let git = |arguments: &[&str]| output(Command::new("git").args(arguments).current_dir(root()));
+    let commit = git(&["rev-parse", "--verify", &format!("{build}^{{commit}}")])
+        .with_context(|| format!("{build} is neither a file nor a git revision nor `static`"))?;
+    let commit = String::from_utf8(commit.stdout)?;
+    let folder = root().join("target/revisions").join(commit.trim());
+    // The files get the time of their commit, so cargo builds a revision only once.
+    let archive = git(&["archive", commit.trim()])?.stdout;
+    tar::Archive::new(archive.as_slice()).unpack(&folder)?;
+    let target = folder.join("target");
+    let program = release_build(
+        cargo().current_dir(folder).env("CARGO_TARGET_DIR", target),
+        "",
+    )?;
+    Ok((build.to_owned(), program))
+}
+
+fn release_build(cargo: &mut Command, features: &str) -> Result<PathBuf> {
+    let output = cargo
+        .args(["build", "--release", "-p", "bridge", "--bins"])
         .args(["--no-default-features", "--features", features, "--locked"])
         .args(["--message-format", "json-render-diagnostics"])
-        .current_dir(root())
         .stderr(Stdio::inherit())
         .output()
         .context("cannot run cargo")?;
@@ -72,7 +103,8 @@ fn cargo() -> Command {
 /// The path of the program `mqtt-bridge`, if this line of cargo's output contains it.
 fn executable(line: &str) -> Option<PathBuf> {
     let message: serde_json::Value = serde_json::from_str(line).ok()?;
-    if message.pointer("/target/name")? != "mqtt-bridge" {
+    // Earlier revisions call it `bridge`.
+    if !["mqtt-bridge", "bridge"].contains(&message.pointer("/target/name")?.as_str()?) {
         return None;
     }
     Some(message.get("executable")?.as_str()?.into())

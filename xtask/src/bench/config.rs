@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use bridge_testkit::{Mosquitto, MosquittoBuilder};
 
 use super::contender::Way;
-use super::load::FILTER;
+use super::load::{FILTER, filter_of};
 
 /// A broker that allows each client `window` unanswered messages. Like a broker in production, it
 /// does not log single packets.
@@ -27,15 +27,18 @@ pub(super) fn bridging(way: Way) -> MosquittoBuilder {
         ("destination", way.destination, "out"),
     ]
     .into_iter()
-    .fold(broker(way.window), |builder, (name, port, direction)| {
-        builder
-            .config_line(format!("connection {name}"))
-            .config_line(format!("address 127.0.0.1:{port}"))
-            .config_line(format!("topic {FILTER} {direction} 1"))
-            .config_line("bridge_protocol_version mqttv50")
-            .config_line("cleansession false")
-            .config_line("notifications false")
-    })
+    .fold(
+        broker(way.load.window),
+        |builder, (name, port, direction)| {
+            builder
+                .config_line(format!("connection {name}"))
+                .config_line(format!("address 127.0.0.1:{port}"))
+                .config_line(format!("topic {FILTER} {direction} 1"))
+                .config_line("bridge_protocol_version mqttv50")
+                .config_line("cleansession false")
+                .config_line("notifications false")
+        },
+    )
 }
 
 /// The settings for the configuration file of our bridge.
@@ -57,12 +60,15 @@ impl BridgeConfig {
             trail,
             monitor,
         } = self;
-        let window = way.window;
+        let (window, bindings) = (way.load.window, 0..way.load.fan_out);
         // A JSON string is always a valid YAML string.
         let data_dir = data_dir.to_str().context("the data folder is not UTF-8")?;
         let data_dir = serde_json::Value::from(data_dir);
         let mut yaml = format!("bridge: {{ id: bench }}\ndata_dir: {data_dir}\nsessions:\n");
-        for (name, port) in [("source", way.source), ("destination", way.destination)] {
+        let destinations = bindings
+            .clone()
+            .map(|n| (format!("destination-{n}"), way.destination));
+        for (name, port) in destinations.chain([("source".to_owned(), way.source)]) {
             // Writing into a String cannot fail.
             let _ = writeln!(
                 yaml,
@@ -70,12 +76,19 @@ impl BridgeConfig {
                  max_in_flight: {window}, receive_maximum: {window} }}"
             );
         }
-        let _ = write!(
-            yaml,
-            "routes:\n  bench:\n    from: {{ session: source, topics: [\"{FILTER}\"], qos: 1 }}\n    \
-             delivery: {delivery}\n    bindings:\n      there: {{ session: destination }}\n\
-             monitor: {{ listen: \"127.0.0.1:{monitor}\" }}\n"
-        );
+        yaml.push_str("routes:\n");
+        for route in 0..way.load.routes {
+            let _ = writeln!(
+                yaml,
+                "  bench-{route}:\n    from: {{ session: source, topics: [\"{}\"], qos: 1 }}\n    \
+                 delivery: {delivery}\n    bindings:",
+                filter_of(route)
+            );
+            for n in bindings.clone() {
+                let _ = writeln!(yaml, "      there-{n}: {{ session: destination-{n} }}");
+            }
+        }
+        let _ = writeln!(yaml, "monitor: {{ listen: \"127.0.0.1:{monitor}\" }}");
         if !trail {
             yaml.push_str("trail: off\n");
         }
@@ -85,8 +98,6 @@ impl BridgeConfig {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::super::generator::Generator;
     use super::super::load::Load;
     use super::*;
@@ -98,15 +109,14 @@ mod tests {
             messages: 1_000,
             payload: 64,
             window: 50,
-            round_trip: Duration::ZERO,
-            rate: None,
+            ..Load::DEFAULT
         };
         let source = broker(load.window).start().await;
         let destination = broker(load.window).start().await;
         let way = Way {
             source: source.port(),
             destination: destination.port(),
-            window: load.window,
+            load,
         };
         let between = bridging(way).start().await;
         let mut generator = Generator::connect(&source, &destination, load)

@@ -2,13 +2,14 @@
 
 use std::fmt;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use bridge_testkit::{BridgeProcess, Mosquitto, PortLease};
 use clap::ValueEnum;
 
 use super::config::{BridgeConfig, bridging};
+use super::load::Load;
 
 /// A program that carries messages, with its settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -25,6 +26,21 @@ pub(super) enum Contender {
     Relay,
 }
 
+/// Another build of our bridge, which runs beside the present one.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct OtherBuild {
+    pub(super) name: String,
+    pub(super) program: PathBuf,
+}
+
+/// A row of a report: a contender, and for our bridge the build.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Entrant {
+    pub(super) contender: Contender,
+    /// `None` for the present build.
+    pub(super) build: Option<OtherBuild>,
+}
+
 /// The brokers of a contender.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Way {
@@ -32,8 +48,7 @@ pub(super) struct Way {
     pub(super) source: u16,
     /// The port of the destination broker on 127.0.0.1.
     pub(super) destination: u16,
-    /// How many messages may be unanswered on each connection.
-    pub(super) window: u16,
+    pub(super) load: Load,
 }
 
 /// A running contender. It ends on drop.
@@ -58,6 +73,11 @@ impl Contender {
         Self::Mosquitto,
         Self::Relay,
     ];
+
+    /// Whether it is our bridge.
+    pub(super) const fn is_ours(self) -> bool {
+        matches!(self, Self::Live | Self::Untrailed | Self::Outbox)
+    }
 
     /// The name in tables and in JSON.
     pub(super) const fn name(self) -> &'static str {
@@ -106,9 +126,32 @@ impl Contender {
     }
 }
 
-impl fmt::Display for Contender {
+impl Entrant {
+    /// The contenders, and after each one that is our bridge its other builds.
+    pub(super) fn all(contenders: &[Contender], builds: &[OtherBuild]) -> Vec<Self> {
+        let of = |&contender: &Contender| {
+            let others = builds.iter().filter(move |_| contender.is_ours());
+            let builds = [None].into_iter().chain(others.cloned().map(Some));
+            builds.map(move |build| Self { contender, build })
+        };
+        contenders.iter().flat_map(of).collect()
+    }
+}
+
+impl From<Contender> for Entrant {
+    fn from(contender: Contender) -> Self {
+        let build = None;
+        Self { contender, build }
+    }
+}
+
+impl fmt::Display for Entrant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.name())
+        let name = self.contender.name();
+        match &self.build {
+            None => f.pad(name),
+            Some(build) => f.pad(&format!("{name} ({})", build.name)),
+        }
     }
 }
 
@@ -136,7 +179,7 @@ fn relay(way: Way) -> Result<Running> {
         .args(["bench", "relay"])
         .args(["--source", &way.source.to_string()])
         .args(["--destination", &way.destination.to_string()])
-        .args(["--window", &way.window.to_string()])
+        .args(["--window", &way.load.window.to_string()])
         .spawn();
     Ok(Running::Relay(process))
 }

@@ -3,19 +3,21 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use bridge_testkit::Proxy;
+use bridge_testkit::{Mosquitto, Proxy};
 
 use super::config::broker;
-use super::contender::{Contender, Way};
+use super::contender::{Entrant, Way};
 use super::figures::Figures;
 use super::generator::Generator;
-use super::load::Load;
+use super::load::{BrokerKind, Load};
+use super::message::Timings;
+use super::minimal::MinimalBrokers;
 use super::usage::{MachineInfo, Usage, cpu_of_all};
 
 /// The conditions that are the same for all contenders.
 #[derive(Debug)]
 pub(super) struct Course {
-    /// The binary of the bridge.
+    /// The present build of the bridge.
     pub(super) bridge: PathBuf,
     /// The folder for journals.
     pub(super) data_dir: PathBuf,
@@ -23,45 +25,100 @@ pub(super) struct Course {
     pub(super) load: Load,
 }
 
+/// The running brokers of one run.
+enum BrokerPair {
+    /// The source and the destination, and the load generator when it has connected.
+    Mosquitto(Box<[Mosquitto; 2]>, Option<Generator>),
+    Minimal(MinimalBrokers),
+}
+
+impl BrokerPair {
+    async fn start(load: Load) -> Result<Self> {
+        Ok(match load.brokers {
+            BrokerKind::Mosquitto => {
+                let start = || broker(load.window).start();
+                Self::Mosquitto(Box::new([start().await, start().await]), None)
+            }
+            BrokerKind::Minimal => Self::Minimal(MinimalBrokers::start(load)?),
+        })
+    }
+
+    /// The ports of the source and of the destination.
+    fn ports(&self) -> [u16; 2] {
+        match self {
+            Self::Mosquitto(both, _) => both.each_ref().map(Mosquitto::port),
+            Self::Minimal(both) => [both.source_port, both.destination_port],
+        }
+    }
+
+    /// The processes of the brokers.
+    fn pids(&self) -> Result<Vec<u32>> {
+        match self {
+            Self::Mosquitto(both, _) => both.iter().map(Mosquitto::pid).collect(),
+            Self::Minimal(_) => Some(vec![std::process::id()]),
+        }
+        .context("a broker has ended")
+    }
+
+    fn name(&self) -> String {
+        match self {
+            Self::Mosquitto(both, _) => format!("Mosquitto {}", both[0].version()),
+            Self::Minimal(_) => "minimal brokers".to_owned(),
+        }
+    }
+
+    async fn carry(&mut self, load: Load, messages: u64) -> Result<Timings> {
+        match self {
+            Self::Mosquitto(_, Some(generator)) => generator.carry(messages),
+            Self::Mosquitto(both, generator) => {
+                let connected = Generator::connect(&both[0], &both[1], load).await?;
+                generator.insert(connected).carry(messages)
+            }
+            Self::Minimal(both) => both.carry(messages),
+        }
+    }
+}
+
 impl Course {
-    /// Does one run with new brokers. Returns its results and the version of the brokers.
-    pub(super) async fn run(&self, contender: Contender) -> Result<(Figures, String)> {
-        let Load {
-            messages, window, ..
-        } = self.load;
-        let source = broker(window).start().await;
-        let destination = broker(window).start().await;
-        let line = self.line(destination.port()).await;
+    /// Does one run with new brokers. Returns its results and the name of the brokers.
+    pub(super) async fn run(&self, entrant: &Entrant) -> Result<(Figures, String)> {
+        let (load, messages) = (self.load, self.load.messages);
+        let mut pair = BrokerPair::start(load).await?;
+        let [source, destination] = pair.ports();
+        let line = self.line(destination).await;
         let way = Way {
-            source: source.port(),
-            destination: line.as_ref().map_or(destination.port(), Proxy::port),
-            window,
+            source,
+            destination: line.as_ref().map_or(destination, Proxy::port),
+            load,
         };
-        let running = contender.start(way, &self.bridge, &self.data_dir).await?;
-        let pid = running.pid()?;
-        let brokers = source.pid().zip(destination.pid());
-        let brokers = <[u32; 2]>::from(brokers.context("a broker has ended")?);
-        let [source_pid, destination_pid] = brokers;
-        let ours = [pid, source_pid, destination_pid, std::process::id()];
+        let build = entrant.build.as_ref();
+        let program = build.map_or(&self.bridge, |build| &build.program);
+        let running = entrant
+            .contender
+            .start(way, program, &self.data_dir)
+            .await?;
+        let (pid, brokers) = (running.pid()?, pair.pids()?);
+        let mut ours = [&[pid, std::process::id()], &brokers[..]].concat();
+        ours.dedup();
         let crossed = async {
-            let mut generator = Generator::connect(&source, &destination, self.load).await?;
+            let start = Usage::of(pid)?.cpu;
             // Warm up: then allocators, caches and the windows of the brokers are in a steady
             // state.
-            generator.carry(messages / 10)?;
+            pair.carry(load, messages / 10).await?;
             let before = self.at_rest(pid).await?;
             let machine = MachineInfo::now(&ours)?;
             let brokers_before = cpu_of_all(&brokers)?;
-            let took = generator.carry(messages)?;
+            let timings = pair.carry(load, messages).await?;
             let elsewhere = MachineInfo::now(&ours)?.elsewhere_since(&machine);
             let brokers = cpu_of_all(&brokers)?.saturating_sub(brokers_before);
             let after = self.at_rest(pid).await?;
-            let usages = (&before, &after);
-            Ok(Figures::of(messages, took, usages, brokers, elsewhere))
+            let usages = (start, &before, &after);
+            Ok(Figures::of(messages, timings, usages, brokers, elsewhere))
         };
         let figures = crossed.await.map_err(|error: anyhow::Error| {
             error.context(format!("output of the process:\n{}", running.log()))
         })?;
-        Ok((figures, source.version()))
+        Ok((figures, pair.name()))
     }
 
     /// A proxy that delays the traffic to the destination, if the load has a round trip.

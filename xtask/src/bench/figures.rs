@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use super::message::Timings;
 use super::stats::grouped;
 use super::usage::Usage;
 
@@ -19,6 +20,11 @@ pub(super) struct Figures {
     pub(super) disk: f64,
     /// The largest memory use of the contender, in MiB.
     pub(super) memory: f64,
+    /// The median and the 99th percentile of the time from publishing to arrival, in ms.
+    pub(super) latency_p50: f64,
+    pub(super) latency_p99: f64,
+    /// The CPU time of the contender until it was ready, in ms.
+    pub(super) start: f64,
     /// The CPU time of both brokers together per message, in µs.
     pub(super) brokers: f64,
     /// The share of the CPUs that other processes used during the run, in percent.
@@ -26,30 +32,34 @@ pub(super) struct Figures {
 }
 
 impl Figures {
-    /// Calculates the results from the number of messages, the time, the usage of the contender
-    /// before and after the run, and the CPU use of others.
+    /// Calculates the results from the number of messages, their timings, the usage of the contender
+    /// at its start, before the run and after it, and the CPU use of others.
     #[expect(
         clippy::cast_precision_loss,
         reason = "counts far below 2^52, for a table"
     )]
     pub(super) fn of(
         messages: u64,
-        took: Duration,
-        (before, after): (&Usage, &Usage),
+        mut timings: Timings,
+        (start, before, after): (Duration, &Usage, &Usage),
         brokers: Duration,
         elsewhere: f64,
     ) -> Self {
         let messages = messages as f64;
         let micros = |time: Duration| time.as_secs_f64() * 1e6 / messages;
+        let millis = |time: Duration| time.as_secs_f64() * 1e3;
         // The count can decrease, because ended threads are no longer counted.
         let switches = after.switches.saturating_sub(before.switches);
         let disk = after.disk_bytes.saturating_sub(before.disk_bytes);
         Self {
-            rate: messages / took.as_secs_f64(),
+            rate: messages / timings.took.as_secs_f64(),
             cpu: micros(after.cpu.saturating_sub(before.cpu)),
             switches: switches as f64 / messages,
             disk: disk as f64 / messages,
             memory: after.peak_memory as f64 / f64::from(1 << 20),
+            latency_p50: millis(timings.percentile(50)),
+            latency_p99: millis(timings.percentile(99)),
+            start: millis(start),
             brokers: micros(brokers),
             elsewhere,
         }
@@ -60,7 +70,7 @@ impl fmt::Display for Figures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{:>8} messages/s  {:>5.1} µs CPU/message  {:>5.2} switches/message  {:>4.0} disk \
+            "{:>8} messages/s  {:>5.2} µs CPU/message  {:>5.2} switches/message  {:>4.0} disk \
              bytes/message  {:>4.0} MiB  (other processes: {:.0} % of the CPUs)",
             grouped(self.rate, 0),
             self.cpu,
@@ -84,12 +94,19 @@ mod tests {
             switches,
             peak_memory: 3 << 20,
         };
-        let took = Duration::from_secs(2);
-        let usages = (&usage(5, 1_000, 7), &usage(25, 401_000, 257));
-        let figures = Figures::of(1_000, took, usages, Duration::from_millis(50), 12.4);
+        let timings = Timings {
+            took: Duration::from_secs(2),
+            latencies: Vec::new(),
+        };
+        let usages = (
+            Duration::ZERO,
+            &usage(5, 1_000, 7),
+            &usage(25, 401_000, 257),
+        );
+        let figures = Figures::of(1_000, timings, usages, Duration::from_millis(50), 12.4);
         assert_eq!(
             figures.to_string(),
-            "     500 messages/s   20.0 µs CPU/message   0.25 switches/message   400 disk \
+            "     500 messages/s  20.00 µs CPU/message   0.25 switches/message   400 disk \
              bytes/message     3 MiB  (other processes: 12 % of the CPUs)"
         );
         assert!((figures.brokers - 50.0).abs() < 1e-9, "{figures:?}");

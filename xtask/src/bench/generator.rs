@@ -14,7 +14,8 @@ use rustix::event::{PollFd, Timespec, poll};
 use rustix::io::retry_on_intr;
 
 use super::client::{connect, interest, readable, subscribe, write_some};
-use super::load::{Load, TOPIC};
+use super::load::{Load, topic_of};
+use super::message::{MessageFormat, Timings};
 use super::passage::Passage;
 
 /// The messages are published in groups of this size.
@@ -39,11 +40,7 @@ pub(super) struct Generator {
     publisher: TcpStream,
     receiver: TcpStream,
     load: Load,
-    /// The beginning of each PUBLISH, up to its packet identifier. After the identifier comes the
-    /// number of the message.
-    head: Vec<u8>,
-    /// The rest of the payload.
-    filling: Vec<u8>,
+    format: MessageFormat,
 }
 
 impl Generator {
@@ -71,24 +68,19 @@ impl Generator {
         for socket in [&publisher, &receiver] {
             socket.set_nonblocking(true)?;
         }
-        let mut head = Vec::new();
-        RawPublish::new(TOPIC, vec![0; load.payload]).put_as(&mut head, ProtocolLevel::V311);
-        head.truncate(head.len() - load.payload - 2);
         Ok(Self {
             publisher,
             receiver,
             load,
-            head,
-            filling: vec![b'.'; load.payload - 8],
+            format: MessageFormat::new(load, ProtocolLevel::V311),
         })
     }
 
-    /// Sends `messages` messages. Returns the time from the first published byte to the arrival of
-    /// the last message. Returns an error unless every message arrives once and in order. Blocks
-    /// the thread.
-    pub(super) fn carry(&mut self, messages: u64) -> Result<Duration> {
+    /// Sends `messages` messages. Returns an error unless every message arrives once and in order.
+    /// Blocks the thread.
+    pub(super) fn carry(&mut self, messages: u64) -> Result<Timings> {
         let began = Instant::now();
-        let mut took = None;
+        let mut timings = Timings::default();
         let (mut goal, mut sent, mut answered, mut arrived) = (0, 0, 0, 0);
         let (mut to_source, mut to_destination) = (Vec::new(), Vec::new());
         let (mut from_source, mut from_destination) = (Passage::new(), Passage::new());
@@ -98,16 +90,13 @@ impl Generator {
             }
             let now = began.elapsed();
             while sent < goal && self.load.due(sent) <= now && to_source.len() < OUT_BYTES {
-                self.put(sent, &mut to_source);
+                self.format.put(sent, now, &mut to_source);
                 sent += 1;
             }
             to_source.drain(..write_some(&self.publisher, &to_source)?);
             to_destination.drain(..write_some(&self.receiver, &to_destination)?);
-            if let Some(took) = took
-                && answered == messages
-                && to_destination.is_empty()
-            {
-                return Ok(took);
+            if arrived == messages && answered == messages && to_destination.is_empty() {
+                return Ok(timings);
             }
             let next = self.load.due(sent).saturating_sub(now);
             let waits = sent < goal && !next.is_zero();
@@ -134,43 +123,26 @@ impl Generator {
             if readable(destination).context("the destination")? {
                 let passage = &mut from_destination;
                 passage.fill(&self.receiver).context("the destination")?;
+                let now = began.elapsed();
                 passage.admit(|_, body| {
-                    let (id, number) =
-                        numbered(body).context("a message that is not from this benchmark")?;
+                    let message = self.format.read(body)?;
+                    let number = message.number;
                     ensure!(
                         number == arrived,
                         "message {number} arrived instead of message {arrived}"
                     );
                     arrived += 1;
-                    let [high, low] = id;
-                    to_destination.extend_from_slice(&[0x40, 2, high, low]);
+                    timings.took = now;
+                    timings
+                        .latencies
+                        .push(now.saturating_sub(message.published));
+                    to_destination.extend_from_slice(&message.puback);
                     Ok(true)
                 })?;
                 passage.flush(io::sink())?;
             }
-            if arrived == messages {
-                took.get_or_insert_with(|| began.elapsed());
-            }
         }
     }
-
-    /// Appends a PUBLISH.
-    fn put(&self, number: u64, out: &mut Vec<u8>) {
-        // From 1 to 65,535. When an identifier is used again, the source has long answered its
-        // first message.
-        let id = u16::try_from(number % 0xFFFF).unwrap_or_default() + 1;
-        out.extend_from_slice(&self.head);
-        out.extend_from_slice(&id.to_be_bytes());
-        out.extend_from_slice(&number.to_be_bytes());
-        out.extend_from_slice(&self.filling);
-    }
-}
-
-/// The packet identifier and the number of a message. `body` begins after the length of the packet.
-fn numbered(body: &[u8]) -> Option<([u8; 2], u64)> {
-    let behind_topic = body.get(2 + TOPIC.len()..)?;
-    let (id, payload) = behind_topic.split_first_chunk()?;
-    Some((*id, u64::from_be_bytes(*payload.first_chunk()?)))
 }
 
 /// Publishes test messages until one arrives at the destination. Then receives the others, so that
@@ -178,10 +150,11 @@ fn numbered(body: &[u8]) -> Option<([u8; 2], u64)> {
 async fn until_open(source: &Mosquitto, destination: &Mosquitto, delay: Duration) -> Result<()> {
     let mut publisher = RawClient::connect(source.port(), "bench-probe").await?;
     let mut receiver = RawClient::connect(destination.port(), "bench-probe-receiver").await?;
-    receiver.subscribe(&[(TOPIC, 1)]).await?;
+    let topic = topic_of(0);
+    receiver.subscribe(&[(&topic, 1)]).await?;
     let began = Instant::now();
     loop {
-        publisher.publish(RawPublish::new(TOPIC, "probe")).await?;
+        publisher.publish(RawPublish::new(&topic, "probe")).await?;
         match receiver.recv(PROBE).await {
             Ok(_) => break,
             Err(error) if error.kind() == io::ErrorKind::TimedOut => {}
@@ -207,15 +180,14 @@ mod tests {
             messages: 3_000,
             payload: 16,
             window: 20,
-            round_trip: Duration::ZERO,
-            rate: None,
+            ..Load::DEFAULT
         };
         // The same broker is source and destination, so every message arrives.
         let mut generator = Generator::connect(&broker, &broker, load).await.unwrap();
         generator.carry(load.messages).unwrap();
 
         let mut message = Vec::new();
-        generator.put(7, &mut message);
+        generator.format.put(7, Duration::ZERO, &mut message);
         write_some(&generator.publisher, &message).unwrap();
         let error = generator.carry(load.messages).unwrap_err();
         assert_eq!(

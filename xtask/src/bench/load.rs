@@ -3,23 +3,31 @@
 use std::time::Duration;
 
 use anyhow::{Result, bail};
+use clap::ValueEnum;
 
-/// The topic filter of all contenders.
+/// The topic filter for all messages.
 pub(super) const FILTER: &str = "bench/#";
-/// The topic of every message.
-pub(super) const TOPIC: &str = "bench/plant-7/press-12/temperature";
 
 /// The least number of messages that are between publisher and receiver at any time. With this
 /// number the contender always has work, but no broker has a long queue, whose cost would be
 /// measured as well.
 const IN_FLIGHT: u64 = 1_000;
 
+/// The brokers on both sides of a contender.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(super) enum BrokerKind {
+    /// Two Mosquitto processes. They need more CPU than most contenders
+    Mosquitto,
+    /// Two brokers in this program that cost nearly nothing, so the contender is the limit
+    Minimal,
+}
+
 /// The messages of a run, and the conditions under which they are sent.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Load {
     /// The number of messages.
     pub(super) messages: u64,
-    /// The size of a payload in bytes. At least 8, for the number of the message.
+    /// The size of a payload in bytes. At least 16, for the number and the time of the message.
     pub(super) payload: usize,
     /// How many messages may be unanswered on each connection of the contender.
     pub(super) window: u16,
@@ -27,9 +35,26 @@ pub(super) struct Load {
     pub(super) round_trip: Duration,
     /// How many messages are published per second. `None` means as many as possible.
     pub(super) rate: Option<u32>,
+    pub(super) brokers: BrokerKind,
+    /// The number of routes of our bridge. The messages take them in turn.
+    pub(super) routes: u16,
+    /// The number of bindings of each route. Each has its own destination session.
+    pub(super) fan_out: u8,
 }
 
 impl Load {
+    /// The load if no argument changes it.
+    pub(super) const DEFAULT: Self = Self {
+        messages: 100_000,
+        payload: 256,
+        window: 256,
+        round_trip: Duration::ZERO,
+        rate: None,
+        brokers: BrokerKind::Mosquitto,
+        routes: 1,
+        fan_out: 1,
+    };
+
     /// How many messages are between publisher and receiver at least, until the last one is
     /// published. This is at least two windows, because one window may be full at the destination
     /// while the next one is at the source.
@@ -43,6 +68,16 @@ impl Load {
         #[expect(clippy::cast_precision_loss, reason = "far below 2^52 messages")]
         Duration::from_secs_f64(number as f64 / rate)
     }
+}
+
+/// The topic filter of a route.
+pub(super) fn filter_of(route: u16) -> String {
+    format!("bench/plant-{route:04}/#")
+}
+
+/// The topic of the messages of a route.
+pub(super) fn topic_of(route: u16) -> String {
+    format!("bench/plant-{route:04}/press-12/temperature")
 }
 
 /// Reads a round trip from the command line: `100ms`, or `1s`.

@@ -5,7 +5,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::contender::Contender;
+use super::contender::{Contender, Entrant};
 use super::figures::Figures;
 use super::load::Load;
 use super::stats::{Spread, grouped};
@@ -13,9 +13,9 @@ use super::stats::{Spread, grouped};
 /// A column: its title with the unit, its key in JSON, its decimals, and how to get its value.
 type Column = (&'static str, &'static str, usize, fn(&Figures) -> f64);
 
-const COLUMNS: [Column; 7] = [
+const COLUMNS: [Column; 10] = [
     ("messages/s", "messages_per_second", 0, |f| f.rate),
-    ("CPU µs/message", "cpu_us_per_message", 1, |f| f.cpu),
+    ("CPU µs/message", "cpu_us_per_message", 2, |f| f.cpu),
     ("switches/message", "context_switches_per_message", 2, |f| {
         f.switches
     }),
@@ -24,13 +24,16 @@ const COLUMNS: [Column; 7] = [
     ("brokers µs", "brokers_cpu_us_per_message", 1, |f| {
         f.brokers
     }),
+    ("p50 ms", "latency_p50_ms", 2, |f| f.latency_p50),
+    ("p99 ms", "latency_p99_ms", 2, |f| f.latency_p99),
+    ("start ms", "start_cpu_ms", 0, |f| f.start),
     ELSEWHERE,
 ];
 const ELSEWHERE: Column = ("elsewhere %", "cpu_elsewhere_percent", 0, |f| f.elsewhere);
 /// If other processes use more than this share of the CPUs, in percent, the rates are not reliable.
 const DISTURBED: f64 = 5.0;
 /// How many of the columns the table shows.
-const SHOWN: usize = 6;
+const SHOWN: usize = 9;
 /// For how many of the columns ratios are calculated.
 const COMPARED: usize = 3;
 /// The contenders with which all others are compared, and the keys of the ratios in JSON.
@@ -39,14 +42,14 @@ const BASES: [(Contender, &str); 3] = [
     (Contender::Mosquitto, "ratio_to_mosquitto"),
     (Contender::Untrailed, "ratio_without_trail"),
 ];
-const NAME_WIDTH: usize = 30;
-const WIDTHS: [usize; SHOWN] = [24, 18, 18, 17, 13, 18];
 
 /// The explanation below the tables.
 pub(super) const NOTES: &str = "
 The numbers are the median (min–max) of all rounds. A ratio compares two contenders in the same round.
 CPU (user and kernel time) and context switches are only those of the contender. Every message arrived
 once and in order.
+p50, p99: the time from publishing to arrival. Without --rate, it is mostly the wait in a full window.
+start ms: the CPU time of the contender until it is ready.
 brokers µs: the CPU time per message of the two brokers together. If it is the same for all contenders,
 the brokers slow down all of them equally.
 relay: one thread that copies packets between two sockets. This is the cost of moving the packets.
@@ -60,14 +63,14 @@ after that. outbox has every message on disk (fdatasync) before it acknowledges.
 #[derive(Debug)]
 pub(super) struct Report {
     load: Load,
-    /// The brokers' version.
+    /// The name of the brokers.
     broker: String,
-    runs: Vec<(Contender, Vec<Figures>)>,
+    runs: Vec<(Entrant, Vec<Figures>)>,
 }
 
 impl Report {
-    pub(super) fn new(load: Load, contenders: &[Contender]) -> Self {
-        let runs = contenders.iter().map(|&contender| (contender, Vec::new()));
+    pub(super) fn new(load: Load, entrants: Vec<Entrant>) -> Self {
+        let runs = entrants.into_iter().map(|entrant| (entrant, Vec::new()));
         Self {
             load,
             broker: String::new(),
@@ -77,49 +80,49 @@ impl Report {
 
     /// Adds the results of a run. The first run of each contender belongs to the first round, and
     /// so on.
-    pub(super) fn add(&mut self, contender: Contender, figures: Figures, broker: String) {
+    pub(super) fn add(&mut self, entrant: &Entrant, figures: Figures, broker: String) {
         self.broker = broker;
         let mut runs = self.runs.iter_mut();
-        if let Some((_, noted)) = runs.find(|(of, _)| *of == contender) {
+        if let Some((_, noted)) = runs.find(|(of, _)| of == entrant) {
             noted.push(figures);
         }
     }
 
     /// The contenders, in the order in which they run.
-    pub(super) fn contenders(&self) -> Vec<Contender> {
-        self.runs.iter().map(|(contender, _)| *contender).collect()
+    pub(super) fn entrants(&self) -> Vec<Entrant> {
+        let entrants = self.runs.iter().map(|(entrant, _)| entrant.clone());
+        entrants.collect()
     }
 
     pub(super) fn render(&self) -> String {
-        let mut text = format!("\n{}\n\n", self.conditions());
-        let mut line = |name: &str, cells: Vec<String>| {
-            let _ = write!(text, "{name:<NAME_WIDTH$}");
-            for (cell, width) in cells.iter().zip(WIDTHS) {
-                let _ = write!(text, "{cell:>width$}");
-            }
-            text.push('\n');
-        };
         let columns = || COLUMNS.iter().take(SHOWN);
-        line(
-            "",
-            columns().map(|(title, ..)| (*title).to_owned()).collect(),
-        );
-        for (contender, figures) in &self.runs {
+        let titles = columns().map(|(title, ..)| (*title).to_owned());
+        let mut rows = vec![(String::new(), titles.collect::<Vec<_>>())];
+        for (entrant, figures) in &self.runs {
             let cells = columns().filter_map(|&(.., precision, read)| {
                 Some(Spread::of(figures.iter().map(read))?.shown(precision))
             });
-            line(contender.name(), cells.collect());
+            rows.push((entrant.to_string(), cells.collect()));
         }
-        for (base, _) in BASES {
-            for &(contender, _) in self.runs.iter().filter(|(of, _)| *of != base) {
-                let ratios: Vec<_> = self.ratios(contender, base).collect();
-                if !ratios.is_empty() {
-                    let cells = ratios.iter().map(|(_, ratio)| ratio.shown(2));
-                    line(&format!("{contender} / {base}"), cells.collect());
-                }
+        let (others, present): (Vec<_>, Vec<_>) = self
+            .entrants()
+            .into_iter()
+            .partition(|entrant| entrant.build.is_some());
+        let to_bases = BASES.iter().flat_map(|&(base, _)| {
+            let compared = present.iter().filter(move |one| one.contender != base);
+            compared.map(move |one| (one.clone(), base.into()))
+        });
+        let to_others = others
+            .into_iter()
+            .map(|other| (other.contender.into(), other));
+        for (entrant, base) in to_bases.chain(to_others) {
+            let ratios = self.ratios(&entrant, &base);
+            if !ratios.is_empty() {
+                let cells = ratios.iter().map(|(_, ratio)| ratio.shown(2));
+                rows.push((format!("{entrant} / {base}"), cells.collect()));
             }
         }
-        text
+        format!("\n{}\n\n{}", self.conditions(), aligned(&rows))
     }
 
     /// The text above the table: the load, the machine, and the CPU use of other processes.
@@ -130,6 +133,9 @@ impl Report {
             window,
             round_trip,
             rate,
+            routes,
+            fan_out,
+            ..
         } = self.load;
         let messages = grouped_count(messages);
         let in_flight = grouped_count(self.load.in_flight());
@@ -138,6 +144,9 @@ impl Report {
              window {}, ",
             grouped_count(window.into())
         );
+        if (routes, fan_out) != (1, 1) {
+            let _ = write!(text, "routes: {routes}, bindings of each: {fan_out}, ");
+        }
         if !round_trip.is_zero() {
             let _ = write!(text, "{round_trip:?} to the destination and back, ");
         }
@@ -147,7 +156,7 @@ impl Report {
         let rounds = self.rounds();
         let _ = write!(
             text,
-            "{rounds} rounds, {}, mosquitto {}\n{}",
+            "{rounds} rounds, {}, {}\n{}",
             machine(),
             self.broker,
             self.disturbance()
@@ -156,19 +165,29 @@ impl Report {
     }
 
     pub(super) fn to_json(&self) -> Value {
-        let contenders = self.runs.iter().map(|(contender, figures)| {
+        let contenders = self.runs.iter().map(|(entrant, figures)| {
             let columns = COLUMNS.iter().filter_map(|&(_, key, _, read)| {
                 let runs: Vec<f64> = figures.iter().map(read).collect();
                 let spread = Spread::of(runs.iter().copied())?.to_json();
                 Some((key, json!({ "spread": spread, "runs": runs })))
             });
-            let ratios = BASES.iter().map(|&(base, key)| {
-                let ratios = self.ratios(*contender, base);
-                (key, ratios.map(|(key, r)| (key, r.to_json())).collect())
+            let present = (entrant.contender, "ratio_to_present_build");
+            let bases = BASES
+                .into_iter()
+                .chain(entrant.build.as_ref().map(|_| present));
+            let ratios = bases.map(|(base, key)| {
+                let ratios = self.ratios(entrant, &base.into());
+                (
+                    key,
+                    ratios
+                        .into_iter()
+                        .map(|(key, r)| (key, r.to_json()))
+                        .collect(),
+                )
             });
             let figures = [("figures", columns.collect::<Value>())];
             let value: Value = figures.into_iter().chain(ratios).collect();
-            (contender.name(), value)
+            (entrant.to_string(), value)
         });
         json!({
             "messages": self.load.messages,
@@ -179,24 +198,20 @@ impl Report {
             "published_per_second": self.load.rate,
             "rounds": self.rounds(),
             "machine": machine(),
-            "mosquitto_version": self.broker,
+            "routes": self.load.routes,
+            "fan_out": self.load.fan_out,
+            "brokers": self.broker,
             "contenders": contenders.collect::<Value>(),
         })
     }
 
-    /// The results of `contender` divided by those of `base` in the same round, with their keys.
-    fn ratios(
-        &self,
-        contender: Contender,
-        base: Contender,
-    ) -> impl Iterator<Item = (&'static str, Spread)> {
-        let (ours, theirs) = (self.of(contender), self.of(base));
+    /// The results of `entrant` divided by those of `base` in the same round, with their keys.
+    fn ratios(&self, entrant: &Entrant, base: &Entrant) -> Vec<(&'static str, Spread)> {
+        let (ours, theirs) = (self.of(entrant), self.of(base));
         let columns = COLUMNS.iter().take(COMPARED);
-        columns.filter_map(move |&(_, key, _, read)| {
-            let rounds = ours.iter().zip(theirs);
-            let ratios = rounds.map(|(our, their)| read(our) / read(their));
-            Some((key, Spread::of(ratios)?))
-        })
+        let ratios =
+            columns.filter_map(|&(_, key, _, read)| Some((key, ratio(ours, theirs, read)?)));
+        ratios.collect()
     }
 
     /// How much CPU other processes used, and a warning if this was too much.
@@ -219,9 +234,10 @@ impl Report {
         Spread::of(all.map(read))
     }
 
-    fn of(&self, contender: Contender) -> &[Figures] {
+    /// The results of an entrant, by round.
+    pub(super) fn of(&self, entrant: &Entrant) -> &[Figures] {
         let mut runs = self.runs.iter();
-        let found = runs.find(|(of, _)| *of == contender);
+        let found = runs.find(|(of, _)| of == entrant);
         found.map_or(&[], |(_, figures)| figures)
     }
 
@@ -229,6 +245,32 @@ impl Report {
         let runs = self.runs.iter().map(|(_, figures)| figures.len());
         runs.max().unwrap_or_default()
     }
+}
+
+/// One figure of `ours`, divided by that of `theirs` in the same round.
+pub(super) fn ratio(
+    ours: &[Figures],
+    theirs: &[Figures],
+    read: fn(&Figures) -> f64,
+) -> Option<Spread> {
+    let rounds = ours.iter().zip(theirs);
+    Spread::of(rounds.map(|(our, their)| read(our) / read(their)))
+}
+
+/// A table with the names on the left, and each column as wide as its longest cell.
+fn aligned(rows: &[(String, Vec<String>)]) -> String {
+    let width = |cell: &String| cell.chars().count();
+    let names = rows.iter().map(|(name, _)| width(name)).max().unwrap_or(0);
+    let mut text = String::new();
+    for (name, cells) in rows {
+        let _ = write!(text, "{name:<names$}");
+        for (column, cell) in cells.iter().enumerate() {
+            let all = rows.iter().filter_map(|(_, cells)| cells.get(column));
+            let _ = write!(text, "  {cell:>0$}", all.map(width).max().unwrap_or(0));
+        }
+        text.push('\n');
+    }
+    text
 }
 
 #[expect(
@@ -258,8 +300,7 @@ pub(super) fn machine() -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
+    use super::super::contender::OtherBuild;
     use super::*;
 
     fn figures(rate: f64, cpu: f64) -> Figures {
@@ -269,22 +310,21 @@ mod tests {
             switches: cpu / 100.0,
             disk: 300.0,
             memory: 12.0,
+            latency_p50: 0.1,
+            latency_p99: 0.5,
+            start: 20.0,
             brokers: 40.0,
             elsewhere: if cpu < 6.0 { 40.0 } else { 1.0 },
         }
     }
 
     fn report(runs: &[(Contender, f64, f64)]) -> Report {
-        let load = Load {
-            messages: 100_000,
-            payload: 256,
-            window: 256,
-            round_trip: Duration::ZERO,
-            rate: None,
-        };
-        let mut report = Report::new(load, &[Contender::Live, Contender::Mosquitto]);
+        let mut report = Report::new(
+            Load::DEFAULT,
+            Entrant::all(&[Contender::Live, Contender::Mosquitto], &[]),
+        );
         for &(contender, rate, cpu) in runs {
-            report.add(contender, figures(rate, cpu), "2.0.11".to_owned());
+            report.add(&contender.into(), figures(rate, cpu), "2.0.11".to_owned());
         }
         report
     }
@@ -315,9 +355,9 @@ mod tests {
     #[test]
     fn each_contender_is_compared_with_the_relay_and_with_mosquitto() {
         let contenders = [Contender::Live, Contender::Mosquitto, Contender::Relay];
-        let mut report = Report::new(report(&[]).load, &contenders);
+        let mut report = Report::new(Load::DEFAULT, Entrant::all(&contenders, &[]));
         for (contender, rate) in contenders.into_iter().zip([10_000.0, 20_000.0, 40_000.0]) {
-            report.add(contender, figures(rate, 20.0), "2.0.11".to_owned());
+            report.add(&contender.into(), figures(rate, 20.0), "2.0.11".to_owned());
         }
         let json = report.to_json();
         for (contender, to_relay, to_mosquitto) in [
@@ -336,6 +376,29 @@ mod tests {
         let text = report.render();
         assert!(text.contains("mosquitto / relay"), "{text}");
         assert!(!text.contains("relay / relay"), "{text}");
+    }
+
+    #[test]
+    fn another_build_runs_after_the_present_one_and_is_compared_with_it() {
+        let old = OtherBuild {
+            name: "old".to_owned(),
+            program: "/old".into(),
+        };
+        let entrants = Entrant::all(&[Contender::Live, Contender::Relay], &[old]);
+        let names: Vec<_> = entrants.iter().map(Entrant::to_string).collect();
+        assert_eq!(
+            names,
+            ["store_and_forward", "store_and_forward (old)", "relay"]
+        );
+        let mut report = Report::new(Load::DEFAULT, entrants.clone());
+        for (entrant, rate) in entrants.iter().zip([30_000.0, 10_000.0, 60_000.0]) {
+            report.add(entrant, figures(rate, 20.0), String::new());
+        }
+        let text = report.render();
+        let line = text
+            .lines()
+            .find(|line| line.contains("/ store_and_forward (old)"));
+        assert!(line.unwrap().contains("3.00 (3.00–3.00)"), "{text}");
     }
 
     #[test]

@@ -8,9 +8,12 @@ use tokio::time::{Instant, interval};
 
 /// How often a process is checked while waiting for it to become idle.
 const PACE: Duration = Duration::from_millis(50);
-/// A process is idle if this many checks in a row see no CPU use. This is longer than the journal
-/// may wait before it writes settled messages, because their cost belongs to the measurement.
-const IDLE_CHECKS: u32 = 10;
+/// A process is idle if this many checks in a row see no more than [`IDLE_CPU`] each.
+/// This is longer than the journal and the trail wait before they write, because that cost belongs
+/// to the measurement.
+const IDLE_CHECKS: u32 = 24;
+/// One tick of the kernel. A bridge checks its conditions once a second, so it is never without work.
+const IDLE_CPU: Duration = Duration::from_millis(10);
 /// How long a process may take to become idle.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -50,7 +53,8 @@ impl Usage {
         while quiet < IDLE_CHECKS {
             pace.tick().await;
             let now = Self::of(pid)?;
-            quiet = if now.cpu == latest.cpu { quiet + 1 } else { 0 };
+            let is_idle = now.cpu <= latest.cpu + IDLE_CPU;
+            quiet = if is_idle { quiet + 1 } else { 0 };
             latest = now;
             if Instant::now() > end {
                 bail!("the process was not idle within {TIMEOUT:?}");

@@ -1,7 +1,5 @@
 //! The relay's bookkeeping on single packets, and the relay between two brokers.
 
-use std::time::Duration;
-
 use bridge_testkit::{Mosquitto, RawPublish};
 
 use super::super::generator::Generator;
@@ -62,8 +60,7 @@ async fn the_relay_carries_between_two_brokers_until_one_ends() {
         messages: 3_000,
         payload: 64,
         window: 50,
-        round_trip: Duration::ZERO,
-        rate: None,
+        ..Load::DEFAULT
     };
     let source = Mosquitto::start().await;
     let destination = Mosquitto::start().await;

@@ -1,0 +1,146 @@
+//! The messages of a run on the wire. Each has its number and the time at which it was published.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use bridge_testkit::{ProtocolLevel, RawPublish};
+
+use super::load::{Load, topic_of};
+
+/// The number and the time, at the beginning of each payload.
+const STAMP_BYTES: usize = 16;
+
+/// Writes and reads the PUBLISH packets of a load, without an allocation for each.
+#[derive(Debug)]
+pub(super) struct MessageFormat {
+    /// For each route, the beginning of its packets up to the packet identifier.
+    heads: Vec<Vec<u8>>,
+    /// The empty properties of MQTT 5.
+    properties: &'static [u8],
+    /// The payload after the stamp.
+    filling: Vec<u8>,
+}
+
+/// A message that has arrived at the destination.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct ArrivedMessage {
+    pub(super) number: u64,
+    /// When it was published, counted from the beginning of the run.
+    pub(super) published: Duration,
+    pub(super) puback: [u8; 4],
+}
+
+/// How the messages of a run have arrived.
+#[derive(Debug, Default)]
+pub(super) struct Timings {
+    /// The time from the first published byte to the arrival of the last message.
+    pub(super) took: Duration,
+    /// The time from publishing to arrival, for each message.
+    pub(super) latencies: Vec<Duration>,
+}
+
+impl MessageFormat {
+    pub(super) fn new(load: Load, protocol: ProtocolLevel) -> Self {
+        let properties: &[u8] = match protocol {
+            ProtocolLevel::V311 => &[],
+            ProtocolLevel::V5 => &[0],
+        };
+        let head = |route| {
+            let mut head = Vec::new();
+            RawPublish::new(topic_of(route), vec![0; load.payload]).put_as(&mut head, protocol);
+            head.truncate(head.len() - load.payload - properties.len() - 2);
+            head
+        };
+        Self {
+            heads: (0..load.routes).map(head).collect(),
+            properties,
+            filling: vec![b'.'; load.payload - STAMP_BYTES],
+        }
+    }
+
+    /// The index of the route that takes a message.
+    pub(super) fn route_of(&self, number: u64) -> usize {
+        usize::try_from(number % self.heads.len() as u64).unwrap_or_default()
+    }
+
+    /// Appends a PUBLISH. A packet identifier is used again only after 65,535 messages.
+    pub(super) fn put(&self, number: u64, now: Duration, out: &mut Vec<u8>) {
+        let id = u16::try_from(number % 0xFFFF).unwrap_or_default() + 1;
+        let nanos = u64::try_from(now.as_nanos()).unwrap_or(u64::MAX);
+        let head = self.heads.get(self.route_of(number));
+        out.extend_from_slice(head.map_or(&[], Vec::as_slice));
+        out.extend_from_slice(&id.to_be_bytes());
+        out.extend_from_slice(self.properties);
+        out.extend_from_slice(&number.to_be_bytes());
+        out.extend_from_slice(&nanos.to_be_bytes());
+        out.extend_from_slice(&self.filling);
+    }
+
+    /// Reads a PUBLISH of QoS 1. `body` begins after the length of the packet.
+    pub(super) fn read(&self, body: &[u8]) -> Result<ArrivedMessage> {
+        let read = || {
+            let (length, rest) = body.split_first_chunk()?;
+            let after_topic = rest.get(usize::from(u16::from_be_bytes(*length))..)?;
+            let (&[high, low], rest) = after_topic.split_first_chunk()?;
+            let payload = rest.len().checked_sub(STAMP_BYTES + self.filling.len())?;
+            let (number, rest) = rest.get(payload..)?.split_first_chunk()?;
+            Some(ArrivedMessage {
+                number: u64::from_be_bytes(*number),
+                published: Duration::from_nanos(u64::from_be_bytes(*rest.first_chunk()?)),
+                puback: [0x40, 2, high, low],
+            })
+        };
+        read().context("a message that is not from this benchmark")
+    }
+}
+
+impl Timings {
+    /// The latency that this percentage of the messages has not exceeded.
+    pub(super) fn percentile(&mut self, percent: usize) -> Duration {
+        let Some(last) = self.latencies.len().checked_sub(1) else {
+            return Duration::ZERO;
+        };
+        *self.latencies.select_nth_unstable(last * percent / 100).1
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bridge_testkit::RawPacket;
+    use bridge_testkit::codec::RawFrame;
+
+    use super::*;
+
+    #[test]
+    fn a_message_is_a_valid_packet_with_the_topic_of_its_route_and_reads_back() {
+        let load = Load {
+            routes: 3,
+            ..Load::DEFAULT
+        };
+        for protocol in [ProtocolLevel::V311, ProtocolLevel::V5] {
+            let (format, mut bytes) = (MessageFormat::new(load, protocol), Vec::new());
+            let published = Duration::from_micros(9);
+            format.put(5, published, &mut bytes);
+            let frame = RawFrame::take(&mut bytes[..].into()).unwrap().unwrap();
+            let expected = ArrivedMessage {
+                number: 5,
+                published,
+                puback: [0x40, 2, 0, 6],
+            };
+            assert_eq!(format.read(&frame.body).unwrap(), expected);
+            let RawPacket::Publish(packet) = RawPacket::decode_as(frame, protocol).unwrap() else {
+                panic!("no PUBLISH");
+            };
+            assert_eq!((packet.topic, packet.payload.len()), (topic_of(2), 256));
+        }
+    }
+
+    #[test]
+    fn percentiles_count_from_the_shortest_latency() {
+        let mut timings = Timings::default();
+        assert_eq!(timings.percentile(50), Duration::ZERO);
+        timings.latencies = (0..=100).rev().map(Duration::from_millis).collect();
+        assert_eq!(timings.percentile(50), Duration::from_millis(50));
+        assert_eq!(timings.percentile(99), Duration::from_millis(99));
+    }
+}

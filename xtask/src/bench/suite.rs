@@ -1,0 +1,208 @@
+//! The measurements of the book: routes, fan-out, payload size and latency, and the real brokers.
+//! It writes their tables and a chart into the chapter.
+
+use std::fmt::Write as _;
+use std::fs;
+
+use anyhow::{Context, Result};
+
+use super::contender::Contender::{self, Live, Mosquitto, Outbox, Relay};
+use super::contender::Entrant;
+use super::figures::Figures;
+use super::load::{BrokerKind, Load};
+use super::report::{Report, machine, ratio};
+use super::stats::{Spread, grouped};
+use crate::step::root;
+
+const CHAPTER: &str = "docs/src/benchmarks.md";
+const CHART: &str = "images/benchmarks.svg";
+/// The text between these lines of the chapter is replaced.
+const BEGIN: &str = "<!-- `cargo xtask bench suite` writes the text from here -->\n";
+const END: &str = "<!-- to here -->\n";
+
+const MINIMAL: Load = Load {
+    messages: 1_000_000,
+    window: 1_000,
+    brokers: BrokerKind::Minimal,
+    ..Load::DEFAULT
+};
+const ONE_ROUTE: &str = "1 route";
+const MANY_ROUTES: &str = "1,000 routes";
+const REAL_BROKERS: &str = "between Mosquittos";
+
+/// Each load with its name and its contenders.
+#[rustfmt::skip]
+pub(super) const LOADS: [(&str, Load, &[Contender]); 8] = [
+    (ONE_ROUTE, MINIMAL, &Contender::ALL),
+    ("100 routes", Load { routes: 100, ..MINIMAL }, &[Live]),
+    (MANY_ROUTES, Load { routes: 1_000, ..MINIMAL }, &[Live]),
+    ("4 destinations", Load { fan_out: 4, messages: 250_000, ..MINIMAL }, &[Live, Outbox]),
+    ("4 KiB", Load { payload: 4 << 10, messages: 200_000, ..MINIMAL }, &[Live, Outbox, Relay]),
+    ("64 KiB", Load { payload: 64 << 10, messages: 20_000, ..MINIMAL }, &[Live, Outbox, Relay]),
+    ("1,000 messages/s", Load { rate: Some(1_000), messages: 5_000, ..MINIMAL }, &[Live, Outbox, Mosquitto, Relay]),
+    (REAL_BROKERS, Load::DEFAULT, &[Live, Outbox, Mosquitto, Relay]),
+];
+
+/// The report of each load, with its name.
+type Results<'a> = [(&'a str, &'a Report)];
+
+/// Replaces the results in the book. `reports` are in the order of [`LOADS`].
+pub(super) fn write_into_book(reports: &[Report]) -> Result<()> {
+    let results: Vec<_> = LOADS.iter().map(|(name, ..)| *name).zip(reports).collect();
+    let chapter = root().join(CHAPTER);
+    let before = fs::read_to_string(&chapter).with_context(|| format!("cannot read {CHAPTER}"))?;
+    fs::write(&chapter, replaced(&before, &tables(&results))?)?;
+    fs::write(root().join("docs/src").join(CHART), chart(&results))?;
+    eprintln!("wrote {CHAPTER} and its {CHART}");
+    Ok(())
+}
+
+fn replaced(chapter: &str, results: &str) -> Result<String> {
+    let parts = chapter.split_once(BEGIN);
+    let parts = parts.and_then(|(before, rest)| Some((before, rest.split_once(END)?.1)));
+    let (before, after) = parts.with_context(|| format!("{CHAPTER} lacks {BEGIN:?} or {END:?}"))?;
+    Ok(format!("{before}{BEGIN}\n{results}\n{END}{after}"))
+}
+
+/// Each entrant of each load, with its figures by round.
+fn rows<'a>(results: &Results<'a>) -> Vec<(&'a str, Entrant, &'a [Figures])> {
+    let of_load = |&(load, report): &(&'a str, &'a Report)| {
+        let entrants = report.entrants().into_iter();
+        entrants.map(move |entrant| (load, entrant.clone(), report.of(&entrant)))
+    };
+    results.iter().flat_map(of_load).collect()
+}
+
+fn median(rounds: &[Figures], read: fn(&Figures) -> f64) -> f64 {
+    Spread::of(rounds.iter().map(read)).map_or(0.0, |spread| spread.median)
+}
+
+fn tables(results: &Results<'_>) -> String {
+    let rows = rows(results);
+    let all = rows.iter().flat_map(|(.., rounds)| *rounds);
+    let elsewhere = Spread::of(all.map(|figures| figures.elsewhere));
+    let mut text = format!(
+        "![CPU time and messages per second of each load]({CHART})\n\n\
+         The machine: {}. Other programs used {} % of the CPUs. The figures are the medians of {} rounds.\n\n\
+         | load | contender | messages/s | CPU µs/message | p50 ms | p99 ms | start, CPU ms | memory MiB |\n\
+         |---|---|--:|--:|--:|--:|--:|--:|\n",
+        machine(),
+        elsewhere.map(|spread| spread.shown(0)).unwrap_or_default(),
+        rows.first().map_or(0, |(.., rounds)| rounds.len()),
+    );
+    for (load, entrant, rounds) in &rows {
+        let cell = |precision, read| grouped(median(rounds, read), precision);
+        let cells = [
+            cell(0, |f| f.rate),
+            cell(2, |f| f.cpu),
+            cell(2, |f| f.latency_p50),
+            cell(2, |f| f.latency_p99),
+            cell(0, |f| f.start),
+            cell(0, |f| f.memory),
+        ];
+        let _ = writeln!(text, "| {load} | {entrant} | {} |", cells.join(" | "));
+    }
+    text +=
+        "\n| ratio within a round, median (min–max) | messages/s | CPU/message |\n|---|--:|--:|\n";
+    let of = |load: &str, contender: Contender| {
+        let found = results.iter().find(|(name, _)| *name == load);
+        found.map_or(&[][..], |(_, report)| report.of(&contender.into()))
+    };
+    let mut compare = |name: String, ours, theirs| {
+        let (rate, cpu) = (
+            ratio(ours, theirs, |f| f.rate),
+            ratio(ours, theirs, |f| f.cpu),
+        );
+        if let Some((rate, cpu)) = rate.zip(cpu) {
+            let _ = writeln!(text, "| {name} | {} | {} |", rate.shown(2), cpu.shown(2));
+        }
+    };
+    let name = format!("{MANY_ROUTES} / {ONE_ROUTE}");
+    compare(name, of(MANY_ROUTES, Live), of(ONE_ROUTE, Live));
+    let name = format!("{REAL_BROKERS}: {} / {}", Live.name(), Mosquitto.name());
+    compare(name, of(REAL_BROKERS, Live), of(REAL_BROKERS, Mosquitto));
+    for (load, entrant, theirs) in &rows {
+        if let Some(build) = &entrant.build {
+            let name = format!(
+                "{load}: {}, this build / {}",
+                entrant.contender.name(),
+                build.name
+            );
+            compare(name, of(load, entrant.contender), theirs);
+        }
+    }
+    text
+}
+
+/// Two panels of bars: CPU time and messages per second. Each load has its own scale.
+fn chart(results: &Results<'_>) -> String {
+    /// A title, its position, the decimals of its values, and how to get a value.
+    type Panel = (&'static str, f64, usize, fn(&Figures) -> f64);
+    const PANELS: [Panel; 2] = [
+        ("CPU µs/message", 250.0, 2, |f| f.cpu),
+        ("messages/s", 540.0, 0, |f| f.rate),
+    ];
+    const LINE: usize = 18;
+    const LONGEST_BAR: f64 = 210.0;
+    let (mut body, mut y) = (String::new(), 0);
+    for &(load, report) in results {
+        y += LINE + 10;
+        let _ = writeln!(
+            body,
+            r#"<text x="10" y="{y}" font-weight="bold">{load}</text>"#
+        );
+        for (title, x, ..) in PANELS {
+            let _ = writeln!(
+                body,
+                r##"<text x="{x}" y="{y}" fill="#555">{title}</text>"##
+            );
+        }
+        let rows = rows(&[(load, report)]);
+        for (_, entrant, rounds) in &rows {
+            y += LINE;
+            let name = entrant
+                .to_string()
+                .replace('&', "&amp;")
+                .replace('<', "&lt;");
+            let _ = writeln!(body, r#"<text x="20" y="{y}">{name}</text>"#);
+            let color = match (&entrant.build, entrant.contender.is_ours()) {
+                (None, true) => "#1f6fb5",
+                (Some(_), _) => "#e0a040",
+                (None, false) => "#999",
+            };
+            for (_, x, precision, read) in PANELS {
+                let all = rows.iter().map(|(.., rounds)| median(rounds, read));
+                let value = median(rounds, read);
+                let width = LONGEST_BAR * value / all.fold(f64::MIN_POSITIVE, f64::max);
+                let _ = writeln!(
+                    body,
+                    r#"<rect x="{x}" y="{}" width="{width:.1}" height="13" fill="{color}"/><text x="{:.1}" y="{y}">{}</text>"#,
+                    y - 11,
+                    x + width + 5.0,
+                    grouped(value, precision),
+                );
+            }
+        }
+    }
+    format!(
+        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 830 {}\" font-family=\"sans-serif\" font-size=\"12\">\n\
+         <rect width=\"100%\" height=\"100%\" fill=\"white\"/>\n{body}</svg>\n",
+        y + LINE
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_results_replace_only_their_own_part_of_the_chapter() {
+        let chapter = fs::read_to_string(root().join(CHAPTER)).unwrap();
+        let first = replaced(&chapter, "FIRST RESULTS").unwrap();
+        let second = replaced(&first, "SECOND RESULTS").unwrap();
+        assert_eq!(second, first.replace("FIRST RESULTS", "SECOND RESULTS"));
+        assert_eq!(second.lines().next(), chapter.lines().next());
+        assert_eq!(second.lines().last(), chapter.lines().last());
+        replaced("# No marks", "").unwrap_err();
+    }
+}
