@@ -25,6 +25,8 @@ COPY --from=build --chown=65532:65532 --chmod=0750 /out/data /var/lib/bridge
 USER 65532:65532
 # All that is ever written. The root file system can be read-only.
 VOLUME ["/var/lib/bridge"]
+# Huge pages would make the memory grow in steps of 2 MiB.
+ENV MIMALLOC_ALLOW_THP=0
 EXPOSE 9090
 # Whether the process serves, and not whether the brokers are there: a container that is replaced for
 # being unhealthy does not bring a broker back. Needs `monitor` in the configuration.

@@ -198,7 +198,10 @@ fn measure(setup: &SetupArgs, loads: &[(Load, Vec<Contender>)]) -> Result<Vec<Re
         bail!("mosquitto is not installed: run `cargo xtask setup`");
     }
     let data_dir = build::data_dir(setup.data_dir.as_deref())?;
-    let bridge = setup.bridge.clone().map_or_else(build::bridge, Ok)?;
+    let bridge = setup
+        .bridge
+        .clone()
+        .map_or_else(build::bridge_as_packaged, Ok)?;
     let others = setup.compare.iter().map(|name| {
         let (name, program) = build::other(name)?;
         Ok(OtherBuild { name, program })

@@ -168,8 +168,8 @@ fn build(target: &str, report: &mut Report) -> Result<Build> {
     let features = FEATURES.join(" ");
     let arguments = format!("build --locked --package bridge {features} --profile dist");
     let mut step = Step::cargo("build", &format!("{arguments} --target {target}"));
-    // The C compiler of the machine also builds for musl, because the library `ring` needs only the
-    // compiler and no C library.
+    // The C compiler of the machine also builds for musl, because `ring` needs no C library, and
+    // mimalloc only functions that both C libraries have.
     let (cc, linker) = (
         format!("CC_{target}"),
         format!("CARGO_TARGET_{target}_LINKER"),
@@ -186,7 +186,9 @@ fn build(target: &str, report: &mut Report) -> Result<Build> {
     } else if target != host()? {
         step = step.env(&cc, "cc");
     }
-    report.run(step)?;
+    // Otherwise the headers of glibc may replace these functions with variants that musl lacks.
+    let flags = "-U_FORTIFY_SOURCE -std=gnu11";
+    report.run(step.env(&format!("CFLAGS_{target}"), flags))?;
     Build::new(
         target,
         root().join(format!("target/{target}/dist/mqtt-bridge")),

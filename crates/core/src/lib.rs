@@ -69,6 +69,6 @@ pub use template::{
     InvalidTemplate, RenderError, TemplateContext, TemplateProblem, TextTemplate, TopicShape,
     TopicTemplate,
 };
-pub use topic::{InvalidFilter, InvalidTopic, Topic, TopicFilter, TopicSearch};
+pub use topic::{FilterTrie, InvalidFilter, InvalidTopic, Topic, TopicFilter, TopicSearch};
 pub use user_properties::UserProperties;
 pub use verdict::{AckPacket, DeliveryPath, DisconnectClass, Disposition, ReasonCodeRule, Verdict};

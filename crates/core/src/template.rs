@@ -166,6 +166,9 @@ impl TopicTemplate {
     /// Returns [`RenderError::MissingLevel`] if the topic of the message has fewer levels than the
     /// template needs, or [`RenderError::Topic`] if the result is not a valid topic.
     pub fn render(&self, context: &TemplateContext<'_>) -> Result<Topic, RenderError> {
+        if let [TemplatePart::Levels { from: 0, to: None }] = self.parts[..] {
+            return Ok(context.topic.clone());
+        }
         let topic = context.topic.as_str();
         let mut out = String::with_capacity(self.text.len() + topic.len());
         for part in &self.parts {

@@ -1,8 +1,12 @@
 //! Topic names and topic filters, parsed once: MQTT 5 §4.7 and §4.8.2.
 
+mod trie;
+
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
+
+pub use self::trie::FilterTrie;
 
 /// The longest UTF-8 string that MQTT can carry, in bytes: MQTT 5 §1.5.4.
 pub(crate) const MAX_BYTES: usize = 65_535;
@@ -47,9 +51,9 @@ impl Topic {
         if text.len() > MAX_BYTES {
             return Err(InvalidTopic::TooLong(text.len()));
         }
-        match text.chars().find(|c| matches!(c, '\0' | '+' | '#')) {
-            Some('\0') => Err(InvalidTopic::Nul),
-            Some(wildcard) => Err(InvalidTopic::Wildcard(wildcard)),
+        match text.bytes().find(|byte| matches!(byte, 0 | b'+' | b'#')) {
+            Some(0) => Err(InvalidTopic::Nul),
+            Some(wildcard) => Err(InvalidTopic::Wildcard(wildcard.into())),
             None => Ok(Self(text.into())),
         }
     }

@@ -1,12 +1,13 @@
 //! The state of an MQTT client: what it may send next, and what each answer means.
 
 use std::collections::{BTreeMap, HashSet, VecDeque};
-use std::hash::{BuildHasher, Hash, Hasher, RandomState};
+use std::hash::{BuildHasher, Hash, Hasher};
 use std::num::NonZeroU32;
 use std::ops::Range;
 use std::time::Duration;
 
 use bridge_core::{Message, QoS, ReasonCode, Subscription};
+use foldhash::quality::RandomState;
 
 use crate::inbound::{AckDecision, AckScope, AckTicket, ArrivalKind, InboundPublish, InboundState};
 use crate::keep_alive::{KeepAlive, KeepAliveStatus, PingDeadline};
@@ -154,7 +155,7 @@ impl<C> Client<C> {
             subscribe_requests: BTreeMap::new(),
             inbound: InboundState::new(receive_maximum),
             releasing: HashSet::new(),
-            digests: RandomState::new(),
+            digests: RandomState::default(),
             keep_alive: KeepAlive::new(0, Duration::ZERO),
             progress: ConnectionProgress::default(),
             timeouts: Timeouts::default(),

@@ -29,8 +29,7 @@
 //! topic must be handed out again too: otherwise the destination would keep the older message as
 //! the retained value of the topic.
 
-use std::collections::hash_map::Entry;
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::{HashSet, VecDeque};
 
 use bridge_core::QoS;
 
@@ -95,7 +94,7 @@ pub enum AckScope {
 /// There is at most one entry for each of the 65,535 packet ids.
 #[derive(Debug)]
 pub(crate) struct InboundState {
-    tracked: HashMap<u16, TrackedMessage>,
+    tracked: TrackedMessages,
     /// The messages that need an acknowledgement on this connection, in order of arrival.
     queue: VecDeque<AckSlot>,
     /// The number of the first slot in `queue`. Numbers continue over all connections.
@@ -112,6 +111,10 @@ pub(crate) struct InboundState {
     repeated: HashSet<u64>,
     ids: PacketIdTracker,
 }
+
+/// The index is the packet id. Most brokers use ids in turn, so neighbours are used together.
+#[derive(Debug, Default)]
+struct TrackedMessages(Vec<Option<TrackedMessage>>);
 
 #[derive(Debug, Clone, Copy)]
 struct TrackedMessage {
@@ -156,7 +159,7 @@ impl InboundState {
     /// `receive_maximum` is how many unacknowledged messages the broker may have.
     pub(crate) fn new(receive_maximum: u16) -> Self {
         Self {
-            tracked: HashMap::new(),
+            tracked: TrackedMessages::default(),
             queue: VecDeque::new(),
             front: 0,
             connection_start: 0,
@@ -178,7 +181,7 @@ impl InboundState {
     pub(crate) fn begin(&mut self, resumed: bool) {
         self.end();
         if !resumed {
-            self.tracked.clear();
+            self.tracked = TrackedMessages::default();
             self.ids.rising_for = 0;
         }
         let open = |known: &&TrackedMessage| known.state != AckState::Acknowledged;
@@ -194,11 +197,12 @@ impl InboundState {
         if !std::mem::replace(&mut self.catching_up, true) {
             // The broker has sent new messages, so it has repeated everything that it still had. It
             // may reuse the packet ids of all other messages.
-            self.tracked
-                .retain(|_, known| known.last >= self.connection_start);
+            for slot in &mut self.tracked.0 {
+                slot.take_if(|known| known.last < self.connection_start);
+            }
         }
         for slot in self.queue.drain(..) {
-            if let Some(known) = self.tracked.get_mut(&slot.packet_id) {
+            if let Some(known) = self.tracked.slot(slot.packet_id) {
                 known.state = match slot.decision {
                     None => AckState::Open,
                     Some(decision) => decision.into(),
@@ -228,7 +232,7 @@ impl InboundState {
         } = incoming;
         let number = self.next();
         let mut known_before = false;
-        if let Some(known) = self.tracked.get(&packet_id).copied() {
+        if let Some(known) = *self.tracked.slot(packet_id) {
             let open = known.state != AckState::Acknowledged;
             if known.last >= self.connection_start {
                 if open {
@@ -241,14 +245,11 @@ impl InboundState {
                 self.awaited = self.awaited.saturating_sub(usize::from(open));
                 if recognised {
                     self.latest = known.first;
-                    self.tracked.insert(
-                        packet_id,
-                        TrackedMessage {
-                            last: number,
-                            state: AckState::Open,
-                            ..known
-                        },
-                    );
+                    *self.tracked.slot(packet_id) = Some(TrackedMessage {
+                        last: number,
+                        state: AckState::Open,
+                        ..known
+                    });
                     self.queue.push_back(AckSlot {
                         packet_id,
                         qos,
@@ -268,21 +269,16 @@ impl InboundState {
             // Ids are used in a circle: this old id will soon be used for a new message, so it must
             // no longer be recognised.
             let far = packet_id.wrapping_add(MAX_ID_DISTANCE);
-            if let Entry::Occupied(entry) = self.tracked.entry(far)
-                && entry.get().state == AckState::Acknowledged
-            {
-                entry.remove();
+            if let Some(slot) = self.tracked.0.get_mut(usize::from(far)) {
+                slot.take_if(|known| known.state == AckState::Acknowledged);
             }
         }
-        self.tracked.insert(
-            packet_id,
-            TrackedMessage {
-                content,
-                first: number,
-                last: number,
-                state: AckState::Open,
-            },
-        );
+        *self.tracked.slot(packet_id) = Some(TrackedMessage {
+            content,
+            first: number,
+            last: number,
+            state: AckState::Open,
+        });
         self.queue.push_back(AckSlot {
             packet_id,
             qos,
@@ -298,7 +294,7 @@ impl InboundState {
         let number = if ticket.number >= self.connection_start {
             ticket.number
         } else {
-            match self.tracked.get_mut(&ticket.packet_id) {
+            match self.tracked.slot(ticket.packet_id) {
                 Some(known)
                     if known.first == ticket.number && known.last >= self.connection_start =>
                 {
@@ -336,14 +332,13 @@ impl InboundState {
             if decision == AckDecision::Settled {
                 send(packet_id, qos);
             }
-            if let Entry::Occupied(mut entry) = self.tracked.entry(packet_id) {
+            let slot = self.tracked.slot(packet_id);
+            if let Some(known) = slot {
                 match (decision, qos) {
-                    (AckDecision::Left, _) => entry.get_mut().state = AckState::Left,
+                    (AckDecision::Left, _) => known.state = AckState::Left,
                     // `Client::releasing` keeps the packet id until the PUBREL arrives.
-                    (AckDecision::Settled, QoS::ExactlyOnce) => {
-                        entry.remove();
-                    }
-                    (AckDecision::Settled, _) => entry.get_mut().state = AckState::Acknowledged,
+                    (AckDecision::Settled, QoS::ExactlyOnce) => *slot = None,
+                    (AckDecision::Settled, _) => known.state = AckState::Acknowledged,
                 }
             }
             self.queue.pop_front();
@@ -393,6 +388,26 @@ impl From<AckDecision> for AckState {
             AckDecision::Settled => Self::Settled,
             AckDecision::Left => Self::Left,
         }
+    }
+}
+
+// === impl TrackedMessages ===
+
+impl TrackedMessages {
+    #[expect(
+        clippy::indexing_slicing,
+        reason = "the table has just grown to this id"
+    )]
+    fn slot(&mut self, packet_id: u16) -> &mut Option<TrackedMessage> {
+        let at = usize::from(packet_id);
+        if at >= self.0.len() {
+            self.0.resize((at + 1).next_power_of_two(), None);
+        }
+        &mut self.0[at]
+    }
+
+    fn values(&self) -> impl Iterator<Item = &TrackedMessage> {
+        self.0.iter().flatten()
     }
 }
 

@@ -179,9 +179,9 @@ impl RunningBinding {
 /// For all others it is stored together, as one record (I09).
 pub(crate) fn dispatch(
     message: &Arc<StoredMessage>,
-    to: Vec<(Arc<RunningBinding>, SettlementToken)>,
+    bindings: &[Arc<RunningBinding>],
+    tokens: Vec<SettlementToken>,
 ) {
-    let (bindings, tokens): (Vec<_>, Vec<_>) = to.into_iter().unzip();
     // All locks are held until the put is made, so no worker can come in between and reorder.
     let mut guards = Vec::with_capacity(bindings.len());
     let (mut parts, mut destinations) = (Vec::new(), Vec::new());

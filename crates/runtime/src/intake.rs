@@ -3,6 +3,7 @@
 
 pub(crate) mod handover;
 mod retained_order;
+mod route_table;
 mod sync_pacer;
 
 use std::pin::{Pin, pin};
@@ -10,8 +11,8 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, Clock, Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, MessageId,
-    MessageIds, Name, QoS, RetainedReplay, Source, Store, StoredMessage, Subscription, Topic,
+    Backoff, Clock, Delivery, DiscardReason, DiscardedMessage, FilterTrie, MarkOwnedError,
+    MessageId, MessageIds, Name, QoS, Source, Store, StoredMessage, Subscription, Topic,
     TopicFilter, UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
@@ -22,13 +23,14 @@ use tracing::warn;
 
 use self::handover::{HandoverPlan, SourceHandovers};
 use self::retained_order::RetainedOrder;
+use self::route_table::RouteTable;
 use self::sync_pacer::{PacedMessage, SyncPacer};
+use crate::RouteSpec;
 use crate::binding::{self, RunningBinding};
 use crate::metrics::SourceMetrics;
 use crate::pressure::SourcePressure;
 use crate::settlement::{self, Urgency};
 use crate::topology::Topology;
-use crate::{ReplayPolicy, RetainPolicy, RouteSpec};
 
 /// How much memory the unsettled messages of one session may use: 64 MiB, in units of 1 KiB.
 pub(crate) const UNSETTLED_KIB: u32 = 64 * 1024;
@@ -40,53 +42,35 @@ const MIN_MESSAGE_KIB: u32 = 16;
 /// A filter that another one covers is omitted. Otherwise a broker may send a message once for each
 /// matching subscription (MQTT 5 §3.3.4), and the bridge would receive it twice.
 pub fn subscriptions_of<'a>(routes: impl IntoIterator<Item = &'a RouteSpec>) -> Vec<Subscription> {
-    let mut kept: Vec<Subscription> = Vec::new();
-    for wanted in routes.into_iter().flat_map(|route| &route.subscriptions) {
-        let group = wanted.filter.share_group();
-        let same_group = |other: &Subscription| other.filter.share_group() == group;
-        if let Some(wider) = kept
-            .iter_mut()
-            .find(|other| same_group(other) && other.filter.covers(&wanted.filter))
-        {
-            wider.qos = wider.qos.max(wanted.qos);
-            wider.no_local &= wanted.no_local;
-            continue;
-        }
+    // A subscription becomes `None` when a later one covers it.
+    let mut kept: Vec<Option<Subscription>> = Vec::new();
+    let mut places = FilterTrie::<usize>::default();
+    'wanted: for wanted in routes.into_iter().flat_map(|route| &route.subscriptions) {
+        let covers = |wide: &Subscription, narrow: &Subscription| {
+            wide.filter.share_group() == narrow.filter.share_group()
+                && wide.filter.covers(&narrow.filter)
+        };
+        let absorb = |wide: &mut Subscription, narrow: &Subscription| {
+            wide.qos = wide.qos.max(narrow.qos);
+            wide.no_local &= narrow.no_local;
+        };
         let mut wanted = wanted.clone();
-        kept.retain(|other| {
-            let covered = same_group(other) && wanted.filter.covers(&other.filter);
-            if covered {
-                wanted.qos = wanted.qos.max(other.qos);
-                wanted.no_local &= other.no_local;
+        for place in places.overlapping(&wanted.filter) {
+            let Some(slot) = kept.get_mut(place) else {
+                continue;
+            };
+            if let Some(wider) = slot.as_mut().filter(|other| covers(other, &wanted)) {
+                absorb(wider, &wanted);
+                continue 'wanted;
             }
-            !covered
-        });
-        kept.push(wanted);
+            if let Some(covered) = slot.take_if(|other| covers(&wanted, other)) {
+                absorb(&mut wanted, &covered);
+            }
+        }
+        places.insert(&wanted.filter, kept.len());
+        kept.push(Some(wanted));
     }
-    kept
-}
-
-/// Where the messages of one session go.
-#[derive(Debug, Default)]
-struct RouteTable {
-    /// The routes, each with its bindings.
-    routes: Vec<(RouteSpec, Vec<Arc<RunningBinding>>)>,
-    handovers: SourceHandovers,
-}
-
-impl RouteTable {
-    /// Whether a message has to wait for other routes.
-    fn holds_back(&self, topic: &Topic) -> bool {
-        self.handovers.holds_back(topic)
-            || self.handovers.may_be_owed(topic)
-            || (self.handovers.keeps_unrouted && bindings_for(self, topic).is_empty())
-    }
-
-    /// All routes that get messages from the session.
-    fn specs(&self) -> impl Iterator<Item = &RouteSpec> {
-        let own = self.routes.iter().map(|(route, _)| route);
-        own.chain(self.handovers.routes())
-    }
+    kept.into_iter().flatten().collect()
 }
 
 /// The routes of one session. They can be replaced while messages arrive.
@@ -119,10 +103,9 @@ impl Router {
                 in_one_order(&mut of_route);
                 (route.clone(), of_route)
             });
-        *self.routes.write().unwrap_or_else(PoisonError::into_inner) = RouteTable {
-            routes: routes.collect(),
-            handovers: SourceHandovers::new(handovers, topology, (name, source)),
-        };
+        let handovers = SourceHandovers::new(handovers, topology, (name, source));
+        let table = RouteTable::new(routes.collect(), handovers);
+        *self.routes.write().unwrap_or_else(PoisonError::into_inner) = table;
         self.replaced.notify_one();
         self.released.notify_waiters();
     }
@@ -137,43 +120,6 @@ impl Router {
 /// threads cannot wait for each other.
 pub(crate) fn in_one_order(bindings: &mut [Arc<RunningBinding>]) {
     bindings.sort_by_key(|binding| binding.first_key.clone());
-}
-
-fn bindings_for(table: &RouteTable, topic: &Topic) -> Vec<Arc<RunningBinding>> {
-    let routes = table
-        .routes
-        .iter()
-        .filter(|(route, _)| route.matches(topic));
-    let mut bindings = routes
-        .flat_map(|(_, bindings)| bindings.iter().cloned())
-        .collect();
-    table.handovers.add_bindings(topic, &mut bindings);
-    bindings
-}
-
-/// Removes the bindings that do not get a replay. Returns whether it counts as skipped.
-fn keep_receivers(
-    routes: &RouteTable,
-    replay: &RetainedReplay,
-    bindings: &mut Vec<Arc<RunningBinding>>,
-) -> bool {
-    if let Some(requested) = &replay.bindings {
-        bindings.retain(|binding| requested.contains(&binding.key()));
-        return bindings.is_empty();
-    }
-    let before = bindings.len();
-    for route in routes.specs() {
-        if route.retained_replays == ReplayPolicy::Skip {
-            bindings.retain(|binding| binding.key().route != route.name);
-        }
-    }
-    bindings.len() < before
-}
-
-/// Whether a binding retains messages that were not published as retained ones.
-fn retains_always(routes: &RouteTable) -> bool {
-    let mut bindings = routes.specs().flat_map(|route| &route.bindings);
-    bindings.any(|binding| binding.retain == RetainPolicy::Always)
 }
 
 /// The signals that stop all intakes.
@@ -344,8 +290,7 @@ impl Intake {
 
     /// Tells the source that only the lanes count attempts (I19).
     async fn mark_subscriptions(&self) -> Result<(), (TopicFilter, MarkOwnedError)> {
-        let subscriptions =
-            subscriptions_of(self.router.routes().routes.iter().map(|(route, _)| route));
+        let subscriptions = subscriptions_of(self.router.routes().routes());
         for Subscription { filter, .. } in subscriptions {
             let marked = self
                 .source
@@ -418,27 +363,25 @@ impl Intake {
         if delivery.redelivered {
             self.metrics.redelivered.inc();
         }
-        let mut bindings = bindings_for(routes, &delivery.message.topic);
+        let mut bindings = routes.bindings_for(&delivery.message.topic);
         let id = self.ids.next(delivery.received);
         if bindings.is_empty() {
             self.metrics.unrouted.inc();
             let message = &delivery.message;
             let (topic, size) = (message.topic.clone(), message.payload.len() as u64);
             let record = || self.discard_record(id, topic, size, DiscardReason::Unrouted);
-            // A message with a wrong topic probably has its key where the other messages of its
-            // session have theirs.
-            let key = routes.specs().find_map(|route| route.trail_key.clone());
+            let key = routes.trail_key.clone();
             self.trail.with_key(key).record(message, record);
         }
         let urgency = self.urgency(delivery.message.qos);
         self.pace_syncs(syncs, &delivery, &bindings);
         if let Some(replay) = &delivery.replay {
             delivery.message.qos = replay.qos;
-            if keep_receivers(routes, replay, &mut bindings) {
+            if routes.keep_receivers(replay, &mut bindings) {
                 self.metrics.replays_skipped.inc();
             }
         }
-        if !bindings.is_empty() && (delivery.message.retain || retains_always(routes)) {
+        if !bindings.is_empty() && (delivery.message.retain || routes.retains_always) {
             delivery.received = order.stamp(&delivery.message.topic, delivery.received);
         }
         let tokens = settlement::tokens(delivery.acknowledge, share, bindings.len(), &urgency);
@@ -449,7 +392,7 @@ impl Intake {
             received: delivery.received,
             message: delivery.message,
         });
-        binding::dispatch(&stored, bindings.into_iter().zip(tokens).collect());
+        binding::dispatch(&stored, &bindings, tokens);
     }
 }
 
@@ -457,7 +400,7 @@ impl Intake {
 mod tests {
 
     use super::*;
-    use crate::DeliveryMode;
+    use crate::{DeliveryMode, ReplayPolicy};
 
     fn route(filters: &[(&str, QoS)]) -> RouteSpec {
         let subscriptions = filters.iter().map(|(filter, qos)| Subscription {

@@ -24,6 +24,7 @@ mod lifecycle;
 mod link;
 mod offering;
 mod operator;
+mod ordered;
 mod prefetcher;
 mod reading;
 mod reporter;

@@ -13,6 +13,7 @@ use std::hash::BuildHasher;
 use std::time::Duration;
 
 use bridge_core::Topic;
+use foldhash::quality::RandomState;
 
 /// After this many strikes, the message counts as refused.
 const MAX_STRIKES: u8 = 3;
@@ -34,8 +35,8 @@ pub(crate) struct PoisonDetector {
     accepted: u64,
     /// For the hash of each accepted topic, `accepted` at its latest message. When the first map is
     /// full, it replaces the second.
-    topics: [HashMap<u64, u64>; 2],
-    hasher: std::hash::RandomState,
+    topics: [HashMap<u64, u64, RandomState>; 2],
+    hasher: RandomState,
     /// `accepted` when the broker began to refuse a topic that it had accepted. Its access rules have
     /// changed then, so a topic is trusted only if it was accepted later.
     trusted_after: u64,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bridge_core::{Clock, Name, Permit, Sink, Source, Subscription};
+use bridge_core::{Clock, FilterTrie, Name, Permit, Sink, Source, Subscription};
 use bridge_runtime::{ReplayPolicy, RouteSpec, Runtime, Symptom, subscriptions_of};
 use bridge_transport_kit::{
     DesiredSubscriptions, Roles, SessionReader, SessionState, SessionUse, SessionWriter, Side,
@@ -251,66 +251,59 @@ fn client_ids(config: &Config, name: &Name) -> [Option<String>; 2] {
 
 /// The subscriptions of a session, and the bindings behind each topic filter.
 pub(crate) fn wanted<'a>(
-    routes: impl Iterator<Item = &'a RouteSpec> + Clone,
+    routes: impl Iterator<Item = &'a RouteSpec>,
     name: &Name,
 ) -> DesiredSubscriptions {
-    let routes = routes.filter(|route| route.source == *name);
-    let subscriptions = subscriptions_of(routes.clone());
-    let always = routes
-        .clone()
-        .filter(|route| route.retained_replays == ReplayPolicy::Always);
-    let always_replayed = subscriptions
-        .iter()
-        .filter(|asked| always.clone().any(|route| is_fed_by(route, asked)));
-    DesiredSubscriptions {
-        always_replayed: always_replayed.map(|asked| asked.filter.clone()).collect(),
-        audiences: audiences(&subscriptions, &routes),
-        skipped: subscriptions
+    let routes: Vec<_> = routes.filter(|route| route.source == *name).collect();
+    let filters = routes.iter().zip(0..).flat_map(|(route, index)| {
+        let wanted = route.subscriptions.iter();
+        wanted.map(move |wanted| (&wanted.filter, index))
+    });
+    let filters: FilterTrie<usize> = filters.collect();
+    let mut desired = DesiredSubscriptions {
+        subscriptions: subscriptions_of(routes.iter().copied()),
+        ..DesiredSubscriptions::default()
+    };
+    for asked in &desired.subscriptions {
+        // Of overlapping subscriptions, any one may be the one whose copy is taken.
+        let fed = filters.overlapping(&asked.filter).into_iter();
+        let fed: Vec<_> = fed.filter_map(|index| routes.get(index).copied()).collect();
+        if fed
             .iter()
-            .filter_map(|asked| Some((asked.filter.clone(), skipped_by(asked, routes.clone())?)))
-            .collect(),
-        subscriptions,
-        keeps_others: false,
+            .any(|route| route.retained_replays == ReplayPolicy::Always)
+        {
+            desired.always_replayed.insert(asked.filter.clone());
+        }
+        desired
+            .audiences
+            .insert(asked.filter.to_string(), audience(asked, &fed));
+        desired
+            .skipped
+            .extend(skipped_by(&fed).map(|by| (asked.filter.clone(), by)));
     }
-}
-
-/// Whether a route may get messages through a subscription. Of overlapping subscriptions, any one may
-/// be the one whose copy is taken.
-fn is_fed_by(route: &RouteSpec, asked: &Subscription) -> bool {
-    let mut wanted = route.subscriptions.iter();
-    wanted.any(|wanted| asked.filter.overlaps(&wanted.filter))
+    desired
 }
 
 fn skips_replays(route: &RouteSpec) -> bool {
     route.retained_replays == ReplayPolicy::Skip
 }
 
-/// Which routes of a subscription skip its retained values, if any.
-fn skipped_by<'a>(
-    asked: &Subscription,
-    routes: impl Iterator<Item = &'a RouteSpec> + Clone,
-) -> Option<SkippedBy> {
-    let mut fed = routes.filter(|route| is_fed_by(route, asked));
-    let any = fed.clone().any(skips_replays);
-    any.then(|| {
-        if fed.all(skips_replays) {
-            SkippedBy::All
-        } else {
-            SkippedBy::Some
-        }
-    })
+/// Which of the routes that a subscription feeds skip its retained values, if any.
+fn skipped_by(fed: &[&RouteSpec]) -> Option<SkippedBy> {
+    match fed.iter().filter(|route| skips_replays(route)).count() {
+        0 => None,
+        count if count == fed.len() => Some(SkippedBy::All),
+        _ => Some(SkippedBy::Some),
+    }
 }
 
-/// For each topic filter, the bindings and route filters that get its messages, one line each.
-/// If a line is new, the session subscribes again, so that the broker sends the retained messages
-/// once more.
-fn audiences<'a>(
-    subscriptions: &[Subscription],
-    routes: &(impl Iterator<Item = &'a RouteSpec> + Clone),
-) -> BTreeMap<String, String> {
-    let of = |asked: &Subscription| {
-        let takes = |route: &&RouteSpec| is_fed_by(route, asked) && !skips_replays(route);
-        let bindings = routes.clone().filter(takes).flat_map(|route| {
+/// The bindings and route filters that get the messages of a subscription, one line each. If a line
+/// is new, the session subscribes again, so that the broker sends the retained messages once more.
+fn audience(asked: &Subscription, fed: &[&RouteSpec]) -> String {
+    let bindings = fed
+        .iter()
+        .filter(|route| !skips_replays(route))
+        .flat_map(|route| {
             // `except` is part of the line: after a change, the binding needs the retained messages
             // that `except` has left out before.
             let except = route.except.iter().map(|filter| format!(" -{filter}"));
@@ -324,14 +317,9 @@ fn audiences<'a>(
             let prefix = DesiredSubscriptions::ROUTE_FILTER;
             bindings.chain(filters.map(move |filter| format!("{prefix}{} {filter}", route.name)))
         });
-        let bindings: BTreeSet<_> = bindings.collect();
-        if bindings.is_empty() {
-            return DesiredSubscriptions::NO_AUDIENCE.to_owned();
-        }
-        bindings.into_iter().collect::<Vec<_>>().join("\n")
-    };
-    let audiences = subscriptions.iter();
-    audiences
-        .map(|asked| (asked.filter.as_str().to_owned(), of(asked)))
-        .collect()
+    let bindings: BTreeSet<_> = bindings.collect();
+    if bindings.is_empty() {
+        return DesiredSubscriptions::NO_AUDIENCE.to_owned();
+    }
+    bindings.into_iter().collect::<Vec<_>>().join("\n")
 }

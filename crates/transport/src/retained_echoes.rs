@@ -8,7 +8,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use bridge_core::{Message, Subscription, TopicFilter};
+use bridge_core::{FilterTrie, Message, Subscription};
 
 /// How many topics are remembered. The replays of further topics are taken.
 const MAX_TOPICS: usize = 100_000;
@@ -20,7 +20,7 @@ const REPLAYS_END_AFTER: Duration = Duration::from_secs(2);
 /// payloads are digests.
 #[derive(Debug, Default)]
 pub(crate) struct RetainedEchoes {
-    filters: Vec<TopicFilter>,
+    filters: FilterTrie<()>,
     known: HashMap<u64, KnownValue>,
     /// The values at the beginning of this session, until their replays arrive.
     expected: HashMap<u64, KnownValue>,
@@ -57,7 +57,7 @@ impl RetainedEchoes {
     /// Sets the subscriptions of the session.
     pub(crate) fn set_wanted(&mut self, wanted: &[Subscription]) {
         let no_local = wanted.iter().filter(|asked| asked.no_local);
-        self.filters = no_local.map(|asked| asked.filter.clone()).collect();
+        self.filters = no_local.map(|asked| (&asked.filter, ())).collect();
     }
 
     /// A connection begins. A resumed session only brings the replays that the last connection has
@@ -178,8 +178,7 @@ impl RetainedEchoes {
 
     /// The digest of a retained message on a two-way topic; `None` for other messages.
     pub(crate) fn digest(&self, message: &Message) -> Option<RetainedDigest> {
-        let mut filters = self.filters.iter();
-        (message.retain && filters.any(|filter| filter.matches(&message.topic))).then(|| {
+        (message.retain && !self.filters.matching(&message.topic).is_empty()).then(|| {
             let topic = digest_of(message.topic.as_str().as_bytes());
             RetainedDigest(topic, digest_of(&message.payload))
         })
@@ -194,6 +193,8 @@ impl RetainedEchoes {
 #[cfg(test)]
 mod tests {
     use bridge_core::{QoS, Topic};
+
+    use bridge_core::TopicFilter;
 
     use super::*;
 

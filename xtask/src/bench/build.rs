@@ -50,7 +50,12 @@ pub(crate) fn bridge() -> Result<PathBuf> {
 
 /// Like [`bridge`], with these features, which are separated by commas.
 pub(crate) fn bridge_with(features: &str) -> Result<PathBuf> {
-    release_build(cargo().current_dir(root()), features)
+    optimized(cargo().current_dir(root()), "release", features)
+}
+
+/// Like [`bridge`], with the profile of the packages. The build takes longer.
+pub(crate) fn bridge_as_packaged() -> Result<PathBuf> {
+    optimized(cargo().current_dir(root()), "dist", "")
 }
 
 /// The name and the program of another build: a file, `static`, or a git revision.
@@ -71,16 +76,17 @@ pub(crate) fn other(build: &str) -> Result<(String, PathBuf)> {
     let archive = git(&["archive", commit.trim()])?.stdout;
     tar::Archive::new(archive.as_slice()).unpack(&folder)?;
     let target = folder.join("target");
-    let program = release_build(
+    let program = optimized(
         cargo().current_dir(folder).env("CARGO_TARGET_DIR", target),
+        "dist",
         "",
     )?;
     Ok((build.to_owned(), program))
 }
 
-fn release_build(cargo: &mut Command, features: &str) -> Result<PathBuf> {
+fn optimized(cargo: &mut Command, profile: &str, features: &str) -> Result<PathBuf> {
     let output = cargo
-        .args(["build", "--release", "-p", "bridge", "--bins"])
+        .args(["build", "--profile", profile, "-p", "bridge", "--bins"])
         .args(["--no-default-features", "--features", features, "--locked"])
         .args(["--message-format", "json-render-diagnostics"])
         .stderr(Stdio::inherit())

@@ -62,7 +62,10 @@ impl BrokerPair {
 
     fn name(&self) -> String {
         match self {
-            Self::Mosquitto(both, _) => format!("Mosquitto {}", both[0].version()),
+            Self::Mosquitto(both, _) => {
+                let [source, _] = &**both;
+                format!("Mosquitto {}", source.version())
+            }
             Self::Minimal(_) => "minimal brokers".to_owned(),
         }
     }
@@ -71,7 +74,8 @@ impl BrokerPair {
         match self {
             Self::Mosquitto(_, Some(generator)) => generator.carry(messages),
             Self::Mosquitto(both, generator) => {
-                let connected = Generator::connect(&both[0], &both[1], load).await?;
+                let [source, destination] = &**both;
+                let connected = Generator::connect(source, destination, load).await?;
                 generator.insert(connected).carry(messages)
             }
             Self::Minimal(both) => both.carry(messages),

@@ -27,7 +27,7 @@ pub(super) fn image(build: &Build, licences: &str) -> Result<Vec<u8>> {
         "rootfs": { "type": "layers", "diff_ids": [format!("sha256:{}", sha256(&files))] },
         "config": {
             "User": format!("{USER}:{USER}"),
-            "Env": ["PATH=/usr/bin"],
+            "Env": ["PATH=/usr/bin", "MIMALLOC_ALLOW_THP=0"],
             "Entrypoint": ["/usr/bin/mqtt-bridge"],
             "Cmd": ["run"],
             "ExposedPorts": { "9090/tcp": {} },

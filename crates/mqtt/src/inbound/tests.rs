@@ -305,7 +305,7 @@ fn the_memory_is_limited_by_the_number_of_packet_ids() {
         let ticket = side.fresh(packet_id);
         side.settle(ticket, AckDecision::Settled);
     }
-    assert!(side.inbound.tracked.len() <= usize::from(u16::MAX - MAX_ID_DISTANCE) + 1);
+    assert!(side.inbound.tracked.values().count() <= usize::from(u16::MAX - MAX_ID_DISTANCE) + 1);
     side.reconnect(false);
-    assert_eq!(side.inbound.tracked.len(), 0);
+    assert_eq!(side.inbound.tracked.values().count(), 0);
 }

@@ -7,6 +7,7 @@ use bridge_core::{MessageId, Quantity, Seq, Topic};
 use slab::Slab;
 
 use super::entry::{DeliveryState, EntryOrigin, LaneEntry, SendOrder, StorageState};
+use super::ordered::OrderedMap;
 
 /// Names an entry while it is in the lane. An entry stays while an answer for it is missing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,7 +51,7 @@ pub(super) struct LaneEntries {
 #[derive(Debug, Default, PartialEq, Eq)]
 struct EntryIndex {
     /// The members of each group, and their bytes.
-    groups: [(BTreeMap<SendOrder, EntryHandle>, u64); GROUPS],
+    groups: [(OrderedMap<EntryHandle>, u64); GROUPS],
     /// The entries that were offered as retained messages.
     retained: BTreeMap<(Topic, SendOrder), EntryHandle>,
     writing: BTreeSet<MessageId>,
@@ -140,7 +141,7 @@ impl LaneEntries {
 
     /// The oldest member of a group.
     pub(super) fn first(&self, group: EntryGroup) -> Option<(EntryHandle, &LaneEntry)> {
-        let (_, handle) = self.group(group).0.first_key_value()?;
+        let handle = self.group(group).0.first()?;
         Some((*handle, self.get(*handle)?))
     }
 
@@ -159,7 +160,7 @@ impl LaneEntries {
     }
 
     pub(super) fn find(&self, group: EntryGroup, position: SendOrder) -> Option<EntryHandle> {
-        self.group(group).0.get(&position).copied()
+        self.group(group).0.get(position).copied()
     }
 
     pub(super) fn find_stored(&self, seq: Seq) -> Option<EntryHandle> {
@@ -234,7 +235,7 @@ impl LaneEntries {
         clippy::indexing_slicing,
         reason = "there is an element for each group"
     )]
-    const fn group(&self, group: EntryGroup) -> &(BTreeMap<SendOrder, EntryHandle>, u64) {
+    const fn group(&self, group: EntryGroup) -> &(OrderedMap<EntryHandle>, u64) {
         &self.index.groups[group as usize]
     }
 
@@ -266,7 +267,7 @@ impl EntryIndex {
     fn remove(&mut self, entry: &LaneEntry, from: Membership) {
         for bit in from.bits() {
             if let Some((members, bytes)) = self.groups.get_mut(bit) {
-                members.remove(&from.position);
+                members.remove(from.position);
                 *bytes = bytes.saturating_sub(from.size);
             }
             if bit == EntryGroup::Writing as usize {

@@ -22,6 +22,7 @@ use std::time::Duration;
 
 use bridge_core::codec::{ByteReader, DecodeError, put_long, put_short, put_varint};
 use bridge_core::{BindingKey, MessageId, Name, Seq, Timestamp, Topic};
+use foldhash::fast::RandomState;
 
 use crate::record::{MessageOutcome, MessagePath, OutcomeKind, PayloadDigest, TrailRecord};
 
@@ -38,7 +39,7 @@ const COMPRESSION_LEVEL: u8 = 3;
 /// The paths that the blocks of one segment refer to by their numbers.
 #[derive(Debug, Default)]
 pub(crate) struct PathDictionary {
-    numbers: HashMap<MessagePath, u64>,
+    numbers: HashMap<MessagePath, u64, RandomState>,
     /// The length of their texts.
     pub(crate) bytes: usize,
 }
@@ -243,7 +244,7 @@ fn read_exceptions<'a>(
 /// the last four bytes. The six bytes before them are written once in a block.
 #[derive(Debug, Default)]
 struct IdCompressor {
-    numbers: HashMap<[u8; 6], usize>,
+    numbers: HashMap<[u8; 6], usize, RandomState>,
     /// The latest message number of each source.
     latest: Vec<([u8; 6], u32)>,
 }

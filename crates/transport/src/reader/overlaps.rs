@@ -12,7 +12,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::num::NonZeroU32;
 
-use bridge_core::{Subscription, Topic, TopicFilter};
+use bridge_core::{FilterTrie, Subscription, Topic, TopicFilter};
 
 /// The largest subscription identifier, MQTT 5 §3.8.2.1.2.
 const MAX_IDENTIFIER: u32 = 268_435_455;
@@ -50,19 +50,16 @@ impl Overlaps {
             let is_shared = asked.filter.share_group().is_some();
             (Reverse(asked.qos), is_shared, asked.no_local, &asked.filter)
         });
-        // Two different ordinary filters without wildcards do not overlap.
-        let is_wide = |asked: &Subscription| asked.filter.as_str().contains(['+', '#', '$']);
-        let wide: Vec<_> = sorted.iter().filter(|asked| is_wide(asked)).collect();
+        let places: FilterTrie<usize> = sorted.iter().map(|asked| &asked.filter).zip(0..).collect();
         let overlap = |a: &Subscription, b: &Subscription| a != b && a.filter.overlaps(&b.filter);
         let overlaps = |asked: &&Subscription| {
             // The identifier of a stale subscription may refer to this one, which then has to be
             // named in a common copy.
             if self.available && stale.iter().any(|old| old.overlaps(&asked.filter)) {
                 true
-            } else if is_wide(asked) {
-                sorted.iter().any(|other| overlap(asked, other))
             } else {
-                wide.iter().any(|other| overlap(asked, other))
+                let mut others = places.overlapping(&asked.filter).into_iter();
+                others.any(|place| sorted.get(place).is_some_and(|other| overlap(asked, other)))
             }
         };
         let overlapping: Vec<_> = sorted.iter().copied().filter(overlaps).collect();

@@ -13,7 +13,9 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, Message, QoS, RetainedReplay, Subscription, TopicFilter};
+use bridge_core::{
+    BindingKey, FilterTrie, Message, QoS, RetainedReplay, Subscription, TopicFilter,
+};
 use bridge_mqtt::Protocol;
 
 use super::second_copies::SecondCopies;
@@ -41,6 +43,8 @@ pub(super) struct ReplayTracker {
     requested: Vec<FilterReplay>,
     /// The latest replays of each filter, the oldest first.
     latest: Vec<FilterReplay>,
+    /// Their indexes; `None` from a change of the list until the next retained message.
+    places: Option<FilterTrie<usize>>,
     /// The latest message with QoS 1 or 2 was a replay with receivers, so more of it may follow.
     ends_with_replay: bool,
     /// A message that no SUBSCRIBE of this connection explains had the retain flag, and more of them
@@ -115,6 +119,7 @@ impl ReplayTracker {
             digests: RandomState::new(),
             requested: Vec::new(),
             latest: Vec::new(),
+            places: None,
             ends_with_replay: false,
             has_stray_flags: false,
             undrained: 0,
@@ -124,6 +129,7 @@ impl ReplayTracker {
 
     /// Forgets the filters that the session does not have any more.
     pub(super) fn set_wanted(&mut self, wanted: &[Subscription]) {
+        self.places = None;
         self.latest.retain(|replay| {
             let mut wanted = wanted.iter();
             wanted.any(|asked| asked.filter == replay.subscription.filter)
@@ -181,6 +187,7 @@ impl ReplayTracker {
             }
             replay.last_at = now;
             self.latest.push(replay);
+            self.places = None;
         }
     }
 
@@ -283,9 +290,11 @@ impl ReplayTracker {
         let to = |bindings, qos| Some(RetainedReplay { bindings, qos });
         let nobody = to(Some(Arc::default()), message.qos);
         let repeats = self.protocol == Protocol::V311;
-        let matches =
-            |replay: &&mut FilterReplay| replay.subscription.filter.matches(&message.topic);
-        let mut matching: Vec<_> = self.latest.iter_mut().filter(matches).collect();
+        let places = self.places.get_or_insert_with(|| {
+            let filters = self.latest.iter().map(|replay| &replay.subscription.filter);
+            filters.zip(0..).collect()
+        });
+        let mut matching = at_indexes(&mut self.latest, &places.matching(&message.topic));
         for replay in &mut matching {
             replay.expire(now);
             replay.check_backlog(self.backlog);
@@ -489,6 +498,13 @@ impl FilterReplay {
             self.phase = ReplayPhase::MaybeCut;
         }
     }
+}
+
+/// The elements at these indexes, which ascend.
+fn at_indexes<'a, T>(all: &'a mut [T], indexes: &[usize]) -> Vec<&'a mut T> {
+    let (mut rest, mut next) = (all.iter_mut(), 0);
+    let skip_to = |index: &usize| rest.nth(index - std::mem::replace(&mut next, index + 1));
+    indexes.iter().filter_map(skip_to).collect()
 }
 
 #[cfg(test)]
