@@ -1,5 +1,7 @@
 //! The monitor listener: liveness, readiness and metrics, without secrets and without a login.
 
+mod compact;
+
 use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -193,10 +195,18 @@ async fn readyz(
     (code, text).into_response()
 }
 
-async fn metrics(State(bridge): State<Arc<dyn ManagedBridge>>) -> Response {
+async fn metrics(
+    State(bridge): State<Arc<dyn ManagedBridge>>,
+    RawQuery(query): RawQuery,
+) -> Response {
+    let mut families = bridge.metrics();
+    let query = query.unwrap_or_default();
+    if !query.split('&').any(|pair| pair == "detail=full") {
+        compact::compact(&mut families);
+    }
     let encoder = TextEncoder::new();
     let mut text = Vec::new();
-    match encoder.encode(&bridge.metrics(), &mut text) {
+    match encoder.encode(&families, &mut text) {
         Ok(()) => (
             [(header::CONTENT_TYPE, encoder.format_type().to_owned())],
             text,

@@ -3,13 +3,13 @@
 //! No label ever contains a topic. Any client may choose topics, and each label value creates a
 //! time series.
 
-use std::collections::HashMap;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Name, Reason, StoreUsage, Timestamp};
 use bridge_trail::DropPolicy;
-use prometheus::core::{Collector, MetricVec, MetricVecBuilder};
-use prometheus::proto::MetricFamily;
+use prometheus::core::Collector;
 use prometheus::{
     Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGaugeVec, Opts, Registry,
 };
@@ -60,6 +60,9 @@ pub(crate) struct RuntimeMetrics {
     unbound: IntGaugeVec,
     delivery_duration: HistogramVec,
     queue_wait: HistogramVec,
+    /// Every outcome, policy and reason that is or was a label. With them, the series of a binding
+    /// can be removed without a search through those of all bindings.
+    causes: Arc<Mutex<BTreeSet<String>>>,
 }
 
 const BINDING: [&str; 2] = ["route", "binding"];
@@ -269,6 +272,7 @@ impl RuntimeMetrics {
                 "queue_wait_seconds",
                 "Time from the arrival of a message until the bridge sent it from the queue. Only delivered messages count.",
             )?,
+            causes: Arc::default(),
         };
         for collector in metrics.all() {
             registry.register(collector)?;
@@ -335,24 +339,37 @@ impl RuntimeMetrics {
         (counters, gauges, histograms)
     }
 
-    /// Removes every time series with these labels.
-    fn forget(&self, labels: &[(&str, &str)]) {
+    /// Removes the time series whose labels have exactly these values.
+    fn forget(&self, values: &[&str]) {
         let (counters, gauges, histograms) = self.by_kind();
-        for counter in counters {
-            forget(counter, labels);
+        // An error says that the family has no such series.
+        for counter in counters.into_iter().chain([&self.purged]) {
+            let _ = counter.remove_label_values(values);
         }
-        forget(&self.purged, labels);
         for gauge in gauges {
-            forget(gauge, labels);
+            let _ = gauge.remove_label_values(values);
         }
         for histogram in histograms {
-            forget(histogram, labels);
+            let _ = histogram.remove_label_values(values);
         }
+    }
+
+    /// The counter of a binding in a family with a third label.
+    fn by_cause(&self, family: &IntCounterVec, key: &BindingKey, cause: &str) -> IntCounter {
+        let mut causes = self.causes();
+        if !causes.contains(cause) {
+            causes.insert(cause.to_owned());
+        }
+        family.with_label_values(&[key.route.as_str(), key.binding.as_str(), cause])
+    }
+
+    fn causes(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.causes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Removes the metrics of a session that is no longer a source.
     pub(crate) fn forget_source(&self, session: &Name) {
-        self.forget(&[("session", session.as_str())]);
+        self.forget(&[session.as_str()]);
     }
 
     /// The counters of one source session.
@@ -391,8 +408,7 @@ impl RuntimeMetrics {
 
     /// Counts redrives of dead letters with this outcome.
     pub(crate) fn redriven(&self, key: &BindingKey, outcome: &str, count: u64) {
-        let labels = [key.route.as_str(), key.binding.as_str(), outcome];
-        self.redrive.with_label_values(&labels).inc_by(count);
+        self.by_cause(&self.redrive, key, outcome).inc_by(count);
     }
 
     /// Counts a deleted dead letter.
@@ -404,13 +420,9 @@ impl RuntimeMetrics {
     /// The counters of one binding. All are created at the start, so that a rate has a first value.
     pub(crate) fn binding(&self, key: &BindingKey) -> BindingMetrics {
         let labels = [key.route.as_str(), key.binding.as_str()];
-        let outcome = |outcome| {
-            self.publish
-                .with_label_values(&[labels[0], labels[1], outcome])
-        };
+        let outcome = |outcome| self.by_cause(&self.publish, key, outcome);
         for policy in ["discard_newest", "hold"] {
-            self.dead_letter_overflow
-                .with_label_values(&[labels[0], labels[1], policy]);
+            self.by_cause(&self.dead_letter_overflow, key, policy);
         }
         for outcome in [
             "moved",
@@ -419,8 +431,7 @@ impl RuntimeMetrics {
             "queue_full",
             "store_failed",
         ] {
-            self.redrive
-                .with_label_values(&[labels[0], labels[1], outcome]);
+            self.by_cause(&self.redrive, key, outcome);
         }
         self.deleted.with_label_values(&labels);
         BindingMetrics {
@@ -480,37 +491,25 @@ pub(crate) struct BindingMetrics {
     all: RuntimeMetrics,
 }
 
-/// Removes every time series of `family` that has all these labels.
-fn forget<T: MetricVecBuilder>(family: &MetricVec<T>, labels: &[(&str, &str)])
-where
-    MetricVec<T>: Collector,
-{
-    for metric in family.collect().iter().flat_map(MetricFamily::get_metric) {
-        let pairs = metric.get_label().iter();
-        let known: HashMap<&str, &str> = pairs.map(|pair| (pair.name(), pair.value())).collect();
-        if labels
-            .iter()
-            .all(|(name, value)| known.get(name) == Some(value))
-        {
-            // Another call may have removed it.
-            let _ = family.remove(&known);
-        }
-    }
-}
-
 impl BindingMetrics {
     /// Removes the metrics of a binding that has ended. Only the counter of the dead letters that
     /// its removal has made stays, because an alert has to notice them.
     pub(crate) fn forget(&self) {
         let [route, binding] = self.labels();
         let reason = Reason::BindingRemoved.as_str();
-        let labels = [route, binding, &*reason];
-        let removed = self.all.dead_lettered.with_label_values(&labels).get();
-        self.all.forget(&[("route", route), ("binding", binding)]);
-        if removed > 0 {
-            let counter = self.all.dead_lettered.with_label_values(&labels);
-            counter.inc_by(removed);
+        let removed = self.by_cause(&self.all.dead_lettered, &reason).get();
+        self.all.forget(&[route, binding]);
+        for cause in self.all.causes().iter() {
+            self.all.forget(&[route, binding, cause]);
         }
+        if removed > 0 {
+            self.by_cause(&self.all.dead_lettered, &reason)
+                .inc_by(removed);
+        }
+    }
+
+    fn by_cause(&self, family: &IntCounterVec, cause: &str) -> IntCounter {
+        self.all.by_cause(family, &self.key, cause)
     }
 
     fn labels(&self) -> [&str; 2] {
@@ -535,11 +534,7 @@ impl BindingMetrics {
 
     /// Counts a message of the queue that was dropped because of a policy.
     pub(crate) fn dropped_queued(&self, policy: DropPolicy) {
-        let [route, binding] = self.labels();
-        self.all
-            .dropped
-            .with_label_values(&[route, binding, policy.as_str()])
-            .inc();
+        self.by_cause(&self.all.dropped, policy.as_str()).inc();
     }
 
     /// Counts a waiting message that an operator has purged.
@@ -550,24 +545,17 @@ impl BindingMetrics {
 
     /// Counts a message that has become a dead letter.
     pub(crate) fn dead_lettered(&self, reason: Reason) {
-        let [route, binding] = self.labels();
-        self.all
-            .dead_lettered
-            .with_label_values(&[route, binding, &reason.as_str()])
+        self.by_cause(&self.all.dead_lettered, &reason.as_str())
             .inc();
     }
 
     /// Counts a message for which there is no room among the dead letters.
     pub(crate) fn dead_letter_overflow(&self, policy: OnDeadLettersFull) {
-        let [route, binding] = self.labels();
         let policy = match policy {
             OnDeadLettersFull::DiscardNewest => "discard_newest",
             OnDeadLettersFull::Hold => "hold",
         };
-        self.all
-            .dead_letter_overflow
-            .with_label_values(&[route, binding, policy])
-            .inc();
+        self.by_cause(&self.all.dead_letter_overflow, policy).inc();
     }
 
     /// Sets how many messages the binding had when its counters began. The sum of all counters is

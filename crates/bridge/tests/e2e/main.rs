@@ -32,6 +32,7 @@ mod hostile;
 mod import;
 mod judged;
 mod log;
+mod many_routes;
 mod mapping;
 mod monitor;
 mod one_connection;
