@@ -147,10 +147,11 @@ pub trait Store: Send + Sync + fmt::Debug {
         false
     }
 
-    /// Lets the store wait up to `delay` before it writes later puts of messages from `session`, so
-    /// that they share one sync. Puts that wait now are written at once. Any other change ends the
-    /// wait too. A put still completes only when it is durable.
-    fn delay_puts(&self, _session: &Name, _delay: Duration) {}
+    /// Lets the puts of the messages from `session`, beginning with the given id, wait up to the given
+    /// time, so that they share one sync. Puts that wait now are written at once, and so are later
+    /// puts of older messages: the source may have no window left for newer ones. Any other change
+    /// ends the wait too. A put still completes only when it is durable.
+    fn delay_puts(&self, _session: &Name, _delay: Option<(MessageId, Duration)>) {}
 
     /// Completes when all earlier calls are durable, including [`Store::settle`].
     fn flush(&self) -> StoreFuture<()>;

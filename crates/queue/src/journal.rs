@@ -7,9 +7,9 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, DeadLetterSelector, Durability, Move, MoveResult, Name, Placement, PutTarget,
-    Quantity, ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry,
-    StoredMessage, Timestamp, Topic, View,
+    BindingKey, DeadLetterSelector, Durability, MessageId, Move, MoveResult, Name, Placement,
+    PutTarget, Quantity, ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture, StoreUsage,
+    StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use futures_channel::oneshot;
 
@@ -305,7 +305,7 @@ impl Store for Journal {
                 epoch: traffic.epoch,
             });
         }
-        let wakes = state.delay_put(&message.session);
+        let wakes = state.delay_put(&message);
         state.requests.push_back(WriteRequest::Put(PutRequest {
             message,
             places,
@@ -318,13 +318,12 @@ impl Store for Journal {
         answered(result)
     }
 
-    fn delay_puts(&self, session: &Name, delay: Duration) {
+    fn delay_puts(&self, session: &Name, delay: Option<(MessageId, Duration)>) {
         let mut state = self.shared.lock();
-        if delay.is_zero() {
-            state.put_delays.remove(session);
-        } else {
-            state.put_delays.insert(session.clone(), delay);
-        }
+        match delay {
+            Some(delay) => state.put_delays.insert(session.clone(), delay),
+            None => state.put_delays.remove(session),
+        };
         let DelayedPuts { count, .. } = std::mem::take(&mut state.delayed);
         drop(state);
         if count > 0 {

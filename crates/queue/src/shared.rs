@@ -104,8 +104,8 @@ pub(crate) struct JournalState {
     pub(crate) index: JournalIndex,
     pub(crate) retained: RetainedTimes,
     pub(crate) requests: VecDeque<WriteRequest>,
-    /// How long the puts of each source session may wait, if they may.
-    pub(crate) put_delays: BTreeMap<Name, Duration>,
+    /// From which message on the puts of a source session may wait, and for how long.
+    pub(crate) put_delays: BTreeMap<Name, (MessageId, Duration)>,
     pub(crate) delayed: DelayedPuts,
     pending: Vec<PendingWrites>,
     /// The number of pending settles.
@@ -253,10 +253,11 @@ impl JournalState {
         &mut self.pending[number]
     }
 
-    /// Counts a new put of `session` as delayed, if it may wait. Returns whether the writer has to
+    /// Counts the put of `message` as delayed, if it may wait. Returns whether the writer has to
     /// learn of it now.
-    pub(crate) fn delay_put(&mut self, session: &Name) -> bool {
-        let Some(&delay) = self.put_delays.get(session) else {
+    pub(crate) fn delay_put(&mut self, message: &StoredMessage) -> bool {
+        let delay = self.put_delays.get(&message.session);
+        let Some(&(_, delay)) = delay.filter(|(first, _)| *first <= message.id) else {
             return true;
         };
         self.delayed.count += 1;

@@ -172,7 +172,7 @@ impl Intake {
             () = self.record_discarded() => {}
             () = self.serve(&stop) => {}
         }
-        self.store.delay_puts(&self.session, Duration::ZERO);
+        self.store.delay_puts(&self.session, None);
         self.session
     }
 
@@ -337,7 +337,12 @@ impl Intake {
     }
 
     /// Tells the store how long it may wait with this message and the next ones.
-    fn pace_syncs(&self, syncs: &mut SyncPacer, new: &Delivery, to: &[Arc<RunningBinding>]) {
+    fn pace_syncs(
+        &self,
+        syncs: &mut SyncPacer,
+        (id, new): (MessageId, &Delivery),
+        to: &[Arc<RunningBinding>],
+    ) {
         let message = PacedMessage {
             received: new.received,
             bytes: new.message.size(),
@@ -347,6 +352,7 @@ impl Intake {
             self.is_short_of_memory() || to.iter().any(|binding| binding.lock().waits_for_sync())
         };
         if let Some(delay) = syncs.arrive(message, || self.source.window(), is_urgent) {
+            let delay = (!delay.is_zero()).then_some((id, delay));
             self.store.delay_puts(&self.session, delay);
         }
     }
@@ -374,7 +380,7 @@ impl Intake {
             self.trail.with_key(key).record(message, record);
         }
         let urgency = self.urgency(delivery.message.qos);
-        self.pace_syncs(syncs, &delivery, &bindings);
+        self.pace_syncs(syncs, (id, &delivery), &bindings);
         if let Some(replay) = &delivery.replay {
             delivery.message.qos = replay.qos;
             if routes.keep_receivers(replay, &mut bindings) {

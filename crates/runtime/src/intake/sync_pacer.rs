@@ -72,8 +72,8 @@ struct SyncGroup {
 }
 
 impl SyncPacer {
-    /// Call this before the message is stored. A result is for [`bridge_core::Store::delay_puts`].
-    /// `window` is [`bridge_core::Source::window`]. `is_urgent` says that more than the
+    /// Call this before the message is stored. A result ends the group before this message, and says
+    /// how long this message and the next ones may wait. `window` is [`bridge_core::Source::window`]. `is_urgent` says that more than the
     /// acknowledgement waits for the write.
     pub(super) fn arrive(
         &mut self,
