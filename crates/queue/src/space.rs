@@ -135,8 +135,8 @@ impl SpaceLedger {
         let limit = budget.for_messages().saturating_sub(others);
         // The queue keeps its share if the space is taken already: by its own dead letters, or by
         // others under an earlier budget. It then gets half of the room for compaction.
-        let spare = (budget.usable() / 8 * 7).saturating_sub(self.total);
-        let guaranteed = share.saturating_sub(account.queue).min(spare);
+        let headroom = (budget.usable() / 8 * 7).saturating_sub(self.total);
+        let guaranteed = share.saturating_sub(account.queue).min(headroom);
         // A whole queue can become dead letters.
         let dead_letters = limit.max(share).saturating_sub(account.dead_letters);
         let quantity = |bytes| Quantity {
@@ -145,7 +145,7 @@ impl SpaceLedger {
         };
         Some(StoreRoom {
             queue: quantity(limit.saturating_sub(account.used()).max(guaranteed)),
-            dead_letters: quantity(dead_letters.min(spare)),
+            dead_letters: quantity(dead_letters.min(headroom)),
         })
     }
 

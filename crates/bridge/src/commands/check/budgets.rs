@@ -14,6 +14,8 @@ use crate::output::format;
 
 /// The rate is the average of this many of the latest records of the trail.
 const RECORDS: usize = 10_000;
+/// How many times this number is read if the records do not cover a second.
+const MAX_PAGES: usize = 10;
 /// Without a trail, this much arrives in each second. The bindings get equal parts of it.
 const ASSUMED: Quantity = Quantity {
     entries: 100,
@@ -68,10 +70,20 @@ pub(super) fn render(config: &Config) -> String {
 /// The rates of the latest messages; `None` if this user cannot read a trail that covers a second.
 fn recorded_rates(config: &Config) -> Option<BTreeMap<BindingKey, ArrivalRate>> {
     let folder = Arc::new(TrailFolder::new(config.data_dir.join(TRAIL)));
-    let found = Trail::reading(folder, false).search(&TrailQuery::default(), RECORDS);
-    let records = found.ok()?.records;
-    let times = records.iter().map(|(_, record)| record.id.created_at());
-    let time = times.clone().max()?.since(times.min()?);
+    let (trail, mut query) = (Trail::reading(folder, false), TrailQuery::default());
+    let mut records = Vec::new();
+    // A page may be short on a slow disk, and covers little time at a high rate.
+    let time = (0..MAX_PAGES).find_map(|page| {
+        if page > 0 && query.before.is_none() {
+            return None;
+        }
+        let found = trail.search(&query, RECORDS).ok()?;
+        query.before = found.next;
+        records.extend(found.records);
+        let times = records.iter().map(|(_, record)| record.id.created_at());
+        let time = times.clone().max()?.since(times.min()?);
+        (time >= Duration::from_secs(1)).then_some(time)
+    })?;
     let mut arrived = BTreeMap::<_, Quantity>::new();
     for (_, record) in records {
         let path = record.message_path;
@@ -82,5 +94,5 @@ fn recorded_rates(config: &Config) -> Option<BTreeMap<BindingKey, ArrivalRate>> 
     }
     let rates = arrived.into_iter();
     let rates = rates.map(|(binding, arrived)| (binding, ArrivalRate::new(arrived, time)));
-    (time >= Duration::from_secs(1)).then(|| rates.collect())
+    Some(rates.collect())
 }
