@@ -8,7 +8,7 @@ use super::stats::grouped;
 use super::usage::Usage;
 
 /// The results of one run.
-#[derive(Debug, Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub(super) struct Figures {
     /// Messages per second.
     pub(super) rate: f64,

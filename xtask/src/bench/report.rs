@@ -224,7 +224,8 @@ impl Report {
         let mut text = format!("other processes used {shown} % of the CPUs");
         if spread.max > DISTURBED {
             text += ": do not rely on messages/s,\nbecause a contender with more threads then gets \
-                     a larger share of the CPUs;\nCPU per message is still reliable";
+                     a larger share of the CPUs;\nCPU per message is reliable only where disk B/message shows no \
+                     unexpected writes";
         }
         text
     }

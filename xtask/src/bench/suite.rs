@@ -193,7 +193,42 @@ fn chart(results: &Results<'_>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use super::super::contender::OtherBuild;
     use super::*;
+
+    #[test]
+    fn the_tables_have_the_ratios_and_the_chart_a_bar_for_each_figure() {
+        let old = [OtherBuild {
+            name: "old".to_owned(),
+            program: "/old".into(),
+        }];
+        let reports = LOADS.map(|(_, load, contenders)| {
+            let mut report = Report::new(load, Entrant::all(contenders, &old));
+            for entrant in report.entrants() {
+                let slower = if entrant.build.is_some() { 4.0 } else { 1.0 };
+                let cpu = slower * (2.0 + f64::from(load.routes / 1_000));
+                let figures = Figures {
+                    rate: 1e6 / cpu,
+                    cpu,
+                    ..Figures::default()
+                };
+                report.add(&entrant, figures, String::new());
+            }
+            report
+        });
+        let results: Vec<_> = LOADS.iter().map(|(name, ..)| *name).zip(&reports).collect();
+        let text = tables(&results);
+        for line in [
+            "| 1 route | outbox (old) | 125,000 | 8.00 |",
+            "| 1,000 routes / 1 route | 0.67 (0.67–0.67) | 1.50 (1.50–1.50) |",
+            "| 4 KiB: outbox, this build / old | 4.00 (4.00–4.00) | 0.25 (0.25–0.25) |",
+        ] {
+            assert!(text.contains(line), "{line}\n{text}");
+        }
+        let chart = chart(&results);
+        assert_eq!(chart.matches("<rect x=").count(), 2 * rows(&results).len());
+        assert!(chart.contains(r#"width="52.5""#), "{chart}");
+    }
 
     #[test]
     fn the_results_replace_only_their_own_part_of_the_chapter() {
