@@ -10,6 +10,8 @@ use bridge_core::{
     Quantity, ReadFrom, ReadLimit, Seq, StoreError, StoredEntry, StoredMessage, Timestamp, Topic,
 };
 
+use crate::newest::TopicDigest;
+
 /// A block has 2²⁰ numbers. The messages of one block are in one table, which is dropped as a whole.
 const BLOCK_BITS: u32 = 20;
 
@@ -107,8 +109,8 @@ pub type RetainedAt = (BindingKey, Topic, Timestamp);
 /// The retained messages that destinations have accepted from any replica.
 #[derive(Debug, Clone, Default)]
 pub struct RetainedUpdates {
-    /// The newest message of each topic at each binding.
-    pub retained: Vec<RetainedAt>,
+    /// The newest message of each topic at each binding, the latest first.
+    pub retained: Vec<(TopicDigest, Timestamp)>,
     /// Pass this as `since` to the next call. It is the number of a transaction.
     pub next: u64,
 }
@@ -363,11 +365,12 @@ pub trait QueueDatabase: Send + Sync + fmt::Debug + fmt::Display {
     ) -> BoxFuture<'a, Result<Vec<(BindingKey, DeadLetterTotals)>, StoreError>>;
 
     /// When the newest retained message of each topic was received, at every binding. With `since`,
-    /// only what was noted after an earlier call.
+    /// only what was noted after an earlier call. At most the latest `limit` topics.
     fn retained<'a>(
         &'a self,
         owner: &'a QueueOwner,
         since: Option<u64>,
+        limit: u64,
     ) -> BoxFuture<'a, Result<RetainedUpdates, StoreError>>;
 
     /// Shows the JSON text `shown` to the other replicas of the bridge, and reads what they show.

@@ -16,6 +16,7 @@
 //! The chapter `docs/src/shared-queue.md` of the book describes the tables.
 
 mod database;
+mod newest;
 mod sql;
 mod state;
 mod store;
@@ -23,5 +24,6 @@ mod watch;
 mod writer;
 
 pub use database::*;
+pub use newest::TopicDigest;
 pub use sql::{PeerSelection, PostgresDatabase, PostgresTrail, TRAIL_WRITER_SUFFIX};
 pub use store::{Ownership, SharedStore};

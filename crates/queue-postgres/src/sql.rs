@@ -21,6 +21,7 @@ use bridge_core::{
 use bridge_postgres::{
     ConnectError, Connection, Connector, PostgresSettings, Prepare, SqlParameter, cause,
 };
+use futures_util::TryStreamExt as _;
 use futures_util::future::{join, try_join, try_join5};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -40,6 +41,7 @@ use crate::database::{
     OpenedQueues, QueueDatabase, QueueOwner, RetainedUpdates, SettledRange, TransactionBatch,
     TransactionError, block_of, numbers_of,
 };
+use crate::newest::TopicDigest;
 
 /// How long a server may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -451,14 +453,24 @@ fn keys(names: &str) -> Vec<BindingKey> {
     names.filter_map(key).collect()
 }
 
-fn kept(rows: &[Row]) -> Result<Vec<KeptEntry>, Error> {
-    let mut all = Vec::with_capacity(rows.len());
-    for row in rows {
+/// Reads the rows of a statement one by one, because a row takes several times the memory of its entry.
+async fn kept(
+    connection: &Connection,
+    statement: &str,
+    parameters: &[SqlParameter<'_>],
+) -> Result<Vec<KeptEntry>, Error> {
+    let rows = connection.query_typed_raw(statement, parameters.to_vec());
+    let (mut rows, mut all) = (std::pin::pin!(rows.await?), Vec::new());
+    let mut known: HashMap<String, Option<BindingKey>> = HashMap::new();
+    while let Some(row) = rows.try_next().await? {
         let (binding, place): (&str, &str) = (row.try_get("binding")?, row.try_get("place")?);
         if place == "dead_letter" {
             continue;
         }
-        let Some(binding) = key(binding) else {
+        let binding = known
+            .entry(binding.to_owned())
+            .or_insert_with(|| key(binding));
+        let Some(binding) = binding.clone() else {
             continue;
         };
         all.push(KeptEntry {
@@ -587,18 +599,13 @@ impl QueueDatabase for PostgresDatabase {
                     )
                     .await?;
                 let blocks = blocks(&found)?;
-                let found = connection
-                    .query_typed(
-                        "UPDATE bridge_kept SET owner = $1 \
+                let update = "UPDATE bridge_kept SET owner = $1 \
                       WHERE owner = $2 AND place <> 'dead_letter' \
-                  RETURNING binding, number, place, received, size",
-                        &names,
-                    )
-                    .await?;
+                  RETURNING binding, number, place, received, size";
                 Ok(OpenedQueues {
                     batch: 0,
                     blocks,
-                    kept: kept(&found)?,
+                    kept: kept(&connection, update, &names).await?,
                 })
             }),
         )
@@ -1007,6 +1014,7 @@ impl QueueDatabase for PostgresDatabase {
         &'a self,
         owner: &'a QueueOwner,
         since: Option<u64>,
+        limit: u64,
     ) -> BoxFuture<'a, Result<RetainedUpdates, StoreError>> {
         Box::pin(self.query(async move |connection: Arc<Connection>| {
             // All transactions before `next` have ended. Those after `end` have not begun.
@@ -1022,18 +1030,24 @@ impl QueueDatabase for PostgresDatabase {
             // After a failover or a restored backup, the numbers may begin again.
             let since = since.filter(|since| *since <= end);
             let since = since.map(|since| since.to_string());
+            let limit = signed(limit);
+            let parameters: [SqlParameter<'_>; 3] =
+                [(&owner.bridge, Type::TEXT), (&since, Type::TEXT), (&limit, Type::INT8)];
+            // Row by row, because the topics may be long.
             let rows = connection
-                .query_typed(
+                .query_typed_raw(
                     "SELECT binding, topic, received FROM bridge_retained \
-                      WHERE bridge = $1 AND ($2::text IS NULL OR noted >= $2::text::xid8)",
-                    &[(&owner.bridge, Type::TEXT), (&since, Type::TEXT)],
+                      WHERE bridge = $1 AND ($2::text IS NULL OR noted >= $2::text::xid8) \
+                      ORDER BY received DESC LIMIT $3",
+                    parameters,
                 )
                 .await?;
-            let mut retained = Vec::with_capacity(rows.len());
-            for row in rows {
+            let (mut rows, mut retained) = (std::pin::pin!(rows), Vec::new());
+            while let Some(row) = rows.try_next().await? {
                 let (binding, topic): (&str, &str) = (row.try_get(0)?, row.try_get(1)?);
                 if let (Some(binding), Ok(topic)) = (key(binding), topic.parse()) {
-                    retained.push((binding, topic, message::timestamp(row.try_get(2)?)));
+                    let received = message::timestamp(row.try_get(2)?);
+retained.push((TopicDigest::of(&binding, &topic), received));
                 }
             }
             Ok(RetainedUpdates { retained, next })
@@ -1088,7 +1102,7 @@ impl PostgresDatabase {
         let blocks = blocks(&connection.query_typed(query, &name).await?)?;
         let query = "SELECT binding, number, place, received, size FROM bridge_kept \
                       WHERE owner = $1 AND place <> 'dead_letter'";
-        let kept = kept(&connection.query_typed(query, &name).await?)?;
+        let kept = kept(connection, query, &name).await?;
         Ok(Some((
             OpenedQueues {
                 batch,

@@ -25,9 +25,10 @@ use crate::database::{
     CommitResult, MovedEntry, NewMessage, RedrivenDeadLetter, RemovedDeadLetter, RetainedUpdates,
     SettledRange, TransactionBatch, block_of, numbers_of,
 };
+use crate::newest::{NewestValues, TopicDigest};
 
 /// The most requests, and the most bytes of messages, that are written together.
-const MAX_BATCH: (usize, u64) = (4_096, 8 << 20);
+const MAX_BATCH: (usize, u64) = (4_096, 4 << 20);
 /// How long settled entries wait for other changes before they are written alone.
 const SETTLE_DELAY: Duration = Duration::from_millis(100);
 /// A block gets no more messages after this time, so that its table can be dropped soon.
@@ -135,6 +136,7 @@ pub(crate) struct QueueState {
     active_block: Option<ActiveBlock>,
     /// The `since` for the next query of retained messages: see [`RetainedUpdates::next`].
     unknown_retained: Option<u64>,
+    pub(crate) newest: NewestValues,
     requests: VecDeque<StoreRequest>,
     /// The number of the latest batch.
     batch: u64,
@@ -220,8 +222,11 @@ impl QueueState {
     /// can read it.
     pub(crate) fn retained(&mut self, binding: &BindingKey, topic: &Topic, received: Timestamp) {
         let slot = self.slots.entry(binding.clone()).or_default();
-        for newest in [&mut slot.retained, &mut slot.newest] {
-            let newest = newest.entry(topic.clone()).or_default();
+        let unwritten = slot.retained.entry(topic.clone()).or_default();
+        for newest in [
+            unwritten,
+            self.newest.time_of(TopicDigest::of(binding, topic)),
+        ] {
             *newest = received.max(*newest);
         }
     }
@@ -238,28 +243,22 @@ impl QueueState {
         now: Timestamp,
     ) {
         self.unknown_retained = Some(next);
-        for (binding, topic, received) in retained {
-            let slot = self.slots.entry(binding).or_default();
-            let newest = slot.newest.entry(topic).or_default();
+        let is_cut = retained.len() as u64 >= self.newest.max_topics();
+        if let Some((_, oldest)) = retained.last().filter(|_| is_cut) {
+            self.newest.forget_up_to(*oldest);
+        }
+        for (topic, received) in retained.into_iter().rev() {
+            let newest = self.newest.time_of(topic);
             if received > *newest || *newest > now {
                 *newest = received;
             }
         }
     }
 
-    /// A time after `now` is from a replica whose clock was wrong, and does not count.
-    pub(crate) fn has_newer(
-        &self,
-        binding: &BindingKey,
-        topic: &Topic,
-        received: Timestamp,
-        now: Timestamp,
-    ) -> bool {
-        let newest = self
-            .slots
-            .get(binding)
-            .and_then(|slot| slot.newest.get(topic));
-        newest.is_some_and(|newest| received < *newest && *newest <= now)
+    /// The number of queued and deferred messages of all bindings. Dead letters are not in memory.
+    pub(crate) fn indexed_entries(&self) -> u64 {
+        let entries = |slot: &BindingState| slot.queue.rows.len() + slot.deferred.rows.len();
+        self.slots.values().map(entries).sum::<usize>() as u64
     }
 
     pub(crate) fn has_dead_letters(&self, binding: &BindingKey) -> bool {

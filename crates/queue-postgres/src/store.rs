@@ -7,15 +7,16 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, BoxFuture, Clock, DeadLetterSelector, Durability, Move, MoveResult, Permission,
-    Permit, PutTarget, ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture, StoreUsage,
-    StoredEntry, StoredMessage, Timestamp, Topic, View, process_task,
+    BindingKey, BoxFuture, Clock, DeadLetterSelector, Durability, MemoryBudget, Move, MoveResult,
+    Permission, Permit, PutTarget, ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture,
+    StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View, process_task,
 };
 use futures_channel::oneshot;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, Semaphore, watch};
 
 use crate::database::{OpenedQueues, QueueDatabase, QueueOwner, TransactionError};
+use crate::newest::TopicDigest;
 use crate::state::{QueueState, StoreRequest, waiting_in};
 use crate::watch::{DatabaseOutage, watch};
 use crate::writer::BatchWriter;
@@ -107,6 +108,11 @@ impl SharedStore {
             shared,
             handle: Handle::current(),
         }
+    }
+
+    /// Sets how many retained topics the store remembers. Call this before the queues are opened.
+    pub fn limit_memory(&self, budget: MemoryBudget) {
+        self.shared.state().newest.budget = budget;
     }
 
     /// Opens the queues as soon as the permit allows it and the database answers. Until then, they
@@ -427,13 +433,15 @@ impl StoreShared {
                     }
                 }
             };
-            let entries = waiting_in(&content);
-            waiting += entries.len() as u64;
+            let count = waiting_in(&content).count();
+            waiting += count as u64;
             let now = self.clock.monotonic();
-            self.state().add_block(block, entries.len() as u64, now);
+            self.state().add_block(block, count as u64, now);
             // In parts, because every binding needs the state meanwhile.
-            for part in entries.chunks(LOAD_CHUNK) {
-                self.state().load(part);
+            let mut entries = waiting_in(&content);
+            for _ in 0..count.div_ceil(LOAD_CHUNK) {
+                let part: Vec<_> = entries.by_ref().take(LOAD_CHUNK).collect();
+                self.state().load(&part);
                 tokio::task::yield_now().await;
             }
         }
@@ -607,6 +615,10 @@ impl Store for SharedStore {
         self.shared.state().usage(binding)
     }
 
+    fn indexed_entries(&self) -> u64 {
+        self.shared.state().indexed_entries()
+    }
+
     fn bindings(&self) -> Vec<BindingKey> {
         self.shared.state().bindings()
     }
@@ -644,9 +656,8 @@ impl Store for SharedStore {
 
     fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
         let now = self.shared.clock.wall();
-        self.shared
-            .state()
-            .has_newer(binding, topic, message.received, now)
+        let topic = TopicDigest::of(binding, topic);
+        self.shared.state().newest.has_newer(topic, message, now)
     }
 
     fn flush(&self) -> StoreFuture<()> {

@@ -61,7 +61,8 @@ impl StoreShared {
     /// Reads which retained messages the replicas have sent since this was read before.
     pub(crate) async fn refresh_retained(&self) -> Result<(), StoreError> {
         let since = self.state().unknown_retained();
-        let learnt = self.database.retained(&self.owner(), since).await?;
+        let limit = self.state().newest.max_topics();
+        let learnt = self.database.retained(&self.owner(), since, limit).await?;
         let now = self.clock.wall();
         self.state().update_retained(learnt, now);
         Ok(())

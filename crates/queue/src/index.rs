@@ -110,6 +110,8 @@ pub(crate) struct JournalIndex {
     by_name: HashMap<Arc<str>, SlotId>,
     pub(crate) segments: SegmentTable,
     pub(crate) space: SpaceLedger,
+    /// The number of entries in all views of all bindings.
+    entries: u64,
 }
 
 impl JournalIndex {
@@ -194,6 +196,7 @@ impl JournalIndex {
         let Some(slot) = self.slots.get_mut(id.0) else {
             return;
         };
+        self.entries += 1;
         slot.highest = slot.highest.max(seq);
         let bytes = u64::from(size);
         let held = RefusedEntry {
@@ -242,6 +245,7 @@ impl JournalIndex {
         let slot = self.slots.get_mut(id.0)?;
         if let Some(QueuedEntry { location, size, .. }) = slot.queue.remove(seq) {
             slot.queue_bytes -= u64::from(size);
+            self.entries -= 1;
             self.segments.remove_entry(location);
             self.space.subtract(id, View::Queue, location.len.into());
             return Some(RemovedEntry { location, size });
@@ -259,6 +263,7 @@ impl JournalIndex {
             info,
             size,
         } = held;
+        self.entries -= 1;
         self.segments.remove_entry(location);
         self.space.subtract(id, view, frame_bytes(location, info));
         if info != location {
@@ -467,10 +472,14 @@ impl JournalIndex {
         slot.flat_map(|slot| slot.queue.iter_from(0).map(|(_, queued)| queued))
     }
 
+    /// The number of durable entries of all bindings.
+    pub(crate) const fn entries(&self) -> u64 {
+        self.entries
+    }
+
     /// Whether any binding has a durable entry.
-    pub(crate) fn has_entries(&self) -> bool {
-        let mut slots = self.slots.iter();
-        slots.any(|slot| slot.queue.len() + slot.deferred.len() + slot.dead.len() > 0)
+    pub(crate) const fn has_entries(&self) -> bool {
+        self.entries > 0
     }
 
     /// The durable entries and bytes of each view: queue, deferred, dead letters.

@@ -431,6 +431,10 @@ impl Store for Journal {
         Self::usage_of(&mut self.shared.lock(), binding)
     }
 
+    fn indexed_entries(&self) -> u64 {
+        self.shared.lock().index.entries()
+    }
+
     fn bindings(&self) -> Vec<BindingKey> {
         let mut state = self.shared.lock();
         let keys: Vec<BindingKey> = state.index.keys().map(|(_, key)| key.clone()).collect();

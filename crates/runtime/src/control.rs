@@ -23,8 +23,8 @@ mod waiting;
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 
 use bridge_core::{
-    BindingKey, Clock, MessageId, PeerQueues, ReadFrom, ReadLimit, RetainedError, Seq, Store,
-    StoreError,
+    BindingKey, Clock, MemoryBudget, MessageId, PeerQueues, ReadFrom, ReadLimit, RetainedError,
+    Seq, Store, StoreError,
 };
 use bridge_trail::Trail;
 use futures_util::future::try_join_all;
@@ -50,6 +50,7 @@ use self::moves::MoveTracker;
 pub(crate) use self::offline::DisconnectedSink;
 pub use self::offline::OfflineRuntime;
 pub use self::outcome::{EntryOutcome, EntryResult, RedriveVerdict};
+use crate::memory::RuntimeMemory;
 use crate::metrics::RuntimeMetrics;
 use crate::queues::BindingQueues;
 use crate::tap::Taps;
@@ -188,7 +189,7 @@ pub(crate) struct ControlShared {
 impl ControlShared {
     pub(crate) fn new(
         topology: SharedTopology,
-        store: Arc<dyn Store>,
+        (store, budget): (Arc<dyn Store>, MemoryBudget),
         clock: Arc<dyn Clock>,
         metrics: RuntimeMetrics,
         trail: Trail,
@@ -198,6 +199,7 @@ impl ControlShared {
             store,
             names: topology.names.clone(),
             sends_since: std::sync::Mutex::default(),
+            memory: RuntimeMemory::new(budget),
         });
         Arc::new(Self {
             queues: store.clone(),

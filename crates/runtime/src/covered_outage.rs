@@ -36,9 +36,9 @@ pub fn covered_outage<'a>(
     for (bounds, usage, ArrivalRate(hourly)) in bindings {
         let within_bounds = Quantity {
             entries: bounds.max_entries.saturating_sub(usage.queue.entries),
-            bytes: bounds.max_bytes.saturating_sub(usage.queue.bytes),
+            bytes: bounds.max_bytes.saturating_sub(usage.queue.on_disk().bytes),
         };
-        times.extend(time_to_fill(within_bounds, hourly));
+        times.extend(time_to_fill(within_bounds, hourly.on_disk()));
         all += hourly.on_disk();
         if let Some(room) = usage.room.map(|room| room.queue) {
             times.extend(time_to_fill(room, hourly.on_disk()));

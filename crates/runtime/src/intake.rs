@@ -11,7 +11,7 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, Clock, Delivery, DiscardReason, DiscardedMessage, FilterTrie, MarkOwnedError,
+    Backoff, Clock, Delivery, DiscardReason, DiscardedMessage, FilterTrie, MarkOwnedError, Message,
     MessageId, MessageIds, Name, QoS, Source, Store, StoredMessage, Subscription, Topic,
     TopicFilter, UnsettledMessages,
 };
@@ -27,15 +27,17 @@ use self::route_table::RouteTable;
 use self::sync_pacer::{PacedMessage, SyncPacer};
 use crate::RouteSpec;
 use crate::binding::{self, RunningBinding};
+use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
 use crate::metrics::SourceMetrics;
 use crate::pressure::SourcePressure;
 use crate::settlement::{self, Urgency};
 use crate::topology::Topology;
 
-/// How much memory the unsettled messages of one session may use: 64 MiB, in units of 1 KiB.
-pub(crate) const UNSETTLED_KIB: u32 = 64 * 1024;
-/// The smallest message counts as this much, so that the number of messages is limited as well.
-const MIN_MESSAGE_KIB: u32 = 16;
+/// The memory for the unsettled messages of one session has this many parts. Their size changes with
+/// the number of sessions.
+pub(crate) const UNSETTLED_PARTS: u32 = 64 * 1024;
+/// The smallest message counts as so many parts, so that the number of messages is limited as well.
+const MIN_MESSAGE_PARTS: u32 = 16;
 
 /// The subscriptions of one session, so that each of `routes` gets its messages.
 ///
@@ -153,6 +155,7 @@ pub(crate) struct Intake {
     pub(crate) backoff: Backoff,
     pub(crate) metrics: SourceMetrics,
     pub(crate) unsettled: Arc<Semaphore>,
+    pub(crate) memory: Arc<RuntimeMemory>,
     pub(crate) pressure: Arc<SourcePressure>,
     /// Records the messages that no binding gets.
     pub(crate) trail: Trail,
@@ -224,6 +227,8 @@ impl Intake {
     async fn serve(&self, stop: &IntakeStop) {
         let mut over = pin!(self.stopped(stop));
         let (mut order, mut syncs) = (RetainedOrder::default(), SyncPacer::default());
+        // The most bindings that a message has had. Those of the next one are known only with the routes.
+        let mut fan_out = 1;
         let mut replaced = pin!(self.router.replaced.notified());
         loop {
             let delivery = tokio::select! {
@@ -232,8 +237,7 @@ impl Intake {
                 delivery = self.next(replaced.as_mut()) => delivery,
             };
             let Some(delivery) = delivery else { return };
-            let size = u32::try_from(delivery.message.size() / 1024).unwrap_or(u32::MAX);
-            let share = size.clamp(MIN_MESSAGE_KIB, UNSETTLED_KIB);
+            let share = self.parts_for(&delivery.message, fan_out);
             let share = tokio::select! {
                 biased;
                 () = &mut over => return,
@@ -247,7 +251,9 @@ impl Intake {
                     let routes = self.router.routes();
                     // A source that is being emptied would lose the message.
                     if !routes.holds_back(&delivery.message.topic) || stop.begun.is_cancelled() {
-                        break self.take(&routes, delivery, share, &mut order, &mut syncs);
+                        fan_out = fan_out
+                            .max(self.take(&routes, delivery, share, &mut order, &mut syncs));
+                        break;
                     }
                 }
                 tokio::select! {
@@ -259,6 +265,15 @@ impl Intake {
                 order.held_back(delivery.received, self.clock.wall());
             }
         }
+    }
+
+    /// How many of the [`UNSETTLED_PARTS`] a message needs. Each binding may have a topic of its own.
+    fn parts_for(&self, message: &Message, bindings: usize) -> u32 {
+        let at_binding = ENTRY_OVERHEAD + message.topic.as_str().len() as u64;
+        let bytes = message.size() + bindings as u64 * at_binding;
+        let parts = bytes.saturating_mul(UNSETTLED_PARTS.into()) / self.memory.unsettled();
+        let parts = u32::try_from(parts).unwrap_or(u32::MAX);
+        parts.clamp(MIN_MESSAGE_PARTS, UNSETTLED_PARTS)
     }
 
     /// The next message of the source. Marks the subscriptions as owned at the start and after each
@@ -317,7 +332,7 @@ impl Intake {
     }
 
     fn is_short_of_memory(&self) -> bool {
-        self.unsettled.available_permits() < UNSETTLED_KIB as usize / 4
+        self.unsettled.available_permits() < UNSETTLED_PARTS as usize / 4
     }
 
     /// How soon a message that arrives now has to be written, so that the source does not wait (I31).
@@ -357,6 +372,7 @@ impl Intake {
         }
     }
 
+    /// Gives a message to its bindings, and returns their number.
     fn take(
         &self,
         routes: &RouteTable,
@@ -364,7 +380,7 @@ impl Intake {
         share: tokio::sync::OwnedSemaphorePermit,
         order: &mut RetainedOrder,
         syncs: &mut SyncPacer,
-    ) {
+    ) -> usize {
         self.metrics.received.inc();
         if delivery.redelivered {
             self.metrics.redelivered.inc();
@@ -399,6 +415,7 @@ impl Intake {
             message: delivery.message,
         });
         binding::dispatch(&stored, &bindings, tokens);
+        bindings.len()
     }
 }
 

@@ -12,9 +12,10 @@
 //! [worker](crate::worker) carries it out. So a missed event cannot leave a message waiting.
 //!
 //! Each field of [`Lane`] is a part with private fields. The modules `offering`, `verdict`, `storing`,
-//! `reading`, `operator` and `status` are the steps, which connect the parts. For the design see
+//! `reading`, `buffering`, `operator` and `status` are the steps, which connect the parts. For the design see
 //! `docs/adr/0023-the-queue-is-a-write-behind-buffer.md`.
 
+mod buffering;
 mod config;
 mod deferrals;
 mod entries;
@@ -47,6 +48,7 @@ use bridge_core::{
 };
 use bridge_trail::DropPolicy;
 
+use self::buffering::LaneMemory;
 pub(crate) use self::config::LaneConfig;
 pub(crate) use self::deferrals::DeferralId;
 use self::deferrals::Deferrals;
@@ -116,6 +118,7 @@ pub(crate) struct Lane {
     prefetcher: Prefetcher,
     writer: StoreWriter,
     reporter: Reporter,
+    memory: LaneMemory,
     effects: VecDeque<LaneEffect>,
 }
 
@@ -145,6 +148,7 @@ impl Lane {
             prefetcher: Prefetcher::new(usage),
             writer: StoreWriter::default(),
             reporter: Reporter::new(config.clone()),
+            memory: LaneMemory::new(&config.memory),
             effects: VecDeque::new(),
             config,
         }
@@ -162,6 +166,7 @@ impl Lane {
     /// [`Lane::wakes_at`]. Nothing is offered unless `offers` is true.
     pub(crate) fn next(&mut self, offers: bool, usage: UsageFn<'_>) -> Option<LaneEffect> {
         if self.effects.is_empty() {
+            self.memory.forget_wanted();
             self.leave_held_messages();
             self.offer_next(offers);
         }
@@ -172,7 +177,12 @@ impl Lane {
         if self.effects.is_empty() {
             self.settle_retained();
         }
-        self.effects.pop_front().or_else(|| self.next_read())
+        self.effects.pop_front().or_else(|| {
+            self.trim();
+            let read = self.next_read();
+            self.release_memory();
+            read
+        })
     }
 
     /// When to call [`Lane::next`] again if no event comes, on the monotonic clock.

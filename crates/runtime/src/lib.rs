@@ -19,6 +19,7 @@ mod covered_outage;
 mod intake;
 mod lane;
 mod mapping;
+mod memory;
 mod metrics;
 mod poison;
 mod pressure;
@@ -51,6 +52,7 @@ pub use control::{
 pub use covered_outage::{ArrivalRate, covered_outage};
 pub use intake::handover::{Handover, HandoverPlan, TopicSet};
 pub use intake::subscriptions_of;
+pub use memory::IndexLimits;
 pub use queues::{QueueNames, merge_pages};
 pub use response_topic::ResponseTopic;
 pub use runtime::{

@@ -14,6 +14,8 @@ use bridge_core::{
 };
 use futures_util::future::{join_all, try_join_all};
 
+use crate::memory::RuntimeMemory;
+
 /// After a split, the new binding keeps this distance from the messages of the old one. The old binding
 /// may need this long to store the messages that it has in memory. And its retained messages may have
 /// times this far in the future, because the intake gives the values of one topic rising times.
@@ -50,6 +52,7 @@ pub(crate) struct BindingQueues {
     pub(crate) names: SharedNames,
     /// Since when this process sends the messages of each binding that has predecessors.
     pub(crate) sends_since: Mutex<BTreeMap<BindingKey, Timestamp>>,
+    pub(crate) memory: Arc<RuntimeMemory>,
 }
 
 // === impl QueueNames ===
@@ -290,6 +293,8 @@ impl Store for BindingQueues {
     fn usage(&self, binding: &BindingKey) -> StoreUsage {
         let mut all = StoreUsage::default();
         self.each(binding, |name| all += self.store.usage(name));
+        let total = self.store.indexed_entries();
+        self.memory.index().restrict(&mut all, total);
         all
     }
 

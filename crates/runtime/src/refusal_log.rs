@@ -2,13 +2,16 @@
 //! again if the refusal returns. Counters show how many messages were refused (I26).
 
 use std::collections::HashMap;
+use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
 use bridge_core::{Reason, Topic};
 
-/// A binding remembers at least this many of the latest refused topics. If an older one is refused
-/// again, the log names it again.
+/// A binding remembers at least this many of the latest refused topics, if it has the memory. If an
+/// older one is refused again, the log names it again.
 const MIN_REMEMBERED_TOPICS: usize = 4_096;
+/// The memory for each of these topics, in both maps.
+const TOPIC_BYTES: u64 = 384;
 /// The log names at most this many topics a minute. Any client may choose topics, and each message
 /// may have a new one.
 const MAX_LOGGED_PER_MINUTE: u32 = 30;
@@ -23,9 +26,11 @@ type TopicRefusals = Vec<(Reason, Duration)>;
 /// The refusals that the log has named for a binding. All times are monotonic.
 #[derive(Debug, Default)]
 pub(crate) struct RefusalLog {
-    recent: HashMap<Topic, TopicRefusals>,
+    /// By the hashes of the topics, which may be long.
+    recent: HashMap<u64, TopicRefusals>,
     /// The previous `recent`. It is replaced when `recent` is full.
-    older: HashMap<Topic, TopicRefusals>,
+    older: HashMap<u64, TopicRefusals>,
+    hasher: RandomState,
     /// When the current minute began, and how many topics the log has named in it.
     minute: (Duration, u32),
     suppressed: u64,
@@ -33,10 +38,22 @@ pub(crate) struct RefusalLog {
 
 impl RefusalLog {
     /// Stores a refusal. Returns `Some` if the log should name it, with the number of refusals that
-    /// the log has not named since the last one that it named.
-    pub(crate) fn refused(&mut self, topic: &Topic, reason: Reason, now: Duration) -> Option<u64> {
-        let known = self.refusals_of(topic);
-        if let Some((_, at)) = known.iter_mut().find(|(known, _)| *known == reason) {
+    /// the log has not named since the last one that it named. `memory` is in bytes.
+    pub(crate) fn refused(
+        &mut self,
+        topic: &Topic,
+        reason: Reason,
+        now: Duration,
+        memory: u64,
+    ) -> Option<u64> {
+        let topic = self.hasher.hash_one(topic);
+        let is_known = self.recent.contains_key(&topic) || self.older.contains_key(&topic);
+        let known = is_known.then(|| self.refusals_of(topic, memory));
+        if let Some((_, at)) = known
+            .into_iter()
+            .flatten()
+            .find(|(known, _)| *known == reason)
+        {
             *at = now;
             return None;
         }
@@ -50,12 +67,16 @@ impl RefusalLog {
             return None;
         }
         *named += 1;
-        self.refusals_of(topic).push((reason, now));
+        self.refusals_of(topic, memory).push((reason, now));
         Some(std::mem::take(&mut self.suppressed))
     }
 
     /// The broker has accepted a message of the topic.
     pub(crate) fn accepted(&mut self, topic: &Topic, now: Duration) {
+        if self.recent.is_empty() && self.older.is_empty() {
+            return;
+        }
+        let topic = &self.hasher.hash_one(topic);
         for topics in [&mut self.recent, &mut self.older] {
             if let Some(refusals) = topics.get_mut(topic) {
                 refusals.retain(|(_, at)| now.saturating_sub(*at) < RESOLVED_AFTER);
@@ -66,15 +87,16 @@ impl RefusalLog {
         }
     }
 
-    fn refusals_of(&mut self, topic: &Topic) -> &mut TopicRefusals {
-        if !self.recent.contains_key(topic) {
-            if self.recent.len() >= MIN_REMEMBERED_TOPICS {
+    fn refusals_of(&mut self, topic: u64, memory: u64) -> &mut TopicRefusals {
+        if !self.recent.contains_key(&topic) {
+            let count = self.recent.len();
+            if count >= MIN_REMEMBERED_TOPICS || count as u64 * TOPIC_BYTES >= memory {
                 self.older = std::mem::take(&mut self.recent);
             }
-            let known = self.older.remove(topic).unwrap_or_default();
-            self.recent.insert(topic.clone(), known);
+            let known = self.older.remove(&topic).unwrap_or_default();
+            self.recent.insert(topic, known);
         }
-        self.recent.entry(topic.clone()).or_default()
+        self.recent.entry(topic).or_default()
     }
 }
 
@@ -93,21 +115,36 @@ mod tests {
     #[test]
     fn i26_a_topic_is_named_once_per_reason() {
         let (mut announced, now) = (RefusalLog::default(), Duration::ZERO);
-        assert_eq!(announced.refused(&topic(0), DENIED, now), Some(0));
-        assert_eq!(announced.refused(&topic(0), DENIED, now), None);
-        assert_eq!(announced.refused(&topic(0), Reason::Expired, now), Some(0));
+        assert_eq!(announced.refused(&topic(0), DENIED, now, u64::MAX), Some(0));
+        assert_eq!(announced.refused(&topic(0), DENIED, now, u64::MAX), None);
+        assert_eq!(
+            announced.refused(&topic(0), Reason::Expired, now, u64::MAX),
+            Some(0)
+        );
     }
 
     #[test]
     fn case_60_a_refusal_that_returns_is_named_again() {
         let mut announced = RefusalLog::default();
         let second = Duration::from_secs;
-        assert_eq!(announced.refused(&topic(0), DENIED, second(0)), Some(0));
-        assert_eq!(announced.refused(&topic(0), DENIED, second(50)), None);
+        assert_eq!(
+            announced.refused(&topic(0), DENIED, second(0), u64::MAX),
+            Some(0)
+        );
+        assert_eq!(
+            announced.refused(&topic(0), DENIED, second(50), u64::MAX),
+            None
+        );
         announced.accepted(&topic(0), second(51));
-        assert_eq!(announced.refused(&topic(0), DENIED, second(52)), None);
+        assert_eq!(
+            announced.refused(&topic(0), DENIED, second(52), u64::MAX),
+            None
+        );
         announced.accepted(&topic(0), second(62));
-        assert_eq!(announced.refused(&topic(0), DENIED, second(63)), Some(0));
+        assert_eq!(
+            announced.refused(&topic(0), DENIED, second(63), u64::MAX),
+            Some(0)
+        );
     }
 
     #[test]
@@ -117,13 +154,17 @@ mod tests {
         for minute in 0..10 {
             let now = Duration::from_secs(60 * minute);
             for n in 0..3 * MIN_REMEMBERED_TOPICS {
-                named += u32::from(announced.refused(&topic(n), DENIED, now).is_some());
+                named += u32::from(
+                    announced
+                        .refused(&topic(n), DENIED, now, u64::MAX)
+                        .is_some(),
+                );
             }
         }
         assert_eq!(named, 10 * MAX_LOGGED_PER_MINUTE);
         assert!(announced.recent.len() + announced.older.len() <= 2 * MIN_REMEMBERED_TOPICS);
         let later = Duration::from_secs(600);
-        let unnamed = announced.refused(&topic(usize::MAX), DENIED, later);
+        let unnamed = announced.refused(&topic(usize::MAX), DENIED, later, u64::MAX);
         assert!(unnamed.is_some_and(|unnamed| unnamed > 0));
     }
 }

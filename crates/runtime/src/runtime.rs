@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, Clock, Name, Sink, Source, Store, StoreError, StoredMessage,
+    Backoff, BindingKey, Clock, MemoryBudget, Name, Sink, Source, Store, StoreError, StoredMessage,
     UserProperties,
 };
 use bridge_trail::Trail;
@@ -58,6 +58,8 @@ pub struct RuntimeParts {
     pub trail: Trail,
     /// Changes the user properties of each message that is sent, for example to name its trace.
     pub annotate: Option<Annotate>,
+    /// The budget of which the sources, the bindings and the index of the store get their shares.
+    pub memory: MemoryBudget,
 }
 
 /// Changes the user properties with which a message is sent to a binding. The stored message stays as it is.
@@ -139,7 +141,7 @@ impl Runtime {
         let metrics = RuntimeMetrics::register(&parts.registry)?;
         let control = ControlShared::new(
             SharedTopology::default(),
-            parts.store,
+            (parts.store, parts.memory),
             parts.clock.clone(),
             metrics,
             parts.trail,

@@ -218,8 +218,8 @@ impl QueueBounds {
 }
 
 const fn have_room(max_entries: u64, max_bytes: u64, kept: &Quantity, size: u64) -> bool {
-    kept.entries == 0
-        || (kept.entries < max_entries && kept.bytes.saturating_add(size) <= max_bytes)
+    let bytes = (kept.on_disk().bytes).saturating_add(Quantity::one(size).on_disk().bytes);
+    kept.entries == 0 || (kept.entries < max_entries && bytes <= max_bytes)
 }
 
 /// How messages are deferred that are refused as not authorized (I10), and how many (I13). If there
@@ -234,7 +234,7 @@ pub struct DeferralSpec {
     pub retry_interval: Duration,
     /// The highest number of messages.
     pub max_entries: u64,
-    /// The highest number of bytes, by [`Message::size`].
+    /// The highest number of bytes, by [`Quantity::on_disk`].
     pub max_bytes: u64,
 }
 
@@ -250,7 +250,7 @@ impl DeferralSpec {
 pub struct DeadLetterBounds {
     /// The highest number of dead letters.
     pub max_entries: u64,
-    /// The highest number of bytes, by [`Message::size`].
+    /// The highest number of bytes, by [`Quantity::on_disk`].
     pub max_bytes: u64,
     /// What happens if there is no room for more.
     pub on_full: OnDeadLettersFull,
@@ -331,7 +331,13 @@ mod tests {
     fn i13_a_queue_is_bounded_in_entries_and_bytes() {
         let bounds = QueueBounds {
             max_entries: 3,
-            max_bytes: 100,
+            max_bytes: 100
+                + Quantity {
+                    entries: 3,
+                    bytes: 0,
+                }
+                .on_disk()
+                .bytes,
             on_full: OnFull::Backpressure,
             max_age: None,
             qos0: Qos0Policy::Keep,

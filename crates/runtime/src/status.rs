@@ -18,8 +18,9 @@ use crate::condition::{
     BindingTrend, Condition, ConditionChange, ConditionList, Severity, StallWatch, Symptom,
 };
 use crate::covered_outage::covered_outage;
-use crate::intake::UNSETTLED_KIB;
+use crate::intake::UNSETTLED_PARTS;
 use crate::metrics::RuntimeMetrics;
+use crate::queues::BindingQueues;
 use crate::topology::{SharedTopology, Topology};
 
 /// Reads the status of running routes. It may be kept while they change and stop.
@@ -28,7 +29,7 @@ pub struct StatusReader {
     pub(crate) topology: SharedTopology,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) metrics: RuntimeMetrics,
-    store: Arc<dyn Store>,
+    store: Arc<BindingQueues>,
     trail: Trail,
     service: Arc<OnceLock<Box<dyn Fn() -> ServiceFacts + Send + Sync>>>,
     memory: Arc<Mutex<StatusMemory>>,
@@ -128,7 +129,7 @@ struct StatusMemory {
 impl StatusReader {
     pub(crate) fn new(
         topology: SharedTopology,
-        store: Arc<dyn Store>,
+        store: Arc<BindingQueues>,
         clock: Arc<dyn Clock>,
         metrics: RuntimeMetrics,
         trail: Trail,
@@ -368,8 +369,9 @@ impl StatusReader {
         drop(memory);
         for (session, (_, unsettled)) in &topology.sources {
             let held =
-                u64::from(UNSETTLED_KIB).saturating_sub(unsettled.available_permits() as u64);
-            self.metrics.set_unsettled(session, held * 1024);
+                u64::from(UNSETTLED_PARTS).saturating_sub(unsettled.available_permits() as u64);
+            let bytes = (held * self.store.memory.unsettled()).div_ceil(UNSETTLED_PARTS.into());
+            self.metrics.set_unsettled(session, bytes);
         }
     }
 

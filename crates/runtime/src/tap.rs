@@ -16,6 +16,8 @@ use crate::ControlError;
 const MAX_OPEN: usize = 16;
 /// How many messages may wait for a slow reader. Further ones are omitted.
 const BUFFER_SIZE: usize = 32;
+/// The same in bytes, for each place in the buffer. One message may exceed the limit.
+const BYTES_PER_MESSAGE: u64 = 4 << 10;
 
 /// Which messages a tap shows. The default shows all.
 #[derive(Debug, Clone, Default)]
@@ -80,13 +82,17 @@ impl fmt::Display for TapEventKind {
 #[derive(Debug)]
 pub struct TapReceiver {
     passed: mpsc::Receiver<TapRecord>,
+    /// The size of the messages that wait.
+    bytes: Arc<AtomicU64>,
     left_out: Arc<AtomicU64>,
 }
 
 impl TapReceiver {
     /// The next message; `None` when the bridge ends.
     pub async fn next(&mut self) -> Option<TapRecord> {
-        self.passed.recv().await
+        let record = self.passed.recv().await?;
+        (self.bytes).fetch_sub(record.stored.message.size(), Ordering::Relaxed);
+        Some(record)
     }
 
     /// Ends the tap. [`Self::next`] still returns the messages that wait, and then `None`.
@@ -122,6 +128,7 @@ struct TapSender {
     /// Whether it only shows messages that a binding is done with.
     only_ended: bool,
     to: mpsc::Sender<TapRecord>,
+    bytes: Arc<AtomicU64>,
     /// How many messages are shown per second at most.
     max_per_second: u32,
     /// The current second, and how many messages were shown in it.
@@ -152,7 +159,7 @@ impl Taps {
         waiting: usize,
     ) -> Result<TapReceiver, ControlError> {
         let (to, passed) = mpsc::channel(waiting);
-        let left_out = Arc::<AtomicU64>::default();
+        let (left_out, bytes) = (Arc::<AtomicU64>::default(), Arc::<AtomicU64>::default());
         let mut open = self.lock();
         open.retain(|tap| !tap.to.is_closed());
         if open.len() >= MAX_OPEN {
@@ -162,12 +169,17 @@ impl Taps {
             filter,
             only_ended,
             to,
+            bytes: bytes.clone(),
             max_per_second,
             second: (0, 0),
             left_out: left_out.clone(),
         });
         self.0.are_open.store(true, Ordering::Relaxed);
-        Ok(TapReceiver { passed, left_out })
+        Ok(TapReceiver {
+            passed,
+            bytes,
+            left_out,
+        })
     }
 
     pub(crate) fn are_open(&self) -> bool {
@@ -209,9 +221,11 @@ impl TapSender {
         if self.second.0 != second {
             self.second = (second, 0);
         }
+        let max_bytes = self.to.max_capacity() as u64 * BYTES_PER_MESSAGE;
+        let fits = self.bytes.load(Ordering::Relaxed) < max_bytes;
         // Without room for the message, nothing is copied.
         let room = match self.to.try_reserve() {
-            Ok(room) if self.second.1 < self.max_per_second => room,
+            Ok(room) if fits && self.second.1 < self.max_per_second => room,
             Ok(_) | Err(mpsc::error::TrySendError::Full(())) => {
                 self.left_out.fetch_add(1, Ordering::Relaxed);
                 return true;
@@ -229,6 +243,7 @@ impl TapSender {
             stored.message.payload = Bytes::new();
             shown.stored = Arc::new(stored);
         }
+        (self.bytes).fetch_add(shown.stored.message.size(), Ordering::Relaxed);
         room.send(shown);
         true
     }

@@ -15,11 +15,12 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bridge_core::{
-    AdmissionError, AnswerFuture, BoxFuture, LinkState, Move, MoveResult, Outgoing, Seq, Sink,
-    Store as _, StoreError, StoreFuture, StoredEntry, StoredMessage, Timestamp, Topic,
+    AdmissionError, AnswerFuture, BoxFuture, LinkState, Move, MoveResult, Outgoing, ReadLimit, Seq,
+    Sink, Store as _, StoreError, StoreFuture, StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use futures_util::future::{FutureExt, Shared};
 use futures_util::stream::{FuturesUnordered, StreamExt};
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::{consume_budget, unconstrained};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -46,6 +47,8 @@ struct BindingWorker<'a> {
     admission: Option<Admission<'a>>,
     in_flight: InFlight<EntryHandle>,
     store: &'a mut StoreRequests,
+    /// The bytes that the lane waits for, and its place in the queue of the pool.
+    borrowing: Option<(u64, BoxFuture<'static, Option<OwnedSemaphorePermit>>)>,
     /// Results that the lane does not know yet.
     completed: Vec<Completion>,
 }
@@ -65,7 +68,12 @@ enum Completion {
     Offer(EntryHandle, Result<bridge_core::Answer, AdmissionError>),
     Store(EntryHandle, Result<Option<Seq>, StoreError>),
     Defer(DeferralId, Result<(), StoreError>),
-    Read(Result<Vec<StoredEntry>, StoreError>),
+    /// With the permit for the read.
+    Read(
+        Result<Vec<StoredEntry>, StoreError>,
+        Option<OwnedSemaphorePermit>,
+    ),
+    Memory(OwnedSemaphorePermit),
     /// No older value can replace a retained message any more. Without a token, the store has
     /// failed: the source sends the message again.
     Retained(Option<SettlementToken>),
@@ -92,6 +100,7 @@ pub(crate) async fn run(binding: Arc<RunningBinding>, stopping: CancellationToke
             admission: None,
             in_flight: InFlight::new(),
             store: &mut store,
+            borrowing: None,
             completed: Vec::new(),
         };
         worker.serve(&stopping).await;
@@ -157,6 +166,12 @@ impl BindingWorker<'_> {
         while let Poll::Ready(Some(completion)) = self.store.others.poll_next_unpin(cx) {
             self.completed.push(completion);
         }
+        if let Some((_, borrowing)) = &mut self.borrowing
+            && let Poll::Ready(permit) = borrowing.poll_unpin(cx)
+        {
+            self.completed.extend(permit.map(Completion::Memory));
+            self.borrowing = None;
+        }
         if let Some((handle, admission)) = &mut self.admission
             && let Poll::Ready(result) = admission.poll_unpin(cx)
         {
@@ -188,7 +203,8 @@ impl BindingWorker<'_> {
                 Completion::Offer(handle, answer) => lane.answered(handle, answer),
                 Completion::Store(handle, result) => lane.stored(handle, &result, usage),
                 Completion::Defer(id, result) => lane.deferral_saved(&id, &result),
-                Completion::Read(page) => lane.read(page),
+                Completion::Read(page, _permit) => lane.read(page),
+                Completion::Memory(permit) => lane.add_memory(permit),
                 Completion::Retained(token) => {
                     lane.flush_ended();
                     token.into_iter().for_each(SettlementToken::settled);
@@ -237,12 +253,7 @@ impl BindingWorker<'_> {
                     });
                     self.track(moved, |moved| Completion::Defer(id, moved.map(drop)));
                 }
-                Some(LaneEffect::Read(view, after, limit)) => {
-                    self.track(
-                        binding.store.read(&binding.key(), view, after, limit),
-                        Completion::Read,
-                    );
-                }
+                Some(LaneEffect::Read(view, after, limit)) => self.read(view, after, limit),
                 Some(LaneEffect::Resume) => binding.store.resume(&binding.key()),
                 Some(LaneEffect::Settle { done, retained }) => {
                     binding.store.settle(&binding.key(), &done);
@@ -261,6 +272,7 @@ impl BindingWorker<'_> {
             }
         }
         self.store.puts.extend(binding.take_puts());
+        self.adjust_memory(&lane);
         lane.log_phase();
         let longest = if barrier.is_some() {
             BEHIND_CHECK
@@ -273,6 +285,27 @@ impl BindingWorker<'_> {
                 .min(longest)
         };
         (!lane.has_ended()).then(idle)
+    }
+
+    /// Waits for the memory that the lane lacks, and frees the room that a burst has left.
+    fn adjust_memory(&mut self, lane: &Lane) {
+        let missing = lane.missing_memory();
+        if missing != self.borrowing.as_ref().map_or(0, |(bytes, _)| *bytes) {
+            let pool = &self.binding.store.memory.buffers;
+            self.borrowing = (missing > 0).then(|| (missing, pool.borrow(missing)));
+        }
+        self.completed.shrink_to(lane.idle_capacity());
+        if self.store.puts.is_empty() {
+            self.store.puts.shrink_to(lane.idle_capacity());
+        }
+    }
+
+    fn read(&self, view: View, after: Option<Seq>, limit: ReadLimit) {
+        let (store, key) = (self.binding.store.clone(), self.binding.key());
+        self.store.others.push(Box::pin(async move {
+            let permit = store.memory.reads.clone().acquire_owned().await.ok();
+            Completion::Read(store.read(&key, view, after, limit).await, permit)
+        }));
     }
 
     fn track<T: 'static>(

@@ -114,6 +114,7 @@ impl Line {
         let store = Arc::new(MemoryStore::new());
         let registry = Registry::new();
         let runtime = Runtime::start(RuntimeParts {
+            memory: bridge_core::MemoryBudget::default(),
             routes: vec![RouteSpec {
                 name: name("route"),
                 source: name("source"),

@@ -186,6 +186,7 @@ impl Service {
             backoff: Backoff::try_new(RETRY.0, RETRY.1).unwrap_or_default(),
             trail,
             annotate: environment.traces.as_ref().map(|traces| traces.annotate()),
+            memory: config.memory,
         })?;
         let control = runtime.control();
         control.record_with(recorder.clone());
@@ -607,7 +608,10 @@ async fn open_trail(
     let (inner, clock) = (storage.clone(), clock.clone());
     let opened = spawn_blocking(move || Trail::open(inner, limits, audit, clock));
     match opened.await.map_err(io::Error::other).flatten() {
-        Ok((trail, keeper)) => Ok((trail, Some(keeper))),
+        Ok((trail, keeper)) => {
+            trail.limit_memory(config.memory);
+            Ok((trail, Some(keeper)))
+        }
         Err(error) if is_required => Err(ServiceError::Trail(error)),
         Err(error) => {
             error!(

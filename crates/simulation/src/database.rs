@@ -437,6 +437,7 @@ impl QueueDatabase for DatabaseLine {
         &'a self,
         _: &'a QueueOwner,
         _: Option<u64>,
+        _: u64,
     ) -> BoxFuture<'a, Result<RetainedUpdates, StoreError>> {
         Box::pin(self.query(Tables::retained))
     }

@@ -133,6 +133,13 @@ impl Trail {
         Ok((trail, thread))
     }
 
+    /// Keeps the records that wait in memory within the share of the trail.
+    pub fn limit_memory(&self, budget: bridge_core::MemoryBudget) {
+        if let Some(recorder) = &self.recorder {
+            recorder.limit_memory(budget);
+        }
+    }
+
     /// Opens the trail in `storage` only for reading. `is_written` says whether a bridge is writing
     /// to a folder. A shared storage knows this by itself.
     pub fn reading(storage: Arc<dyn TrailStorage>, is_written: bool) -> Self {

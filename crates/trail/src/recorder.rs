@@ -6,7 +6,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use bridge_core::Clock;
+use bridge_core::{Clock, MemoryBudget};
 use bytes::Bytes;
 use futures_channel::oneshot;
 use tracing::error;
@@ -19,14 +19,6 @@ use crate::writer::{RETENTION_INTERVAL, TrailWriter};
 
 /// How long records wait in memory. If the bridge is killed, these records are lost.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
-/// How many records may wait in memory while the storage is slow or fails. Further ones are lost.
-const MAX_BUFFERED_RECORDS: usize = 4 * MAX_RECORDS;
-/// How many bytes of payloads may wait for their digests and keys.
-const MAX_BUFFERED_BYTES: usize = 32 << 20;
-/// How many bytes of topics may wait. Further records are lost. One block can hold all of them.
-const MAX_BUFFERED_TOPIC_BYTES: usize = 64 << 20;
-/// How many bytes of events may wait. Further ones are lost.
-const MAX_BUFFERED_EVENT_BYTES: usize = 16 << 20;
 
 /// The state that the callers of a [`Trail`](crate::Trail) share with its thread.
 #[derive(Debug, Default)]
@@ -43,8 +35,8 @@ struct RecordBuffer {
     records: VecDeque<(TrailRecord, Option<UnreadPayload>)>,
     /// The size of their payloads in bytes.
     bytes: usize,
-    /// The size of their topics in bytes.
-    topic_bytes: usize,
+    /// Their size with their topics in bytes.
+    record_bytes: usize,
     events: VecDeque<Vec<u8>>,
     /// Their size in bytes.
     event_bytes: usize,
@@ -64,6 +56,7 @@ struct RecordBuffer {
     /// of a lower one.
     max_bytes: Option<u64>,
     has_less_space: bool,
+    budget: MemoryBudget,
     closing: bool,
     /// The thread has ended, so nothing is recorded any more.
     has_ended: bool,
@@ -125,21 +118,29 @@ impl Drop for WriterExitGuard<'_> {
     }
 }
 
-fn topic_bytes(record: &TrailRecord) -> usize {
+fn record_bytes(record: &TrailRecord) -> usize {
     let path = &record.message_path;
     let topics = path.sent_to.iter().chain([&path.topic]);
-    topics.map(|topic| topic.as_str().len()).sum()
+    let texts: usize = topics.map(|topic| topic.as_str().len()).sum();
+    size_of::<(TrailRecord, Option<UnreadPayload>)>() + texts
 }
 
 impl RecordBuffer {
+    /// A quarter of the memory of the trail, in bytes. Payloads may take one quarter while they wait
+    /// for their digests and keys. Records may take three while the storage is slow or fails, and
+    /// further ones are lost.
+    fn quarter(&self) -> usize {
+        usize::try_from(self.budget.trail() / 4).unwrap_or(usize::MAX)
+    }
+
     /// Whether to write at once. After a failure, the next attempt waits for its time.
     fn should_flush(&self) -> bool {
         self.closing
             || !self.flushes.is_empty()
             || self.problem.is_none()
                 && (self.records.len() >= MAX_RECORDS
-                    || self.bytes >= MAX_BUFFERED_BYTES / 2
-                    || self.topic_bytes >= MAX_BUFFERED_TOPIC_BYTES / 4)
+                    || self.bytes >= self.quarter() / 2
+                    || self.record_bytes >= self.quarter() / 2)
     }
 
     fn is_idle(&self) -> bool {
@@ -158,16 +159,13 @@ impl Recorder {
     /// Adds a record. The thread reads its payload, unless too many payloads wait already.
     pub(crate) fn add(&self, mut record: TrailRecord, mut payload: Option<UnreadPayload>) {
         let mut waiting = self.lock();
-        if waiting.records.len() >= MAX_BUFFERED_RECORDS
-            || waiting.topic_bytes >= MAX_BUFFERED_TOPIC_BYTES
-            || waiting.has_ended
-        {
+        if waiting.record_bytes >= 3 * waiting.quarter() || waiting.has_ended {
             waiting.lost += 1;
             return;
         }
-        waiting.topic_bytes += topic_bytes(&record);
+        waiting.record_bytes += record_bytes(&record);
         let size = payload.as_ref().map_or(0, |(bytes, _)| bytes.len());
-        if waiting.bytes + size <= MAX_BUFFERED_BYTES {
+        if waiting.bytes + size <= waiting.quarter() {
             waiting.bytes += size;
         } else {
             drop(waiting);
@@ -194,6 +192,10 @@ impl Recorder {
         }
     }
 
+    pub(crate) fn limit_memory(&self, budget: MemoryBudget) {
+        self.lock().budget = budget;
+    }
+
     pub(crate) fn add_lost(&self, count: u64) {
         self.lock().lost += count;
     }
@@ -207,7 +209,7 @@ impl Recorder {
         let (sender, written) = oneshot::channel();
         let mut waiting = self.lock();
         let size = event.as_ref().map_or(0, Vec::len);
-        if waiting.event_bytes + size > MAX_BUFFERED_EVENT_BYTES {
+        if waiting.event_bytes + size > waiting.quarter() {
             waiting.lost += 1;
             let _ = sender.send(Err(io::Error::other("too many events wait for the trail")));
         } else if !waiting.has_ended {
@@ -303,6 +305,7 @@ impl Recorder {
         if let Some(bytes) = waiting.max_bytes {
             writer.set_max_bytes(bytes);
         }
+        writer.max_dictionary_bytes = waiting.quarter();
         flushes.append(&mut waiting.flushes);
         drop(waiting);
         // While this fails, the buffer keeps the rest, within its limits.
@@ -312,8 +315,8 @@ impl Recorder {
             let taken: Vec<_> = waiting.records.drain(..count).collect();
             let payloads = taken.iter().flat_map(|(_, payload)| payload);
             waiting.bytes -= payloads.map(|(bytes, _)| bytes.len()).sum::<usize>();
-            let topics = taken.iter().map(|(record, _)| topic_bytes(record));
-            waiting.topic_bytes -= topics.sum::<usize>();
+            let sizes = taken.iter().map(|(record, _)| record_bytes(record));
+            waiting.record_bytes -= sizes.sum::<usize>();
             let lost = std::mem::take(&mut waiting.lost);
             waiting.lost_earlier += lost;
             drop(waiting);

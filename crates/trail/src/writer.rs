@@ -27,8 +27,7 @@ use crate::summary::SegmentSummary;
 const TARGET_SEGMENT_COUNT: u32 = 16;
 /// A search reads a whole segment before it can stop, and a database deletes it in one statement.
 const MAX_SEGMENT_BYTES: u64 = 256 << 20;
-/// A new segment begins when the paths of the current one have more text than this. The writer and
-/// each search keep them in memory.
+/// The default of [`TrailWriter::max_dictionary_bytes`].
 const MAX_DICTIONARY_BYTES: usize = 16 << 20;
 /// A new segment begins after this many keys. The writer keeps eight bytes for each one, and a
 /// search by key decompresses all keys of a segment whose filter has the key.
@@ -77,6 +76,9 @@ pub struct TrailWriter {
     unsummarised: Vec<TrailSegment>,
     /// Whether the previous run was killed.
     pub(crate) was_killed: bool,
+    /// A new segment begins when the paths of the current one take more memory than this. The writer
+    /// and each search keep them there.
+    pub(crate) max_dictionary_bytes: usize,
 }
 
 #[derive(Debug)]
@@ -113,13 +115,13 @@ impl CurrentSegment {
         self.summary.length <= HEADER as u64
     }
 
-    fn is_full(&self, limits: TrailRetention, now: Timestamp) -> bool {
+    fn is_full(&self, limits: TrailRetention, max_paths: usize, now: Timestamp) -> bool {
         let most = limits.max_bytes / u64::from(TARGET_SEGMENT_COUNT);
         !self.is_empty()
             && self.attempt.is_none()
             && (self.summary.length >= most.min(MAX_SEGMENT_BYTES)
                 || now.since(self.begun) >= limits.keep / TARGET_SEGMENT_COUNT
-                || self.paths.bytes > MAX_DICTIONARY_BYTES
+                || self.paths.bytes > max_paths
                 || self.key_hashes.len() >= MAX_SEGMENT_KEYS)
     }
 
@@ -204,6 +206,7 @@ impl TrailWriter {
             unreadable: None,
             unsummarised: Vec::new(),
             was_killed: false,
+            max_dictionary_bytes: MAX_DICTIONARY_BYTES,
         };
         if !writer.storage.is_shared() {
             writer.resume()?;
@@ -339,7 +342,7 @@ impl TrailWriter {
                 continue;
             };
             let closes = matches!(block, PendingBlock::Close { .. });
-            if !closes && current.is_full(self.limits, now) {
+            if !closes && current.is_full(self.limits, self.max_dictionary_bytes, now) {
                 self.pending.push_front(NEXT_SEGMENT);
                 continue;
             }
@@ -422,7 +425,8 @@ impl TrailWriter {
     /// The work that is due also while no records arrive. The thread calls this after each cycle.
     pub(crate) fn maintain(&mut self, now: Timestamp) -> io::Result<()> {
         // An idle bridge finishes its segment too, so that the retention can delete it.
-        let is_full = |current: &CurrentSegment| current.is_full(self.limits, now);
+        let is_full =
+            |current: &CurrentSegment| current.is_full(self.limits, self.max_dictionary_bytes, now);
         if self.pending.is_empty() && self.current.as_ref().is_some_and(is_full) {
             self.pending.push_back(NEXT_SEGMENT);
         }

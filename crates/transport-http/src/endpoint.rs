@@ -22,8 +22,11 @@ use crate::login::Authorization;
 use crate::request::is_of_the_message;
 use crate::settings::HttpSettings;
 
-/// How many bytes of bodies may be on their way into the inbox.
-const BODY_BYTES: usize = 256 << 20;
+/// The memory for bodies on their way into the inbox has this many parts.
+const BODY_PARTS: u32 = 4_096;
+/// A body of this size needs none of that memory: the number of connections limits such bodies. So
+/// slow clients with large bodies do not delay small ones.
+const SMALL_BODY: usize = 8 << 10;
 
 /// The status of a request that is not accepted, and the explanation for its client.
 type Declined = (StatusCode, &'static str);
@@ -65,7 +68,7 @@ impl HttpEndpoint {
             inbox,
             authorization: Authorization::default(),
             keys: Mutex::default(),
-            bodies: Semaphore::new(BODY_BYTES),
+            bodies: Semaphore::new(BODY_PARTS as usize),
         }
     }
 
@@ -181,15 +184,10 @@ impl HttpEndpoint {
         &self,
         mut body: RequestBody,
         slot: Option<&ConnectionSlot>,
-    ) -> Result<(Bytes, SemaphorePermit<'_>), Declined> {
+    ) -> Result<(Bytes, Option<SemaphorePermit<'_>>), Declined> {
         let limit = self.settings.options.max_body_size;
-        let reserve = |bytes: usize| {
-            u32::try_from(bytes)
-                .ok()
-                .and_then(|bytes| self.bodies.try_acquire_many(bytes).ok())
-                .ok_or(NOT_SETTLED)
-        };
-        let (mut payload, mut memory) = (Vec::new(), reserve(0)?);
+        let largest = body.size_hint().upper().unwrap_or(limit);
+        let (mut payload, mut memory) = (Vec::new(), None);
         let (mut deadline, mut renewed_at) = (Instant::now() + self.settings.answer_timeout, 0);
         while body
             .size_hint()
@@ -203,7 +201,11 @@ impl HttpEndpoint {
             };
             let frame = frame.map_err(|_| (StatusCode::BAD_REQUEST, "the body is incomplete"))?;
             let data = frame.into_data().unwrap_or_default();
-            memory.merge(reserve(data.len())?);
+            if memory.is_none() && payload.len() + data.len() > SMALL_BODY {
+                let waits_since = Instant::now();
+                memory = Some(self.reserve(largest).await?);
+                deadline += waits_since.elapsed();
+            }
             payload.extend_from_slice(&data);
             if payload.len() >= renewed_at + MIN_PROGRESS {
                 deadline = Instant::now() + self.settings.answer_timeout;
@@ -212,6 +214,16 @@ impl HttpEndpoint {
             }
         }
         Err(TOO_LARGE)
+    }
+
+    /// Waits for the memory for a whole body. Bodies that got their memory piece by piece could all
+    /// remain incomplete.
+    async fn reserve(&self, bytes: u64) -> Result<SemaphorePermit<'_>, Declined> {
+        let parts = (bytes.saturating_mul(BODY_PARTS.into())).div_ceil(self.inbox.memory_limit());
+        let parts = u32::try_from(parts).map_or(BODY_PARTS, |parts| parts.min(BODY_PARTS));
+        let time_limit = self.settings.options.settle_timeout;
+        let permit = timeout(time_limit, self.bodies.acquire_many(parts)).await;
+        permit.ok().and_then(Result::ok).ok_or(NOT_SETTLED)
     }
 
     /// Puts the message into the inbox as soon as there is room, unless its request has come before.

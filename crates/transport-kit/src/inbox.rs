@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bridge_core::{Acknowledge, Delivery, Message, Timestamp, TopicFilter};
+use bridge_core::{Acknowledge, Delivery, MemoryBudget, Message, Timestamp, TopicFilter};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -12,9 +12,6 @@ use tracing::warn;
 
 use crate::RefusedFilters;
 use crate::health::Health;
-
-/// With this many unsettled bytes, there is no room for more messages.
-const UNSETTLED_BYTES: u64 = 64 << 20;
 
 /// Where a [`Receiver`](crate::Receiver) puts its messages. Cheap to clone.
 ///
@@ -38,6 +35,8 @@ pub(crate) struct InboxState {
     next_number: u64,
     unsettled: usize,
     unsettled_bytes: u64,
+    /// See [`SourceInbox::memory_limit`].
+    memory_limit: Option<u64>,
     /// The end of the pause after a message was left.
     not_before: Option<Instant>,
     pub(crate) draining: bool,
@@ -111,10 +110,23 @@ impl SourceInbox {
         }
     }
 
+    /// How many bytes the receiver may use for messages that it has not put in yet (I34).
+    pub fn memory_limit(&self) -> u64 {
+        let limit = self.state().memory_limit;
+        limit.unwrap_or_else(|| MemoryBudget::default().sources())
+    }
+
+    pub(crate) fn limit_memory(&self, bytes: u64) {
+        self.state().memory_limit = Some(bytes.max(1));
+        self.0.freed.notify_waiters();
+    }
+
     /// How many more messages the receiver may put in now.
     pub fn room(&self) -> usize {
+        // These are the same messages for which the runtime has twice the share of the receiver.
+        let max_bytes = 2 * self.memory_limit();
         let state = self.state();
-        if state.draining || state.unsettled_bytes >= UNSETTLED_BYTES {
+        if state.draining || state.unsettled_bytes >= max_bytes {
             return 0;
         }
         self.0

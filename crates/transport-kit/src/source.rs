@@ -97,6 +97,10 @@ impl Source for ReceiverSource {
         Box::pin(self.ended.run_until_cancelled(self.inbox.take()))
     }
 
+    fn limit_memory(&self, bytes: u64) {
+        self.inbox.limit_memory(bytes);
+    }
+
     fn mark_subscription_owned<'a>(
         &'a self,
         stream: &'a TopicFilter,

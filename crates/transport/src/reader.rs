@@ -66,7 +66,8 @@ pub use subscribing::{DowngradedSubscription, RefusedSubscription};
 
 /// How many QoS 0 messages may wait in the inbox.
 const INBOX_MAX_QOS0: usize = 4096;
-/// How many bytes may wait in the inbox. One message may exceed the limit.
+/// How many bytes may wait in the inbox until [`Source::limit_memory`] is called. One
+/// message may exceed the limit.
 const INBOX_MAX_BYTES: u64 = 32 << 20;
 /// How long a new connection waits for its subscriptions before it publishes.
 const SUBSCRIBE_FIRST: Duration = Duration::from_secs(2);
@@ -342,6 +343,10 @@ impl MqttReader {
 // === impl Source for Reader ===
 
 impl Source for MqttReader {
+    fn limit_memory(&self, bytes: u64) {
+        self.shared.inbox.set_max_bytes(bytes);
+    }
+
     fn next(&self) -> BoxFuture<'_, Option<Delivery>> {
         Box::pin(self.shared.inbox.next())
     }

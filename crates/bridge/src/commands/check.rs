@@ -42,8 +42,8 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         if let Some(limits) = config.as_ref().and_then(limits::to_json) {
             answer.insert("limits".to_owned(), limits);
         }
-        if let Some((budgets, _)) = config.as_ref().map(budgets::measure) {
-            answer.insert("budgets".to_owned(), serde_json::to_value(budgets)?);
+        if let Some(config) = &config {
+            answer.insert("budgets".to_owned(), budgets::to_json(config)?);
         }
         let sessions = config.map(|config| identities::to_json(&config.identities));
         answer.insert("sessions".to_owned(), sessions.into());

@@ -34,6 +34,7 @@ mod judged;
 mod log;
 mod many_routes;
 mod mapping;
+mod memory;
 mod monitor;
 mod one_connection;
 mod overload;

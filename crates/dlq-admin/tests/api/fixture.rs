@@ -261,6 +261,7 @@ impl Fixture {
             (name(binding), sink)
         });
         let runtime = Runtime::start(RuntimeParts {
+            memory: bridge_core::MemoryBudget::default(),
             routes: vec![route.clone()],
             sources: BTreeMap::from([(name("plant"), source)]),
             sinks: dynamic.collect(),

@@ -219,7 +219,9 @@ impl QueueState {
 }
 
 /// The entries of a block that still wait, in their order.
-pub(crate) fn waiting_in(content: &BlockIndex) -> Vec<(&BindingKey, &BlockIndexEntry)> {
+pub(crate) fn waiting_in(
+    content: &BlockIndex,
+) -> Box<dyn Iterator<Item = (&BindingKey, &BlockIndexEntry)> + Send + '_> {
     let mut done: HashMap<&BindingKey, Vec<(u64, u64)>> = HashMap::new();
     for SettledRange {
         binding,
@@ -238,7 +240,7 @@ pub(crate) fn waiting_in(content: &BlockIndex) -> Vec<(&BindingKey, &BlockIndexE
             *last = latest;
         }
     }
-    let is_done = |binding: &BindingKey, number: u64| {
+    let is_done = move |binding: &BindingKey, number: u64| {
         let ranges = done.get(binding);
         ranges.is_some_and(|ranges| {
             let behind = ranges.partition_point(|(first, _)| *first <= number);
@@ -251,7 +253,5 @@ pub(crate) fn waiting_in(content: &BlockIndex) -> Vec<(&BindingKey, &BlockIndexE
         let bindings = bindings.into_iter().flatten();
         bindings.map(move |binding| (binding, message))
     });
-    entries
-        .filter(|(binding, message)| !is_done(binding, message.number))
-        .collect()
+    Box::new(entries.filter(move |(binding, message)| !is_done(binding, message.number)))
 }

@@ -61,8 +61,6 @@ pub(super) struct BindingState {
     /// How many messages have come from other owners or earlier runs, minus those that other
     /// replicas have taken.
     pub(super) carried_over: i64,
-    /// When the newest retained message of each topic was received, from any replica.
-    pub(super) newest: HashMap<Topic, Timestamp>,
     /// Retained messages of which the other replicas do not know yet: the newest of each topic.
     pub(super) retained: HashMap<Topic, Timestamp>,
     /// Settled entries that are not written yet: in blocks, and kept ones.

@@ -82,7 +82,7 @@ fn i07_what_has_left_a_block_does_not_wait_in_it() {
         done: vec![done(2, 2), done(1, 5), done(8, 8)],
     };
     let waiting = waiting_in(&content);
-    let numbers: Vec<u64> = waiting.iter().map(|(_, message)| message.number).collect();
+    let numbers: Vec<u64> = waiting.map(|(_, message)| message.number).collect();
     assert_eq!(numbers, [0, 6, 7, 9]);
 }
 

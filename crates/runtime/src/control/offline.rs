@@ -5,8 +5,8 @@ use std::future::{pending, ready};
 use std::sync::Arc;
 
 use bridge_core::{
-    AdmissionError, AnswerFuture, Backoff, BindingKey, BoxFuture, Clock, LinkState, Outgoing, Sink,
-    Store, StoreError,
+    AdmissionError, AnswerFuture, Backoff, BindingKey, BoxFuture, Clock, LinkState, MemoryBudget,
+    Outgoing, Sink, Store, StoreError,
 };
 use bridge_trail::Trail;
 use prometheus::Registry;
@@ -74,7 +74,14 @@ impl OfflineRuntime {
         let metrics = RuntimeMetrics::register(&Registry::new())?;
         let (mut workers, stop_workers) = (JoinSet::new(), CancellationToken::new());
         let topology = SharedTopology::default();
-        let shared = ControlShared::new(topology.clone(), store, clock, metrics, found_in, false);
+        let shared = ControlShared::new(
+            topology.clone(),
+            (store, MemoryBudget::default()),
+            clock,
+            metrics,
+            found_in,
+            false,
+        );
         let (store, clock, metrics) = (shared.queues.clone(), &shared.clock, &shared.metrics);
         let mut bindings = BTreeMap::new();
         for route in routes {
@@ -93,6 +100,7 @@ impl OfflineRuntime {
                     trail: Trail::default(),
                     taps: Taps::default(),
                     annotate: None,
+                    memory: store.memory.clone(),
                 };
                 let wake = Arc::new(Notify::new());
                 let session = Arc::new(SinkSession::default());

@@ -6,6 +6,7 @@ use std::time::Duration;
 use bridge_core::{Backoff, BindingKey, QoS, Seq, StoredMessage, Timestamp, Topic};
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 
+use crate::memory::RuntimeMemory;
 use crate::metrics::BindingMetrics;
 use crate::tap::{TapEventKind, TapRecord, Taps};
 use crate::{Annotate, BindingSpec, DeliveryMode, Qos0Policy};
@@ -32,6 +33,7 @@ pub(crate) struct LaneConfig {
     pub(crate) taps: Taps,
     /// Changes the user properties of each message that is sent.
     pub(crate) annotate: Option<Annotate>,
+    pub(crate) memory: Arc<RuntimeMemory>,
 }
 
 impl LaneConfig {

@@ -10,6 +10,8 @@ use super::entry::{FailedAttempts, LaneEntry, SendOrder};
 
 /// How many changes the store saves at a time.
 const MAX_SAVING: usize = 1_024;
+/// The memory for a deferred message, here and in the scheduler.
+pub(super) const DEFERRAL_BYTES: u64 = 200;
 
 /// Names a deferred message: its key and its sequence number.
 pub(crate) type DeferralId = (Topic, Seq);
@@ -40,6 +42,18 @@ pub(super) struct Deferrals {
     bytes: u64,
     unsaved: BTreeMap<DeferralId, DeferralChange>,
     saving: BTreeMap<DeferralId, DeferralChange>,
+    /// The size of the messages in these changes. A change that is removed before it is saved counts
+    /// until all others are saved.
+    unsaved_bytes: u64,
+}
+
+impl DeferralChange {
+    fn size(&self) -> u64 {
+        match self {
+            Self::New(stored) | Self::Refused(stored) => stored.message.size(),
+            Self::Overtaken => 0,
+        }
+    }
 }
 
 impl Deferrals {
@@ -82,6 +96,7 @@ impl Deferrals {
         // The messages of a key share one copy of its text.
         let neighbour = self.all.range(all_of(key)).next();
         let id = (neighbour.map_or(key, |((known, _), _)| known).clone(), seq);
+        self.unsaved_bytes = self.unsaved().bytes + change.as_ref().map_or(0, DeferralChange::size);
         self.unsaved
             .extend(change.map(|change| (id.clone(), change)));
         self.bytes += deferral.size;
@@ -129,6 +144,13 @@ impl Deferrals {
         (self.unsaved.len() + self.saving.len()) as u64
     }
 
+    /// These changes, with the size of the messages that they keep in memory.
+    pub(super) fn unsaved(&self) -> Quantity {
+        let entries = self.pending();
+        let bytes = if entries > 0 { self.unsaved_bytes } else { 0 };
+        Quantity { entries, bytes }
+    }
+
     /// Whether a change of this message, or with `None` of any message of the key, is not saved yet.
     pub(super) fn is_pending(&self, key: &Topic, seq: Option<Seq>) -> bool {
         let ids = seq.map_or_else(
@@ -156,7 +178,9 @@ impl Deferrals {
 
     /// The store has saved a change.
     pub(super) fn saved(&mut self, id: &DeferralId) -> Option<DeferralChange> {
-        self.saving.remove(id)
+        let change = self.saving.remove(id)?;
+        self.unsaved_bytes = self.unsaved_bytes.saturating_sub(change.size());
+        Some(change)
     }
 
     /// The store has failed, so the change is saved again.

@@ -116,6 +116,13 @@ impl LaneEntries {
         self.index = self.build_index();
     }
 
+    /// Frees the room that a burst has left, if that is more than `capacity` entries.
+    pub(super) fn shrink(&mut self, capacity: usize) {
+        if self.all.capacity() > capacity.max(4 * self.all.len()).max(16) {
+            self.all.shrink_to_fit();
+        }
+    }
+
     fn build_index(&self) -> EntryIndex {
         let mut index = EntryIndex::default();
         for (key, entry) in &self.all {
@@ -134,7 +141,10 @@ impl LaneEntries {
     }
 
     /// The members of a group, the oldest first.
-    pub(super) fn of(&self, group: EntryGroup) -> impl Iterator<Item = (EntryHandle, &LaneEntry)> {
+    pub(super) fn of(
+        &self,
+        group: EntryGroup,
+    ) -> impl DoubleEndedIterator<Item = (EntryHandle, &LaneEntry)> {
         let handles = self.group(group).0.values();
         handles.filter_map(|handle| Some((*handle, self.get(*handle)?)))
     }

@@ -42,17 +42,21 @@ impl Lane {
             return;
         }
         loop {
-            let (handle, scheduled) = match offers.then(|| self.choose()).flatten() {
+            let (handle, mut scheduled) = match offers.then(|| self.choose()).flatten() {
                 Some(Candidate::InOrder(handle)) => (Some(handle), None),
                 Some(Candidate::Parked(next)) => (self.load(&next.key, next.position), Some(next)),
                 None => (None, None),
             };
+            let has_memory = handle.is_none_or(|handle| self.reserve_offer(handle));
+            scheduled = scheduled.filter(|_| has_memory);
             if scheduled.as_ref().is_some_and(|next| next.kind.is_probe()) {
                 self.session.request_turn(self.now());
             } else {
                 self.session.release_turn();
             }
-            let Some(handle) = handle else { return };
+            let Some(handle) = handle.filter(|_| has_memory) else {
+                return;
+            };
             if let Some(outgoing) = self.map(handle)
                 && !self.hold_back(handle, &outgoing.message, scheduled.as_ref())
             {
@@ -121,7 +125,7 @@ impl Lane {
                 || self.needs_probe(entry.key(), &entry.message)
         };
         let is_next = entry.live_first || self.prefetcher.reaches(entry.seq());
-        (may_go && is_next && !(self.scheduler.is_full() && would_park())).then_some(handle)
+        (may_go && is_next && (self.can_park() || !would_park())).then_some(handle)
     }
 
     /// A stop still sends new messages, which were written only so that the source could go on.
@@ -158,9 +162,8 @@ impl Lane {
     fn probes(&self) -> impl Iterator<Item = Scheduled> {
         self.scheduler.probes().filter_map(|probe| {
             // The unread part of the queue may have messages that show whether the connection works.
-            let unread = probe.class != KeyClass::Untried
-                && self.prefetcher.is_behind()
-                && !self.scheduler.is_full();
+            let unread =
+                probe.class != KeyClass::Untried && self.prefetcher.is_behind() && self.can_park();
             let busy = self.session.turn_deadline().is_none()
                 && (unread || self.next_in_order().is_some());
             self.session
@@ -229,7 +232,10 @@ impl Lane {
             && self.can_send()
             && (self.prefetcher.is_behind() || self.entries.has(EntryGroup::Prefetched))
             && !spec.retain.apply(&stored.message)
-            && is_below(self.entries.quantity(EntryGroup::LiveFirst), READ_AHEAD)
+            && is_below(
+                self.entries.quantity(EntryGroup::LiveFirst),
+                self.page(READ_AHEAD),
+            )
     }
 
     /// When offers that wait for a time are due.
@@ -357,7 +363,10 @@ impl Lane {
         } else {
             self.scheduler.park(key, entry.position(), entry.size());
             !entry.is_evictable()
-                || is_below(self.entries.quantity(EntryGroup::Parked), PARKED_PAGE)
+                || is_below(
+                    self.entries.quantity(EntryGroup::Parked),
+                    self.page(PARKED_PAGE),
+                )
         };
         if stays {
             self.entries.set_delivery(handle, DeliveryState::Parked);

@@ -9,21 +9,11 @@ use std::time::Duration;
 
 use bridge_core::{Quantity, ReadLimit, Seq, StoreUsage, StoredEntry, StoredMessage, Topic, View};
 
-/// How much of the queue is kept in memory ahead of the offers, and how much is read at once.
-pub(super) const READ_AHEAD: ReadLimit = ReadLimit {
-    entries: 512,
-    bytes: 4 << 20,
-};
-/// Half of [`READ_AHEAD`]. The next read begins below this.
-pub(super) const LOW_WATER: ReadLimit = ReadLimit {
-    entries: READ_AHEAD.entries / 2,
-    bytes: READ_AHEAD.bytes / 2,
-};
-/// How much of the parked messages is kept in memory, and how much is read at once.
-pub(super) const PARKED_PAGE: ReadLimit = ReadLimit {
-    entries: 256,
-    bytes: 1 << 20,
-};
+/// How many messages of the queue are kept in memory ahead of the offers, and are read at once. The
+/// share of the lane limits their bytes.
+pub(super) const READ_AHEAD: usize = 512;
+/// The same for parked messages.
+pub(super) const PARKED_PAGE: usize = 256;
 
 /// The purpose of a read.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,6 +36,7 @@ pub(super) struct Prefetcher {
     retry_at: Duration,
     /// The latest page that was read for a parked message.
     cache: BTreeMap<Seq, Arc<StoredMessage>>,
+    cache_bytes: u64,
 }
 
 #[derive(Debug)]
@@ -69,6 +60,8 @@ struct RunningRead {
     purpose: ReadPurpose,
     /// The result may lack entries that were stored meanwhile.
     grown: bool,
+    /// The cursor of the queue has moved back, so the result does not follow it any more.
+    rewound: bool,
     /// The result may still contain these entries.
     removed: BTreeSet<Seq>,
 }
@@ -76,6 +69,14 @@ struct RunningRead {
 /// Whether `quantity` has not reached either part of `limit`.
 pub(super) const fn is_below(quantity: Quantity, limit: ReadLimit) -> bool {
     quantity.entries < limit.entries as u64 && quantity.bytes < limit.bytes
+}
+
+/// Half of a page. The next read begins below this.
+pub(super) const fn low_water(page: ReadLimit) -> ReadLimit {
+    ReadLimit {
+        entries: page.entries / 2,
+        bytes: page.bytes / 2,
+    }
 }
 
 impl Prefetcher {
@@ -94,6 +95,7 @@ impl Prefetcher {
             running: None,
             retry_at: Duration::ZERO,
             cache: BTreeMap::new(),
+            cache_bytes: 0,
         }
     }
 
@@ -146,6 +148,21 @@ impl Prefetcher {
         }
     }
 
+    /// The lane has removed an entry of the queue from memory, so a later read has to return it.
+    pub(super) fn evicted(&mut self, seq: Seq) {
+        let (rewinds, queue) = (self.has_read(seq), &mut self.queue);
+        let last = queue.read_to.map_or(seq, |read_to| read_to.max(seq));
+        queue.unread = match queue.unread {
+            Unread::None => Unread::UpTo(last),
+            Unread::UpTo(end) => Unread::UpTo(end.max(last)),
+            Unread::All => Unread::All,
+        };
+        queue.read_to = queue.read_to.min(before(seq));
+        if let Some(running) = &mut self.running {
+            (running.grown, running.rewound) = (true, running.rewound || rewinds);
+        }
+    }
+
     /// An entry has left the queue or the deferred messages.
     pub(super) fn removed(&mut self, seq: Seq) {
         if let Some(running) = &mut self.running {
@@ -153,18 +170,17 @@ impl Prefetcher {
         }
     }
 
-    /// Begins a read. Returns the arguments for the store.
-    pub(super) fn begin(&mut self, purpose: ReadPurpose) -> (View, Option<Seq>, ReadLimit) {
+    /// Begins a read. Returns the view, the entry after which it begins, and the most entries.
+    pub(super) fn begin(&mut self, purpose: ReadPurpose) -> (View, Option<Seq>, usize) {
         let request = match &purpose {
             ReadPurpose::Deferrals => (View::Deferred, self.deferred.read_to, PARKED_PAGE),
             ReadPurpose::Queue => (View::Queue, self.queue.read_to, READ_AHEAD),
-            ReadPurpose::Parked(view, _, seq) => {
-                (*view, seq.get().checked_sub(1).map(Seq::new), PARKED_PAGE)
-            }
+            ReadPurpose::Parked(view, _, seq) => (*view, before(*seq), PARKED_PAGE),
         };
         self.running = Some(RunningRead {
             purpose,
             grown: false,
+            rewound: false,
             removed: BTreeSet::new(),
         });
         request
@@ -181,11 +197,13 @@ impl Prefetcher {
         page.retain(|entry| !running.removed.contains(&entry.seq));
         match running.purpose {
             ReadPurpose::Deferrals => self.deferred.advance(last),
+            ReadPurpose::Queue if running.rewound => page.clear(),
             ReadPurpose::Queue if last.is_none() && running.grown => {}
             ReadPurpose::Queue => self.queue.advance(last),
             ReadPurpose::Parked(..) => {
                 let readable = |entry: &StoredEntry| Some((entry.seq, entry.message.clone().ok()?));
                 self.cache = page.iter().filter_map(readable).collect();
+                self.cache_bytes = page.iter().map(StoredEntry::size).sum();
             }
         }
         Some(running.purpose)
@@ -197,7 +215,19 @@ impl Prefetcher {
 
     pub(super) fn clear_cache(&mut self) {
         self.cache.clear();
+        self.cache_bytes = 0;
     }
+
+    pub(super) fn cache_size(&self) -> Quantity {
+        Quantity {
+            entries: self.cache.len() as u64,
+            bytes: self.cache_bytes,
+        }
+    }
+}
+
+fn before(seq: Seq) -> Option<Seq> {
+    seq.get().checked_sub(1).map(Seq::new)
 }
 
 impl ReadCursor {

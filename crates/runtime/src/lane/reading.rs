@@ -7,8 +7,10 @@ use bridge_core::{DeferInfo, Reason, Seq, StoreError, StoredEntry, StoredMessage
 
 use super::deferrals::Deferral;
 use super::entries::{EntryGroup, EntryHandle};
-use super::entry::{DeliveryState, EntryOrigin, LaneEntry, SendOrder, StorageState};
-use super::prefetcher::{LOW_WATER, ReadPurpose, is_below};
+use super::entry::{
+    DeliveryState, EntryOrigin, FailedAttempts, LaneEntry, SendOrder, StorageState,
+};
+use super::prefetcher::{READ_AHEAD, ReadPurpose, is_below, low_water};
 use super::scheduler::KeyGate;
 use super::{Lane, LaneEffect};
 
@@ -23,13 +25,13 @@ impl Lane {
             return None;
         }
         if !self.prefetcher.knows_deferrals() {
-            return self.begin_read(ReadPurpose::Deferrals);
+            return self.reserve_and_read(ReadPurpose::Deferrals, true);
         }
         match self.next_parked().map(|next| (next.key, next.position)) {
             Some((key, position @ SendOrder::Stored(seq)))
                 if self.parked_message(position).is_none() =>
             {
-                return self.begin_read(self.read_of_parked(key, seq));
+                return self.reserve_and_read(self.read_of_parked(key, seq), true);
             }
             None if !self.entries.has(EntryGroup::InFlight) => self.prefetcher.clear_cache(),
             _ => {}
@@ -39,14 +41,23 @@ impl Lane {
             .first(EntryGroup::Prefetched)
             .and_then(|(_, entry)| entry.seq());
         let is_low = self.prefetcher.is_behind()
-            && is_below(self.entries.quantity(EntryGroup::Prefetched), LOW_WATER);
-        (is_low || !self.prefetcher.reaches(next)).then(|| self.begin_read(ReadPurpose::Queue))?
+            && is_below(
+                self.entries.quantity(EntryGroup::Prefetched),
+                low_water(self.page(READ_AHEAD)),
+            );
+        let is_urgent = !self.prefetcher.reaches(next);
+        (is_low || is_urgent).then(|| self.reserve_and_read(ReadPurpose::Queue, is_urgent))?
+    }
+
+    fn reserve_and_read(&mut self, purpose: ReadPurpose, is_urgent: bool) -> Option<LaneEffect> {
+        let may_read = self.prefetcher.may_read(self.now()) && self.reserve_read(is_urgent);
+        may_read.then(|| self.begin_read(purpose))?
     }
 
     pub(super) fn begin_read(&mut self, purpose: ReadPurpose) -> Option<LaneEffect> {
         self.prefetcher.may_read(self.now()).then(|| {
-            let (view, after, limit) = self.prefetcher.begin(purpose);
-            LaneEffect::Read(view, after, limit)
+            let (view, after, entries) = self.prefetcher.begin(purpose);
+            LaneEffect::Read(view, after, self.page(entries))
         })
     }
 
@@ -56,6 +67,7 @@ impl Lane {
         let Ok(mut page) = result else {
             return self.prefetcher.failed(self.now() + self.config.delay(1));
         };
+        self.memory.read_ended();
         let purpose = self.prefetcher.finish(&mut page);
         if let Some(ReadPurpose::Parked(view, key, seq)) = purpose {
             let is_wanted = match view {
@@ -82,7 +94,7 @@ impl Lane {
             match (message, deferred) {
                 (Err(failure), _) => self.reporter.unreadable(seq, &failure),
                 _ if self.entries.find_stored(seq).is_some() => {}
-                (Ok(message), Some(info)) => self.restore_deferral(seq, &message, info),
+                (Ok(message), Some(info)) => self.restore_deferral(seq, message, info),
                 (Ok(message), None) => self.prefetched(seq, message),
             }
         }
@@ -109,9 +121,20 @@ impl Lane {
     }
 
     /// Adds a deferred message of an earlier run. It is retried at once, unless that would cost the
-    /// connection.
-    fn restore_deferral(&mut self, seq: Seq, message: &StoredMessage, info: DeferInfo) {
-        let key = self.config.key_of(message);
+    /// connection. If that run had more memory, the message may become a dead letter instead.
+    fn restore_deferral(&mut self, seq: Seq, message: Arc<StoredMessage>, info: DeferInfo) {
+        let key = self.config.key_of(&message);
+        if !self.can_defer(&key, true) {
+            let mut entry = self.stored_entry(seq, message);
+            let (count, first) = (info.attempts, info.first_refusal);
+            (entry.origin, entry.failures) =
+                (EntryOrigin::Deferred, Some(FailedAttempts { count, first }));
+            let handle = self.entries.insert(entry);
+            self.config.metrics.deferred_overflow.inc();
+            let why =
+                "it was deferred, but limits.memory has no room for so many deferred messages";
+            return self.give_up(handle, info.reason, Some(why.to_owned()));
+        }
         let is_new = self.scheduler.gate(&key).is_none();
         self.scheduler.park_deferred(&key, seq, info.reason, true);
         if info.reason == Reason::SuspectedRefusal {

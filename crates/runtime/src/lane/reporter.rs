@@ -100,7 +100,8 @@ pub(super) struct Reporter {
 macro_rules! warn_once {
     ($self:ident, $entry:ident, $reason:expr, $time:ident, event = $event:literal, $($rest:tt)+) => {
         let topic = &$entry.message.message.topic;
-        if let Some(unnamed) = $self.refusal_log.refused(topic, $reason, $time.now().monotonic) {
+        let (now, memory) = ($time.now().monotonic, $self.config.memory.keys.guaranteed());
+        if let Some(unnamed) = $self.refusal_log.refused(topic, $reason, now, memory) {
             warn!(
                 event = $event,
                 binding = %$self.config.key,

@@ -13,8 +13,8 @@ use super::entries::EntryHandle;
 use super::entry::{OfferKind, SendOrder};
 use crate::poison::PoisonEvidence;
 
-/// How many messages of the queue may be parked. Then the rest of the queue waits behind them.
-const MAX_PARKED: usize = 100_000;
+/// The memory for a parked message of the queue.
+const PARKED_BYTES: u64 = 130;
 /// The time between two retries of [`KeyClass::Closing`] keys, however many there are.
 const CLOSING_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -80,6 +80,8 @@ pub(super) struct Scheduler {
     /// The class of the latest probe. The classes take turns, so that none of them starves.
     last_probe: Option<KeyClass>,
     next_closing_retry: Duration,
+    /// The sum of [`key_bytes`] for all keys.
+    key_bytes: u64,
 }
 
 #[derive(Debug, Default)]
@@ -120,6 +122,12 @@ struct Rank {
     position: SendOrder,
 }
 
+/// The memory for a key that waits. The scheduler may have two copies of its text, and the deferrals a
+/// third one.
+pub(super) fn key_bytes(key: &Topic) -> u64 {
+    900 + 3 * key.as_str().len() as u64
+}
+
 // === impl Scheduler ===
 
 impl Scheduler {
@@ -127,8 +135,25 @@ impl Scheduler {
         self.keys.is_empty()
     }
 
-    pub(super) fn is_full(&self) -> bool {
-        self.queued.len() >= MAX_PARKED
+    /// Whether a message is parked that is not deferred.
+    pub(super) fn has_parked(&self) -> bool {
+        !self.queued.is_empty()
+    }
+
+    /// The memory for these messages in bytes.
+    pub(super) fn parked_memory(&self) -> u64 {
+        self.queued.len() as u64 * PARKED_BYTES
+    }
+
+    /// The memory for the keys and these messages in bytes.
+    pub(super) fn memory(&self) -> u64 {
+        self.key_bytes + self.parked_memory()
+    }
+
+    /// The messages of a key share one copy of its text.
+    fn shared(&self, key: &Topic) -> Topic {
+        let known = self.keys.get_key_value(key);
+        known.map_or(key, |(known, _)| known).clone()
     }
 
     /// The gate of a key; `None` if the key does not wait.
@@ -219,7 +244,7 @@ impl Scheduler {
 
     /// Parks a message that is not deferred. The gate of a new key is open.
     pub(super) fn park(&mut self, key: &Topic, position: SendOrder, size: u64) {
-        self.queued.insert(position, key.clone());
+        self.queued.insert(position, self.shared(key));
         let overtaken = false;
         self.update(key, |queue| {
             queue
@@ -232,7 +257,7 @@ impl Scheduler {
     /// A parked message was stored, and so has a new position.
     pub(super) fn moved(&mut self, key: &Topic, from: SendOrder, to: SendOrder) {
         self.queued.remove(&from);
-        self.queued.insert(to, key.clone());
+        self.queued.insert(to, self.shared(key));
         self.update(key, |queue| {
             let parked = queue.queued.remove(&from);
             queue.queued.extend(parked.map(|parked| (to, parked)));
@@ -406,7 +431,10 @@ impl Scheduler {
 
     /// Changes a key, and gives it its new turn. A key that waits for nothing is removed.
     fn update<T>(&mut self, key: &Topic, change: impl FnOnce(&mut KeyQueue) -> T) -> T {
-        let queue = self.keys.entry(key.clone()).or_default();
+        let queue = self.keys.entry(key.clone()).or_insert_with(|| {
+            self.key_bytes += key_bytes(key);
+            KeyQueue::default()
+        });
         let result = change(queue);
         let turn = queue.next_rank();
         let before = std::mem::replace(&mut queue.turn, turn);
@@ -426,6 +454,10 @@ impl Scheduler {
         }
         if turn.is_none() && queue.is_empty() && !matches!(queue.gate, KeyGate::Answer(_)) {
             self.keys.remove(key);
+            self.key_bytes -= key_bytes(key);
+            if self.keys.capacity() > 4 * self.keys.len().max(4) {
+                self.keys.shrink_to_fit();
+            }
         }
         result
     }

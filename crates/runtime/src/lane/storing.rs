@@ -4,26 +4,19 @@
 
 use std::time::Duration;
 
-use bridge_core::{
-    LinkState, Placement, Quantity, ReadLimit, Seq, StoreError, StoreUsage, Timestamp,
-};
+use bridge_core::{LinkState, Placement, Quantity, Seq, StoreError, StoreUsage, Timestamp};
 use bridge_trail::DropPolicy;
 
+use super::buffering::memory_of;
 use super::deferrals::{DeferralChange, DeferralId};
 use super::entries::{EntryGroup, EntryHandle};
 use super::entry::{DeliveryState, EntryOrigin, LaneEntry, SendOrder, StorageState};
-use super::prefetcher::{LOW_WATER, READ_AHEAD, ReadPurpose, is_below};
+use super::prefetcher::{READ_AHEAD, ReadPurpose, is_below, low_water};
 use super::store_writer::MAX_UNWRITTEN_AGE;
 use super::{Lane, LaneEffect, UsageFn};
 use crate::settlement::SettlementToken;
 use crate::{DeliveryMode, OnDeadLettersFull, OnFull};
 
-/// No write begins while the store still writes this much that is already delivered. The store is
-/// slower than the destination then, and the source does not limit these messages any more.
-const MAX_DELIVERED_WRITES: ReadLimit = ReadLimit {
-    entries: 4_096,
-    bytes: 16 << 20,
-};
 /// How often a lane looks for expired messages while its destination is not connected.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -67,11 +60,9 @@ impl Lane {
             _ if lifecycle.is_retired() || entry.origin == EntryOrigin::Operator => {
                 Some(Duration::ZERO)
             }
-            _ if !is_below(
-                self.entries.quantity(EntryGroup::Done),
-                MAX_DELIVERED_WRITES,
-            ) =>
-            {
+            // The store is slower than the destination, and the source does not limit the delivered
+            // messages any more.
+            _ if memory_of(self.entries.quantity(EntryGroup::Done)) > self.memory_limit() / 2 => {
                 None
             }
             DeliveryMode::Outbox => Some(Duration::ZERO),
@@ -427,12 +418,13 @@ impl Lane {
 
     /// A message is in the queue now. Its delivery state does not change.
     fn queued(&mut self, handle: EntryHandle, seq: Seq, usage: UsageFn<'_>) {
+        let page = self.page(READ_AHEAD);
         let has_room = if self.prefetcher.is_behind() {
             // The end of a short queue stays in memory. Otherwise the reads would never reach it.
-            self.prefetcher.has_read(seq) || is_below(usage().queue, LOW_WATER)
+            self.prefetcher.has_read(seq) || is_below(usage().queue, low_water(page))
         } else {
             self.prefetcher.has_read(seq)
-                || is_below(self.entries.quantity(EntryGroup::Prefetched), READ_AHEAD)
+                || is_below(self.entries.quantity(EntryGroup::Prefetched), page)
         };
         let before = self.entries.update(handle, |entry| {
             let before = entry.position();

@@ -109,6 +109,7 @@ impl LaneHarness {
             trail: Trail::default(),
             taps: Taps::default(),
             annotate: None,
+            memory: crate::memory::RuntimeMemory::new(bridge_core::MemoryBudget::default()),
         };
         let share = Arc::new(SinkSession::default()).join(Arc::new(Notify::new()));
         let now = at(1);

@@ -517,13 +517,11 @@ impl Lane {
             .of(entry)
             .map(|(_, deferral)| deferral.info.clone());
         let (size, wall) = (entry.size(), self.time.now().wall);
-        if before.is_none()
-            && !self
-                .config
-                .spec
-                .deferral
-                .have_room(&self.deferrals.quantity(), size)
-        {
+        let bounds = &self.config.spec.deferral;
+        let has_room = || {
+            bounds.have_room(&self.deferrals.quantity(), size) && self.can_defer(entry.key(), false)
+        };
+        if before.is_none() && !has_room() {
             self.config.metrics.deferred_overflow.inc();
             return self.give_up(handle, reason, reason_string);
         }

@@ -9,8 +9,6 @@ use std::time::Duration;
 
 use bridge_core::{Quantity, Topic};
 
-/// No further message is offered while this many bytes are in flight.
-const MAX_BYTES: u64 = 16 << 20;
 /// A reduced window grows by a quarter after this time without a refusal.
 const GROWTH_INTERVAL: Duration = Duration::from_millis(250);
 /// A burst does not wait longer for one message, because the broker may never answer it.
@@ -63,7 +61,6 @@ impl SendWindow {
         };
         self.retry_at <= now
             && in_flight.entries < max.get().into()
-            && in_flight.bytes < MAX_BYTES
             && self.reduced.as_ref().is_none_or(fits_burst)
     }
 
@@ -170,24 +167,17 @@ mod tests {
 
     const MAX: NonZeroU16 = NonZeroU16::new(100).unwrap();
 
-    /// Sends as many messages of `size` bytes as the window allows.
-    fn fill(window: &mut SendWindow, size: u64, now: Duration) -> u64 {
+    /// Sends as many messages as the window allows.
+    fn fill(window: &mut SendWindow, now: Duration) -> u64 {
         let mut in_flight = Quantity::default();
         while window.has_room(in_flight, Some(now), MAX, now) {
             window.offered(now);
             in_flight += Quantity {
                 entries: 1,
-                bytes: size,
+                bytes: 1,
             };
         }
         in_flight.entries
-    }
-
-    #[test]
-    fn the_window_counts_messages_and_bytes_and_has_room_for_one_of_any_size() {
-        let fitting = [1, 1 << 20, 1 << 30]
-            .map(|size| fill(&mut SendWindow::default(), size, Duration::ZERO));
-        assert_eq!(fitting, [100, 16, 1]);
     }
 
     #[test]
@@ -198,7 +188,7 @@ mod tests {
                 now += GROWTH_INTERVAL;
                 window.accepted(window.round(), MAX, now);
             }
-            fill(window, 1, now)
+            fill(window, now)
         };
         let key = Topic::parse("t").unwrap();
         window.shrink(&key, Duration::ZERO);

@@ -88,6 +88,8 @@ impl Runtime {
             }
         }
         topology.sinks = sinks;
+        let bindings = topology.bindings.len() + topology.removed.len();
+        self.store.memory.set_bindings(bindings);
         let gone = before.sources.keys();
         let gone: Vec<_> = gone
             .filter(|name| !topology.sources.contains_key(*name))
@@ -235,6 +237,7 @@ impl Runtime {
             trail: self.control.trail.clone(),
             taps: self.control.taps.clone(),
             annotate: self.annotate,
+            memory: self.store.memory.clone(),
         }
     }
 

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Runtime;
 use crate::HandoverPlan;
-use crate::intake::{Intake, IntakeStop, Router, UNSETTLED_KIB};
+use crate::intake::{Intake, IntakeStop, Router, UNSETTLED_PARTS};
 use crate::pressure::SourcePressure;
 use crate::topology::Topology;
 
@@ -57,6 +57,7 @@ impl Runtime {
         router.set((None, source), &topology, &self.handovers);
         let intake_handle = self.start_intake(name, source, router);
         self.retired.push(intake_handle);
+        self.share_memory();
     }
 
     /// Ends a retired source, like [`Runtime::end_sources`].
@@ -113,6 +114,13 @@ impl Runtime {
                 topology.sources.insert(name.clone(), entry);
             }
         }
+        self.share_memory();
+    }
+
+    fn share_memory(&self) {
+        let intakes = self.intake_handles.values().chain(&self.retired);
+        let sources: Vec<_> = intakes.map(|intake| &intake.source).collect();
+        self.store.memory.set_sources(&sources);
     }
 
     fn set_routers(&self, topology: &Topology) {
@@ -151,7 +159,7 @@ impl Runtime {
     ) -> IntakeHandle {
         let intake_handle = IntakeHandle {
             source: source.clone(),
-            room: Arc::new(Semaphore::new(UNSETTLED_KIB as usize)),
+            room: Arc::new(Semaphore::new(UNSETTLED_PARTS as usize)),
             router: Arc::new(router),
             stop: self.stop_intake.child(),
             ended: CancellationToken::new(),
@@ -166,6 +174,7 @@ impl Runtime {
             backoff: self.backoff,
             metrics: self.overview.metrics.source(name),
             unsettled: intake_handle.room.clone(),
+            memory: self.store.memory.clone(),
             pressure: SourcePressure::new(self.overview.clock.clone()),
             trail: self.control.trail.clone(),
             _ended: intake_handle.ended.clone().drop_guard(),
@@ -189,7 +198,7 @@ impl IntakeHandle {
         let all = async {
             self.ended.cancelled().await;
             // If all permits are free, no message is unsettled.
-            drop(self.room.acquire_many(UNSETTLED_KIB).await);
+            drop(self.room.acquire_many(UNSETTLED_PARTS).await);
         };
         // Messages that have not settled by then stay with the broker.
         let _ = timeout_at(Instant::now() + timeout.min(limit), all).await;

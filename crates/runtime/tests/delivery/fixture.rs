@@ -202,6 +202,7 @@ impl Setup {
             (name(&format!("b{n}")), sink.clone() as Arc<dyn Sink>)
         };
         let runtime = Runtime::start(RuntimeParts {
+            memory: bridge_core::MemoryBudget::default(),
             routes: vec![route],
             sources: BTreeMap::from([(name("source"), source.clone() as Arc<dyn Source>)]),
             sinks: sinks.iter().enumerate().map(as_sink).collect(),

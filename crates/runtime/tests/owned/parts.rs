@@ -187,6 +187,7 @@ impl Running {
         };
         adjust(&mut binding);
         let runtime = Runtime::start(RuntimeParts {
+            memory: bridge_core::MemoryBudget::default(),
             routes: vec![RouteSpec {
                 name: name("route"),
                 source: name("reader"),

@@ -114,7 +114,9 @@ impl Replica {
         };
         let store = |owner, permit: Arc<dyn Permit>| {
             let (database, clock) = (database.queues.clone(), clock.clone());
-            Arc::new(SharedStore::new(database, owner, permit, clock))
+            let store = SharedStore::new(database, owner, permit, clock);
+            store.limit_memory(config.memory);
+            Arc::new(store)
         };
         let pair = |permit| store(owner(config.bridge_id.to_string(), true), permit);
         let queues = Arc::new(ReplicaQueues {

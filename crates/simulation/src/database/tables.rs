@@ -10,7 +10,7 @@ use bridge_core::{
 use bridge_queue_postgres::{
     BlockIndex, BlockIndexEntry, CommitResult, DeadLetterTotals, KeptEntry, MovedEntry,
     OpenedQueues, QueueOwner, RedrivenDeadLetter, RemovedDeadLetter, RetainedUpdates, SettledRange,
-    TransactionBatch, block_of,
+    TopicDigest, TransactionBatch, block_of,
 };
 
 /// The tables. A clone costs little, because it shares the messages.
@@ -393,7 +393,7 @@ impl Tables {
     pub(super) fn retained(&self) -> RetainedUpdates {
         let retained = self.retained.iter();
         let retained = retained
-            .map(|((binding, topic), received)| (binding.clone(), topic.clone(), *received));
+            .map(|((binding, topic), received)| (TopicDigest::of(binding, topic), *received));
         RetainedUpdates {
             retained: retained.collect(),
             next: 0,

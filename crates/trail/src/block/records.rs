@@ -40,7 +40,7 @@ const COMPRESSION_LEVEL: u8 = 3;
 #[derive(Debug, Default)]
 pub(crate) struct PathDictionary {
     numbers: HashMap<MessagePath, u64, RandomState>,
-    /// The length of their texts.
+    /// Their memory.
     pub(crate) bytes: usize,
 }
 
@@ -62,7 +62,7 @@ impl PathDictionary {
         for topic in [Some(&message_path.topic), message_path.sent_to.as_ref()] {
             put_long(added, topic.map_or("", Topic::as_str).as_bytes());
         }
-        self.bytes += added.len() - before;
+        self.bytes += added.len() - before + 2 * size_of::<(MessagePath, u64)>();
         self.numbers.insert(message_path.clone(), number);
         number
     }

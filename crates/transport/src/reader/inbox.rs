@@ -1,6 +1,7 @@
 //! The received messages that have not been taken yet.
 
 use std::collections::VecDeque;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::task::Context;
 use std::time::Duration;
@@ -29,7 +30,7 @@ pub(super) struct Inbox {
     /// Wakes the connection, which stops reading while there is no room.
     reader: AtomicWaker,
     max_qos0: usize,
-    max_bytes: u64,
+    max_bytes: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -50,8 +51,13 @@ impl Inbox {
             taken: Notify::new(),
             reader: AtomicWaker::new(),
             max_qos0,
-            max_bytes,
+            max_bytes: max_bytes.into(),
         }
+    }
+
+    pub(super) fn set_max_bytes(&self, bytes: u64) {
+        self.max_bytes.store(bytes, Ordering::Relaxed);
+        self.reader.wake();
     }
 
     /// Whether more may be read from the broker. If not, `cx` is woken when there is room. Too many
@@ -60,7 +66,7 @@ impl Inbox {
         let has_room = || {
             self.with(|waiting| {
                 let in_number = waiting.qos0 < self.max_qos0;
-                let in_bytes = waiting.bytes < self.max_bytes;
+                let in_bytes = waiting.bytes < self.max_bytes.load(Ordering::Relaxed);
                 if in_number && in_bytes {
                     waiting.full = None;
                     return true;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bridge_core::{BindingKey, Quantity, StoreRoom, StoreUsage};
 use bridge_dlq_admin::types::BudgetsView;
-use bridge_runtime::{ArrivalRate, covered_outage};
+use bridge_runtime::{ArrivalRate, IndexLimits, covered_outage};
 use bridge_service::{Config, DiskBudget, TRAIL};
 use bridge_trail::{Trail, TrailFolder, TrailQuery};
 
@@ -23,16 +23,16 @@ const ASSUMED: Quantity = Quantity {
 };
 
 /// The budgets, and the words for the rate at which they cover their outage.
-pub(super) fn measure(config: &Config) -> (BudgetsView, &'static str) {
+fn measure(config: &Config) -> (BudgetsView, &'static str) {
     let disk = (config.shared_queue().is_none())
         .then(|| DiskBudget::measure(&config.data_dir, config.limits.disk))
         .flatten();
     let room = Quantity {
-        entries: config.memory.index_entries(),
+        entries: index_limits(config).shared,
         bytes: disk.map_or(u64::MAX, |disk| disk.room_for_messages()),
     };
     let usage = StoreUsage {
-        room: disk.map(|_| StoreRoom {
+        room: Some(StoreRoom {
             queue: room,
             dead_letters: room,
         }),
@@ -64,7 +64,35 @@ pub(super) fn measure(config: &Config) -> (BudgetsView, &'static str) {
 
 pub(super) fn render(config: &Config) -> String {
     let (budgets, rate) = measure(config);
-    format!("    {}\n", format::budgets(&budgets, rate))
+    let limit = message_limit(config).map_or_else(String::new, |it| {
+        let (all, each) = (it.shared, it.guaranteed);
+        format!("; the memory lets {all} messages wait, and guarantees {each} to each binding")
+    });
+    format!("    {}{limit}\n", format::budgets(&budgets, rate))
+}
+
+pub(super) fn to_json(config: &Config) -> serde_json::Result<serde_json::Value> {
+    let mut budgets = serde_json::to_value(measure(config).0)?;
+    if let Some((limit, fields)) = message_limit(config).zip(budgets.as_object_mut()) {
+        fields.insert("max_messages".to_owned(), limit.shared.into());
+        fields.insert("guaranteed_messages".to_owned(), limit.guaranteed.into());
+    }
+    Ok(budgets)
+}
+
+fn index_limits(config: &Config) -> IndexLimits {
+    let bindings = config
+        .routes
+        .iter()
+        .map(|route| route.bindings.len() as u64);
+    IndexLimits::new(config.memory, bindings.sum())
+}
+
+/// The limits of the index, if they are lower than those of the queues.
+fn message_limit(config: &Config) -> Option<IndexLimits> {
+    let bindings = config.routes.iter().flat_map(|route| &route.bindings);
+    let configured: u64 = bindings.map(|binding| binding.queue.max_entries).sum();
+    Some(index_limits(config)).filter(|limits| limits.shared < configured)
 }
 
 /// The rates of the latest messages; `None` if this user cannot read a trail that covers a second.

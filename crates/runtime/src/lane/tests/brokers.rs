@@ -583,3 +583,42 @@ fn case_80_one_refusal_after_the_window_ends_all_overdue_messages_of_its_topic()
         assert_eq!(scene.connects.len(), before + 1);
     }
 }
+
+#[test]
+fn i34_a_lane_with_little_memory_evicts_messages_and_still_sends_all_in_order() {
+    use crate::memory::{PoolShare, RuntimeMemory};
+
+    for refusal in [ModelReply::Code(0x87), ModelReply::Close] {
+        let memory = RuntimeMemory::new(bridge_core::MemoryBudget::default());
+        memory.set_bindings(2_000);
+        let mut others = PoolShare::new(&memory.buffers);
+        assert!(others.reserve(others.available() - (128 << 10)));
+        let mut scene = LaneScenario::new(20, denying(refusal));
+        scene.table.lane.memory = LaneMemory::new(&memory);
+        scene.run(30, |scene| {
+            let stored = scene
+                .table
+                .lane
+                .entries
+                .all()
+                .filter(|it| it.seq().is_some());
+            let bytes: u64 = stored.map(LaneEntry::size).sum();
+            assert!(bytes < 200 << 10, "{bytes} bytes at {}", scene.now);
+            if scene.now.is_multiple_of(5_000) {
+                scene.publish("denied", 10);
+                for number in 0..100 {
+                    let size = if number % 10 == 7 { 60_000 } else { 3_000 };
+                    scene.publish(&format!("permitted/{}", number % 3), size);
+                }
+            }
+        });
+        scene.run(30, |_| {});
+        assert_eq!(scene.accepted.len(), 600, "{refusal:?}");
+        scene.assert_in_order();
+        let free = PoolShare::new(&memory.buffers).available();
+        assert!(
+            free >= 128 << 10,
+            "an idle lane still borrows: {free} are free"
+        );
+    }
+}

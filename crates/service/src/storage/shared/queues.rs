@@ -170,6 +170,10 @@ impl Store for ReplicaQueues {
         all
     }
 
+    fn indexed_entries(&self) -> u64 {
+        self.stores().map(|store| store.indexed_entries()).sum()
+    }
+
     fn bindings(&self) -> Vec<BindingKey> {
         let all: BTreeSet<_> = self.stores().flat_map(|store| store.bindings()).collect();
         all.into_iter().collect()

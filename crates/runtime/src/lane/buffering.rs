@@ -1,0 +1,243 @@
+//! Keeps a lane within its share of the memory budget (I34).
+//!
+//! Messages that are in flight or wait for the store are *pinned*. Messages that wait for their turn are
+//! a cache of the store, and are evicted when memory is short. A message that has just arrived belongs
+//! to the share of its source until it is offered or stored.
+//!
+//! A lane reserves memory before it offers a message or reads the store. Without memory it waits for its
+//! own answers, or else for the pool.
+
+use bridge_core::{Quantity, ReadLimit, Topic};
+use tokio::sync::OwnedSemaphorePermit;
+
+use super::Lane;
+use super::entries::{EntryGroup, EntryHandle};
+use super::entry::LaneEntry;
+use super::{deferrals, scheduler};
+use crate::memory::{ENTRY_OVERHEAD, PoolShare, RuntimeMemory};
+
+/// Pinned messages that end with the next answer of the destination or of the store.
+const ACTIVE: [EntryGroup; 3] = [
+    EntryGroup::InFlight,
+    EntryGroup::GivenUp,
+    EntryGroup::DeadLetterMove,
+];
+/// Pinned messages that are delivered. They may wait for later offers, or for a disk that hangs.
+const DELIVERED: [EntryGroup; 2] = [EntryGroup::Retained, EntryGroup::Done];
+/// In the order of eviction.
+const CACHED: [EntryGroup; 3] = [
+    EntryGroup::Prefetched,
+    EntryGroup::LiveFirst,
+    EntryGroup::Parked,
+];
+
+/// The shares of one lane. All values are bytes.
+#[derive(Debug)]
+pub(super) struct LaneMemory {
+    buffers: PoolShare,
+    keys: PoolShare,
+    /// The memory of the message that was evicted last. The next read returns that message.
+    evicted: u64,
+    /// The lane can do nothing until it has this much.
+    wanted: u64,
+}
+
+impl LaneMemory {
+    pub(super) fn new(memory: &RuntimeMemory) -> Self {
+        Self {
+            buffers: PoolShare::new(&memory.buffers),
+            keys: PoolShare::new(&memory.keys),
+            evicted: 0,
+            wanted: 0,
+        }
+    }
+
+    /// The lane looks for its next step anew.
+    pub(super) const fn forget_wanted(&mut self) {
+        self.wanted = 0;
+    }
+
+    pub(super) const fn read_ended(&mut self) {
+        self.evicted = 0;
+    }
+}
+
+/// The memory of these messages in a lane.
+pub(super) const fn memory_of(messages: Quantity) -> u64 {
+    messages.bytes + messages.entries * ENTRY_OVERHEAD
+}
+
+impl Lane {
+    /// How many bytes the lane waits for, after [`Lane::next`] has returned `None`. They go to
+    /// [`Lane::add_memory`].
+    pub(crate) fn missing_memory(&self) -> u64 {
+        self.memory.buffers.missing(self.memory.wanted)
+    }
+
+    pub(crate) fn add_memory(&mut self, permit: OwnedSemaphorePermit) {
+        self.memory.buffers.add(permit);
+    }
+
+    /// How many messages the lists of a lane and its worker keep room for while they are idle.
+    pub(crate) fn idle_capacity(&self) -> usize {
+        usize::try_from(self.memory.buffers.guaranteed() / ENTRY_OVERHEAD).unwrap_or(usize::MAX)
+    }
+
+    // === messages ===
+
+    fn memory_of_groups(&self, groups: &[EntryGroup]) -> u64 {
+        let quantities = groups.iter().map(|group| self.entries.quantity(*group));
+        quantities.map(memory_of).sum()
+    }
+
+    fn active_memory(&self) -> u64 {
+        self.memory_of_groups(&ACTIVE) + memory_of(self.deferrals.unsaved())
+    }
+
+    fn pinned_memory(&self) -> u64 {
+        self.active_memory() + self.memory_of_groups(&DELIVERED)
+    }
+
+    fn used_memory(&self) -> u64 {
+        let cached = self.memory_of_groups(&CACHED) + memory_of(self.prefetcher.cache_size());
+        self.pinned_memory() + cached
+    }
+
+    /// A lane that cannot send borrows nothing, because an outage may last for days.
+    pub(super) fn memory_limit(&self) -> u64 {
+        if self.can_send() {
+            self.memory.buffers.fair()
+        } else {
+            self.memory.buffers.guaranteed()
+        }
+    }
+
+    /// How much is read at once, and kept ahead of the offers: at most so many `entries`.
+    pub(super) fn page(&self, entries: usize) -> ReadLimit {
+        let bytes = (self.memory_limit() / 8).max(self.memory.buffers.guaranteed() / 4);
+        let fitting = usize::try_from(bytes / ENTRY_OVERHEAD).unwrap_or(usize::MAX);
+        ReadLimit {
+            entries: entries.min(fitting).max(2),
+            bytes,
+        }
+    }
+
+    fn reserve_within(&mut self, bytes: u64, limit: u64) -> bool {
+        bytes <= limit && self.memory.buffers.reserve(bytes)
+    }
+
+    /// Reserves `bytes` for the only message that the lane works on, however large it is.
+    fn reserve_for_one(&mut self, bytes: u64) -> bool {
+        if !self.can_send() || self.active_memory() > 0 {
+            return false;
+        }
+        // The pool would never have more.
+        let bytes = bytes.min(self.memory.buffers.largest_fair());
+        let is_reserved = self.memory.buffers.reserve(bytes);
+        self.memory.wanted = if is_reserved { 0 } else { bytes };
+        is_reserved
+    }
+
+    /// Reserves the memory for an offer. A quarter of the limit is left for reading ahead.
+    pub(super) fn reserve_offer(&mut self, handle: EntryHandle) -> bool {
+        let size = self.entries.get(handle).map_or(0, LaneEntry::size);
+        let bytes = self.pinned_memory() + size + ENTRY_OVERHEAD;
+        self.reserve_within(bytes, self.memory.buffers.fair() / 4 * 3)
+            || self.reserve_for_one(bytes)
+    }
+
+    /// Reserves the memory for a read. `is_urgent` says that the next offer needs the result.
+    pub(super) fn reserve_read(&mut self, is_urgent: bool) -> bool {
+        let bytes = self.used_memory() + self.memory.evicted;
+        self.reserve_within(bytes, self.memory_limit())
+            || (is_urgent && self.reserve_for_one(bytes))
+    }
+
+    /// Evicts messages until the lane is within its limit, the newest first.
+    pub(super) fn trim(&mut self) {
+        let fits = |lane: &mut Self| lane.reserve_within(lane.used_memory(), lane.memory_limit());
+        if fits(self) {
+            return;
+        }
+        self.prefetcher.clear_cache();
+        let next = match self.next_parked() {
+            Some(next) => self.entries.find(EntryGroup::Parked, next.position),
+            None => (self.entries.first(EntryGroup::LiveFirst))
+                .or_else(|| self.entries.first(EntryGroup::Prefetched))
+                .map(|(handle, _)| handle),
+        };
+        let mut evictable = self.evictable();
+        evictable.sort_by_key(|(handle, _)| Some(*handle) == next);
+        for (handle, group) in evictable {
+            if fits(self) || (Some(handle) == next && self.reserve_for_one(self.used_memory())) {
+                return;
+            }
+            if let Some(entry) = self.entries.remove(handle) {
+                self.memory.evicted = entry.size() + ENTRY_OVERHEAD;
+                // The scheduler still knows a parked message.
+                if let Some(seq) = entry.seq().filter(|_| group != EntryGroup::Parked) {
+                    self.prefetcher.evicted(seq);
+                }
+            }
+        }
+    }
+
+    /// The cached messages that the lane can read again without any loss.
+    fn evictable(&self) -> Vec<(EntryHandle, EntryGroup)> {
+        // The answer to a newer message may let the older ones of its key wait with it.
+        let mut in_flight = self.entries.of(EntryGroup::InFlight).rev();
+        let newest = in_flight.find_map(|(_, it)| (!it.live_first).then(|| it.position()));
+        // Only a newer retained value has to know that an older one was offered.
+        let has_no_newer = !self.entries.has(EntryGroup::InFlight)
+            && !self.entries.has(EntryGroup::Retained)
+            && self.scheduler.is_empty();
+        let is_evictable = |entry: &LaneEntry, group| {
+            let was_only_offered =
+                entry.seq().is_some() && entry.failures.is_none() && !entry.retain.overtaken;
+            (entry.is_evictable() || (has_no_newer && was_only_offered))
+                && (group == EntryGroup::Parked || Some(entry.position()) > newest)
+        };
+        let of_group = |group| {
+            let entries = self.entries.of(group).rev();
+            entries
+                .filter_map(move |(handle, it)| is_evictable(it, group).then_some((handle, group)))
+        };
+        CACHED.into_iter().flat_map(of_group).collect()
+    }
+
+    /// Gives back the memory that the lane does not use.
+    pub(super) fn release_memory(&mut self) {
+        let reading = u64::from(self.prefetcher.is_reading()) * self.memory.evicted;
+        self.memory.buffers.set_used(self.used_memory() + reading);
+        self.memory.keys.set_used(self.key_memory());
+        let capacity = self.idle_capacity();
+        self.entries.shrink(capacity);
+        self.effects.shrink_to(capacity);
+    }
+
+    // === keys that wait ===
+
+    fn key_memory(&self) -> u64 {
+        self.scheduler.memory() + self.deferrals.quantity().entries * deferrals::DEFERRAL_BYTES
+    }
+
+    /// Whether a message of the queue may be parked. If not, the rest of the queue waits behind it.
+    pub(super) fn can_park(&self) -> bool {
+        !self.scheduler.has_parked() || self.key_memory() < self.memory.keys.available()
+    }
+
+    /// Whether there is memory for one more deferred message. It leaves some for parked messages,
+    /// unless an earlier run has already deferred the message. The first one always fits.
+    pub(super) fn can_defer(&self, key: &Topic, is_restored: bool) -> bool {
+        let keys = &self.memory.keys;
+        let mut bytes = self.key_memory() + deferrals::DEFERRAL_BYTES;
+        if !is_restored {
+            // These messages give up their place when they are deferred.
+            bytes = (bytes + keys.guaranteed() / 4).saturating_sub(self.scheduler.parked_memory());
+        }
+        if self.scheduler.gate(key).is_none() {
+            bytes += scheduler::key_bytes(key);
+        }
+        self.deferrals.quantity().entries == 0 || bytes <= keys.available()
+    }
+}
