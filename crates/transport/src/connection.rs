@@ -140,6 +140,8 @@ pub(crate) struct MqttConnection<R: MessageHandler> {
     /// When the first and the last QoS 0 message was written.
     written_off: Option<(Instant, Instant)>,
     unflushed: bool,
+    /// The last poll has let the other tasks run before it wrote.
+    has_yielded: bool,
     /// The error of a failed write, and until when the connection is still read.
     write_error: Option<(io::Error, Instant)>,
     /// A DISCONNECT has been sent.
@@ -233,6 +235,7 @@ impl<R: MessageHandler> MqttConnection<R> {
             written: 0,
             written_off: None,
             unflushed: false,
+            has_yielded: false,
             write_error: None,
             disconnecting: false,
             violation: None,
@@ -313,6 +316,13 @@ impl<R: MessageHandler> MqttConnection<R> {
             return Poll::Ready(disconnect_reason);
         }
         self.line.io_waker.register(cx.waker());
+        // tokio runs a woken task before all others. Without this yield, each binding that has a
+        // message would cause a write of its own.
+        self.has_yielded = !self.has_yielded && self.line.lock().has_output();
+        if self.has_yielded {
+            cx.waker().wake_by_ref();
+            return Poll::Pending;
+        }
         for _ in 0..MAX_POLL_ROUNDS {
             let (written, read) = (self.write(cx), self.read(cx));
             let result = match (written, read) {
