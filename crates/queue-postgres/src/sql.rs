@@ -1047,7 +1047,7 @@ impl QueueDatabase for PostgresDatabase {
                 let (binding, topic): (&str, &str) = (row.try_get(0)?, row.try_get(1)?);
                 if let (Some(binding), Ok(topic)) = (key(binding), topic.parse()) {
                     let received = message::timestamp(row.try_get(2)?);
-retained.push((TopicDigest::of(&binding, &topic), received));
+                    retained.push((TopicDigest::of(&binding, &topic), received));
                 }
             }
             Ok(RetainedUpdates { retained, next })

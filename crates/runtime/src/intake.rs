@@ -377,7 +377,7 @@ impl Intake {
         &self,
         routes: &RouteTable,
         mut delivery: Delivery,
-        share: tokio::sync::OwnedSemaphorePermit,
+        mut share: tokio::sync::OwnedSemaphorePermit,
         order: &mut RetainedOrder,
         syncs: &mut SyncPacer,
     ) -> usize {
@@ -386,6 +386,12 @@ impl Intake {
             self.metrics.redelivered.inc();
         }
         let mut bindings = routes.bindings_for(&delivery.message.topic);
+        // The share was taken for the most bindings that a message has had.
+        let needed = self.parts_for(&delivery.message, bindings.len()) as usize;
+        let surplus = share.num_permits().saturating_sub(needed);
+        if surplus > 0 {
+            drop(share.split(surplus));
+        }
         let id = self.ids.next(delivery.received);
         if bindings.is_empty() {
             self.metrics.unrouted.inc();

@@ -192,9 +192,7 @@ impl RetainedEchoes {
 
 #[cfg(test)]
 mod tests {
-    use bridge_core::{QoS, Topic};
-
-    use bridge_core::TopicFilter;
+    use bridge_core::{QoS, Topic, TopicFilter};
 
     use super::*;
 
