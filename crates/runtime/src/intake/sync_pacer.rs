@@ -9,6 +9,8 @@
 //!   From time to time, the next group may be twice as large.
 //! - A group that is not complete after twice its usual time ends too, and the next ones are smaller.
 //! - Messages that come in a rush are not delayed: the source has a backlog, and needs all its window.
+//! - The same holds if a group has spent most of its time waiting for its last message. The source
+//!   could send that message only after the previous group was acknowledged.
 //!
 //! The times are those at which messages were received. A jump of the clock looks like a pause.
 
@@ -51,7 +53,8 @@ pub(super) struct SyncPacer {
     period: (Timestamp, u32),
     /// The mean time between such messages in the last period; `None` until traffic is steady.
     gap: Option<Duration>,
-    /// The source has sent this many messages without an acknowledgement.
+    /// The source has completed a group with this window. If its messages were delivered live, the real
+    /// window may be smaller; then the first group of an outage times out.
     proven_window: u64,
     tries_more: bool,
     no_try_before: Timestamp,
@@ -73,8 +76,8 @@ struct SyncGroup {
 
 impl SyncPacer {
     /// Call this before the message is stored. A result ends the group before this message, and says
-    /// how long this message and the next ones may wait. `window` is [`bridge_core::Source::window`]. `is_urgent` says that more than the
-    /// acknowledgement waits for the write.
+    /// how long this message and the next ones may wait. `window` is [`bridge_core::Source::window`].
+    /// `is_urgent` says that more than the acknowledgement waits for the write.
     pub(super) fn arrive(
         &mut self,
         message: PacedMessage,
@@ -152,7 +155,9 @@ impl SyncPacer {
     fn completed(&mut self, group: &SyncGroup, now: Timestamp) {
         self.proven_window = self.proven_window.max(group.window);
         let gaps = u32::try_from(group.places).unwrap_or(u32::MAX);
-        if !self.tries_more && now.since(group.began) < RUSH_GAP * gaps {
+        let (took, last_pause) = (now.since(group.began), now.since(self.latest));
+        let source_waits = took < RUSH_GAP * gaps || last_pause > took / 4 * 3;
+        if !self.tries_more && source_waits {
             self.no_delay_before = now.after(MAX_DELAY);
         }
     }
@@ -281,6 +286,13 @@ mod tests {
             let run = run(source(window, 256, 500), rate);
             assert!(run.backlog < 150, "{window} at {rate}/s: {run:?}");
         }
+    }
+
+    #[test]
+    fn i31_a_distant_source_that_needs_most_of_its_window_keeps_its_rate() {
+        // A window of 20 carries almost 200 messages/s here, and half of it fewer than 100.
+        let run = run(source(20, 20, 100_000), 150);
+        assert!(run.backlog < 150, "{run:?}");
     }
 
     #[test]
