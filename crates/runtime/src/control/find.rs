@@ -22,6 +22,7 @@ pub use self::cursor::{FindCursor, InvalidCursor};
 use self::cursor::{LateRecords, SearchProgress, StorePosition, WaitingPosition};
 pub use self::location::{MessageLocation, MessageState};
 use self::trail::TrailState;
+use super::list::MAX_TOPIC_BYTES;
 use super::{Control, ControlError, ControlShared, EntryId};
 use crate::{Condition, ConditionType, Severity};
 
@@ -235,8 +236,19 @@ impl<T: Clone> SearchBatch<T> {
         }
     }
 
+    /// How many of the messages fit into a page with their topics.
+    fn fitting(&self) -> usize {
+        let mut bytes = 0;
+        let fitting = self.found.iter().take_while(|(found, _)| {
+            bytes += found.topic.as_str().len();
+            bytes <= MAX_TOPIC_BYTES
+        });
+        fitting.count()
+    }
+
     /// Leaves the messages that do not fit to the next page.
     fn truncate(&mut self, most: usize, from: &SearchProgress<T>) {
+        let most = most.min(self.fitting());
         if self.found.len() > most {
             self.found.truncate(most);
             let last = self
@@ -422,7 +434,9 @@ impl ControlShared {
                             Err(_) => batch.damaged += 1,
                         }
                     }
-                    if batch.found.len() >= most || began.elapsed() >= TIME_BUDGET {
+                    if batch.found.len() >= most.min(batch.fitting() + 1)
+                        || began.elapsed() >= TIME_BUDGET
+                    {
                         batch.next = SearchProgress::After(WaitingPosition::Stored(reached));
                         return Ok(batch);
                     }

@@ -15,6 +15,8 @@ const TIME_BUDGET: Duration = Duration::from_millis(25);
 /// A page always looks at this many entries, however long that takes. So the total of a few entries
 /// is exact on a slow machine too.
 const MIN_SCANNED: usize = 256;
+/// A page ends early when its topics have this many bytes (I34).
+pub(super) const MAX_TOPIC_BYTES: usize = 1 << 20;
 
 /// The position at which a list continues: after the last entry that was looked at. It stays valid
 /// while entries are added and removed. No entry is listed twice, and no entry that stays is
@@ -113,9 +115,9 @@ impl Control {
         }
         let (mut entries, mut unreadable) = (Vec::new(), Vec::new());
         let (mut next, mut counted) = (None, cursor.map_or(0, |cursor| cursor.counted));
-        let (mut looked_at, mut more) = (0, false);
+        let (mut looked_at, mut more, mut bytes) = (0, false, 0);
         let at_end = loop {
-            let is_full = entries.len() + unreadable.len() >= limit;
+            let is_full = entries.len() + unreadable.len() >= limit || bytes >= MAX_TOPIC_BYTES;
             // Entries after a full page are read to count them, or to find out whether there is a
             // next page.
             let enough = match known {
@@ -138,6 +140,7 @@ impl Control {
             next = Some(ListCursor { seen, counted });
             match found.letter {
                 Ok(Some(letter)) => {
+                    bytes += letter.stored.message.topic.as_str().len();
                     let binding = shared.topology.binding(&letter.id.binding);
                     let config = binding.map(|binding| binding.config());
                     entries.push(letter.summary(config.as_ref().map(|config| &config.spec)));

@@ -15,6 +15,9 @@ use super::{DeadLetter, DeadLetterFilter, EntryId};
 const MIN_PAGE_ENTRIES: usize = 8;
 const MAX_PAGE_ENTRIES: usize = 256;
 const MAX_PAGE_BYTES: u64 = 1 << 20;
+/// The bytes of the pages of all bindings of a scan, and how many of them are read at a time.
+const MAX_SCAN_BYTES: u64 = 4 << 20;
+const MAX_READS: usize = 4;
 
 /// The order in which to read. One message at several bindings has the same number everywhere.
 /// These entries are always sorted by the names of their bindings.
@@ -56,6 +59,7 @@ pub(super) struct DeadLetterReader {
     /// [`ReadOrder::OldestFirst`].
     last: Option<Seq>,
     chunk: usize,
+    page_bytes: u64,
     pub(super) is_at_end: bool,
 }
 
@@ -70,6 +74,7 @@ impl DeadLetterReader {
                 ReadOrder::OldestFirst => MAX_PAGE_ENTRIES,
                 ReadOrder::NewestFirst => MIN_PAGE_ENTRIES,
             },
+            page_bytes: MAX_PAGE_BYTES,
             is_at_end: false,
         }
     }
@@ -127,7 +132,7 @@ impl DeadLetterReader {
         from: ReadFrom,
         entries: usize,
     ) -> Result<Vec<StoredEntry>, StoreError> {
-        let bytes = MAX_PAGE_BYTES;
+        let bytes = self.page_bytes;
         let limit = ReadLimit { entries, bytes };
         let which = filter.given_up();
         let page = store.read_dead_letters(&self.binding, which, from, limit);
@@ -141,8 +146,38 @@ impl DeadLetterReader {
 pub(super) struct DeadLetterScan {
     order: ReadOrder,
     filter: DeadLetterFilter,
-    /// Each binding with the entries that were read ahead.
-    bindings: Vec<(DeadLetterReader, VecDeque<ScannedEntry>)>,
+    bindings: Vec<ScannedBinding>,
+}
+
+#[derive(Debug)]
+struct ScannedBinding {
+    reader: DeadLetterReader,
+    ahead: VecDeque<ScannedEntry>,
+    /// The next entry, if it is larger than a page. It is read again when it has its turn (I34).
+    large: Option<Seq>,
+}
+
+impl ScannedBinding {
+    fn next(&self) -> Option<Seq> {
+        self.large.or_else(|| Some(self.ahead.front()?.id.seq))
+    }
+
+    async fn read_ahead(
+        &mut self,
+        store: &dyn Store,
+        filter: &DeadLetterFilter,
+    ) -> Result<(), StoreError> {
+        let (before, reader) = (self.reader.at, &mut self.reader);
+        let page = reader.read(store, filter).await?;
+        if let Some(Ok(Some(first))) = page.first().map(|first| &first.letter)
+            && first.stored.message.size() > reader.page_bytes
+        {
+            (reader.at, reader.is_at_end, self.large) = (before, false, Some(first.id.seq));
+        } else {
+            self.ahead = page.into();
+        }
+        Ok(())
+    }
 }
 
 impl DeadLetterScan {
@@ -152,7 +187,15 @@ impl DeadLetterScan {
         filter: DeadLetterFilter,
     ) -> Self {
         bindings.sort();
-        let reader = |binding| (DeadLetterReader::new(order, binding), VecDeque::new());
+        let page_bytes = MAX_PAGE_BYTES.min(MAX_SCAN_BYTES / bindings.len().max(1) as u64);
+        let reader = |binding| ScannedBinding {
+            reader: DeadLetterReader {
+                page_bytes,
+                ..DeadLetterReader::new(order, binding)
+            },
+            ahead: VecDeque::new(),
+            large: None,
+        };
         Self {
             order,
             filter,
@@ -162,7 +205,7 @@ impl DeadLetterScan {
 
     /// Continues after `seen`, the newest first.
     pub(super) fn resume_after(mut self, seen: &EntryId) -> Self {
-        for (reader, _) in &mut self.bindings {
+        for ScannedBinding { reader, .. } in &mut self.bindings {
             // An entry with the same number at a later binding was not seen yet.
             let same = u64::from(reader.binding > seen.binding);
             reader.at = Some(Seq::new(seen.seq.get().saturating_add(same)));
@@ -172,14 +215,21 @@ impl DeadLetterScan {
 
     /// Reads a page from each binding that has no entries in memory.
     pub(super) async fn read_ahead(&mut self, store: &dyn Store) -> Result<(), StoreError> {
-        let filter = &self.filter;
-        let dry = self.bindings.iter_mut();
-        let dry = dry.filter(|(reader, ahead)| ahead.is_empty() && !reader.is_at_end);
-        let reads = dry.map(|(reader, ahead)| async {
-            ahead.extend(reader.read(store, filter).await?);
-            Ok(())
-        });
-        join_all(reads).await.into_iter().collect()
+        let all = self.bindings.iter_mut();
+        let mut dry: Vec<_> = all
+            .filter(|it| it.next().is_none() && !it.reader.is_at_end)
+            .collect();
+        for part in dry.chunks_mut(MAX_READS) {
+            let mut reads = Vec::new();
+            for binding in part {
+                reads.push(binding.read_ahead(store, &self.filter));
+            }
+            join_all(reads)
+                .await
+                .into_iter()
+                .collect::<Result<(), _>>()?;
+        }
+        Ok(())
     }
 
     /// The next entry.
@@ -187,16 +237,22 @@ impl DeadLetterScan {
         &mut self,
         store: &dyn Store,
     ) -> Result<Option<ScannedEntry>, StoreError> {
-        self.read_ahead(store).await?;
-        let heads = self.bindings.iter_mut().filter_map(|(_, ahead)| {
-            let seq = ahead.front()?.id.seq;
-            Some((seq, ahead))
-        });
-        // If numbers are equal, the entry of the first binding comes first.
-        let next = match self.order {
-            ReadOrder::OldestFirst => heads.min_by_key(|(seq, _)| *seq),
-            ReadOrder::NewestFirst => heads.min_by_key(|(seq, _)| Reverse(*seq)),
-        };
-        Ok(next.and_then(|(_, ahead)| ahead.pop_front()))
+        loop {
+            self.read_ahead(store).await?;
+            let heads = (self.bindings.iter_mut()).filter_map(|it| Some((it.next()?, it)));
+            // If numbers are equal, the entry of the first binding comes first.
+            let next = match self.order {
+                ReadOrder::OldestFirst => heads.min_by_key(|(seq, _)| *seq),
+                ReadOrder::NewestFirst => heads.min_by_key(|(seq, _)| Reverse(*seq)),
+            };
+            let Some((_, binding)) = next else {
+                return Ok(None);
+            };
+            if binding.large.take().is_none() {
+                return Ok(binding.ahead.pop_front());
+            }
+            // The entry may have left meanwhile.
+            binding.ahead = binding.reader.read(store, &self.filter).await?.into();
+        }
     }
 }
