@@ -10,7 +10,11 @@ const INDEX_ENTRY_BYTES: u64 = 32;
 /// Buffers have a largest size, because larger ones make nothing faster. What the shares leave over is
 /// for the batches of the store, and for the admin API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct MemoryBudget(u64);
+pub struct MemoryBudget {
+    bytes: u64,
+    /// See [`Self::with_cache_limit`].
+    cache_limit: u64,
+}
 
 impl MemoryBudget {
     /// The smallest budget in bytes.
@@ -18,12 +22,23 @@ impl MemoryBudget {
 
     /// A budget of `bytes`, or of [`Self::MIN`] if that is more.
     pub const fn new(bytes: u64) -> Self {
-        Self(if bytes < Self::MIN { Self::MIN } else { bytes })
+        Self {
+            bytes: if bytes < Self::MIN { Self::MIN } else { bytes },
+            cache_limit: u64::MAX,
+        }
+    }
+
+    /// For tests: the bindings get at most `bytes` for messages, and as much for topics that wait. So a
+    /// few small messages reach these limits.
+    #[must_use]
+    pub const fn with_cache_limit(mut self, bytes: u64) -> Self {
+        self.cache_limit = bytes;
+        self
     }
 
     /// The whole budget.
     pub const fn bytes(self) -> u64 {
-        self.0
+        self.bytes
     }
 
     /// For the messages that all sources have received, until they have settled.
@@ -31,9 +46,15 @@ impl MemoryBudget {
         self.share(15).min(36 * MIB)
     }
 
+    /// For further received messages, which sources read past because the answers to their own messages
+    /// are behind them. Without this memory, the messages may be lost.
+    pub const fn source_reserve(self) -> u64 {
+        self.share(16)
+    }
+
     /// For the messages that all bindings have in flight, or have read ahead.
     pub fn bindings(self) -> u64 {
-        self.share(20).min(36 * MIB)
+        self.share(20).min(36 * MIB).min(self.cache_limit)
     }
 
     /// For the records that the trail has not written yet.
@@ -42,13 +63,13 @@ impl MemoryBudget {
     }
 
     /// For what all bindings know about the topics that wait, and about their deferred messages.
-    pub const fn waiting_topics(self) -> u64 {
-        self.share(12)
+    pub fn waiting_topics(self) -> u64 {
+        self.share(12).min(self.cache_limit)
     }
 
     /// For the times of the retained values that the destinations have.
-    pub const fn retained_topics(self) -> u64 {
-        self.share(4)
+    pub fn retained_topics(self) -> u64 {
+        self.share(4).min(self.cache_limit / 100)
     }
 
     /// How many entries the index of the store may have: one for each message at each binding.
@@ -58,14 +79,14 @@ impl MemoryBudget {
 
     /// With a budget of 128 MiB, each part is 1 MiB.
     const fn share(self, parts: u64) -> u64 {
-        self.0 / 128 * parts
+        self.bytes / 128 * parts
     }
 }
 
 impl Default for MemoryBudget {
     /// For a machine whose memory is not known.
     fn default() -> Self {
-        Self(1024 * MIB)
+        Self::new(1024 * MIB)
     }
 }
 
@@ -79,7 +100,8 @@ mod tests {
             let buffers = budget.sources() + budget.bindings();
             let tables = budget.waiting_topics() + budget.retained_topics();
             let index = budget.index_entries() * INDEX_ENTRY_BYTES;
-            assert!(buffers + budget.trail() + tables + index < budget.bytes());
+            let reserves = budget.source_reserve() + budget.trail();
+            assert!(buffers + reserves + tables + index < budget.bytes());
             assert!(buffers <= 72 * MIB);
         }
     }

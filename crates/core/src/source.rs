@@ -84,9 +84,10 @@ pub trait Source: Send + Sync + fmt::Debug {
     }
 
     /// Says how many bytes of received messages may wait for [`Source::next`] from now on (I34). One
-    /// message may exceed the limit.
-    fn limit_memory(&self, bytes: u64) {
-        let _ = bytes;
+    /// message may exceed the limit. A source may use `reserve` more, but only if it would otherwise
+    /// have to drop messages or read them again.
+    fn limit_memory(&self, bytes: u64, reserve: u64) {
+        let _ = (bytes, reserve);
     }
 
     /// How many messages the source probably delivers without an acknowledgement. The bridge lets at

@@ -147,6 +147,17 @@ pub trait Store: Send + Sync + fmt::Debug {
         false
     }
 
+    /// Set if [`Store::has_newer`] has said no, but the store has only a part of the topics in memory.
+    /// The result is the true answer.
+    fn look_up_newer(
+        &self,
+        _binding: &BindingKey,
+        _topic: &Topic,
+        _message: &StoredMessage,
+    ) -> Option<StoreFuture<bool>> {
+        None
+    }
+
     /// Lets the puts of the messages from `session`, beginning with the given id, wait up to the given
     /// time, so that they share one sync. Puts that wait now are written at once, and so are later
     /// puts of older messages: the source may have no window left for newer ones. Any other change

@@ -373,6 +373,14 @@ pub trait QueueDatabase: Send + Sync + fmt::Debug + fmt::Display {
         limit: u64,
     ) -> BoxFuture<'a, Result<RetainedUpdates, StoreError>>;
 
+    /// The same for one topic.
+    fn retained_at<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+        binding: &'a BindingKey,
+        topic: &'a Topic,
+    ) -> BoxFuture<'a, Result<Option<Timestamp>, StoreError>>;
+
     /// Shows the JSON text `shown` to the other replicas of the bridge, and reads what they show.
     fn exchange_state<'a>(
         &'a self,

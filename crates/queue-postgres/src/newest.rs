@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use bridge_core::{BindingKey, MemoryBudget, StoredMessage, Timestamp, Topic};
+use bridge_core::{BindingKey, MemoryBudget, Timestamp, Topic};
 
 /// The memory for one topic, in a hash map that has just grown.
 const TOPIC_BYTES: u64 = 40;
@@ -12,11 +12,12 @@ const TOPIC_BYTES: u64 = 40;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct TopicDigest(u64);
 
-/// The times of as many topics as the budget allows. The oldest ones are forgotten first.
+/// The times of as many topics as the budget allows. The oldest ones are forgotten first, and
+/// the database is asked for them.
 #[derive(Debug, Default)]
 pub(crate) struct NewestValues {
     times: HashMap<TopicDigest, Timestamp>,
-    /// The latest time of a topic that is not in `times`.
+    /// The latest time that was removed from `times`.
     forgotten: Timestamp,
     pub(crate) budget: MemoryBudget,
 }
@@ -31,8 +32,8 @@ impl TopicDigest {
 }
 
 impl NewestValues {
-    pub(crate) const fn max_topics(&self) -> u64 {
-        self.budget.retained_topics() / TOPIC_BYTES
+    pub(crate) fn max_topics(&self) -> u64 {
+        (self.budget.retained_topics() / TOPIC_BYTES).max(1)
     }
 
     /// The time of a topic, which the caller sets.
@@ -51,30 +52,23 @@ impl NewestValues {
         self.forgotten = self.forgotten.max(time);
     }
 
-    /// Whether the topic has a newer value than `message`. If the topic may have been forgotten, the
-    /// answer is yes for a redriven message. Any other message is most likely the newest value.
-    ///
-    /// A time after `now` is from a replica whose clock was wrong, and does not count.
-    pub(crate) fn has_newer(
-        &self,
-        topic: TopicDigest,
-        message: &StoredMessage,
-        now: Timestamp,
-    ) -> bool {
-        let newest = self.times.get(&topic).copied();
-        let newest = newest.or(message.cause.map(|_| self.forgotten));
-        newest.is_some_and(|newest| message.received < newest && newest <= now)
+    /// The time of a topic, unless it is forgotten.
+    pub(crate) fn get(&self, topic: TopicDigest) -> Option<Timestamp> {
+        self.times.get(&topic).copied()
+    }
+
+    /// Whether a value that was received after `received` may be forgotten.
+    pub(crate) fn may_lack_newer(&self, received: Timestamp) -> bool {
+        received < self.forgotten
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use bridge_core::{Message, MessageId, Name};
-
     use super::*;
 
     #[test]
-    fn i34_the_oldest_topics_are_forgotten_and_a_redrive_does_not_replace_their_values() {
+    fn i34_the_oldest_topics_are_forgotten() {
         let mut newest = NewestValues {
             budget: MemoryBudget::new(0),
             ..NewestValues::default()
@@ -84,15 +78,9 @@ mod tests {
             *newest.time_of(TopicDigest(number)) = at(number);
             assert!(newest.times.len() as u64 <= newest.max_topics());
         }
-        let queued = StoredMessage {
-            id: MessageId::new(at(5), [0; 10]),
-            cause: None,
-            session: Name::parse("s").unwrap(),
-            received: at(5),
-            message: Message::new(Topic::parse("t").unwrap(), "x"),
-        };
-        let redriven = queued.clone().redriven(queued.id);
-        let has_newer = |number, message| newest.has_newer(TopicDigest(number), message, at(last));
-        assert!(has_newer(last, &queued) && has_newer(10, &redriven) && !has_newer(10, &queued));
+        for number in 10..=last {
+            let is_known = newest.get(TopicDigest(number)).is_some();
+            assert_ne!(is_known, newest.may_lack_newer(at(number - 1)));
+        }
     }
 }

@@ -1010,6 +1010,30 @@ impl QueueDatabase for PostgresDatabase {
         }))
     }
 
+    fn retained_at<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+        binding: &'a BindingKey,
+        topic: &'a bridge_core::Topic,
+    ) -> BoxFuture<'a, Result<Option<bridge_core::Timestamp>, StoreError>> {
+        Box::pin(self.query(async move |connection: Arc<Connection>| {
+            let (binding, topic) = (binding.to_string(), topic.as_str());
+            let rows = connection
+                .query_typed(
+                    "SELECT received FROM bridge_retained \
+                      WHERE bridge = $1 AND binding = $2 AND digest = md5($3)::uuid",
+                    &[
+                        (&owner.bridge, Type::TEXT),
+                        (&binding, Type::TEXT),
+                        (&topic, Type::TEXT),
+                    ],
+                )
+                .await?;
+            let received = rows.first().map(|row| row.try_get(0)).transpose()?;
+            Ok(received.map(message::timestamp))
+        }))
+    }
+
     fn retained<'a>(
         &'a self,
         owner: &'a QueueOwner,

@@ -132,6 +132,8 @@ enum RequestOutcome {
 #[derive(Debug, Default)]
 pub(crate) struct QueueState {
     slots: HashMap<BindingKey, BindingState>,
+    /// The number of queued and deferred messages of all bindings. Dead letters are not in memory.
+    pub(crate) indexed_entries: u64,
     blocks: BTreeMap<u64, BlockState>,
     active_block: Option<ActiveBlock>,
     /// The `since` for the next query of retained messages: see [`RetainedUpdates::next`].
@@ -207,6 +209,7 @@ impl QueueState {
                 continue;
             };
             any = true;
+            self.indexed_entries -= 1;
             if row.kept {
                 slot.settled_kept.push(number);
             } else {
@@ -253,12 +256,6 @@ impl QueueState {
                 *newest = received;
             }
         }
-    }
-
-    /// The number of queued and deferred messages of all bindings. Dead letters are not in memory.
-    pub(crate) fn indexed_entries(&self) -> u64 {
-        let entries = |slot: &BindingState| slot.queue.rows.len() + slot.deferred.rows.len();
-        self.slots.values().map(entries).sum::<usize>() as u64
     }
 
     pub(crate) fn has_dead_letters(&self, binding: &BindingKey) -> bool {
@@ -633,7 +630,7 @@ impl QueueState {
             size,
             kept: false,
         };
-        slot.queue.insert(redriven.number, row);
+        self.indexed_entries += slot.queue.insert(redriven.number, row);
         count_added(&mut self.blocks, redriven.number);
         MoveResult::Done {
             seq: Seq::new(redriven.number),
@@ -656,13 +653,15 @@ impl QueueState {
             count_removed(&mut self.blocks, entry.number);
         }
         let row = EntryMetadata { kept: true, ..row };
-        match &entry.to {
+        self.indexed_entries -= 1;
+        self.indexed_entries += match &entry.to {
             Placement::Queue if in_queue => slot.queue.insert(entry.number, row),
             Placement::Queue | Placement::Deferred(_) => slot.deferred.insert(entry.number, row),
             Placement::DeadLetter(info) => {
                 slot.dead_letters(u64::from(row.size) + info.size(), true);
+                0
             }
-        }
+        };
     }
 
     fn insert(&mut self, put: &PendingPut, number: u64) {
@@ -674,18 +673,19 @@ impl QueueState {
         };
         for PutTarget { binding, placement } in &put.to {
             let slot = self.slots.entry(binding.clone()).or_default();
-            match placement {
+            self.indexed_entries += match placement {
                 Placement::Queue => {
-                    slot.queue.insert(number, row);
                     count_added(&mut self.blocks, number);
+                    slot.queue.insert(number, row)
                 }
                 Placement::Deferred(_) => slot
                     .deferred
                     .insert(number, EntryMetadata { kept: true, ..row }),
                 Placement::DeadLetter(info) => {
                     slot.dead_letters(u64::from(size) + info.size(), true);
+                    0
                 }
-            }
+            };
         }
     }
 

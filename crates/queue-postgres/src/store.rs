@@ -340,6 +340,11 @@ impl SharedStore {
 }
 
 impl StoreShared {
+    /// A time in the future is from a replica whose clock was wrong, and does not count.
+    fn is_newer(&self, newest: Option<Timestamp>, received: Timestamp) -> bool {
+        newest.is_some_and(|newest| received < newest && newest <= self.clock.wall())
+    }
+
     fn submit<T: Send + 'static>(
         &self,
         make: impl FnOnce(oneshot::Sender<Result<T, StoreError>>, &mut QueueState),
@@ -616,7 +621,7 @@ impl Store for SharedStore {
     }
 
     fn indexed_entries(&self) -> u64 {
-        self.shared.state().indexed_entries()
+        self.shared.state().indexed_entries
     }
 
     fn bindings(&self) -> Vec<BindingKey> {
@@ -655,9 +660,34 @@ impl Store for SharedStore {
     }
 
     fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
-        let now = self.shared.clock.wall();
         let topic = TopicDigest::of(binding, topic);
-        self.shared.state().newest.has_newer(topic, message, now)
+        let newest = self.shared.state().newest.get(topic);
+        self.shared.is_newer(newest, message.received)
+    }
+
+    fn look_up_newer(
+        &self,
+        binding: &BindingKey,
+        topic: &Topic,
+        message: &StoredMessage,
+    ) -> Option<StoreFuture<bool>> {
+        let received = message.received;
+        if !self.shared.state().newest.may_lack_newer(received) {
+            return None;
+        }
+        let (shared, binding, topic) = (self.shared.clone(), binding.clone(), topic.clone());
+        Some(self.run(async move {
+            let owner = shared.owner();
+            match shared.database.retained_at(&owner, &binding, &topic).await {
+                Ok(newest) => Ok(shared.is_newer(newest, received)),
+                Err(failure) => {
+                    shared.record_failure(&failure);
+                    // The binding asks again at once.
+                    tokio::time::sleep(RETRY_DELAY).await;
+                    Err(failure)
+                }
+            }
+        }))
     }
 
     fn flush(&self) -> StoreFuture<()> {

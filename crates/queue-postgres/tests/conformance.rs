@@ -224,11 +224,41 @@ fn i07_what_has_left_the_queue_does_not_come_back() {
         info,
     };
     block_on(test.store().apply(letter)).unwrap();
+    let waiting = test.store().usage(&binding);
+    assert_eq!(
+        test.store().indexed_entries(),
+        waiting.queue.entries + waiting.deferred.entries
+    );
     test.store().settle(&binding, &seqs);
+    assert_eq!(test.store().indexed_entries(), 0);
     block_on(test.store().flush()).unwrap();
     test.reopen();
     let usage = test.store().usage(&binding);
     assert_eq!((usage.queue.entries, usage.dead_letters.entries), (0, 1));
+}
+
+#[test]
+fn i08_the_database_is_asked_for_a_retained_topic_that_the_store_has_forgotten() {
+    let runtime = Runtime::new().unwrap();
+    let server = runtime.block_on(Postgres::start());
+    let test = UnderTest::new(&server, &runtime);
+    let store = test.store.as_ref().unwrap();
+    store.limit_memory(bridge_core::MemoryBudget::default().with_cache_limit(16_000));
+    let (binding, at): (BindingKey, _) = ("route/a".parse().unwrap(), Timestamp::from_millis);
+    let topic = |number| Topic::parse(&format!("t/{number}")).unwrap();
+    for number in 10..30 {
+        let noted = store.retained(&binding, &topic(number), at(number));
+        block_on(noted.unwrap()).unwrap();
+    }
+    let look_up = |number, received| {
+        let (topic, message) = (topic(number), stored(&topic(number), at(received)));
+        assert!(!store.has_newer(&binding, &topic, &message));
+        let lookup = store.look_up_newer(&binding, &topic, &message);
+        lookup.map(|has_newer| block_on(has_newer).unwrap())
+    };
+    assert_eq!(look_up(10, 9), Some(true));
+    assert_eq!([look_up(10, 11), look_up(0, 9)], [Some(false); 2]);
+    assert_eq!(look_up(10, 29), None);
 }
 
 #[test]
@@ -251,6 +281,7 @@ fn i08_who_adopts_a_queue_knows_which_retained_messages_are_old() {
     let store = third.store.as_ref().unwrap();
     let adopted = runtime.block_on(store.adopt(&gone.owner.name)).unwrap();
     assert_eq!((adopted, store.usage(&binding).queue.entries), (1, 1));
+    assert_eq!(store.indexed_entries(), 1);
     assert!(store.has_newer(&binding, &topic, &stored(&topic, old)));
     assert!(!store.has_newer(&binding, &topic, &stored(&topic, new)));
 }

@@ -139,6 +139,7 @@ impl Lane {
             time,
             lifecycle: LaneLifecycle::default(),
             link: LinkTracker::new(),
+            memory: LaneMemory::new(&config.memory, session.memory()),
             session,
             entries: LaneEntries::default(),
             scheduler: Scheduler::default(),
@@ -148,7 +149,6 @@ impl Lane {
             prefetcher: Prefetcher::new(usage),
             writer: StoreWriter::default(),
             reporter: Reporter::new(config.clone()),
-            memory: LaneMemory::new(&config.memory),
             effects: VecDeque::new(),
             config,
         }
@@ -167,6 +167,7 @@ impl Lane {
     pub(crate) fn next(&mut self, offers: bool, usage: UsageFn<'_>) -> Option<LaneEffect> {
         if self.effects.is_empty() {
             self.memory.forget_wanted();
+            self.review_excess(usage);
             self.leave_held_messages();
             self.offer_next(offers);
         }
@@ -308,6 +309,7 @@ impl Lane {
         usage: &StoreUsage,
     ) {
         (self.scheduler, self.deferrals, self.window, self.head) = Default::default();
+        self.memory = LaneMemory::new(&config.memory, session.memory());
         (self.link, self.session) = (LinkTracker::new(), session);
         self.prefetcher = Prefetcher::new(usage);
         self.lifecycle.set_restarting(false);

@@ -53,7 +53,7 @@ pub use covered_outage::{ArrivalRate, covered_outage};
 pub use intake::handover::{Handover, HandoverPlan, TopicSet};
 pub use intake::subscriptions_of;
 pub use memory::IndexLimits;
-pub use queues::{QueueNames, merge_pages};
+pub use queues::{QueueNames, any_is_newer, merge_pages};
 pub use response_topic::ResponseTopic;
 pub use runtime::{
     Annotate, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport,

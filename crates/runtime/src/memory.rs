@@ -3,6 +3,8 @@
 //!
 //! Sources get equal shares. That would not work for bindings: there may be a thousand, of which one
 //! is busy. So each binding has a guaranteed share, and borrows from a [pool](MemoryPool) beyond it.
+//! Nobody waits for the pool, because a destination that hangs may not give its part back. A binding
+//! that has no room for its next message takes an [overdraft](Overdraft).
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,8 +16,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub(crate) const ENTRY_OVERHEAD: u64 = 1_024;
 /// The size of a message is known only after it is read, so each read may exceed the budget by one.
 const MAX_READS: usize = 3;
-/// A permit of a pool is this many bytes.
-const PERMIT_BYTES: u64 = 1_024;
+/// The bytes of all overdrafts together, and the most that one of them counts.
+const ALL_OVERDRAFTS: usize = 12 << 20;
+const LARGEST_OVERDRAFT: u32 = 4 << 20;
+/// The most bytes that one source may have in reserve.
+const MAX_SOURCE_RESERVE: u64 = 80 << 20;
 
 /// The memory of all sources and bindings of a runtime.
 #[derive(Debug)]
@@ -27,6 +32,8 @@ pub(crate) struct RuntimeMemory {
     pub(crate) keys: Arc<MemoryPool>,
     /// One permit for each read from the store, until its binding has counted the result.
     pub(crate) reads: Arc<Semaphore>,
+    /// One permit for each byte.
+    overdrafts: Arc<Semaphore>,
     /// The bytes for the unsettled messages of each source.
     unsettled: AtomicU64,
     bindings: AtomicU64,
@@ -38,15 +45,33 @@ pub(crate) struct MemoryPool {
     bytes: u64,
     /// The part of each binding.
     guaranteed: AtomicU64,
-    /// The other three quarters. Bindings that wait for them are served in their order.
-    common: Arc<Semaphore>,
+    /// What is left of the other three quarters.
+    free: AtomicU64,
+}
+
+/// What all bindings to one destination session have. They hang together, so they are limited together.
+#[derive(Debug)]
+pub(crate) struct SessionMemory {
+    /// The bytes that they have borrowed for messages.
+    pub(crate) borrowed: Arc<AtomicU64>,
+    /// They take turns with the overdraft.
+    turn: Arc<Semaphore>,
 }
 
 /// What one binding has of a pool. All values are bytes.
 #[derive(Debug)]
 pub(crate) struct PoolShare {
     pool: Arc<MemoryPool>,
-    borrowed: Option<OwnedSemaphorePermit>,
+    borrowed: u64,
+    /// The same for the group of the binding.
+    group: Arc<AtomicU64>,
+}
+
+/// The right to have one message in memory, however large it is and whatever the pool has left.
+#[derive(Debug)]
+pub(crate) struct Overdraft {
+    turn: Option<OwnedSemaphorePermit>,
+    bytes: OwnedSemaphorePermit,
 }
 
 /// How many messages may wait in the store, because each one has an entry in its index.
@@ -70,6 +95,7 @@ impl RuntimeMemory {
             buffers: MemoryPool::new(budget.bindings()),
             keys: MemoryPool::new(budget.waiting_topics()),
             reads: Arc::new(Semaphore::new(MAX_READS)),
+            overdrafts: Arc::new(Semaphore::new(ALL_OVERDRAFTS)),
             unsettled: AtomicU64::new(budget.sources()),
             bindings: AtomicU64::new(1),
         })
@@ -77,10 +103,12 @@ impl RuntimeMemory {
 
     /// Gives these sources equal shares: a third for the inbox, and the rest for unsettled messages.
     pub(crate) fn set_sources(&self, sources: &[&Arc<dyn Source>]) {
-        let inbox = self.budget.sources() / 3 / sources.len().max(1) as u64;
+        let count = sources.len().max(1) as u64;
+        let inbox = self.budget.sources() / 3 / count;
+        let reserve = (self.budget.source_reserve() / count).min(MAX_SOURCE_RESERVE);
         self.unsettled.store(2 * inbox, Ordering::Relaxed);
         for source in sources {
-            source.limit_memory(inbox);
+            source.limit_memory(inbox, reserve);
         }
     }
 
@@ -100,16 +128,32 @@ impl RuntimeMemory {
     pub(crate) fn index(&self) -> IndexLimits {
         IndexLimits::new(self.budget, self.bindings.load(Ordering::Relaxed))
     }
+
+    /// Waits for an overdraft of `bytes`. Each session has one at a time, so a destination that hangs
+    /// leaves the others theirs.
+    pub(crate) fn overdraft(
+        &self,
+        session: &SessionMemory,
+        bytes: u64,
+    ) -> BoxFuture<'static, Option<Overdraft>> {
+        let (turn, all) = (session.turn.clone(), self.overdrafts.clone());
+        let bytes = u32::try_from(bytes).map_or(LARGEST_OVERDRAFT, |it| it.min(LARGEST_OVERDRAFT));
+        Box::pin(async move {
+            let turn = Some(turn.acquire_owned().await.ok()?);
+            let bytes = all.acquire_many_owned(bytes).await.ok()?;
+            Some(Overdraft { turn, bytes })
+        })
+    }
 }
 
 // === impl MemoryPool ===
 
 impl MemoryPool {
-    pub(crate) fn new(bytes: u64) -> Arc<Self> {
+    fn new(bytes: u64) -> Arc<Self> {
         Arc::new(Self {
             bytes,
             guaranteed: AtomicU64::new(bytes / 4),
-            common: Arc::new(Semaphore::new(permits(bytes / 4 * 3) as usize)),
+            free: AtomicU64::new(bytes / 4 * 3),
         })
     }
 
@@ -117,24 +161,30 @@ impl MemoryPool {
         self.guaranteed.load(Ordering::Relaxed)
     }
 
-    /// Waits until `bytes` can be borrowed. The result is for [`PoolShare::add`].
-    pub(crate) fn borrow(&self, bytes: u64) -> BoxFuture<'static, Option<OwnedSemaphorePermit>> {
-        let acquired = self.common.clone().acquire_many_owned(permits(bytes));
-        Box::pin(async { acquired.await.ok() })
+    fn free(&self) -> u64 {
+        self.free.load(Ordering::Relaxed)
     }
 }
 
-fn permits(bytes: u64) -> u32 {
-    u32::try_from(bytes.div_ceil(PERMIT_BYTES)).unwrap_or(u32::MAX)
+// === impl SessionMemory ===
+
+impl Default for SessionMemory {
+    fn default() -> Self {
+        Self {
+            borrowed: Arc::default(),
+            turn: Arc::new(Semaphore::new(1)),
+        }
+    }
 }
 
 // === impl PoolShare ===
 
 impl PoolShare {
-    pub(crate) fn new(pool: &Arc<MemoryPool>) -> Self {
+    pub(crate) fn new(pool: &Arc<MemoryPool>, group: Arc<AtomicU64>) -> Self {
         Self {
             pool: pool.clone(),
-            borrowed: None,
+            borrowed: 0,
+            group,
         }
     }
 
@@ -144,63 +194,64 @@ impl PoolShare {
 
     /// What the binding would have if it borrowed all that is free.
     pub(crate) fn available(&self) -> u64 {
-        self.guaranteed() + self.unused_by_others()
+        self.guaranteed() + self.borrowed + self.pool.free()
     }
 
-    /// What the binding would have if it borrowed half of what the others leave. If all busy bindings
-    /// stay below this, they get equal parts, and one such part stays free for the next binding.
+    /// What the binding would have if it borrowed half of what the other bindings leave. If all busy
+    /// bindings stay below this, they get equal parts, and one such part stays free for the next
+    /// binding. In the same way, a group gets at most two thirds of what the other groups leave.
     pub(crate) fn fair(&self) -> u64 {
-        self.guaranteed() + self.unused_by_others() / 2
-    }
-
-    /// [`Self::fair`] while no other binding borrows.
-    pub(crate) fn largest_fair(&self) -> u64 {
-        self.guaranteed() + self.pool.bytes / 8 * 3
-    }
-
-    /// How much the binding has to borrow in order to have `bytes`.
-    pub(crate) fn missing(&self, bytes: u64) -> u64 {
-        bytes.saturating_sub(self.guaranteed() + self.borrowed())
+        let (free, group) = (self.pool.free(), self.group.load(Ordering::Relaxed));
+        let in_group = ((group + free) / 3 * 2 + self.borrowed).saturating_sub(group);
+        self.guaranteed() + self.borrowed.midpoint(free).min(in_group)
     }
 
     /// Borrows what is missing of `bytes`. Returns whether the binding has them now.
     pub(crate) fn reserve(&mut self, bytes: u64) -> bool {
-        let missing = self.missing(bytes);
+        let missing = bytes.saturating_sub(self.guaranteed() + self.borrowed);
         if missing == 0 {
             return true;
         }
-        let permit = (self.pool.common.clone()).try_acquire_many_owned(permits(missing));
-        permit.map(|permit| self.add(permit)).is_ok()
-    }
-
-    pub(crate) fn add(&mut self, permit: OwnedSemaphorePermit) {
-        match &mut self.borrowed {
-            Some(borrowed) => borrowed.merge(permit),
-            None => self.borrowed = Some(permit),
+        let take = |free: u64| free.checked_sub(missing);
+        let taken = (self.pool.free).fetch_update(Ordering::Relaxed, Ordering::Relaxed, take);
+        if taken.is_ok() {
+            self.borrowed += missing;
+            self.group.fetch_add(missing, Ordering::Relaxed);
         }
+        taken.is_ok()
     }
 
     /// The binding uses `bytes`. Gives the rest back, or borrows as much of it as is free.
     pub(crate) fn set_used(&mut self, bytes: u64) {
-        let needed = permits(bytes.saturating_sub(self.guaranteed())) as usize;
-        match &mut self.borrowed {
-            Some(borrowed) if borrowed.num_permits() > needed => {
-                drop(borrowed.split(borrowed.num_permits() - needed));
-            }
-            _ if needed > 0 => {
-                self.reserve(bytes.min(self.available()));
-            }
-            _ => {}
+        let needed = bytes.saturating_sub(self.guaranteed());
+        if needed < self.borrowed {
+            let surplus = self.borrowed - needed;
+            self.borrowed = needed;
+            self.group.fetch_sub(surplus, Ordering::Relaxed);
+            self.pool.free.fetch_add(surplus, Ordering::Relaxed);
+        } else if needed > self.borrowed {
+            self.reserve(bytes.min(self.available()));
         }
     }
+}
 
-    fn borrowed(&self) -> u64 {
-        let borrowed = self.borrowed.as_ref();
-        borrowed.map_or(0, OwnedSemaphorePermit::num_permits) as u64 * PERMIT_BYTES
+impl Drop for PoolShare {
+    fn drop(&mut self) {
+        self.set_used(0);
+    }
+}
+
+// === impl Overdraft ===
+
+impl Overdraft {
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes.num_permits() as u64
     }
 
-    fn unused_by_others(&self) -> u64 {
-        self.borrowed() + self.pool.common.available_permits() as u64 * PERMIT_BYTES
+    /// The message stays in memory, but not because of its destination. So another binding of the
+    /// session may take an overdraft.
+    pub(crate) fn end_turn(&mut self) {
+        self.turn = None;
     }
 }
 
@@ -264,20 +315,36 @@ mod tests {
     const MIB: u64 = 1 << 20;
 
     #[test]
-    fn i34_a_binding_keeps_its_guarantee_and_one_that_waits_is_served_first() {
+    fn i34_a_hundred_bindings_of_one_session_leave_a_third_of_the_pool() {
         let memory = RuntimeMemory::new(MemoryBudget::new(128 * MIB));
-        memory.set_bindings(5);
-        let [mut busy, mut other] = [(); 2].map(|()| PoolShare::new(&memory.buffers));
-        assert!(busy.reserve(16 * MIB) && !busy.reserve(17 * MIB));
-        assert!(other.reserve(MIB) && !other.reserve(MIB + 1));
-        let mut waits = memory.buffers.borrow(other.missing(5 * MIB));
-        assert!((&mut waits).now_or_never().is_none());
-        busy.set_used(12 * MIB);
-        assert!(!busy.reserve(13 * MIB), "it has taken the memory back");
-        other.add(waits.now_or_never().flatten().unwrap());
-        assert_eq!(other.missing(5 * MIB), 0);
-        drop(busy);
-        assert_eq!(other.available(), 16 * MIB);
+        memory.set_bindings(101);
+        let session = SessionMemory::default();
+        let mut hanging =
+            [(); 100].map(|()| PoolShare::new(&memory.buffers, session.borrowed.clone()));
+        for binding in &mut hanging {
+            assert!(binding.reserve(binding.fair()));
+        }
+        let mut healthy = PoolShare::new(&memory.buffers, Arc::default());
+        assert!(healthy.reserve(5 * MIB) && !healthy.reserve(6 * MIB));
+        drop(hanging);
+        assert_eq!(healthy.available(), healthy.guaranteed() + 15 * MIB);
+    }
+
+    #[test]
+    fn i34_bindings_that_wait_for_an_overdraft_do_not_delay_those_of_another_session() {
+        let memory = RuntimeMemory::new(MemoryBudget::new(128 * MIB));
+        let [hanging, healthy] = [(); 2].map(|()| SessionMemory::default());
+        let mut all = [(); 10].map(|()| memory.overdraft(&hanging, 100 * MIB));
+        let mut taken: Vec<_> = all.iter_mut().filter_map(|it| it.now_or_never()).collect();
+        assert_eq!(taken.len(), 1);
+        assert!(
+            memory
+                .overdraft(&healthy, 100 * MIB)
+                .now_or_never()
+                .is_some()
+        );
+        taken.clear();
+        assert!((&mut all[2]).now_or_never().is_none() && (&mut all[1]).now_or_never().is_some());
     }
 
     #[test]

@@ -88,6 +88,20 @@ impl QueueNames {
         names.map_or(slice::from_ref(key), Vec::as_slice)
     }
 
+    /// The bindings that have taken topics from `binding` after `message` may have arrived. They cannot
+    /// wait for a queue that is adopted later.
+    fn successors<'a>(
+        &'a self,
+        binding: &'a BindingKey,
+        message: &'a StoredMessage,
+    ) -> impl Iterator<Item = &'a BindingKey> {
+        let is_ours = move |(other, changes): &(BindingKey, RangeInclusive<Timestamp>)| {
+            other == self.present(binding) && message.received < changes.end().after(CHANGE_TIME)
+        };
+        let all = self.predecessors.iter();
+        all.filter_map(move |(key, all)| all.iter().any(is_ours).then_some(key))
+    }
+
     /// Whether `later` has taken topics from `earlier`, or from a binding that has.
     fn succeeds(&self, later: &BindingKey, earlier: &BindingKey) -> bool {
         let (mut open, mut seen) = (vec![later], BTreeSet::new());
@@ -341,13 +355,19 @@ impl Store for BindingQueues {
         let late = may_be_late.then(|| message.clone().redriven(message.id));
         let message = late.as_ref().unwrap_or(message);
         let has_newer = |key| self.any(key, |name| self.store.has_newer(name, topic, message));
-        // A binding that has taken the topic cannot wait for a queue that is adopted later.
-        let is_ours = |(other, changes): &(BindingKey, RangeInclusive<Timestamp>)| {
-            let changed = changes.end();
-            other == names.present(binding) && message.received < changed.after(CHANGE_TIME)
-        };
-        let mut successors = names.predecessors.iter();
-        has_newer(binding) || successors.any(|(key, all)| all.iter().any(is_ours) && has_newer(key))
+        has_newer(binding) || names.successors(binding, message).any(has_newer)
+    }
+
+    fn look_up_newer(
+        &self,
+        binding: &BindingKey,
+        topic: &Topic,
+        message: &StoredMessage,
+    ) -> Option<StoreFuture<bool>> {
+        let names = self.names.current();
+        let keys = names.successors(binding, message).chain([binding]);
+        let all = keys.flat_map(|key| names.of(key));
+        any_is_newer(all.filter_map(|name| self.store.look_up_newer(name, topic, message)))
     }
 
     fn flush(&self) -> StoreFuture<()> {
@@ -361,4 +381,11 @@ const fn binding_of(change: &mut Move) -> &mut BindingKey {
     | Move::Redrive { binding, .. }
     | Move::Delete { binding, .. }) = change;
     binding
+}
+
+/// Combines several results of [`Store::look_up_newer`].
+pub fn any_is_newer(lookups: impl Iterator<Item = StoreFuture<bool>>) -> Option<StoreFuture<bool>> {
+    let lookups: Vec<_> = lookups.collect();
+    let any = |lookups| async { Ok(try_join_all(lookups).await?.contains(&true)) };
+    (!lookups.is_empty()).then(|| Box::pin(any(lookups)) as _)
 }

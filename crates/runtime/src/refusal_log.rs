@@ -34,21 +34,25 @@ pub(crate) struct RefusalLog {
     /// When the current minute began, and how many topics the log has named in it.
     minute: (Duration, u32),
     suppressed: u64,
+    max_recent: usize,
 }
 
 impl RefusalLog {
+    /// A log that uses at most `memory` bytes.
+    pub(crate) fn new(memory: u64) -> Self {
+        let fitting = usize::try_from(memory / TOPIC_BYTES).unwrap_or(usize::MAX);
+        Self {
+            max_recent: fitting.min(MIN_REMEMBERED_TOPICS),
+            ..Self::default()
+        }
+    }
+
     /// Stores a refusal. Returns `Some` if the log should name it, with the number of refusals that
-    /// the log has not named since the last one that it named. `memory` is in bytes.
-    pub(crate) fn refused(
-        &mut self,
-        topic: &Topic,
-        reason: Reason,
-        now: Duration,
-        memory: u64,
-    ) -> Option<u64> {
+    /// the log has not named since the last one that it named.
+    pub(crate) fn refused(&mut self, topic: &Topic, reason: Reason, now: Duration) -> Option<u64> {
         let topic = self.hasher.hash_one(topic);
         let is_known = self.recent.contains_key(&topic) || self.older.contains_key(&topic);
-        let known = is_known.then(|| self.refusals_of(topic, memory));
+        let known = is_known.then(|| self.refusals_of(topic));
         if let Some((_, at)) = known
             .into_iter()
             .flatten()
@@ -67,7 +71,7 @@ impl RefusalLog {
             return None;
         }
         *named += 1;
-        self.refusals_of(topic, memory).push((reason, now));
+        self.refusals_of(topic).push((reason, now));
         Some(std::mem::take(&mut self.suppressed))
     }
 
@@ -87,10 +91,9 @@ impl RefusalLog {
         }
     }
 
-    fn refusals_of(&mut self, topic: u64, memory: u64) -> &mut TopicRefusals {
+    fn refusals_of(&mut self, topic: u64) -> &mut TopicRefusals {
         if !self.recent.contains_key(&topic) {
-            let count = self.recent.len();
-            if count >= MIN_REMEMBERED_TOPICS || count as u64 * TOPIC_BYTES >= memory {
+            if self.recent.len() >= self.max_recent {
                 self.older = std::mem::take(&mut self.recent);
             }
             let known = self.older.remove(&topic).unwrap_or_default();
@@ -114,57 +117,38 @@ mod tests {
 
     #[test]
     fn i26_a_topic_is_named_once_per_reason() {
-        let (mut announced, now) = (RefusalLog::default(), Duration::ZERO);
-        assert_eq!(announced.refused(&topic(0), DENIED, now, u64::MAX), Some(0));
-        assert_eq!(announced.refused(&topic(0), DENIED, now, u64::MAX), None);
-        assert_eq!(
-            announced.refused(&topic(0), Reason::Expired, now, u64::MAX),
-            Some(0)
-        );
+        let (mut announced, now) = (RefusalLog::new(u64::MAX), Duration::ZERO);
+        assert_eq!(announced.refused(&topic(0), DENIED, now), Some(0));
+        assert_eq!(announced.refused(&topic(0), DENIED, now), None);
+        assert_eq!(announced.refused(&topic(0), Reason::Expired, now), Some(0));
     }
 
     #[test]
     fn case_60_a_refusal_that_returns_is_named_again() {
-        let mut announced = RefusalLog::default();
+        let mut announced = RefusalLog::new(u64::MAX);
         let second = Duration::from_secs;
-        assert_eq!(
-            announced.refused(&topic(0), DENIED, second(0), u64::MAX),
-            Some(0)
-        );
-        assert_eq!(
-            announced.refused(&topic(0), DENIED, second(50), u64::MAX),
-            None
-        );
+        assert_eq!(announced.refused(&topic(0), DENIED, second(0)), Some(0));
+        assert_eq!(announced.refused(&topic(0), DENIED, second(50)), None);
         announced.accepted(&topic(0), second(51));
-        assert_eq!(
-            announced.refused(&topic(0), DENIED, second(52), u64::MAX),
-            None
-        );
+        assert_eq!(announced.refused(&topic(0), DENIED, second(52)), None);
         announced.accepted(&topic(0), second(62));
-        assert_eq!(
-            announced.refused(&topic(0), DENIED, second(63), u64::MAX),
-            Some(0)
-        );
+        assert_eq!(announced.refused(&topic(0), DENIED, second(63)), Some(0));
     }
 
     #[test]
     fn case_60_no_number_of_topics_silences_the_log_for_good() {
-        let mut announced = RefusalLog::default();
+        let mut announced = RefusalLog::new(u64::MAX);
         let mut named = 0;
         for minute in 0..10 {
             let now = Duration::from_secs(60 * minute);
             for n in 0..3 * MIN_REMEMBERED_TOPICS {
-                named += u32::from(
-                    announced
-                        .refused(&topic(n), DENIED, now, u64::MAX)
-                        .is_some(),
-                );
+                named += u32::from(announced.refused(&topic(n), DENIED, now).is_some());
             }
         }
         assert_eq!(named, 10 * MAX_LOGGED_PER_MINUTE);
         assert!(announced.recent.len() + announced.older.len() <= 2 * MIN_REMEMBERED_TOPICS);
         let later = Duration::from_secs(600);
-        let unnamed = announced.refused(&topic(usize::MAX), DENIED, later, u64::MAX);
+        let unnamed = announced.refused(&topic(usize::MAX), DENIED, later);
         assert!(unnamed.is_some_and(|unnamed| unnamed > 0));
     }
 }

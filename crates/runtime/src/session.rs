@@ -15,6 +15,7 @@ use tokio::sync::Notify;
 use tokio_util::task::TaskTracker;
 
 use crate::binding::SinkHandle;
+use crate::memory::SessionMemory;
 use crate::poison::PoisonDetector;
 
 /// A binding waits this long for the answers to other messages. Then its probe is sent beside them,
@@ -27,6 +28,7 @@ pub(crate) struct SinkSession {
     state: Mutex<SinkSessionState>,
     /// Counts the bindings that publish to the session, now or after a reload.
     users: TaskTracker,
+    memory: SessionMemory,
 }
 
 #[derive(Debug, Default)]
@@ -100,6 +102,10 @@ impl SessionShare {
     /// Another share of the same session.
     pub(crate) fn join(&self, wake: Arc<Notify>) -> Self {
         self.session.join(wake)
+    }
+
+    pub(crate) fn memory(&self) -> &SessionMemory {
+        &self.session.memory
     }
 
     /// Reserves a place for one message. Returns `None` if this binding may not send now; it is

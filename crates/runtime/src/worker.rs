@@ -18,6 +18,7 @@ use bridge_core::{
     AdmissionError, AnswerFuture, BoxFuture, LinkState, Move, MoveResult, Outgoing, ReadLimit, Seq,
     Sink, Store as _, StoreError, StoreFuture, StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
+use bridge_trail::Trail;
 use futures_util::future::{FutureExt, Shared};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::OwnedSemaphorePermit;
@@ -28,6 +29,7 @@ use tokio_util::sync::CancellationToken;
 use self::in_flight::InFlight;
 use crate::binding::RunningBinding;
 use crate::lane::{DeferralId, EntryHandle, Lane, LaneEffect};
+use crate::memory::Overdraft;
 use crate::settlement::SettlementToken;
 
 /// How often a binding checks whether it still has to wait for the older messages of another one.
@@ -47,8 +49,8 @@ struct BindingWorker<'a> {
     admission: Option<Admission<'a>>,
     in_flight: InFlight<EntryHandle>,
     store: &'a mut StoreRequests,
-    /// The bytes that the lane waits for, and its place in the queue of the pool.
-    borrowing: Option<(u64, BoxFuture<'static, Option<OwnedSemaphorePermit>>)>,
+    /// The place of the lane among those that wait for an overdraft.
+    overdraft: Option<BoxFuture<'static, Option<Overdraft>>>,
     /// Results that the lane does not know yet.
     completed: Vec<Completion>,
 }
@@ -73,7 +75,7 @@ enum Completion {
         Result<Vec<StoredEntry>, StoreError>,
         Option<OwnedSemaphorePermit>,
     ),
-    Memory(OwnedSemaphorePermit),
+    Memory(Overdraft),
     /// No older value can replace a retained message any more. Without a token, the store has
     /// failed: the source sends the message again.
     Retained(Option<SettlementToken>),
@@ -100,7 +102,7 @@ pub(crate) async fn run(binding: Arc<RunningBinding>, stopping: CancellationToke
             admission: None,
             in_flight: InFlight::new(),
             store: &mut store,
-            borrowing: None,
+            overdraft: None,
             completed: Vec::new(),
         };
         worker.serve(&stopping).await;
@@ -166,11 +168,11 @@ impl BindingWorker<'_> {
         while let Poll::Ready(Some(completion)) = self.store.others.poll_next_unpin(cx) {
             self.completed.push(completion);
         }
-        if let Some((_, borrowing)) = &mut self.borrowing
-            && let Poll::Ready(permit) = borrowing.poll_unpin(cx)
+        if let Some(waiting) = &mut self.overdraft
+            && let Poll::Ready(overdraft) = waiting.poll_unpin(cx)
         {
-            self.completed.extend(permit.map(Completion::Memory));
-            self.borrowing = None;
+            self.completed.extend(overdraft.map(Completion::Memory));
+            self.overdraft = None;
         }
         if let Some((handle, admission)) = &mut self.admission
             && let Poll::Ready(result) = admission.poll_unpin(cx)
@@ -204,7 +206,7 @@ impl BindingWorker<'_> {
                 Completion::Store(handle, result) => lane.stored(handle, &result, usage),
                 Completion::Defer(id, result) => lane.deferral_saved(&id, &result),
                 Completion::Read(page, _permit) => lane.read(page),
-                Completion::Memory(permit) => lane.add_memory(permit),
+                Completion::Memory(overdraft) => lane.add_overdraft(overdraft),
                 Completion::Retained(token) => {
                     lane.flush_ended();
                     token.into_iter().for_each(SettlementToken::settled);
@@ -216,6 +218,7 @@ impl BindingWorker<'_> {
         let barrier = binding.barrier();
         lane.lifecycle().set_barrier(barrier);
         let mut is_connected = true;
+        let waits_for_trail = lane.config().trail.is_behind();
         loop {
             if is_connected {
                 // The lane has to know the current connection before it returns an offer, because
@@ -224,6 +227,7 @@ impl BindingWorker<'_> {
                 lane.set_link(self.link);
             }
             let offers = is_connected
+                && !waits_for_trail
                 && self.admission.is_none()
                 && (owns_store || !lane.has_stored_messages());
             match lane.next(offers, usage) {
@@ -274,7 +278,9 @@ impl BindingWorker<'_> {
         self.store.puts.extend(binding.take_puts());
         self.adjust_memory(&lane);
         lane.log_phase();
-        let longest = if barrier.is_some() {
+        let longest = if waits_for_trail {
+            Trail::BEHIND_CHECK
+        } else if barrier.is_some() {
             BEHIND_CHECK
         } else {
             Duration::MAX
@@ -289,10 +295,8 @@ impl BindingWorker<'_> {
 
     /// Waits for the memory that the lane lacks, and frees the room that a burst has left.
     fn adjust_memory(&mut self, lane: &Lane) {
-        let missing = lane.missing_memory();
-        if missing != self.borrowing.as_ref().map_or(0, |(bytes, _)| *bytes) {
-            let pool = &self.binding.store.memory.buffers;
-            self.borrowing = (missing > 0).then(|| (missing, pool.borrow(missing)));
+        if lane.needs_overdraft() != self.overdraft.is_some() {
+            self.overdraft = lane.needs_overdraft().then(|| lane.wait_for_overdraft());
         }
         self.completed.shrink_to(lane.idle_capacity());
         if self.store.puts.is_empty() {
@@ -320,12 +324,30 @@ impl BindingWorker<'_> {
     /// until the link changes.
     fn offer(&mut self, lane: &mut Lane, handle: EntryHandle, mut outgoing: Outgoing) -> bool {
         let (store, key) = (&self.binding.store, &self.binding.key());
+        let mut lookup = None;
         if outgoing.message.retain {
-            let newer =
-                |topic: &Topic, message: &StoredMessage| store.has_newer(key, topic, message);
+            let newer = |topic: &Topic, message: &StoredMessage| {
+                store.has_newer(key, topic, message) || {
+                    lookup = store.look_up_newer(key, topic, message);
+                    false
+                }
+            };
             outgoing.message.retain = !lane.is_overtaken(handle, newer);
         }
-        let mut admission = self.sink.publish(outgoing);
+        let mut admission = match lookup.filter(|_| outgoing.message.retain) {
+            None => self.sink.publish(outgoing),
+            Some(has_newer) => {
+                let (sink, link, store, key) = (self.sink, self.link, store.clone(), key.clone());
+                Box::pin(async move {
+                    let has_newer = has_newer.await.ok();
+                    // On a new connection, older messages without an answer go first.
+                    let has_newer =
+                        has_newer.filter(|_| sink.link() == link && store.may_send(&key));
+                    outgoing.message.retain = !has_newer.ok_or(AdmissionError::LinkDown)?;
+                    sink.publish(outgoing).await
+                })
+            }
+        };
         match (&mut admission).now_or_never() {
             None => self.admission = Some((handle, admission)),
             Some(Ok(answer)) => self.in_flight.push(handle, answer),

@@ -433,6 +433,15 @@ impl QueueDatabase for DatabaseLine {
         Box::pin(self.query(|tables| tables.totals(&owner.name)))
     }
 
+    fn retained_at<'a>(
+        &'a self,
+        _: &'a QueueOwner,
+        binding: &'a BindingKey,
+        topic: &'a bridge_core::Topic,
+    ) -> BoxFuture<'a, Result<Option<bridge_core::Timestamp>, StoreError>> {
+        Box::pin(self.query(|tables| tables.retained_at(binding, topic)))
+    }
+
     fn retained<'a>(
         &'a self,
         _: &'a QueueOwner,

@@ -140,6 +140,15 @@ impl Trail {
         }
     }
 
+    /// How often a caller that waits asks [`Trail::is_behind`].
+    pub const BEHIND_CHECK: std::time::Duration = std::time::Duration::from_millis(10);
+
+    /// Whether callers should wait before they cause more records, so that none is lost (I30). Nobody
+    /// waits for a storage that fails or hangs.
+    pub fn is_behind(&self) -> bool {
+        self.recorder.as_ref().is_some_and(|it| it.is_behind())
+    }
+
     /// Opens the trail in `storage` only for reading. `is_written` says whether a bridge is writing
     /// to a folder. A shared storage knows this by itself.
     pub fn reading(storage: Arc<dyn TrailStorage>, is_written: bool) -> Self {

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -19,12 +20,16 @@ use crate::writer::{RETENTION_INTERVAL, TrailWriter};
 
 /// How long records wait in memory. If the bridge is killed, these records are lost.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
+/// Messages wait this long for a writer that takes no records. Then they go on, and records are lost.
+const MAX_WAIT: Duration = Duration::from_secs(2);
 
 /// The state that the callers of a [`Trail`](crate::Trail) share with its thread.
 #[derive(Debug, Default)]
 pub(crate) struct Recorder {
     buffer: Mutex<RecordBuffer>,
     changed: Condvar,
+    /// Whether [`RecordBuffer::behind_since`] is set. It is read without the lock.
+    is_behind: AtomicBool,
 }
 
 /// The payload of a record whose digest is still missing, and the JSON pointer to its key.
@@ -37,6 +42,8 @@ struct RecordBuffer {
     bytes: usize,
     /// Their size with their topics in bytes.
     record_bytes: usize,
+    /// Since when they take more than a third of their room. The rest is for the messages in flight.
+    behind_since: Option<Instant>,
     events: VecDeque<Vec<u8>>,
     /// Their size in bytes.
     event_bytes: usize,
@@ -164,6 +171,10 @@ impl Recorder {
             return;
         }
         waiting.record_bytes += record_bytes(&record);
+        if waiting.record_bytes > waiting.quarter() && waiting.behind_since.is_none() {
+            waiting.behind_since = Some(Instant::now());
+            self.is_behind.store(true, Ordering::Relaxed);
+        }
         let size = payload.as_ref().map_or(0, |(bytes, _)| bytes.len());
         if waiting.bytes + size <= waiting.quarter() {
             waiting.bytes += size;
@@ -177,6 +188,14 @@ impl Recorder {
         drop(waiting);
         if wakes {
             self.changed.notify_one();
+        }
+    }
+
+    pub(crate) fn is_behind(&self) -> bool {
+        self.is_behind.load(Ordering::Relaxed) && {
+            let waiting = self.lock();
+            let since = waiting.behind_since.filter(|_| waiting.problem.is_none());
+            since.is_some_and(|since| since.elapsed() < MAX_WAIT)
         }
     }
 
@@ -317,6 +336,8 @@ impl Recorder {
             waiting.bytes -= payloads.map(|(bytes, _)| bytes.len()).sum::<usize>();
             let sizes = taken.iter().map(|(record, _)| record_bytes(record));
             waiting.record_bytes -= sizes.sum::<usize>();
+            waiting.behind_since = None;
+            self.is_behind.store(false, Ordering::Relaxed);
             let lost = std::mem::take(&mut waiting.lost);
             waiting.lost_earlier += lost;
             drop(waiting);
@@ -354,4 +375,45 @@ fn complete((mut record, payload): (TrailRecord, Option<UnreadPayload>)) -> Trai
         }
     }
     record
+}
+
+#[cfg(test)]
+mod tests {
+    use bridge_core::{MessageId, Name, Timestamp, Topic};
+
+    use super::*;
+    use crate::record::{MessageOutcome, MessagePath};
+
+    #[test]
+    fn i30_callers_wait_long_before_records_are_lost_but_not_for_a_storage_that_fails() {
+        let record = TrailRecord {
+            id: MessageId::new(Timestamp::default(), [0; 10]),
+            cause: None,
+            message_path: MessagePath {
+                binding: None,
+                session: Name::parse("s").unwrap(),
+                topic: Topic::parse("t").unwrap(),
+                sent_to: None,
+            },
+            ended: Timestamp::default(),
+            took: Duration::ZERO,
+            outcome: MessageOutcome::Delivered,
+            entry: None,
+            size: 0,
+            digest: PayloadDigest::default(),
+            key: None,
+        };
+        let (recorder, budget) = (Recorder::default(), MemoryBudget::new(0));
+        recorder.limit_memory(budget);
+        while !recorder.is_behind() && recorder.lost() == 0 {
+            recorder.add(record.clone(), None);
+        }
+        recorder.lock().problem = Some("the disk is full".to_owned());
+        assert!(!recorder.is_behind());
+        // Each message in flight counts as at least 1 KiB.
+        for _ in 0..budget.bindings() >> 10 {
+            recorder.add(record.clone(), None);
+        }
+        assert_eq!(recorder.lost(), 0);
+    }
 }

@@ -97,7 +97,7 @@ impl Source for ReceiverSource {
         Box::pin(self.ended.run_until_cancelled(self.inbox.take()))
     }
 
-    fn limit_memory(&self, bytes: u64) {
+    fn limit_memory(&self, bytes: u64, _reserve: u64) {
         self.inbox.limit_memory(bytes);
     }
 

@@ -343,8 +343,8 @@ impl MqttReader {
 // === impl Source for Reader ===
 
 impl Source for MqttReader {
-    fn limit_memory(&self, bytes: u64) {
-        self.shared.inbox.set_max_bytes(bytes);
+    fn limit_memory(&self, bytes: u64, reserve: u64) {
+        self.shared.inbox.set_max_bytes(bytes, reserve);
     }
 
     fn next(&self) -> BoxFuture<'_, Option<Delivery>> {

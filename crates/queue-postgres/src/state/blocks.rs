@@ -104,8 +104,7 @@ impl QueueState {
 
     /// All blocks, if nothing is left in any of them and nothing is kept.
     pub(crate) fn blocks_if_empty(&self) -> Option<Vec<u64>> {
-        let mut slots = self.slots.values();
-        let empty = slots.all(|slot| slot.queue.rows.len() + slot.deferred.rows.len() == 0)
+        let empty = self.indexed_entries == 0
             // Entries of an adopted block may not be loaded yet.
             && self.blocks.values().all(|block| block.entries == 0);
         empty.then(|| self.blocks.keys().copied().collect())
@@ -134,7 +133,7 @@ impl QueueState {
                 size: message.size,
                 kept: false,
             };
-            slot.queue.insert(message.number, row);
+            self.indexed_entries += slot.queue.insert(message.number, row);
             slot.carried_over += 1;
         }
     }
@@ -153,7 +152,7 @@ impl QueueState {
             } else {
                 &mut slot.queue
             };
-            entries.insert(entry.number, row);
+            self.indexed_entries += entries.insert(entry.number, row);
             slot.carried_over += 1;
         }
     }
@@ -162,6 +161,7 @@ impl QueueState {
     /// requests and the known retained messages stay.
     pub(crate) fn forget_queues(&mut self) {
         self.lost_blocks.clear();
+        self.indexed_entries = 0;
         for slot in self.slots.values_mut() {
             for view in [&mut slot.queue, &mut slot.deferred] {
                 let rows = std::mem::take(view).rows;

@@ -22,9 +22,13 @@ pub(super) struct ViewEntries {
 }
 
 impl ViewEntries {
-    pub(super) fn insert(&mut self, number: u64, row: EntryMetadata) {
+    /// Returns by how many entries the view has grown.
+    #[must_use]
+    pub(super) fn insert(&mut self, number: u64, row: EntryMetadata) -> u64 {
+        let before = self.rows.len();
         self.rows.insert(number, row);
         self.bytes += u64::from(row.size);
+        (self.rows.len() - before) as u64
     }
 
     pub(super) fn remove(&mut self, number: u64) -> Option<EntryMetadata> {

@@ -194,6 +194,15 @@ impl BindingFacts<'_> {
             let cause = "that binding has older messages with the same topics, from before a change of the configuration";
             return Some(Symptom::new(Type::QueueBlocked, summary).because(cause));
         }
+        if let Some(cause) = lane.lacks_memory
+            && is_stuck
+            && link.is_up()
+            && lane.in_flight == 0
+            && !is_explained
+        {
+            let summary = format!("the messages of {BINDINGS} wait for memory");
+            return Some(Symptom::new(Type::QueueBlocked, summary).because(cause));
+        }
         Some(match (link, &lane.held, refusals) {
             (LinkState::Down, ..) => {
                 about(Type::DestinationDown, "is not connected").during(outage)

@@ -5,16 +5,17 @@
 //! to the share of its source until it is offered or stored.
 //!
 //! A lane reserves memory before it offers a message or reads the store. Without memory it waits for its
-//! own answers, or else for the pool.
+//! own answers, or else for an overdraft.
 
-use bridge_core::{Quantity, ReadLimit, Topic};
-use tokio::sync::OwnedSemaphorePermit;
+use std::sync::Arc;
 
-use super::Lane;
+use bridge_core::{BoxFuture, Quantity, ReadLimit, Topic};
+use futures_util::FutureExt as _;
+
 use super::entries::{EntryGroup, EntryHandle};
 use super::entry::LaneEntry;
-use super::{deferrals, scheduler};
-use crate::memory::{ENTRY_OVERHEAD, PoolShare, RuntimeMemory};
+use super::{Lane, deferrals, scheduler};
+use crate::memory::{ENTRY_OVERHEAD, Overdraft, PoolShare, RuntimeMemory, SessionMemory};
 
 /// Pinned messages that end with the next answer of the destination or of the store.
 const ACTIVE: [EntryGroup; 3] = [
@@ -30,12 +31,16 @@ const CACHED: [EntryGroup; 3] = [
     EntryGroup::LiveFirst,
     EntryGroup::Parked,
 ];
+/// Enough bytes for a page of deferred messages, or for one with the longest topic.
+const RESTORE_ROOM: u64 = 300_000;
 
 /// The shares of one lane. All values are bytes.
 #[derive(Debug)]
 pub(super) struct LaneMemory {
     buffers: PoolShare,
     keys: PoolShare,
+    /// With whether its message was offered. The next message has to wait for its own turn.
+    overdraft: Option<(Overdraft, bool)>,
     /// The memory of the message that was evicted last. The next read returns that message.
     evicted: u64,
     /// The lane can do nothing until it has this much.
@@ -43,10 +48,11 @@ pub(super) struct LaneMemory {
 }
 
 impl LaneMemory {
-    pub(super) fn new(memory: &RuntimeMemory) -> Self {
+    pub(super) fn new(memory: &RuntimeMemory, session: &SessionMemory) -> Self {
         Self {
-            buffers: PoolShare::new(&memory.buffers),
-            keys: PoolShare::new(&memory.keys),
+            buffers: PoolShare::new(&memory.buffers, session.borrowed.clone()),
+            keys: PoolShare::new(&memory.keys, Arc::default()),
+            overdraft: None,
             evicted: 0,
             wanted: 0,
         }
@@ -68,14 +74,18 @@ pub(super) const fn memory_of(messages: Quantity) -> u64 {
 }
 
 impl Lane {
-    /// How many bytes the lane waits for, after [`Lane::next`] has returned `None`. They go to
-    /// [`Lane::add_memory`].
-    pub(crate) fn missing_memory(&self) -> u64 {
-        self.memory.buffers.missing(self.memory.wanted)
+    /// Whether the lane needs an overdraft, after [`Lane::next`] has returned `None`.
+    pub(crate) const fn needs_overdraft(&self) -> bool {
+        self.memory.wanted > 0
     }
 
-    pub(crate) fn add_memory(&mut self, permit: OwnedSemaphorePermit) {
-        self.memory.buffers.add(permit);
+    /// Waits for that overdraft. The result goes to [`Lane::add_overdraft`].
+    pub(crate) fn wait_for_overdraft(&self) -> BoxFuture<'static, Option<Overdraft>> {
+        (self.config.memory).overdraft(self.session.memory(), self.memory.wanted)
+    }
+
+    pub(crate) fn add_overdraft(&mut self, overdraft: Overdraft) {
+        self.memory.overdraft = Some((overdraft, false));
     }
 
     /// How many messages the lists of a lane and its worker keep room for while they are idle.
@@ -131,11 +141,18 @@ impl Lane {
         if !self.can_send() || self.active_memory() > 0 {
             return false;
         }
-        // The pool would never have more.
-        let bytes = bytes.min(self.memory.buffers.largest_fair());
-        let is_reserved = self.memory.buffers.reserve(bytes);
-        self.memory.wanted = if is_reserved { 0 } else { bytes };
-        is_reserved
+        self.memory
+            .overdraft
+            .take_if(|(_, was_offered)| *was_offered);
+        if self.memory.overdraft.is_none() && !self.reserve_within(bytes, self.memory_limit()) {
+            self.memory.wanted = bytes;
+            let Some(overdraft) = self.wait_for_overdraft().now_or_never().flatten() else {
+                return false;
+            };
+            self.add_overdraft(overdraft);
+        }
+        self.memory.wanted = 0;
+        true
     }
 
     /// Reserves the memory for an offer. A quarter of the limit is left for reading ahead.
@@ -208,11 +225,33 @@ impl Lane {
     /// Gives back the memory that the lane does not use.
     pub(super) fn release_memory(&mut self) {
         let reading = u64::from(self.prefetcher.is_reading()) * self.memory.evicted;
-        self.memory.buffers.set_used(self.used_memory() + reading);
+        let used = self.used_memory() + reading;
+        let overdrawn = self.release_overdraft(used);
+        self.memory.buffers.set_used(used.saturating_sub(overdrawn));
         self.memory.keys.set_used(self.key_memory());
         let capacity = self.idle_capacity();
         self.entries.shrink(capacity);
         self.effects.shrink_to(capacity);
+    }
+
+    /// Gives back an overdraft that the lane does not need for `used` bytes. Returns the bytes of one
+    /// that it keeps.
+    fn release_overdraft(&mut self, used: u64) -> u64 {
+        let Some((mut overdraft, was_offered)) = self.memory.overdraft.take() else {
+            return 0;
+        };
+        let is_active = self.active_memory() > 0;
+        if self.reserve_within(used, self.memory_limit())
+            || (!is_active && (was_offered || !self.can_send()))
+        {
+            return 0;
+        }
+        if !self.entries.has(EntryGroup::InFlight) && !self.prefetcher.is_reading() {
+            overdraft.end_turn();
+        }
+        let bytes = overdraft.bytes();
+        self.memory.overdraft = Some((overdraft, is_active));
+        bytes
     }
 
     // === keys that wait ===
@@ -223,21 +262,36 @@ impl Lane {
 
     /// Whether a message of the queue may be parked. If not, the rest of the queue waits behind it.
     pub(super) fn can_park(&self) -> bool {
-        !self.scheduler.has_parked() || self.key_memory() < self.memory.keys.available()
+        !self.scheduler.has_parked() || self.key_memory() < self.memory.keys.fair()
     }
 
-    /// Whether there is memory for one more deferred message. It leaves some for parked messages,
-    /// unless an earlier run has already deferred the message. The first one always fits.
-    pub(super) fn can_defer(&self, key: &Topic, is_restored: bool) -> bool {
+    fn key_memory_with_deferral(&self, key: &Topic) -> u64 {
+        let is_new = self.scheduler.gate(key).is_none();
+        self.key_memory()
+            + deferrals::DEFERRAL_BYTES
+            + u64::from(is_new) * scheduler::key_bytes(key)
+    }
+
+    /// Whether there is memory for one more deferred message. It leaves some for parked messages. The
+    /// first one always fits.
+    pub(super) fn can_defer(&self, key: &Topic) -> bool {
         let keys = &self.memory.keys;
-        let mut bytes = self.key_memory() + deferrals::DEFERRAL_BYTES;
-        if !is_restored {
-            // These messages give up their place when they are deferred.
-            bytes = (bytes + keys.guaranteed() / 4).saturating_sub(self.scheduler.parked_memory());
-        }
-        if self.scheduler.gate(key).is_none() {
-            bytes += scheduler::key_bytes(key);
-        }
-        self.deferrals.quantity().entries == 0 || bytes <= keys.available()
+        let bytes = self.key_memory_with_deferral(key) + keys.guaranteed() / 4;
+        // Parked messages give up their place when they are deferred.
+        self.deferrals.quantity().entries == 0
+            || bytes.saturating_sub(self.scheduler.parked_memory()) <= keys.fair()
+    }
+
+    /// The same for a deferred message of an earlier run. The bindings may start in any order, so each
+    /// may take all that is free.
+    pub(super) fn can_restore(&self, key: &Topic) -> bool {
+        self.deferrals.quantity().entries == 0
+            || self.key_memory_with_deferral(key) <= self.memory.keys.available()
+    }
+
+    /// Whether so much memory is free again that it is worth reading more of these messages.
+    pub(super) fn can_restore_more(&self) -> bool {
+        self.deferrals.quantity().entries == 0
+            || self.key_memory() + RESTORE_ROOM <= self.memory.keys.available()
     }
 }

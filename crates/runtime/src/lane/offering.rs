@@ -97,7 +97,7 @@ impl Lane {
         self.can_send()
             && self.window.has_room(in_flight, self.oldest_offer(), max, self.now())
             && !self.lifecycle.is_restarting()
-            && self.prefetcher.knows_deferrals()
+            && !self.is_restoring()
             && unsaved.iter().sum::<u64>() + self.deferrals.pending() < MAX_UNSAVED
             // Unanswered messages of an earlier connection have to be offered first.
             && (in_flight.entries == 0 || self.link.is_unchanged())
@@ -114,7 +114,7 @@ impl Lane {
             .into_iter()
             .find_map(|group| self.entries.first(group))?;
         let may_go = match entry.seq() {
-            _ if self.lifecycle.is_retired() => false,
+            _ if self.lifecycle.is_retired() || !self.prefetcher.knows_deferrals() => false,
             _ if self.lifecycle.is_behind_barrier(entry.message.received) => false,
             Some(_) if self.lifecycle.is_stopping() => self.sends_at_stop(&entry.message),
             Some(_) => !self.is_paced(&entry.message),
@@ -162,8 +162,10 @@ impl Lane {
     fn probes(&self) -> impl Iterator<Item = Scheduled> {
         self.scheduler.probes().filter_map(|probe| {
             // The unread part of the queue may have messages that show whether the connection works.
-            let unread =
-                probe.class != KeyClass::Untried && self.prefetcher.is_behind() && self.can_park();
+            let unread = probe.class != KeyClass::Untried
+                && self.prefetcher.is_behind()
+                && self.prefetcher.knows_deferrals()
+                && self.can_park();
             let busy = self.session.turn_deadline().is_none()
                 && (unread || self.next_in_order().is_some());
             self.session
@@ -454,7 +456,7 @@ impl Lane {
     pub(crate) fn is_overtaken(
         &mut self,
         handle: EntryHandle,
-        in_store: impl Fn(&Topic, &StoredMessage) -> bool,
+        in_store: impl FnOnce(&Topic, &StoredMessage) -> bool,
     ) -> bool {
         // A message that has just come is the newest, whatever the clocks of the replicas say.
         let stored = self.entries.get(handle).filter(|it| it.seq().is_some());

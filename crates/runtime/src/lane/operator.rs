@@ -120,7 +120,17 @@ impl Lane {
     /// Whether there is room for one more dead letter of `size` bytes, including the dead letters
     /// that the store does not have yet.
     pub(crate) fn takes_dead_letter(&self, size: u64, usage: &StoreUsage) -> bool {
-        let mut before = self.entries.quantity(EntryGroup::GivenUp);
+        self.takes_dead_letters(Quantity::default(), size, usage)
+    }
+
+    /// The same behind the further dead letters `before`.
+    pub(super) fn takes_dead_letters(
+        &self,
+        mut before: Quantity,
+        size: u64,
+        usage: &StoreUsage,
+    ) -> bool {
+        before += self.entries.quantity(EntryGroup::GivenUp);
         before += self.entries.quantity(EntryGroup::DeadLetterMove);
         self.fits_dead_letters(before, size, usage)
     }

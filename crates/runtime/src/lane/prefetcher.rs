@@ -31,12 +31,23 @@ pub(super) enum ReadPurpose {
 pub(super) struct Prefetcher {
     queue: ReadCursor,
     deferred: ReadCursor,
+    /// Set while the other deferred messages of an earlier run have no room in memory.
+    excess: Option<DeferredExcess>,
     running: Option<RunningRead>,
     /// After a failure, no read begins before this monotonic time.
     retry_at: Duration,
     /// The latest page that was read for a parked message.
     cache: BTreeMap<Seq, Arc<StoredMessage>>,
     cache_bytes: u64,
+}
+
+/// How the lane makes room for the deferred messages that it has not read. It offers those that it has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum DeferredExcess {
+    /// A message that is refused again stays until its window is over.
+    Waits,
+    /// It becomes a dead letter, as does any refused message for which there is no room.
+    Overflows,
 }
 
 #[derive(Debug)]
@@ -92,6 +103,7 @@ impl Prefetcher {
         Self {
             queue: cursor(usage.queue),
             deferred: cursor(usage.deferred),
+            excess: None,
             running: None,
             retry_at: Duration::ZERO,
             cache: BTreeMap::new(),
@@ -99,9 +111,23 @@ impl Prefetcher {
         }
     }
 
-    /// Whether all deferred messages are known. Before that, nothing may be offered.
+    /// Whether all deferred messages are known. Before that, no other message may be offered.
     pub(super) fn knows_deferrals(&self) -> bool {
         self.deferred.unread == Unread::None
+    }
+
+    pub(super) const fn excess(&self) -> Option<DeferredExcess> {
+        self.excess
+    }
+
+    pub(super) const fn set_excess(&mut self, excess: Option<DeferredExcess>) {
+        self.excess = excess;
+    }
+
+    /// The lane has no room for this deferred message, so a later read has to return it again.
+    pub(super) fn not_restored(&mut self, seq: Seq) {
+        (self.deferred.read_to, self.deferred.unread) = (before(seq), Unread::All);
+        self.excess = Some(DeferredExcess::Waits);
     }
 
     /// Whether the queue may have entries that the lane does not know.

@@ -7,12 +7,10 @@ use bridge_core::{DeferInfo, Reason, Seq, StoreError, StoredEntry, StoredMessage
 
 use super::deferrals::Deferral;
 use super::entries::{EntryGroup, EntryHandle};
-use super::entry::{
-    DeliveryState, EntryOrigin, FailedAttempts, LaneEntry, SendOrder, StorageState,
-};
-use super::prefetcher::{READ_AHEAD, ReadPurpose, is_below, low_water};
+use super::entry::{DeliveryState, EntryOrigin, LaneEntry, SendOrder, StorageState};
+use super::prefetcher::{DeferredExcess, READ_AHEAD, ReadPurpose, is_below, low_water};
 use super::scheduler::KeyGate;
-use super::{Lane, LaneEffect};
+use super::{Lane, LaneEffect, UsageFn};
 
 impl Lane {
     /// Begins a read, if something is needed for the next offers.
@@ -24,8 +22,10 @@ impl Lane {
         if is_idle || !self.link.get().is_up() {
             return None;
         }
-        if !self.prefetcher.knows_deferrals() {
-            return self.reserve_and_read(ReadPurpose::Deferrals, true);
+        if self.is_restoring() {
+            // With an excess, the answers to the messages in flight come first.
+            let may_read = self.prefetcher.excess().is_none();
+            return may_read.then(|| self.reserve_and_read(ReadPurpose::Deferrals, true))?;
         }
         match self.next_parked().map(|next| (next.key, next.position)) {
             Some((key, position @ SendOrder::Stored(seq)))
@@ -35,6 +35,9 @@ impl Lane {
             }
             None if !self.entries.has(EntryGroup::InFlight) => self.prefetcher.clear_cache(),
             _ => {}
+        }
+        if !self.prefetcher.knows_deferrals() {
+            return None;
         }
         let next = self
             .entries
@@ -47,6 +50,28 @@ impl Lane {
             );
         let is_urgent = !self.prefetcher.reaches(next);
         (is_low || is_urgent).then(|| self.reserve_and_read(ReadPurpose::Queue, is_urgent))?
+    }
+
+    /// Whether the lane has to read deferred messages of an earlier run. It offers nothing meanwhile.
+    pub(super) fn is_restoring(&self) -> bool {
+        !self.prefetcher.knows_deferrals()
+            && (self.prefetcher.excess().is_none() || self.can_restore_more())
+    }
+
+    /// Decides how to go on while an earlier run has deferred more messages than fit into memory. The
+    /// queue waits for all of them (I08), so they overflow, unless dead letters could be discarded.
+    pub(super) fn review_excess(&mut self, usage: UsageFn<'_>) {
+        if self.prefetcher.excess().is_none() {
+            return;
+        }
+        let excess = if self.can_restore_more() && !self.entries.has(EntryGroup::InFlight) {
+            None
+        } else if self.takes_dead_letters(self.deferrals.quantity(), 0, &usage()) {
+            Some(DeferredExcess::Overflows)
+        } else {
+            Some(DeferredExcess::Waits)
+        };
+        self.prefetcher.set_excess(excess);
     }
 
     fn reserve_and_read(&mut self, purpose: ReadPurpose, is_urgent: bool) -> Option<LaneEffect> {
@@ -94,7 +119,13 @@ impl Lane {
             match (message, deferred) {
                 (Err(failure), _) => self.reporter.unreadable(seq, &failure),
                 _ if self.entries.find_stored(seq).is_some() => {}
-                (Ok(message), Some(info)) => self.restore_deferral(seq, message, info),
+                (Ok(message), Some(info)) => {
+                    let key = self.config.key_of(&message);
+                    if !self.can_restore(&key) {
+                        return self.prefetcher.not_restored(seq);
+                    }
+                    self.restore_deferral(&key, seq, message.message.size(), info);
+                }
                 (Ok(message), None) => self.prefetched(seq, message),
             }
         }
@@ -121,39 +152,21 @@ impl Lane {
     }
 
     /// Adds a deferred message of an earlier run. It is retried at once, unless that would cost the
-    /// connection. If that run had more memory, the message may become a dead letter instead.
-    fn restore_deferral(&mut self, seq: Seq, message: Arc<StoredMessage>, info: DeferInfo) {
-        let key = self.config.key_of(&message);
-        if !self.can_defer(&key, true) {
-            let mut entry = self.stored_entry(seq, message);
-            let (count, first) = (info.attempts, info.first_refusal);
-            (entry.origin, entry.failures) =
-                (EntryOrigin::Deferred, Some(FailedAttempts { count, first }));
-            let handle = self.entries.insert(entry);
-            self.config.metrics.deferred_overflow.inc();
-            let why =
-                "it was deferred, but limits.memory has no room for so many deferred messages";
-            return self.give_up(handle, info.reason, Some(why.to_owned()));
-        }
-        let is_new = self.scheduler.gate(&key).is_none();
-        self.scheduler.park_deferred(&key, seq, info.reason, true);
+    /// connection.
+    fn restore_deferral(&mut self, key: &Topic, seq: Seq, size: u64, info: DeferInfo) {
+        let is_new = self.scheduler.gate(key).is_none();
+        self.scheduler.park_deferred(key, seq, info.reason, true);
         if info.reason == Reason::SuspectedRefusal {
-            self.refuse_key(&key, info.reason, true);
+            self.refuse_key(key, info.reason, true);
         } else if is_new {
-            self.scheduler
-                .set_gate(&key, KeyGate::Until(Duration::ZERO));
+            self.scheduler.set_gate(key, KeyGate::Until(Duration::ZERO));
         }
-        let (size, failures) = (message.message.size(), None);
-        self.deferrals.insert(
-            &key,
-            seq,
-            Deferral {
-                size,
-                info,
-                failures,
-            },
-            None,
-        );
+        let deferral = Deferral {
+            size,
+            info,
+            failures: None,
+        };
+        self.deferrals.insert(key, seq, deferral, None);
     }
 
     // === the payloads of parked messages ===

@@ -100,8 +100,7 @@ pub(super) struct Reporter {
 macro_rules! warn_once {
     ($self:ident, $entry:ident, $reason:expr, $time:ident, event = $event:literal, $($rest:tt)+) => {
         let topic = &$entry.message.message.topic;
-        let (now, memory) = ($time.now().monotonic, $self.config.memory.keys.guaranteed());
-        if let Some(unnamed) = $self.refusal_log.refused(topic, $reason, now, memory) {
+        if let Some(unnamed) = $self.refusal_log.refused(topic, $reason, $time.now().monotonic) {
             warn!(
                 event = $event,
                 binding = %$self.config.key,
@@ -117,9 +116,9 @@ macro_rules! warn_once {
 impl Reporter {
     pub(super) fn new(config: Arc<LaneConfig>) -> Self {
         Self {
+            refusal_log: RefusalLog::new(config.memory.keys.guaranteed()),
             config,
             watchers: Watchers::default(),
-            refusal_log: RefusalLog::default(),
             phase: LanePhase::LinkDown,
             has_waited: true,
             activity: LaneActivity::default(),

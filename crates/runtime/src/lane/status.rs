@@ -51,6 +51,8 @@ pub(crate) struct LaneStatus {
     pub(crate) unacknowledged_for: Option<Duration>,
     /// Whether a message has to be written, and the queue has no room for it.
     pub(crate) waits_for_room: bool,
+    /// Why the memory budget keeps the binding from sending, if it does.
+    pub(crate) lacks_memory: Option<&'static str>,
     pub(crate) are_dead_letters_full: bool,
     /// Whether a request to the store has no answer yet.
     pub(crate) awaits_store: bool,
@@ -148,11 +150,22 @@ impl Lane {
             waits_for_room: unwritten.is_some_and(|(_, entry)| {
                 self.is_write_due(entry) && !self.queue_has_room(entry.size(), usage)
             }),
+            lacks_memory: self.lacks_memory(),
             are_dead_letters_full: self.reporter.are_dead_letters_full(),
             awaits_store: !self.writer.is_idle()
                 || self.prefetcher.is_reading()
                 || flushing.is_some(),
             store_failure: self.store_failure().cloned(),
+        }
+    }
+
+    fn lacks_memory(&self) -> Option<&'static str> {
+        if self.needs_overdraft() {
+            Some("the unanswered messages of other bindings use the memory (limits.memory)")
+        } else {
+            let cause = "an earlier run has deferred more messages than fit into limits.memory, \
+                         and these go first";
+            self.prefetcher.excess().map(|_| cause)
         }
     }
 

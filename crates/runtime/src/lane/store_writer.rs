@@ -36,6 +36,8 @@ pub(super) struct StoreWriter {
     reserved: Quantity,
     /// How many acknowledgements wait for a flush, and since when none of them has been given.
     flushes: (u64, Duration),
+    /// Before this time, the oldest message is not read only to see whether it has expired.
+    next_expiry_check: Duration,
 }
 
 impl StoreWriter {
@@ -54,6 +56,14 @@ impl StoreWriter {
 
     pub(super) const fn retry_at(&self) -> Duration {
         self.retry_at
+    }
+
+    pub(super) const fn next_expiry_check(&self) -> Duration {
+        self.next_expiry_check
+    }
+
+    pub(super) const fn check_expiry_at(&mut self, at: Duration) {
+        self.next_expiry_check = at;
     }
 
     /// The source waits, so the messages up to this arrival are written at once.

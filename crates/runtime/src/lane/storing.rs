@@ -132,7 +132,7 @@ impl Lane {
                 self.expires_in_outage()
                     .then(|| self.now() + EXPIRY_INTERVAL),
             )
-            .chain([self.writer.retry_at()])
+            .chain([self.writer.retry_at(), self.writer.next_expiry_check()])
     }
 
     /// Writes messages in the order of their arrival, whether they wait or are in flight.
@@ -208,6 +208,8 @@ impl Lane {
     /// Returns whether there is such a step.
     fn remove_oldest(&mut self, drops: bool, usage: UsageFn<'_>) -> bool {
         match self.load_oldest_waiting() {
+            // The message has not expired, and was evicted since. Each call would read it again.
+            Err(_) if !drops && self.now() < self.writer.next_expiry_check() => return false,
             Err(purpose) => {
                 let read = self.begin_read(purpose);
                 self.effects.extend(read);
@@ -221,7 +223,10 @@ impl Lane {
                 self.effects.extend(request);
             }
             Ok(Some(oldest)) if drops => self.drop_message(oldest, DropPolicy::Oldest),
-            Ok(_) => return false,
+            Ok(_) => {
+                self.writer.check_expiry_at(self.now() + EXPIRY_INTERVAL);
+                return false;
+            }
         }
         true
     }

@@ -15,6 +15,7 @@ use super::entry::{
     DeliveryState, EntryOrigin, FailedAttempts, LaneEntry, Offer, OfferKind, SendOrder,
     StorageState,
 };
+use super::prefetcher::DeferredExcess;
 use super::scheduler::{KeyGate, KeyRefusal};
 use super::{Lane, LaneEffect};
 use crate::OnExpired;
@@ -270,7 +271,12 @@ impl Lane {
             self.session
                 .detector(|detector| detector.reconnected(self.link.up_since()));
         }
-        let why = match culprit.flatten() {
+        // No other message could show that the connection works, because the queue waits for this one.
+        let blocks_queue = kind == StrikeKind::KnownTopic && self.prefetcher.excess().is_some();
+        let why = match culprit
+            .flatten()
+            .or(blocks_queue.then_some(PoisonCause::Topic))
+        {
             None => return self.put_back(attempt.handle),
             Some(PoisonCause::Topic) => {
                 let why = "the connection ends whenever this message is sent".to_owned();
@@ -425,6 +431,9 @@ impl Lane {
         let suspected = reason == Reason::SuspectedRefusal;
         let evidence = entry.evidence.clone();
         if self.was_overdue(entry, now) {
+            if self.prefetcher.excess() == Some(DeferredExcess::Overflows) {
+                self.config.metrics.deferred_overflow.inc();
+            }
             self.give_up(handle, reason, reason_string);
             // If the broker has accepted the topic before, only this message may be at fault.
             if self
@@ -477,11 +486,13 @@ impl Lane {
         }
     }
 
-    /// Whether an entry is deferred, and its window was over at the monotonic time `at`.
+    /// Whether an entry is deferred, and its window was over at the monotonic time `at`. The window
+    /// ends early if the deferred messages overflow.
     pub(super) fn was_overdue(&self, entry: &LaneEntry, at: Duration) -> bool {
         self.deferrals.of(entry).is_some_and(|(_, deferral)| {
             let age = self.time.age_of_refusal(deferral.info.first_refusal);
             age.saturating_sub(self.now().saturating_sub(at)) >= self.config.spec.deferral.window
+                || self.prefetcher.excess() == Some(DeferredExcess::Overflows)
         })
     }
 
@@ -518,9 +529,8 @@ impl Lane {
             .map(|(_, deferral)| deferral.info.clone());
         let (size, wall) = (entry.size(), self.time.now().wall);
         let bounds = &self.config.spec.deferral;
-        let has_room = || {
-            bounds.have_room(&self.deferrals.quantity(), size) && self.can_defer(entry.key(), false)
-        };
+        let has_room =
+            || bounds.have_room(&self.deferrals.quantity(), size) && self.can_defer(entry.key());
         if before.is_none() && !has_room() {
             self.config.metrics.deferred_overflow.inc();
             return self.give_up(handle, reason, reason_string);

@@ -60,6 +60,9 @@ impl Runtime {
         let running: BTreeMap<_, _> = (running.into_iter())
             .map(|binding| (names.present(&binding.key()).clone(), binding))
             .collect();
+        // New bindings need their share at once. Those that drain are counted below.
+        let bindings = routes.iter().map(|route| route.bindings.len());
+        self.store.memory.set_bindings(bindings.sum());
         for route in &routes {
             for (key, spec) in route.keys().zip(&route.bindings) {
                 if let Some(sink) = sinks.get(&spec.sink) {

@@ -390,6 +390,12 @@ impl Tables {
         totals.into_iter().collect()
     }
 
+    pub(super) fn retained_at(&self, binding: &BindingKey, topic: &Topic) -> Option<Timestamp> {
+        self.retained
+            .get(&(binding.clone(), topic.clone()))
+            .copied()
+    }
+
     pub(super) fn retained(&self) -> RetainedUpdates {
         let retained = self.retained.iter();
         let retained = retained

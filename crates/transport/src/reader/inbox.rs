@@ -31,6 +31,8 @@ pub(super) struct Inbox {
     reader: AtomicWaker,
     max_qos0: usize,
     max_bytes: AtomicU64,
+    /// So many more bytes may wait if an answer of the broker is behind them.
+    reserve: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -52,10 +54,12 @@ impl Inbox {
             reader: AtomicWaker::new(),
             max_qos0,
             max_bytes: max_bytes.into(),
+            reserve: AtomicU64::new(0),
         }
     }
 
-    pub(super) fn set_max_bytes(&self, bytes: u64) {
+    pub(super) fn set_max_bytes(&self, bytes: u64, reserve: u64) {
+        self.reserve.store(reserve, Ordering::Relaxed);
         self.max_bytes.store(bytes, Ordering::Relaxed);
         self.reader.wake();
     }
@@ -63,23 +67,32 @@ impl Inbox {
     /// Whether more may be read from the broker. If not, `cx` is woken when there is room. Too many
     /// QoS 0 messages stop the reading for `timeout` at most.
     pub(super) fn has_room(&self, cx: &mut Context<'_>, now: Duration, timeout: Duration) -> bool {
-        let has_room = || {
-            self.with(|waiting| {
-                let in_number = waiting.qos0 < self.max_qos0;
-                let in_bytes = waiting.bytes < self.max_bytes.load(Ordering::Relaxed);
-                if in_number && in_bytes {
-                    waiting.full = None;
-                    return true;
-                }
-                let since = *waiting.full.get_or_insert(now);
-                in_bytes && now.saturating_sub(since) >= timeout
-            })
-        };
+        let max_bytes = self.max_bytes.load(Ordering::Relaxed);
+        let has_room = || self.is_below(max_bytes, now, timeout);
         has_room() || {
             self.reader.register(cx.waker());
             // A delivery may have been taken just before the registration.
             has_room()
         }
+    }
+
+    /// Whether more may be read to get an answer that is late, after [`Self::has_room`] has said no. If
+    /// only the number of QoS 0 messages is too large, the inbox drops further ones.
+    pub(super) fn has_reserve(&self, now: Duration) -> bool {
+        let limit = self.max_bytes.load(Ordering::Relaxed) + self.reserve.load(Ordering::Relaxed);
+        self.is_below(limit, now, Duration::ZERO)
+    }
+
+    fn is_below(&self, max_bytes: u64, now: Duration, timeout: Duration) -> bool {
+        self.with(|waiting| {
+            let (in_number, in_bytes) = (waiting.qos0 < self.max_qos0, waiting.bytes < max_bytes);
+            if in_number && in_bytes {
+                waiting.full = None;
+                return true;
+            }
+            let since = *waiting.full.get_or_insert(now);
+            in_bytes && now.saturating_sub(since) >= timeout
+        })
     }
 
     /// Since when there has been no room; `None` while there is room.

@@ -213,8 +213,7 @@ impl MessageHandler for DeliveryHandler {
             return false;
         }
         let inbox = &self.shared.inbox;
-        // If only the number of QoS 0 messages is too large, the inbox drops further ones.
-        if inbox.has_room(cx, now, Duration::ZERO) {
+        if inbox.has_reserve(now) {
             return true;
         }
         // An ephemeral session loses the messages, so it waits as long as the inbox moves.

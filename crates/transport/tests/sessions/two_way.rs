@@ -71,6 +71,25 @@ async fn i29_an_ephemeral_session_counts_what_it_drops_to_get_an_answer() {
 }
 
 #[tokio::test]
+async fn i34_a_session_with_a_small_inbox_uses_its_reserve_before_it_drops_messages() {
+    let broker = Mosquitto::builder().terse().start().await;
+    let (reader, writer) = both(SessionConfig {
+        kind: SessionKind::Ephemeral,
+        keep_alive: Duration::from_secs(2),
+        ..config(broker.port(), "both")
+    })
+    .await;
+    reader.limit_memory(1 << 20, 10 << 20);
+    send(&broker, too_many_bytes().take(8)).await;
+    assert!(reader.stats().received <= 2, "no answer is late yet");
+    assert!(is_accepted(&writer).await);
+    for number in 0..8 {
+        assert_eq!(take(&reader).await.payload[0], number);
+    }
+    assert_eq!(reader.stats().dropped_overflow, 0);
+}
+
+#[tokio::test]
 async fn i31_a_flood_of_qos_0_delays_no_answer_for_long() {
     let broker = Mosquitto::builder().terse().start().await;
     // Without a writer, the reader would wait for half of the keep-alive.

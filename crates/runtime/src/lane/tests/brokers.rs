@@ -7,6 +7,7 @@ use bridge_testkit::MemoryStore;
 use futures_util::FutureExt;
 
 use super::*;
+use crate::memory::{PoolShare, RuntimeMemory, SessionMemory};
 
 /// The step of the virtual time. All times in this file are milliseconds.
 const TICK: u64 = 10;
@@ -59,6 +60,26 @@ impl LaneScenario {
             offers: 0,
             accepted: Vec::new(),
         }
+    }
+
+    /// Starts the lane again, with `bytes` for messages and as much for topics that wait.
+    fn restart_with(&mut self, bytes: u64) -> Arc<RuntimeMemory> {
+        let budget = bridge_core::MemoryBudget::default().with_cache_limit(bytes);
+        let (usage, lane) = (self.usage(), &mut self.table.lane);
+        let memory = RuntimeMemory::new(budget);
+        let mut config = lane.config.clone();
+        Arc::make_mut(&mut config).memory = memory.clone();
+        let session = Arc::new(SinkSession::default()).join(Arc::new(Notify::new()));
+        lane.restart(config, session, &usage);
+        self.reconnect_at = Some(self.now);
+        memory
+    }
+
+    /// Queues a message for each topic, while the destination is away.
+    fn queue(&mut self, topics: impl Iterator<Item = String>, size: usize) {
+        self.table.lane.set_link(LinkState::Down);
+        topics.for_each(|topic| self.publish(&topic, size));
+        self.reconnect_at = Some(self.now);
     }
 
     fn usage(&self) -> StoreUsage {
@@ -586,15 +607,13 @@ fn case_80_one_refusal_after_the_window_ends_all_overdue_messages_of_its_topic()
 
 #[test]
 fn i34_a_lane_with_little_memory_evicts_messages_and_still_sends_all_in_order() {
-    use crate::memory::{PoolShare, RuntimeMemory};
-
     for refusal in [ModelReply::Code(0x87), ModelReply::Close] {
         let memory = RuntimeMemory::new(bridge_core::MemoryBudget::default());
         memory.set_bindings(2_000);
-        let mut others = PoolShare::new(&memory.buffers);
+        let mut others = PoolShare::new(&memory.buffers, Arc::default());
         assert!(others.reserve(others.available() - (128 << 10)));
         let mut scene = LaneScenario::new(20, denying(refusal));
-        scene.table.lane.memory = LaneMemory::new(&memory);
+        scene.table.lane.memory = LaneMemory::new(&memory, scene.table.lane.session.memory());
         scene.run(30, |scene| {
             let stored = scene
                 .table
@@ -615,10 +634,135 @@ fn i34_a_lane_with_little_memory_evicts_messages_and_still_sends_all_in_order() 
         scene.run(30, |_| {});
         assert_eq!(scene.accepted.len(), 600, "{refusal:?}");
         scene.assert_in_order();
-        let free = PoolShare::new(&memory.buffers).available();
+        let free = PoolShare::new(&memory.buffers, Arc::default()).available();
         assert!(
             free >= 128 << 10,
             "an idle lane still borrows: {free} are free"
         );
     }
+}
+
+/// A lane that has deferred 300 messages of so many `topics`, and now has the memory for about ten topics.
+fn with_too_many_deferrals(refusal: ModelReply, topics: usize) -> LaneScenario {
+    let mut scene = LaneScenario::new(20, denying(refusal));
+    scene.queue(
+        (0..300).map(|number| format!("denied/{}", number % topics)),
+        10,
+    );
+    scene.run(30, |scene| {
+        if scene.now.is_multiple_of(100) && scene.now < 29_000 {
+            scene.publish("permitted", 10);
+        }
+    });
+    assert_eq!(scene.usage().deferred.entries, 300);
+    scene.accepted.clear();
+    scene.restart_with(16_000);
+    scene.queue((0..2).map(|_| "permitted".to_owned()), 10);
+    scene
+}
+
+#[test]
+fn i34_deferred_messages_that_do_not_fit_after_a_restart_are_still_sent_in_order() {
+    let mut scene = with_too_many_deferrals(ModelReply::Code(0x87), 100);
+    scene.policy = Box::new(|_, _| ModelReply::Code(0));
+    scene.queue((0..100).map(|number| format!("denied/{number}")), 10);
+    scene.run(20, |scene| {
+        assert!(scene.table.lane.deferrals.quantity().entries < 20)
+    });
+    assert_eq!(
+        (scene.accepted.len(), scene.usage().dead_letters.entries),
+        (402, 0)
+    );
+    scene.assert_in_order();
+}
+
+#[test]
+fn i06_deferred_messages_that_do_not_fit_and_are_refused_again_do_not_block_the_queue() {
+    for (refusal, topics, seconds) in [
+        (ModelReply::Code(0x87), 100, 20),
+        (ModelReply::Close, 1, 800),
+    ] {
+        let mut scene = with_too_many_deferrals(refusal, topics);
+        scene.run(seconds, |_| {});
+        let usage = scene.usage();
+        assert_eq!(scene.accepted.len(), 2, "{refusal:?}: {usage:?}");
+        assert_eq!(usage.deferred.entries + usage.dead_letters.entries, 300);
+    }
+}
+
+#[test]
+fn i34_deferred_messages_that_fit_neither_into_memory_nor_among_the_dead_letters_wait() {
+    let mut scene = with_too_many_deferrals(ModelReply::Code(0x87), 100);
+    Arc::make_mut(&mut scene.table.lane.config)
+        .spec
+        .dead_letters
+        .max_entries = 3;
+    scene.run(10, |_| {});
+    assert_eq!(scene.usage().deferred.entries, 300);
+    assert!(scene.table.lane.status(&|| usage(0)).lacks_memory.is_some());
+    scene.policy = Box::new(|_, _| ModelReply::Code(0));
+    scene.run(130, |_| {});
+    assert_eq!(scene.accepted.len(), 302);
+}
+
+#[test]
+fn i13_a_refused_backlog_leaves_room_for_the_deferred_messages_of_other_bindings() {
+    let mut scene = LaneScenario::new(20, denying(ModelReply::Code(0x87)));
+    let memory = scene.restart_with(160_000);
+    scene.queue((0..300).map(|number| format!("denied/{number}")), 10);
+    scene.run(5, |_| {});
+    assert!(scene.usage().dead_letters.entries > 0);
+    let other = PoolShare::new(&memory.keys, Arc::default());
+    assert!(other.available() - other.guaranteed() >= 60_000);
+}
+
+#[test]
+fn i31_a_destination_that_hangs_with_all_memory_does_not_stop_the_large_messages_of_another() {
+    let mut scene = LaneScenario::new(20, |_, _| ModelReply::Code(0));
+    let memory = scene.restart_with(16_000);
+    let mut hanging = PoolShare::new(&memory.buffers, Arc::default());
+    assert!(hanging.reserve(hanging.available()));
+    let _taken = memory
+        .overdraft(&SessionMemory::default(), u64::MAX)
+        .now_or_never()
+        .unwrap();
+    let neighbour = memory
+        .overdraft(scene.table.lane.session.memory(), 1)
+        .now_or_never();
+    scene.queue((0..10).map(|_| "t".to_owned()), 60_000);
+    scene.run(1, |_| {});
+    assert!(scene.table.lane.status(&|| usage(0)).lacks_memory.is_some());
+    drop(neighbour);
+    scene.run(2, |scene| assert!(scene.in_flight.len() <= 1));
+    assert_eq!(scene.accepted.len(), 10);
+    let next = memory.overdraft(scene.table.lane.session.memory(), 1);
+    assert!(
+        next.now_or_never().is_some(),
+        "an idle lane has an overdraft"
+    );
+}
+
+#[test]
+fn i34_a_full_queue_does_not_read_its_evicted_head_again_and_again() {
+    let mut scene = LaneScenario::new(20, |_, _| ModelReply::Code(0));
+    scene.restart_with(16_000);
+    scene.queue((0..2).map(|_| "t".to_owned()), 60_000);
+    let none = Quantity::default();
+    let room = Some(bridge_core::StoreRoom {
+        queue: none,
+        dead_letters: none,
+    });
+    let full = StoreUsage {
+        room,
+        ..scene.usage()
+    };
+    let token = token(&scene.table.heard);
+    scene.table.lane.arrive(&message(2, "t"), token, &|| full);
+    let mut reads = 0;
+    while let Some(effect) = scene.table.lane.next(true, &|| full) {
+        reads += u32::from(matches!(effect, LaneEffect::Read(..)));
+        assert!(reads <= 1);
+        scene.carry_out(effect);
+    }
+    assert_eq!(reads, 1);
 }

@@ -9,7 +9,7 @@ use bridge_core::{
     StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_queue_postgres::{QueueDatabase, QueueOwner, SharedStore};
-use bridge_runtime::{QueueNames, merge_pages};
+use bridge_runtime::{QueueNames, any_is_newer, merge_pages};
 use futures_util::future::try_join_all;
 
 /// The queues of this process.
@@ -182,6 +182,17 @@ impl Store for ReplicaQueues {
     fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
         let mut stores = self.stores();
         stores.any(|store| store.has_newer(binding, topic, message))
+    }
+
+    fn look_up_newer(
+        &self,
+        binding: &BindingKey,
+        topic: &Topic,
+        message: &StoredMessage,
+    ) -> Option<StoreFuture<bool>> {
+        any_is_newer(
+            (self.stores()).filter_map(|store| store.look_up_newer(binding, topic, message)),
+        )
     }
 
     fn has_dead_letters(&self, binding: &BindingKey) -> bool {
