@@ -90,6 +90,8 @@ pub struct Bridge {
     routes: Vec<RouteSpec>,
     renamed_from: BTreeMap<BindingKey, BindingKey>,
     longest_sync: Duration,
+    /// See [`Plan::cache_limit`].
+    cache_limit: Option<u64>,
     /// The metrics at some moments.
     samples: Vec<(Instant, ScrapedMetrics)>,
     /// The conditions at each whole second of the world in which a process ran.
@@ -300,6 +302,7 @@ impl Bridge {
             routes,
             renamed_from: BTreeMap::new(),
             longest_sync: plan.longest_sync,
+            cache_limit: plan.cache_limit(),
             samples: Vec::new(),
             conditions: Arc::default(),
             created: Instant::now(),
@@ -431,11 +434,14 @@ impl Bridge {
                 lease: LeaseSettings::default(),
             });
         }
+        // A later run may find more deferred messages than it has room for.
+        let factor = if self.life == 1 { 3 } else { 1 };
+        let cache_limit = self.cache_limit.map_or(u64::MAX, |bytes| factor * bytes);
         Config {
             bridge_id: name("bridge"),
             data_dir: DATA_DIR.into(),
             limits: bridge_service::LimitSettings::default(),
-            memory: bridge_core::MemoryBudget::default(),
+            memory: bridge_core::MemoryBudget::default().with_cache_limit(cache_limit),
             renamed_from: self.renamed_from.clone(),
             store,
             journal: JournalSettings {

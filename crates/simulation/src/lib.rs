@@ -8,6 +8,8 @@
 //! Every eighth seed gives a world under load instead: a steady publisher, a source with the small
 //! queue of Mosquitto, and one [`Bottleneck`](plan::Bottleneck).
 //!
+//! In about every sixth world the bindings have [very little memory](plan::Plan::cache_limit).
+//!
 //! The seeds from [`CHANGING`](plan::CHANGING) on give worlds in which the configuration changes, by
 //! reload and by restart, while messages wait in the queues and at the source.
 //!

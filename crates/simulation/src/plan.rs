@@ -412,6 +412,14 @@ impl Plan {
         }
     }
 
+    /// The memory of all bindings in bytes, if the world has so little that they evict messages, take
+    /// turns with large ones, and can defer only a few.
+    pub fn cache_limit(&self) -> Option<u64> {
+        let is_short = self.seed < CHANGING && (self.seed % 8 == 1 || self.seed % 32 == 3);
+        is_short
+            .then(|| Draw(SeededRng::new(self.seed.rotate_left(32))).pick(&[8_000, 24_000, 64_000]))
+    }
+
     /// How many messages are published, including the witnesses.
     pub fn count(&self) -> u64 {
         (self.messages.len() + self.witnesses().count()) as u64
@@ -700,6 +708,12 @@ impl fmt::Display for Plan {
             writeln!(
                 f,
                 "  under load for {span:?}: {bottleneck:?}, QoS {qos}, syncs of up to {sync:?}"
+            )?;
+        }
+        if let Some(bytes) = self.cache_limit() {
+            writeln!(
+                f,
+                "  the bindings have {bytes} bytes of memory, and more in the first run"
             )?;
         }
         if let Some(size) = self.max_packet_size {

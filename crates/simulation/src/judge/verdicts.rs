@@ -384,7 +384,7 @@ impl Judge<'_> {
     }
 
     fn deferred_may_overflow(&self) -> bool {
-        self.binding.max_deferred < self.plan.count()
+        self.binding.max_deferred < self.plan.count() || self.plan.cache_limit().is_some()
     }
 
     fn clock_jumps(&self) -> bool {
