@@ -1,7 +1,8 @@
 //! The memory budget holds, whatever is published (I34).
 //!
 //! Each test sends several times what its budget could hold. With `BRIDGE_FULL_SIZE=1` the tests have
-//! the sizes of the table in `docs/src/limits.md`, and `--nocapture` shows its figures.
+//! the sizes of the table in `docs/src/limits.md`, and `--nocapture` shows its figures. `BRIDGE_PROGRAM`
+//! names an optimised build, whose whole resident memory is then checked too.
 
 use std::fmt::Write as _;
 use std::sync::{Arc, Mutex};
@@ -12,7 +13,7 @@ use bridge_testkit::{
     RawPublish, numbered, wait_for,
 };
 
-use crate::setup::{BRIDGE, publish, said};
+use crate::setup::{publish, said, tested_program};
 
 const MIB: usize = 1 << 20;
 const ALLOWED: &str = "topic readwrite #\n";
@@ -67,6 +68,7 @@ struct GatewayOptions<'a> {
     database: Option<&'a Postgres>,
     /// The bridge reads from an HTTP source at this port.
     http_port: Option<u16>,
+    admin_port: Option<u16>,
 }
 
 impl Gateway {
@@ -86,6 +88,11 @@ impl Gateway {
             || format!("url: '{}', client_id: plant", source.url()),
             |port| format!("url: 'http://127.0.0.1:{port}', settle_timeout: 5m"),
         );
+        let admin = options.admin_port.map_or_else(String::new, |port| {
+            format!(
+                "admin: {{ listen: '127.0.0.1:{port}', token: the-token-of-the-tests-of-memory }}"
+            )
+        });
         let installation = Installation::with(|port| {
             let mut yaml = format!(
                 "bridge: {{ id: test }}
@@ -93,6 +100,7 @@ data_dir: data
 monitor: {{ listen: '127.0.0.1:{port}' }}
 limits: {{ memory: {} MiB }}
 {store}
+{admin}
 sessions:
   plant: {{ {plant} }}
   cloud: {{ url: '{}', client_id: cloud, reconnect: {{ min: 20ms, max: 200ms }} }}
@@ -112,7 +120,7 @@ routes:
             }
             yaml
         });
-        let bridge = installation.bridge(BRIDGE).start().await;
+        let bridge = installation.bridge(&tested_program()).start().await;
         let peak = Arc::new(Mutex::new(PeakMemory::default()));
         peak.lock().unwrap().pid = bridge.pid();
         let watched = Arc::downgrade(&peak);
@@ -162,6 +170,25 @@ routes:
         self.bridge.ready().await;
     }
 
+    /// Changes the budget of the next start, in MiB, and forgets the memory of earlier runs.
+    fn change_budget(&self, from: u64, to: u64) {
+        let (path, text) = (self.installation.config_path(), |mib| {
+            format!("memory: {mib} MiB")
+        });
+        let yaml = std::fs::read_to_string(&path).unwrap();
+        std::fs::write(&path, yaml.replace(&text(from), &text(to))).unwrap();
+        *self.peak.lock().unwrap() = PeakMemory::default();
+    }
+
+    /// Restarts the bridge. The destination returns, and refuses everything.
+    async fn destination_refuses(&mut self) -> MessageCollector {
+        self.stop().await;
+        let collector = self.destination_returns().await;
+        self.destination.reload(DENIED).await;
+        self.start_again().await;
+        collector
+    }
+
     async fn destination_returns(&mut self) -> MessageCollector {
         self.destination.restart().await;
         MessageCollector::start(self.destination.port(), "t/#").await
@@ -180,10 +207,7 @@ routes:
     /// deferred ones after a restart. The others are dead letters.
     async fn refuse(&mut self, count: u64, length: usize) -> MessageCollector {
         self.queue(count, |n| unique(n, length)).await;
-        self.stop().await;
-        let collector = self.destination_returns().await;
-        self.destination.reload(DENIED).await;
-        self.start_again().await;
+        let collector = self.destination_refuses().await;
         let is_refused =
             |[queued, deferred, dead]: [u64; 3]| (queued, deferred + dead) == (0, count);
         let [_, deferred, dead] = self.until("all are refused", is_refused).await;
@@ -218,6 +242,11 @@ routes:
             eprintln!("{name}: {count} messages, RSS {resident} MiB, RssAnon {anonymous} MiB");
         }
         assert!(anonymous <= sized(64, 128), "{anonymous} MiB");
+        let is_optimised = std::env::var_os("BRIDGE_PROGRAM").is_some();
+        assert!(
+            !is_optimised || resident < sized(64, 128) + 32,
+            "{resident} MiB"
+        );
     }
 }
 
@@ -304,6 +333,66 @@ async fn deferred_topics(name: &str, count: u64, length: usize) {
 #[tokio::test]
 async fn case_112_refused_topics_beyond_the_budget_become_dead_letters_and_none_is_lost() {
     deferred_topics("refused topics", sized(6_000, 1_000_000), 8).await;
+}
+
+#[tokio::test]
+async fn case_112_topics_that_a_larger_budget_has_deferred_are_sent_within_a_small_one() {
+    let (count, budget, large) = (sized(9_000, 1_000_000), sized(64, 128), 32 << 10);
+    let mut gateway = Gateway::start(GatewayOptions {
+        binding: "deferred: { window: 2h, retry_interval: 1h }",
+        ..GatewayOptions::default()
+    })
+    .await;
+    gateway.queue(count, |n| unique(n, 8)).await;
+    gateway.change_budget(budget, large);
+    let collector = gateway.destination_refuses().await;
+    gateway
+        .until("all are deferred", |stored| stored == [0, count, 0])
+        .await;
+    gateway.stop().await;
+    gateway.change_budget(large, budget);
+    gateway.destination.reload(ALLOWED).await;
+    gateway.start_again().await;
+    gateway
+        .finish(&collector, "deferred topics at a restart", count)
+        .await;
+}
+
+#[tokio::test]
+async fn i34_large_dead_letters_of_many_routes_are_listed_within_the_budget() {
+    let routes = sized(80, 300);
+    let admin = bridge_testkit::PortLease::take();
+    let gateway = Gateway::start(GatewayOptions {
+        more_routes: routes - 1,
+        binding: "queue: { max_age: 1s }, on_expired: dead_letter",
+        admin_port: Some(admin.port()),
+        ..GatewayOptions::default()
+    })
+    .await;
+    let messages = (0..routes).map(|n| numbered(&format!("t/{n}"), n, MIB));
+    publish(gateway.source.port(), messages).await;
+    gateway
+        .until("all have expired", |stored| stored == [0, 0, routes])
+        .await;
+    let config = gateway.installation.config_path();
+    let list = format!("dead-letters list --config {}", config.display());
+    let listed = said(&gateway.installation, &list).await;
+    assert!(listed.contains(&format!("t/{}", routes - 1)), "{listed}");
+    gateway.report("a list of dead letters", routes);
+}
+
+#[tokio::test]
+async fn i34_messages_of_qos_0_and_2_stay_within_the_budget() {
+    let count = sized(400, 3_000);
+    for qos in [0, 2] {
+        let gateway = Gateway::start(GatewayOptions::default()).await;
+        let message = |n| RawPublish {
+            qos,
+            ..numbered("t/0", n, 200_000)
+        };
+        gateway.queue(count, message).await;
+        gateway.report(&format!("QoS {qos}, 200 kB"), count);
+    }
 }
 
 #[tokio::test]

@@ -147,7 +147,7 @@ pub(crate) async fn said(installation: &Installation, command: &str) -> String {
         "DATA" => vec!["--data-dir".into(), folder.as_os_str().to_owned()],
         word => vec![word.into()],
     });
-    let mut program = std::process::Command::new(BRIDGE);
+    let mut program = std::process::Command::new(tested_program());
     program.args(args);
     // Do not block this thread: the brokers of the test run on it.
     let output = tokio::task::spawn_blocking(move || program.output());
@@ -206,4 +206,9 @@ impl Withholding {
             self.broker.send_packet_to_all(&accepted).await;
         }
     }
+}
+
+/// The program for commands and for the tests of memory. `BRIDGE_PROGRAM` may name another build.
+pub(crate) fn tested_program() -> String {
+    std::env::var("BRIDGE_PROGRAM").unwrap_or_else(|_| BRIDGE.to_owned())
 }
