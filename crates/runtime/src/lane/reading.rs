@@ -156,7 +156,9 @@ impl Lane {
     fn restore_deferral(&mut self, key: &Topic, seq: Seq, size: u64, info: DeferInfo) {
         let is_new = self.scheduler.gate(key).is_none();
         self.scheduler.park_deferred(key, seq, info.reason, true);
-        if info.reason == Reason::SuspectedRefusal {
+        // A key of an earlier part keeps its gate, or each part would wait for a retry again.
+        let closes = self.scheduler.refusal(key).is_some_and(|it| it.closes);
+        if info.reason == Reason::SuspectedRefusal && !closes {
             self.refuse_key(key, info.reason, true);
         } else if is_new {
             self.scheduler.set_gate(key, KeyGate::Until(Duration::ZERO));

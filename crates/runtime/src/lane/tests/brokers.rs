@@ -747,6 +747,9 @@ fn i34_a_full_queue_does_not_read_its_evicted_head_again_and_again() {
     let mut scene = LaneScenario::new(20, |_, _| ModelReply::Code(0));
     scene.restart_with(16_000);
     scene.queue((0..2).map(|_| "t".to_owned()), 60_000);
+    // The destination stays away, so the lane evicts both messages.
+    scene.reconnect_at = None;
+    scene.run(1, |_| {});
     let none = Quantity::default();
     let room = Some(bridge_core::StoreRoom {
         queue: none,
