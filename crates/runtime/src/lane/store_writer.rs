@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use bridge_core::Quantity;
+use bridge_core::{Quantity, StoreUsage};
 
 use super::entry::SendOrder;
 
@@ -34,6 +34,9 @@ pub(super) struct StoreWriter {
     superseded: Option<u64>,
     /// Room in the queue that is reserved for running redrives.
     reserved: Quantity,
+    /// While the disk budget has no room for dead letters: how many there will be if all messages
+    /// become dead letters that were stored before.
+    promised_dead_letters: Option<u64>,
     /// How many acknowledgements wait for a flush, and since when none of them has been given.
     flushes: (u64, Duration),
     /// Before this time, the oldest message is not read only to see whether it has expired.
@@ -64,6 +67,25 @@ impl StoreWriter {
 
     pub(super) const fn check_expiry_at(&mut self, at: Duration) {
         self.next_expiry_check = at;
+    }
+
+    /// Whether a stored message may become a dead letter, behind `moving` others, whatever the disk
+    /// budget says. It has its space already, so this holds for all messages that were stored when the
+    /// dead letters ran out of room. It cannot hold for later ones, or a destination that refuses all
+    /// messages would fill the disk. `size` is that of the next dead letter.
+    pub(super) fn keeps_its_space(
+        &mut self,
+        mut moving: Quantity,
+        size: u64,
+        usage: &StoreUsage,
+    ) -> bool {
+        moving += Quantity::one(size);
+        let is_full = (usage.room).is_some_and(|it| it.dead_letters.bytes < moving.on_disk().bytes);
+        let kept = usage.dead_letters.entries;
+        let stored = kept + usage.queue.entries + usage.deferred.entries;
+        let promised = self.promised_dead_letters.unwrap_or(stored).min(stored);
+        self.promised_dead_letters = is_full.then_some(promised);
+        kept + moving.entries <= promised
     }
 
     /// The source waits, so the messages up to this arrival are written at once.

@@ -299,7 +299,14 @@ impl Lane {
             self.entries.quantity(EntryGroup::GivenUp).entries,
         );
         let moving = self.entries.quantity(EntryGroup::DeadLetterMove);
-        if self.lifecycle.is_retired() || self.fits_dead_letters(moving, entry.size(), &usage()) {
+        let (size, mut stored) = (entry.size(), usage());
+        if self.writer.keeps_its_space(moving, size, &stored)
+            && entry.seq().is_some()
+            && let Some(room) = &mut stored.room
+        {
+            room.dead_letters.bytes = u64::MAX;
+        }
+        if self.lifecycle.is_retired() || self.fits_dead_letters(moving, size, &stored) {
             self.reporter.dead_letter_fits();
             return self.entries.update(handle, |entry| {
                 let DeliveryState::GivenUp { info, requested } = &mut entry.delivery else {

@@ -314,6 +314,34 @@ fn happens(lane: &mut Lane, handle: EntryHandle, event: &str) {
 }
 
 #[test]
+fn i09_stored_messages_become_dead_letters_beyond_the_disk_budget_but_later_ones_do_not() {
+    let mut harness = LaneHarness::new(5);
+    harness.lane.set_link(UP);
+    let handles: Vec<_> = (1..=5).map(|number| harness.offers(number)).collect();
+    let mut stored = usage(0);
+    let (entries, bytes) = (u64::MAX, 0);
+    stored.room = Some(bridge_core::StoreRoom {
+        queue: Quantity { entries, bytes },
+        dead_letters: Quantity { entries, bytes },
+    });
+    stored.dead_letters.entries = 10;
+    // Three messages wait when the dead letters run out of room. The others are stored later.
+    let mut moved = Vec::new();
+    for (handle, waiting) in handles.into_iter().zip([3, 2, 1, 2, 1]) {
+        stored.queue.entries = waiting;
+        happens(&mut harness.lane, handle, "refused for good");
+        let mut effects = std::iter::from_fn(|| harness.lane.next(true, &|| stored));
+        let moves = effects.any(|effect| matches!(effect, LaneEffect::DeadLetter(..)));
+        if moves {
+            happens(&mut harness.lane, handle, "stored");
+            stored.dead_letters.entries += 1;
+        }
+        moved.push(moves);
+    }
+    assert_eq!(moved, [true, true, true, false, false]);
+}
+
+#[test]
 fn every_state_answers_every_event() {
     const NO_VERDICT: [&str; 5] = [
         "refused for now",
