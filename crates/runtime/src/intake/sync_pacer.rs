@@ -8,6 +8,8 @@
 //! - That window may be wrong, so a group is no larger than one that the source has completed before.
 //!   From time to time, the next group may be twice as large.
 //! - A group that is not complete after twice its usual time ends too, and the next ones are smaller.
+//! - If the source falls silent twice after the same number of messages, that is its real window. It
+//!   replaces the expected one, so the source is not held up again by a larger group.
 //! - Messages that come in a rush are not delayed: the source has a backlog, and needs all its window.
 //! - The same holds if a group has spent most of its time waiting for its last message. The source
 //!   could send that message only after the previous group was acknowledged.
@@ -25,8 +27,12 @@ const MAX_PAUSE: Duration = Duration::from_millis(1_500);
 /// The rate is measured for this time before the first delay, and then again and again. After each
 /// period, a larger group is tried.
 const PERIOD: Duration = Duration::from_secs(5);
-/// A source that has not completed the smallest group is tried again after this time.
-const RETRY_DELAY: Duration = Duration::from_secs(60);
+/// A window that was found holds for this time, or until the rate has doubled: a publisher with
+/// regular pauses looks like a full window.
+const FOUND_WINDOW_LIFETIME: Duration = Duration::from_secs(600);
+/// A silence of fewer gaps may be chance, unless it ends promptly after the sync.
+const MIN_SILENT_GAPS: u32 = 5;
+const PROMPT_ANSWER: Duration = Duration::from_millis(50);
 /// The smallest window that is tried.
 const FIRST_WINDOW: u64 = 4;
 /// Messages that follow each other faster than this come from a backlog.
@@ -57,9 +63,19 @@ pub(super) struct SyncPacer {
     /// window may be smaller; then the first group of an outage times out.
     proven_window: u64,
     tries_more: bool,
-    no_try_before: Timestamp,
+    /// The places of the latest group in which the source has fallen silent.
+    silent_after: Option<u64>,
+    found: Option<FoundWindow>,
     no_delay_before: Timestamp,
     group: Option<SyncGroup>,
+}
+
+/// A window that is smaller than the transport expects.
+#[derive(Debug)]
+struct FoundWindow {
+    places: u64,
+    at: Timestamp,
+    gap: Duration,
 }
 
 /// The messages that wait for the next sync.
@@ -67,6 +83,8 @@ pub(super) struct SyncPacer {
 struct SyncGroup {
     began: Timestamp,
     delay: Duration,
+    /// When the latest place was taken.
+    grew: Timestamp,
     /// The places of the window that are used. The message that takes the last one of `window`
     /// begins the next group.
     places: u64,
@@ -97,6 +115,9 @@ impl SyncPacer {
                 self.completed(&group, now);
             } else if group.bytes + bytes <= MAX_GROUP_BYTES && !is_urgent() {
                 (group.places, group.bytes) = (group.places + places, group.bytes + bytes);
+                if message.is_in_window {
+                    group.grew = now;
+                }
                 self.group = Some(group);
             }
         }
@@ -116,6 +137,7 @@ impl SyncPacer {
         self.group = Some(SyncGroup {
             began: now,
             delay,
+            grew: now,
             places,
             window,
             bytes,
@@ -126,22 +148,24 @@ impl SyncPacer {
     fn measure(&mut self, message: PacedMessage) {
         let now = message.received;
         if now < self.latest || now.since(self.latest) > MAX_PAUSE {
-            // The wait for the next try stays, unless the clock was set back.
-            self.no_try_before = self.no_try_before.min(now.after(RETRY_DELAY));
             (self.period, self.gap, self.no_delay_before) = ((now, 0), None, now);
         }
         self.latest = now;
         let (began, count) = &mut self.period;
         *count = count.saturating_add(message.is_in_window.into());
         if now.since(*began) >= PERIOD {
-            self.gap = Some(now.since(*began) / (*count).max(1));
-            (self.period, self.tries_more) = ((now, 0), now >= self.no_try_before);
+            let gap = now.since(*began) / (*count).max(1);
+            (self.period, self.gap, self.tries_more) = ((now, 0), Some(gap), true);
+            self.found.take_if(|found| {
+                now < found.at || now.since(found.at) > FOUND_WINDOW_LIFETIME || gap < found.gap / 2
+            });
         }
     }
 
     /// The places of the window that the next group uses. With 1, only QoS 0 messages wait.
     fn next_window(&mut self, expected: u64) -> u64 {
-        let most = expected / 2 + 1;
+        let found = self.found.as_ref().map(|found| found.places);
+        let most = found.map_or(expected, |found| found.min(expected)) / 2 + 1;
         self.tries_more &= self.proven_window < most;
         let wanted = if self.tries_more {
             (2 * self.proven_window).max(FIRST_WINDOW)
@@ -154,8 +178,9 @@ impl SyncPacer {
 
     fn completed(&mut self, group: &SyncGroup, now: Timestamp) {
         self.proven_window = self.proven_window.max(group.window);
+        self.silent_after.take_if(|it| *it + 1 < group.window);
         let gaps = u32::try_from(group.places).unwrap_or(u32::MAX);
-        let (took, last_pause) = (now.since(group.began), now.since(self.latest));
+        let (took, last_pause) = (now.since(group.began), now.since(group.grew));
         let source_waits = took < RUSH_GAP * gaps || last_pause > took / 4 * 3;
         if !self.tries_more && source_waits {
             self.no_delay_before = now.after(MAX_DELAY);
@@ -167,11 +192,20 @@ impl SyncPacer {
         if group.places == 0 {
             return;
         }
-        if self.tries_more && group.window <= FIRST_WINDOW && group.places <= 2 {
-            self.no_try_before = now.after(RETRY_DELAY);
-        }
-        // Before the longest delay, the source has had twice the time that it needs.
-        if self.tries_more || group.delay < MAX_DELAY || 2 * group.places < group.window {
+        let silence = group.delay.saturating_sub(group.grew.since(group.began));
+        let gap = self.gap.unwrap_or(MAX_DELAY);
+        let goes_on_at_once = now.since(group.began) < group.delay + PROMPT_ANSWER;
+        if silence > group.delay / 2 && (silence > gap * MIN_SILENT_GAPS || goes_on_at_once) {
+            // The first message of a group may have shared the previous sync, and left its place.
+            let before = self.silent_after.replace(group.places);
+            let same = before.filter(|before| before.abs_diff(group.places) <= 1);
+            if let Some(before) = same {
+                let (places, at) = (before.min(group.places), now);
+                self.found = Some(FoundWindow { places, at, gap });
+            }
+            self.proven_window = group.places / 2 + 1;
+        } else if self.tries_more || group.delay < MAX_DELAY {
+            // Before the longest delay, the source has had twice the time that it needs.
             self.proven_window = group.places;
         }
         self.tries_more = false;
@@ -202,11 +236,17 @@ mod tests {
         syncs: u64,
         /// The most messages that have waited at the source.
         backlog: u64,
+        /// The latest second in which a message has waited there.
+        last_wait: u64,
     }
 
     /// A publisher at `rate`, and a store that takes all messages and syncs one group at a time.
     fn run(source: TestSource, rate: u64) -> PacedRun {
-        let (mut pacer, mut run) = (SyncPacer::default(), PacedRun::default());
+        run_with(SyncPacer::default(), source, rate)
+    }
+
+    fn run_with(mut pacer: SyncPacer, source: TestSource, rate: u64) -> PacedRun {
+        let mut run = PacedRun::default();
         // When each place of the window becomes free, for the messages whose sync has begun.
         let mut free_at = VecDeque::new();
         let (mut unsynced, mut delay, mut due, mut busy_until) = (0, 0, u64::MAX, 0);
@@ -231,6 +271,9 @@ mod tests {
                 due = due.min(now + delay);
             }
             run.backlog = run.backlog.max(published - run.received);
+            if published > run.received {
+                run.last_wait = now / 1_000_000;
+            }
             if due <= now && busy_until <= now {
                 busy_until = now + SYNC;
                 free_at.extend(vec![busy_until + source.round_trip; unsynced]);
@@ -289,10 +332,51 @@ mod tests {
     }
 
     #[test]
+    fn i31_a_small_window_is_found_once_and_its_source_never_waits_again() {
+        for window in 1..=10 {
+            for rate in [3, 12, 20, 100] {
+                let run = run(source(window, 20, 500), rate);
+                assert!(run.last_wait <= 30, "{window} at {rate}/s: {run:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn i31_a_window_that_only_an_outage_shows_does_not_limit_the_rate() {
+        // Messages that are delivered live complete groups of any size.
+        let pacer = SyncPacer {
+            proven_window: 11,
+            ..SyncPacer::default()
+        };
+        let run = run_with(pacer, source(8, 20, 500), 20);
+        assert!(run.last_wait <= 30, "{run:?}");
+    }
+
+    #[test]
     fn i31_a_distant_source_that_needs_most_of_its_window_keeps_its_rate() {
         // A window of 20 carries almost 200 messages/s here, and half of it fewer than 100.
         let run = run(source(20, 20, 100_000), 150);
         assert!(run.backlog < 150, "{run:?}");
+    }
+
+    #[test]
+    fn case_116_the_pauses_of_irregular_traffic_are_not_taken_for_a_full_window() {
+        for (rate, most_percent) in [(5.0, 75), (10.0, 20), (100.0, 3)] {
+            let (mut pacer, mut seconds, mut random) = (SyncPacer::default(), 1_000.0, 1_u32);
+            let mut syncs = 0;
+            for _ in 0..100_000 {
+                random = random.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
+                seconds -= ((f64::from(random) + 1.0) / 2_f64.powi(32)).ln() / rate;
+                let message = PacedMessage {
+                    received: Timestamp::default().after(Duration::from_secs_f64(seconds)),
+                    bytes: 100,
+                    is_in_window: true,
+                };
+                let begins = pacer.arrive(message, || 256, || false).is_some();
+                syncs += u32::from(begins || pacer.group.is_none());
+            }
+            assert!(syncs <= most_percent * 1_000, "{syncs} syncs at {rate}/s");
+        }
     }
 
     #[test]
