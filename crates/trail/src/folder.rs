@@ -3,7 +3,7 @@
 //! The catalog is replaced when a segment begins, is finished or is deleted. It has no summary of
 //! the segment that still grows. A file that it does not list belongs to the trail nevertheless, so
 //! a folder without a catalog can be read. An empty file `NUMBER.off` says that the bridge ran
-//! without a trail after this segment.
+//! without a trail after this segment. The file `reserve` only holds space.
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File, OpenOptions};
@@ -23,6 +23,9 @@ use crate::summary::SegmentSummary;
 const FILE_MODE: u32 = 0o640;
 const FOLDER_MODE: u32 = 0o750;
 const CATALOG: &str = "catalog";
+const RESERVE: &str = "reserve";
+/// Room for the block that waits on a full disk, the record of a deletion, and a new catalog.
+const RESERVE_BYTES: u64 = 128 << 10;
 const CATALOG_MAGIC: &[u8; 8] = b"BRDGTRC1";
 
 /// The folder with the files of a trail. It is created with the first file.
@@ -203,6 +206,24 @@ impl TrailStorage for TrailFolder {
         existing(fs::remove_file(self.off_marker(number)))?;
         // On a full disk, there is room for the catalog only now.
         unlisted.or_else(|_| unlist())
+    }
+
+    fn take_reserve(&self) {
+        let path = self.0.join(RESERVE);
+        let taken = fs::metadata(&path).map_or(0, |file| file.len());
+        if taken < RESERVE_BYTES {
+            let mut zeros = io::repeat(0).take(RESERVE_BYTES - taken);
+            let file = self.create_file(&path, OpenOptions::new().create(true).append(true));
+            // The writer tries again later, and reports a disk that fails when it writes records.
+            let _ = file.and_then(|mut file| io::copy(&mut zeros, &mut file));
+        }
+    }
+
+    fn release_reserve(&self) -> bool {
+        // The sync makes the space available at once.
+        fs::remove_file(self.0.join(RESERVE))
+            .and_then(|()| File::open(&self.0)?.sync_all())
+            .is_ok()
     }
 
     fn describe(&self, number: u64) -> String {

@@ -56,6 +56,15 @@ pub trait TrailStorage: Send + Sync + fmt::Debug + fmt::Display {
     /// The storage cannot be written.
     fn delete(&self, number: u64, until: Option<Timestamp>) -> io::Result<()>;
 
+    /// Sets some space aside, so that a deletion can be recorded on a full disk. It may be less than
+    /// intended, or nothing.
+    fn take_reserve(&self) {}
+
+    /// Frees this space. Returns whether there was any.
+    fn release_reserve(&self) -> bool {
+        false
+    }
+
     /// Names a segment for people.
     fn describe(&self, number: u64) -> String;
 

@@ -304,7 +304,7 @@ fn the_oldest_records_go_when_the_trail_is_too_large_or_too_old() {
     let size: u64 = fs::read_dir(folder.path())
         .unwrap()
         .map(Result::unwrap)
-        .filter(|file| file.file_name() != "catalog")
+        .filter(|file| file.path().extension().is_some())
         .map(|file| file.metadata().unwrap().len())
         .sum();
     assert!((40_000..=50_000).contains(&size), "{size}");

@@ -526,6 +526,7 @@ impl TrailWriter {
             }
             Ok(catalog)
         });
+        self.storage.take_reserve();
         let problem = |error| format!("its old records cannot be deleted: {error}");
         self.retention_problem = applied.as_ref().err().map(problem);
         let room = match applied {
@@ -608,12 +609,19 @@ impl TrailWriter {
         self.storage.delete(segment.number, Some(end))
     }
 
-    /// On a full disk, the record of a deletion can only be written after the deletion.
+    /// On a full disk, the record of a deletion takes the space of the reserve. If that is gone too,
+    /// nothing can be written before something is deleted, and messages need the space. Only then does
+    /// the record follow the deletion.
     fn append_unless_full(&mut self, now: Timestamp) -> io::Result<()> {
         use io::ErrorKind::{QuotaExceeded, StorageFull};
-        match self.append_pending(now) {
-            Err(error) if matches!(error.kind(), StorageFull | QuotaExceeded) => Ok(()),
-            other => other,
+        loop {
+            match self.append_pending(now) {
+                Err(error) if matches!(error.kind(), StorageFull | QuotaExceeded) => {}
+                other => return other,
+            }
+            if !self.storage.release_reserve() {
+                return Ok(());
+            }
         }
     }
 

@@ -374,6 +374,7 @@ fn a_segment_that_cannot_be_read_is_a_problem_and_is_deleted_at_the_next_attempt
         chain: "b",
         chains: Arc::new(Mutex::new([1, 2, 3].map(|hour| (hour * HOUR, "a")).into())),
         unreadable: Some(HOUR),
+        is_full: false,
     });
     let now = Timestamp::from_millis(A_DAY_LATER);
     let mut writer = TrailWriter::open(storage, LIMITS, AuditOptions::default(), now).unwrap();
@@ -381,6 +382,23 @@ fn a_segment_that_cannot_be_read_is_a_problem_and_is_deleted_at_the_next_attempt
     assert!(writer.retention_problem.is_some() && scene.file(1).exists());
     writer.maintain(now.after(Duration::from_secs(60))).unwrap();
     assert!(writer.retention_problem.is_none() && !scene.file(1).exists());
+}
+
+#[test]
+fn a_deletion_on_a_full_disk_is_recorded_first() {
+    let scene = Scene::new();
+    let storage = Arc::new(TwoChainStorage {
+        folder: scene.storage(),
+        chain: "",
+        chains: Arc::new(Mutex::new([1, 2, 3].map(|hour| (hour * HOUR, "")).into())),
+        unreadable: None,
+        is_full: true,
+    });
+    let now = Timestamp::from_millis(A_DAY_LATER);
+    // The process is killed right after the deletion.
+    drop(TrailWriter::open(storage, LIMITS, AuditOptions::default(), now).unwrap());
+    assert!(!scene.file(1).exists());
+    assert_eq!(words(&scene.verify(false, Vec::new())), "passes");
 }
 
 #[test]
@@ -405,6 +423,8 @@ struct TwoChainStorage {
     chain: &'static str,
     chains: Arc<Mutex<HashMap<u64, &'static str>>>,
     unreadable: Option<u64>,
+    /// Whether the space of the reserve is all that the disk has.
+    is_full: bool,
 }
 
 impl fmt::Display for TwoChainStorage {
@@ -432,7 +452,13 @@ impl TrailStorage for TwoChainStorage {
         self.folder.create(number, header, summary)
     }
     fn append(&self, number: u64, bytes: &[u8], summary: &SegmentSummary) -> io::Result<()> {
+        if self.is_full && self.folder.path(0).with_file_name("reserve").exists() {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
         self.folder.append(number, bytes, summary)
+    }
+    fn release_reserve(&self) -> bool {
+        self.folder.release_reserve()
     }
     fn finish(&self, number: u64, summary: &SegmentSummary, ends_run: bool) -> io::Result<()> {
         self.folder.finish(number, summary, ends_run)
@@ -447,7 +473,7 @@ impl TrailStorage for TwoChainStorage {
         self.chain
     }
     fn is_shared(&self) -> bool {
-        true
+        !self.chain.is_empty()
     }
 }
 
@@ -459,6 +485,7 @@ fn the_retention_of_one_replica_explains_the_beginning_of_the_chain_of_another()
         chain: "",
         chains: Arc::default(),
         unreadable: None,
+        is_full: false,
     };
     // The record of b is deleted by c, while a still has the segment that it explains.
     for (chain, hours, segments) in [("a", &[1, 3, 40][..], 3), ("b", &[28], 3), ("c", &[53], 3)] {

@@ -138,7 +138,8 @@ async fn case_87_actions_have_names_and_a_published_checkpoint_shows_that_they_w
     let files = fs::read_dir(trail)
         .unwrap()
         .map(|file| file.unwrap().path());
-    fs::remove_file(files.max().unwrap()).unwrap();
+    let segments = files.filter(|file| file.extension().is_some());
+    fs::remove_file(segments.max().unwrap()).unwrap();
     assert_eq!(command(&verify).await.code, 0);
     let cut = command(&with_checkpoints).await;
     assert_eq!(cut.code, 1, "{}", cut.all());
