@@ -401,15 +401,8 @@ impl Source for MqttReader {
     }
 
     fn window(&self) -> u64 {
-        /// The default of Mosquitto on MQTT 3.1.1. Other brokers have 10 or more.
-        const USUAL: u64 = 20;
-        let config = &self.shared.config;
-        let offered = config.receive_maximum.get().into();
-        match config.protocol {
-            // With MQTT 5, Mosquitto uses the whole window that the client offers.
-            bridge_mqtt::Protocol::V5 if self.shared.retained.is_like_mosquitto() => offered,
-            _ => USUAL.min(offered),
-        }
+        let offered = self.shared.config.receive_maximum.get().into();
+        backlog::expected_window(&self.shared).0.min(offered)
     }
 
     /// If the broker keeps the session, there is nothing to do.

@@ -15,7 +15,7 @@ use super::symptom::{BINDINGS, Symptom};
 use super::trend::BindingTrend;
 use crate::ages::ClockReading;
 use crate::lane::LaneStatus;
-use crate::{BindingSpec, OnDeadLettersFull, OnFull, RouteSpec};
+use crate::{BindingSpec, OnDeadLettersFull, OnFull, RouteSpec, covered_outage};
 
 /// Something that has waited this long is stuck. The conditions are checked once a second, so this
 /// leaves time to say so within five seconds (I32).
@@ -286,16 +286,14 @@ impl BindingFacts<'_> {
     }
 
     fn full_in(&self) -> Option<Duration> {
-        let (bounds, queue) = (&self.spec.queue, self.usage.queue);
-        let bytes = bounds.max_bytes.saturating_sub(queue.bytes);
-        let mut entries = bounds.max_entries.saturating_sub(queue.entries);
-        if let Some(room) = self.usage.room.map(|room| room.queue) {
-            let fit = room.bytes / queue.on_disk().bytes.checked_div(queue.entries)?;
+        let mut usage = *self.usage;
+        if let Some(room) = &mut usage.room {
             // Queues that grow together share the room as they have so far.
-            let queues = self.queued_bytes.checked_div(queue.bytes).unwrap_or(1);
-            entries = entries.min(fit.min(room.entries) / queues.max(1));
+            let queues = self.queued_bytes.checked_div(usage.queue.bytes)?.max(1);
+            room.queue.entries /= queues;
+            room.queue.bytes /= queues;
         }
-        (self.trend.growth()?).time_to_fill(Quantity { entries, bytes })
+        covered_outage([(&self.spec.queue, &usage, self.trend.growth()?.rate)])
     }
 
     fn full_queue(&self) -> Option<Symptom> {

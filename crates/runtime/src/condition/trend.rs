@@ -38,11 +38,10 @@ pub(crate) struct BindingTrend {
 #[derive(Debug, Default)]
 pub(crate) struct StallWatch(Option<(u64, Duration)>);
 
-/// By how much a queue has grown in some time.
+/// How fast a queue has grown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct QueueGrowth {
-    by: Quantity,
-    time: Duration,
+    pub(super) rate: ArrivalRate,
     /// Whether it has also grown in the last seconds.
     pub(super) is_recent: bool,
 }
@@ -111,8 +110,7 @@ impl BindingTrend {
         };
         let time = now.saturating_sub(*began);
         (by.entries > 0 && last.entries >= recent.entries).then_some(QueueGrowth {
-            by,
-            time,
+            rate: ArrivalRate::new(by, time),
             is_recent: last.entries > recent.entries,
         })
     }
@@ -130,21 +128,6 @@ impl StallWatch {
     }
 }
 
-impl QueueGrowth {
-    /// How long the queue needs to grow by `room`, in entries or in bytes.
-    pub(super) fn time_to_fill(&self, room: Quantity) -> Option<Duration> {
-        let seconds = |room: u64, by: u64| {
-            let millis = (u128::from(room) * self.time.as_millis()).checked_div(by.into())?;
-            u64::try_from(millis / 1_000).ok()
-        };
-        let times = [
-            seconds(room.entries, self.by.entries),
-            seconds(room.bytes, self.by.bytes),
-        ];
-        times.into_iter().flatten().min().map(Duration::from_secs)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -159,11 +142,11 @@ mod tests {
     }
 
     #[test]
-    fn the_bound_that_is_reached_first_gives_the_time_until_a_queue_is_full() {
-        let growth = growth((1..100).map(|second| second * 10)).unwrap();
-        let time = |entries, bytes| growth.time_to_fill(Quantity { entries, bytes }).unwrap();
-        assert_eq!(time(600, u64::MAX).as_secs(), 60);
-        assert_eq!(time(600, 5_000).as_secs(), 5);
+    fn a_queue_grows_at_the_rate_of_the_last_minute() {
+        let growth = growth((1..100).map(|second| 500 + second.max(30) * 10)).unwrap();
+        let (entries, bytes) = (10, 1_000);
+        let rate = ArrivalRate::new(Quantity { entries, bytes }, Duration::from_secs(1));
+        assert_eq!(growth.rate, rate);
     }
 
     #[test]

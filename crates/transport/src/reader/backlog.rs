@@ -42,19 +42,24 @@ pub(super) async fn settled(shared: &ReaderShared) {
     }
 }
 
+/// The window of the broker, and whether its size is certain.
+pub(super) fn expected_window(shared: &ReaderShared) -> (u64, bool) {
+    let offered = shared.config.receive_maximum.get().into();
+    match shared.config.protocol {
+        // With MQTT 5, Mosquitto uses the whole window that the client offers.
+        Protocol::V5 if shared.retained.is_like_mosquitto() => (offered, true),
+        Protocol::V5 => (USUAL_WINDOW.min(offered), false),
+        Protocol::V311 => (USUAL_WINDOW, false),
+    }
+}
+
 async fn settled_on_this_connection(shared: &ReaderShared) -> Option<()> {
     let probe = WindowProbe {
         shared,
         connection: shared.counters.connects.get(),
     };
     let line = &shared.acks.line;
-    // With MQTT 5, Mosquitto uses the whole window that the client offers.
-    let is_known = shared.config.protocol == Protocol::V5 && shared.retained.is_like_mosquitto();
-    let window = match shared.config.protocol {
-        Protocol::V5 if is_known => u64::from(shared.config.receive_maximum.get()),
-        Protocol::V5 => USUAL_WINDOW.min(shared.config.receive_maximum.get().into()),
-        Protocol::V311 => USUAL_WINDOW,
-    };
+    let (window, is_known) = expected_window(shared);
     let (mut most, mut confirmations) = (if is_known { window } else { 0 }, 0);
     let mut next_delay = Instant::now();
     while confirmations < CONFIRMATIONS {
