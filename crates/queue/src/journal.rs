@@ -167,10 +167,13 @@ impl Journal {
     /// Sets the space that the journal may take, and the bindings that have a guaranteed share of
     /// it. [`Store::usage`] then says how much room each binding has, and compaction keeps the files
     /// within the budget as long as the callers keep to this room.
-    pub fn set_budget(&self, budget: JournalBudget, bindings: &[BindingKey]) {
+    ///
+    /// If some bindings have more than the budget allows, the others still get their shares, as far as
+    /// the journal stays below `volume`: the bytes at which it would fill its disk.
+    pub fn set_budget(&self, budget: JournalBudget, volume: u64, bindings: &[BindingKey]) {
         let index = &mut self.shared.lock().index;
         let slots: Vec<_> = bindings.iter().map(|key| index.intern(key)).collect();
-        index.space.set_budget(budget, &slots);
+        index.space.set_budget(budget, volume, &slots);
         self.shared.wake();
     }
 

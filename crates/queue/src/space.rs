@@ -24,6 +24,8 @@ pub struct JournalBudget(pub u64);
 #[derive(Debug, Default)]
 pub(crate) struct SpaceLedger {
     budget: Option<JournalBudget>,
+    /// With more bytes than this, the volume itself would be nearly full.
+    max_total: u64,
     accounts: Vec<SpaceAccount>,
     total: u64,
     /// The guaranteed share of one binding.
@@ -86,9 +88,10 @@ impl SpaceLedger {
         self.budget
     }
 
-    /// Sets the budget, and the bindings that have a guaranteed share of it.
-    pub(crate) fn set_budget(&mut self, budget: JournalBudget, bindings: &[SlotId]) {
+    /// See [`crate::Journal::set_budget`].
+    pub(crate) fn set_budget(&mut self, budget: JournalBudget, volume: u64, bindings: &[SlotId]) {
         self.budget = Some(budget);
+        self.max_total = JournalBudget(volume).usable() / 16 * 15;
         for account in &mut self.accounts {
             account.has_share = false;
         }
@@ -131,20 +134,22 @@ impl SpaceLedger {
         let account = slot.and_then(|slot| self.accounts.get(slot.number()));
         let account = account.copied().unwrap_or_default();
         let share = if account.has_share { self.share } else { 0 };
-        let others = self.total - account.used() + self.unused_shares - account.unused(self.share);
-        let limit = budget.for_messages().saturating_sub(others);
-        // The queue keeps its share if the space is taken already: by its own dead letters, or by
-        // others under an earlier budget. It then gets half of the room for compaction.
-        let headroom = (budget.usable() / 8 * 7).saturating_sub(self.total);
-        let guaranteed = share.saturating_sub(account.queue).min(headroom);
-        // A whole queue can become dead letters.
+        let unused = account.unused(self.share);
+        let taken = self.total + self.unused_shares - unused;
+        let limit = budget.for_messages().saturating_sub(taken - account.used());
+        // A binding has its share also if others have taken too much under an earlier budget.
+        let guaranteed = unused.min(self.max_total.saturating_sub(self.total));
+        // The queue and the dead letters of a binding do not shut each other out. Together they may
+        // use half of the room for compaction.
+        let headroom = (budget.usable() / 8 * 7).saturating_sub(taken);
+        let queue = share.saturating_sub(account.queue).min(headroom);
         let dead_letters = limit.max(share).saturating_sub(account.dead_letters);
-        let quantity = |bytes| Quantity {
+        let quantity = |bytes: u64| Quantity {
             entries: u64::MAX,
-            bytes,
+            bytes: bytes.max(guaranteed),
         };
         Some(StoreRoom {
-            queue: quantity(limit.saturating_sub(account.used()).max(guaranteed)),
+            queue: quantity(limit.saturating_sub(account.used()).max(queue)),
             dead_letters: quantity(dead_letters.min(headroom)),
         })
     }
@@ -197,7 +202,7 @@ mod tests {
 
     fn ledger(bindings: usize) -> SpaceLedger {
         let mut ledger = SpaceLedger::default();
-        ledger.set_budget(BUDGET, &SLOTS[..bindings]);
+        ledger.set_budget(BUDGET, BUDGET.0, &SLOTS[..bindings]);
         ledger
     }
 
@@ -230,6 +235,32 @@ mod tests {
             assert_eq!(fill(&mut ledger, 0), 0);
             assert!(ledger.total < BUDGET.usable());
         }
+    }
+
+    #[test]
+    fn i34_a_binding_has_its_share_beside_a_queue_that_exceeds_the_budget() {
+        let share = BUDGET.for_messages() / 4;
+        // A lowered limit on a large volume, and a volume that has little more than the queue.
+        for (volume, expected) in [(10 * BUDGET.0, share..=share), (230 << 20, 1..=share / 2)] {
+            let mut ledger = ledger(2);
+            ledger.set_budget(BUDGET, volume, &SLOTS[..2]);
+            ledger.add(SLOTS[0], View::Queue, BUDGET.0);
+            let room = ledger.room(Some(SLOTS[1])).unwrap();
+            assert!(expected.contains(&room.dead_letters.bytes), "{room:?}");
+            assert!(expected.contains(&fill(&mut ledger, 1)), "{room:?}");
+            assert_eq!([0, 1].map(|binding| fill(&mut ledger, binding)), [0, 0]);
+        }
+    }
+
+    #[test]
+    fn i34_dead_letters_and_full_queues_together_leave_room_for_compaction() {
+        let mut ledger = ledger(4);
+        for (binding, slot) in SLOTS.into_iter().enumerate() {
+            let room = ledger.room(Some(slot)).unwrap().dead_letters.bytes;
+            ledger.add(slot, View::DeadLetters, room);
+            assert!(room + fill(&mut ledger, binding) >= ledger.share);
+        }
+        assert!(ledger.total <= BUDGET.usable() / 8 * 7);
     }
 
     #[test]

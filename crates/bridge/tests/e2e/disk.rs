@@ -18,6 +18,9 @@ use crate::setup::{BRIDGE, TIMEOUT, publish, said};
 
 const MIB: u64 = 1 << 20;
 const BUDGET: &str = "limits: { disk: 16 MiB }";
+/// Changes of the binding of `far`.
+const EXPIRES: (&str, &str) = ("queue: { ", "queue: { max_age: 1s");
+const KEEPS_EXPIRED: (&str, &str) = ("session: away,", "session: away, on_expired: dead_letter,");
 /// A publisher waits for the bridge after this many messages, so that a busy machine does not overflow
 /// the queue of the source.
 const CHUNK: u64 = 250;
@@ -25,7 +28,7 @@ const CHUNK: u64 = 250;
 /// The route `live` has a healthy destination. That of the route `far` is stopped.
 struct TwoRoutes {
     source: Mosquitto,
-    _cloud: Mosquitto,
+    cloud: Mosquitto,
     away: Mosquitto,
     live: MessageCollector,
     far: MessageCollector,
@@ -97,7 +100,7 @@ routes:
         .await;
         Self {
             source,
-            _cloud: cloud,
+            cloud,
             away,
             live,
             far,
@@ -151,6 +154,25 @@ routes:
         let files = fs::read_dir(self.installation.data_dir().join(folder)).unwrap();
         let files = files.flatten().flat_map(|file| file.metadata());
         files.map(|file| file.len()).sum()
+    }
+
+    /// Starts the bridge again after a kill, with these replacements in its configuration.
+    async fn relaunch_with(&mut self, edits: &[(&str, &str)]) {
+        let file = self.installation.config_path();
+        for (old, new) in edits {
+            let text = fs::read_to_string(&file).unwrap();
+            assert!(text.contains(old), "{old}");
+            fs::write(&file, text.replace(old, new)).unwrap();
+        }
+        self.bridge.relaunch();
+        self.bridge.ready().await;
+    }
+
+    /// Another program takes all free space.
+    fn fill_the_volume(&self) {
+        let other = self.installation.data_dir().join("other");
+        let filled = fs::write(other, vec![0; 32 << 20]).unwrap_err();
+        assert_eq!(filled.kind(), std::io::ErrorKind::StorageFull);
     }
 
     /// Ends the outage. All messages of `far` that were not dropped have to arrive.
@@ -223,20 +245,78 @@ async fn case_114_expired_messages_give_their_space_back_while_the_destination_i
 }
 
 #[tokio::test]
+async fn case_114_deleting_purging_and_expiry_give_space_back_on_a_full_volume() {
+    let frees = async |edits: &[(&str, &str)], command: Option<&str>| {
+        let mut site = TwoRoutes::start(Variant {
+            volume_mib: Some(32),
+            ..Variant::default()
+        })
+        .await;
+        site.outage(0..500, 20_000).await;
+        site.ledger("far", |ledger| ledger.queued == 500).await;
+        site.bridge.kill().await;
+        if let Some(command) = command {
+            site.relaunch_with(edits).await;
+            if edits.contains(&KEEPS_EXPIRED) {
+                site.ledger("far", |it| it.dead_letters == 500).await;
+            }
+            site.fill_the_volume();
+            let done = ask(&site.admin, &site.installation, command).await;
+            assert_eq!(done.code, 0, "{}", done.all());
+        } else {
+            site.fill_the_volume();
+            site.relaunch_with(edits).await;
+        }
+        wait_until("the journal is small again", TIMEOUT, || {
+            site.taken("journal") < MIB
+        })
+        .await;
+    };
+    let replaced = ("{ out: { session: away", "{ new: { session: cloud");
+    let delete = "dead-letters delete --all --yes";
+    frees(&[EXPIRES, KEEPS_EXPIRED], Some(delete)).await;
+    frees(&[replaced], Some("queue purge far/out --yes")).await;
+    frees(&[EXPIRES], None).await;
+}
+
+#[tokio::test]
+async fn i34_a_lowered_budget_costs_no_stored_message_and_no_binding_its_share() {
+    let mut site = TwoRoutes::start(Variant {
+        top: "limits: { disk: 64 MiB }",
+        ..Variant::default()
+    })
+    .await;
+    site.outage(0..1_000, 20_000).await;
+    site.ledger("far", |ledger| ledger.queued == 1_000).await;
+    site.bridge.kill().await;
+    site.cloud.stop().await;
+    site.relaunch_with(&[("64 MiB", "16 MiB"), EXPIRES, KEEPS_EXPIRED])
+        .await;
+    let ledger = site.ledger("far", |ledger| ledger.queued == 0).await;
+    assert_eq!(ledger.dropped, 0, "{ledger}");
+    let messages = (0..100).map(|number| numbered("live", number, 20_000));
+    publish(site.source.port(), messages).await;
+    site.ledger("live", |ledger| ledger.queued >= 100).await;
+}
+
+#[tokio::test]
 async fn i34_case_115_the_trail_gives_way_to_the_messages_of_an_outage() {
     let mut site = TwoRoutes::start(Variant {
         top: BUDGET,
         ..Variant::default()
     })
     .await;
-    site.fill_the_trail(1_000).await;
+    site.fill_the_trail(1_400).await;
     let has_trail = |bytes: Range<u64>| bytes.contains(&site.taken("trail"));
-    wait_until("the trail has half", TIMEOUT, || {
-        has_trail(6 * MIB..8 * MIB)
+    wait_until("the trail has what is free", TIMEOUT, || {
+        has_trail(11 * MIB..14 * MIB)
     })
     .await;
     site.outage(0..1_000, 6_500).await;
-    wait_until("the trail is smaller", TIMEOUT, || has_trail(MIB..5 * MIB)).await;
+    wait_until("the trail is smaller", TIMEOUT, || {
+        has_trail(5 * MIB..8 * MIB)
+    })
+    .await;
     let file = site.installation.config_path();
     let checked = said(&site.installation, &format!("check {}", file.display())).await;
     assert!(checked.contains("disk 16.0 MiB ("), "{checked}");
@@ -258,11 +338,8 @@ async fn case_115_the_trail_gives_way_on_a_volume_that_another_program_has_fille
     })
     .await;
     site.bridge.kill().await;
-    let other = site.installation.data_dir().join("other");
-    let filled = fs::write(other, vec![0; 24 << 20]).unwrap_err();
-    assert_eq!(filled.kind(), std::io::ErrorKind::StorageFull);
-    site.bridge.relaunch();
-    site.bridge.ready().await;
+    site.fill_the_volume();
+    site.relaunch_with(&[]).await;
     site.outage(0..1_000, 2_000).await;
     site.deliver(0..1_000).await;
     said(&site.installation, "trail verify DATA").await;

@@ -3,13 +3,13 @@
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bridge_core::BindingKey;
 use bridge_queue::{Journal, JournalBudget};
-use bridge_runtime::{ConditionType, QueueNames, RouteSpec, ServiceFacts, Symptom};
+use bridge_runtime::{ConditionType, QueueNames, RouteSpec, Symptom};
 use bridge_trail::Trail;
 use bytesize::ByteSize;
 
@@ -27,6 +27,10 @@ const ENOUGH_BYTES: u64 = 5_000_000_000;
 const MIN_BUDGET: u64 = 8 << 20;
 /// The trail keeps at least this much.
 const MIN_TRAIL_BYTES: u64 = 1 << 20;
+/// The trail leaves the journal a sixteenth of the budget to grow into, but no more than this.
+const MAX_MARGIN: u64 = 64 << 20;
+/// For this time after another program has filled the volume, the trail frees only that margin.
+const TRAIL_PATIENCE: Duration = Duration::from_secs(60);
 /// Stands for the free space of a file system that does not tell its size.
 const UNKNOWN_BYTES: u64 = 1 << 50;
 
@@ -40,17 +44,6 @@ pub struct DiskBudget {
     trail: u64,
 }
 
-/// The latest measurement of the volume with the data folder.
-#[derive(Debug)]
-pub(super) struct DiskSpace(Polled<DiskBudget>);
-
-/// Gives the journal and the trail their parts of the budget after each measurement.
-#[derive(Debug)]
-pub(super) struct DividedDisk {
-    space: DiskSpace,
-    users: Arc<Mutex<DiskUsers>>,
-}
-
 /// What the budget is divided between.
 #[derive(Debug)]
 pub(super) struct DiskUsers {
@@ -60,14 +53,21 @@ pub(super) struct DiskUsers {
     pub(super) trail: Trail,
     /// `trail.max_bytes`.
     max_trail_bytes: u64,
+    /// The budget from before a recent drop, and when it was measured.
+    usual: (u64, Instant),
 }
 
 // === impl DiskBudget ===
 
 impl DiskBudget {
-    /// Measures the volume of `data_dir`, which need not exist yet. `limit` is `limits.disk`. This call
-    /// blocks the thread. `None` if the volume cannot be asked.
-    pub fn measure(data_dir: &Path, limit: Option<u64>) -> Option<Self> {
+    /// Measures the volume of the data folder, which need not exist yet. This call blocks the thread.
+    /// `None` if the volume cannot be asked.
+    pub fn measure(config: &Config) -> Option<Self> {
+        Self::of_folder(&config.data_dir, config.limits.disk, config.trail.is_some())
+    }
+
+    /// A trail that is off cannot give way, so its files count as those of another program.
+    fn of_folder(data_dir: &Path, limit: Option<u64>, has_trail: bool) -> Option<Self> {
         let existing = data_dir.ancestors().find(|folder| folder.exists());
         let volume = rustix::fs::statvfs(existing.unwrap_or(Path::new("."))).ok()?;
         let bytes = |blocks: u64| blocks.saturating_mul(volume.f_frsize);
@@ -76,20 +76,42 @@ impl DiskBudget {
             free: bytes(volume.f_bavail),
             size: bytes(volume.f_blocks),
             journal: taken_by(&data_dir.join("journal")) + taken_by(&data_dir.join("reserve")),
-            trail: taken_by(&data_dir.join(TRAIL)),
+            trail: taken_by(&data_dir.join(TRAIL)) * u64::from(has_trail),
         })
+    }
+
+    /// Measures now, which blocks the thread, and then again and again. `users` get their parts of each
+    /// result. The result is `None` as long as the volume has never answered.
+    pub(super) fn polled(
+        config: &Config,
+        users: Option<Arc<Mutex<DiskUsers>>>,
+    ) -> Polled<Option<Self>> {
+        let (folder, limit) = (config.data_dir.clone(), config.limits.disk);
+        let has_trail = config.trail.is_some();
+        let measure = move || {
+            let budget = Self::of_folder(&folder, limit, has_trail)?;
+            if let Some(users) = &users {
+                (users.lock().unwrap_or_else(PoisonError::into_inner)).divide(budget);
+            }
+            Some(Some(budget))
+        };
+        Polled::new(POLL_INTERVAL, measure).measured()
     }
 
     /// The whole budget: nine tenths of what other files leave of the volume, or else the limit.
     pub fn bytes(&self) -> u64 {
+        let limit = self.limit.unwrap_or(u64::MAX);
+        (self.available() / 10 * 9).min(limit).max(MIN_BUDGET)
+    }
+
+    /// What other files leave of the volume.
+    const fn available(&self) -> u64 {
         let free = if self.size > 0 {
             self.free
         } else {
             UNKNOWN_BYTES
         };
-        let of_volume = free.saturating_add(self.used()) / 10 * 9;
-        let limit = self.limit.unwrap_or(u64::MAX);
-        of_volume.min(limit).max(MIN_BUDGET)
+        free.saturating_add(self.used())
     }
 
     /// What the journal and the trail take.
@@ -108,13 +130,35 @@ impl DiskBudget {
         JournalBudget(self.bytes() - self.smallest_trail() / 8 * 9)
     }
 
-    /// The trail gets half of what the journal leaves, so that the journal always finds free space.
-    fn for_trail(&self) -> u64 {
-        (self.bytes().saturating_sub(self.journal) / 2).max(self.smallest_trail())
+    /// The trail gets what the journal leaves of the budget `usual`, but for a margin. So the journal
+    /// finds free space until the next measurement.
+    fn for_trail(&self, usual: u64) -> u64 {
+        let margin = (self.bytes() / 16).min(MAX_MARGIN);
+        let both = usual.min(self.available());
+        (both.saturating_sub(self.journal + margin)).max(self.smallest_trail())
     }
 
     fn smallest_trail(&self) -> u64 {
         (self.bytes() / 32).max(MIN_TRAIL_BYTES)
+    }
+
+    pub(super) fn symptom(self) -> Option<Symptom> {
+        let Self { free, size, .. } = self;
+        (free < ENOUGH_BYTES.min(size / 10)).then(|| {
+            let summary = "the disk with the data folder is nearly full";
+            Symptom::new(ConditionType::StoreNearlyFull, summary).because(format!(
+                "{} of {} are free",
+                ByteSize(free),
+                ByteSize(size)
+            ))
+        })
+    }
+
+    pub(super) fn volume_metrics(self, samples: &mut Samples) {
+        let help = "Bytes that are free for the bridge on the disk with the data folder.";
+        samples.gauge("bridge_journal_free_bytes", help, &[], self.free);
+        let help = "Size of the disk with the data folder in bytes.";
+        samples.gauge("bridge_journal_disk_bytes", help, &[], self.size);
     }
 }
 
@@ -132,111 +176,38 @@ fn taken_by(path: &Path) -> u64 {
     }
 }
 
-// === impl DiskSpace ===
+// === impl DiskUsers ===
 
-impl DiskSpace {
-    /// Measures the disk of a folder that was just used, so that the disk is known to respond.
-    pub(super) fn of(folder: PathBuf) -> Self {
-        Self::polled(move || DiskBudget::measure(&folder, None))
-    }
-
-    fn polled(measure: impl Fn() -> Option<DiskBudget> + Send + Sync + 'static) -> Self {
-        Self(Polled::new(POLL_INTERVAL, measure).measured())
-    }
-
-    pub(super) fn symptom(&self) -> Option<Symptom> {
-        let DiskBudget { free, size, .. } = self.0.get();
-        (free < ENOUGH_BYTES.min(size / 10)).then(|| {
-            let summary = "the disk with the data folder is nearly full";
-            Symptom::new(ConditionType::StoreNearlyFull, summary).because(format!(
-                "{} of {} are free",
-                ByteSize(free),
-                ByteSize(size)
-            ))
-        })
-    }
-
-    pub(super) fn metrics(&self, samples: &mut Samples) {
-        let DiskBudget { free, size, .. } = self.0.get();
-        samples.gauge(
-            "bridge_journal_free_bytes",
-            "Bytes that are free for the bridge on the disk with the data folder.",
-            &[],
-            free,
-        );
-        samples.gauge(
-            "bridge_journal_disk_bytes",
-            "Size of the disk with the data folder in bytes.",
-            &[],
-            size,
-        );
-    }
-}
-
-// === impl DividedDisk ===
-
-impl DividedDisk {
-    /// Measures the disk of a journal that was just opened. This call blocks the thread.
+impl DiskUsers {
     pub(super) fn new(journal: Arc<Journal>, config: &Config) -> Self {
-        let users = Arc::new(Mutex::new(DiskUsers {
+        Self {
             journal,
             bindings: bindings_of(config),
             names: Arc::default(),
             trail: Trail::default(),
             max_trail_bytes: config.trail.map_or(0, |trail| trail.max_bytes),
-        }));
-        let (folder, limit, told) = (config.data_dir.clone(), config.limits.disk, users.clone());
-        let space = DiskSpace::polled(move || {
-            let budget = DiskBudget::measure(&folder, limit)?;
-            let users = told.lock().unwrap_or_else(PoisonError::into_inner);
-            users.divide(budget);
-            Some(budget)
-        });
-        Self { space, users }
-    }
-
-    /// Changes what the budget is divided between.
-    pub(super) fn change(&self, change: impl FnOnce(&mut DiskUsers)) {
-        let mut users = self.users.lock().unwrap_or_else(PoisonError::into_inner);
-        change(&mut users);
-        if let Some(budget) = self.budget() {
-            users.divide(budget);
+            usual: (0, Instant::now()),
         }
     }
 
-    /// `None` if the volume has never answered.
-    fn budget(&self) -> Option<DiskBudget> {
-        Some(self.space.0.get()).filter(|budget| *budget != DiskBudget::default())
-    }
-
-    pub(super) fn add_facts(&self, facts: &mut ServiceFacts) {
-        let budget = self.budget();
-        facts.budgets.disk = budget.map(|budget| budget.bytes());
-        facts.budgets.disk_used = budget.map(|budget| budget.used());
-        facts.symptoms.extend(self.space.symptom());
-    }
-
-    pub(super) fn metrics(&self, samples: &mut Samples) {
-        self.space.metrics(samples);
-        if let Some(budget) = self.budget() {
-            let help = "Bytes that the journal and the trail may take together.";
-            samples.gauge("bridge_disk_budget_bytes", help, &[], budget.bytes());
-            let help = "Bytes that the journal and the trail take together.";
-            samples.gauge("bridge_disk_used_bytes", help, &[], budget.used());
-        }
-    }
-}
-
-impl DiskUsers {
-    fn divide(&self, budget: DiskBudget) {
+    /// Gives the journal and the trail their parts of the budget.
+    pub(super) fn divide(&mut self, budget: DiskBudget) {
         // New messages of a renamed binding are stored under its first name.
         let names = self.bindings.iter();
         let names = names.filter_map(|key| self.names.of(key).first().cloned());
+        let volume = budget.available().saturating_sub(budget.smallest_trail());
         self.journal
-            .set_budget(budget.for_journal(), &names.collect::<Vec<_>>());
+            .set_budget(budget.for_journal(), volume, &names.collect::<Vec<_>>());
+        self.usual = usual_budget(self.usual, (budget.bytes(), Instant::now()));
         self.trail
-            .set_max_bytes(budget.for_trail().min(self.max_trail_bytes));
+            .set_max_bytes(budget.for_trail(self.usual.0).min(self.max_trail_bytes));
     }
+}
+
+/// Follows the `latest` budget, but a sudden drop only after it has lasted.
+fn usual_budget(usual: (u64, Instant), latest: (u64, Instant)) -> (u64, Instant) {
+    let is_brief_drop = latest.0 < usual.0 / 32 * 31 && latest.1 < usual.1 + TRAIL_PATIENCE;
+    if is_brief_drop { usual } else { latest }
 }
 
 pub(super) fn bindings_of(config: &Config) -> Vec<BindingKey> {
@@ -262,24 +233,47 @@ mod tests {
                 trail,
             };
             assert!(budget.for_journal().0 + budget.smallest_trail() < budget.bytes());
-            (budget.bytes() / MIB, budget.for_trail() / MIB)
+            (budget.bytes() / MIB, budget.for_trail(budget.bytes()) / MIB)
         };
-        assert_eq!(budget(None, 0, 0), (180, 90));
-        assert_eq!(budget(None, 0, 160), (180, 10));
-        assert_eq!(budget(None, 100, 0), (90, 45));
-        assert_eq!(budget(Some(50 * MIB), 100, 10), (50, 20));
-        assert_eq!(budget(Some(500 * MIB), 100, 10), (90, 40));
+        assert_eq!(budget(None, 0, 0), (180, 168));
+        assert_eq!(budget(None, 0, 160), (180, 8));
+        assert_eq!(budget(None, 100, 0), (90, 84));
+        assert_eq!(budget(Some(50 * MIB), 100, 10), (50, 36));
+        assert_eq!(budget(Some(500 * MIB), 100, 10), (90, 74));
     }
 
     #[test]
-    fn only_the_journal_and_the_trail_count_as_used() {
+    fn case_115_a_volume_that_is_full_for_a_moment_costs_the_trail_only_the_margin() {
+        let full = DiskBudget {
+            limit: None,
+            free: 0,
+            size: 32_000 * MIB,
+            journal: 3_000 * MIB,
+            trail: 1_000 * MIB,
+        };
+        let before = (20_000 * MIB, Instant::now());
+        let trail_after = |seconds| {
+            let latest = (full.bytes(), before.1 + Duration::from_secs(seconds));
+            full.for_trail(usual_budget(before, latest).0) / MIB
+        };
+        assert_eq!([1, 59, 60].map(trail_after), [936, 936, 536]);
+    }
+
+    #[test]
+    fn only_the_journal_and_a_trail_that_is_on_count_as_used() {
         let folder = tempfile::tempdir().unwrap();
         let data = folder.path().join("data");
-        assert_eq!(DiskBudget::measure(&data, None).unwrap().used(), 0);
+        let used = |has_trail| {
+            DiskBudget::of_folder(&data, None, has_trail)
+                .unwrap()
+                .used()
+        };
+        assert_eq!(used(true), 0);
+        fs::create_dir_all(data.join(TRAIL)).unwrap();
         fs::create_dir_all(data.join("journal")).unwrap();
-        for file in ["journal/1.log", "other"] {
+        for file in ["journal/1.log", "trail/1.trail", "other"] {
             fs::write(data.join(file), [1; 8_192]).unwrap();
         }
-        assert_eq!(DiskBudget::measure(&data, None).unwrap().used(), 8_192);
+        assert_eq!([true, false].map(used), [16_384, 8_192]);
     }
 }

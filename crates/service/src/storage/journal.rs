@@ -1,6 +1,6 @@
 //! The journal in the data folder, as an entry of the registry.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bridge_config::{Cursor, Schema};
@@ -12,12 +12,13 @@ use prometheus::core::Collector as _;
 use prometheus::{Histogram, HistogramOpts};
 use tokio::task::spawn_blocking;
 
-use super::disk::{DiskBudget, DividedDisk, bindings_of};
+use super::disk::{DiskBudget, DiskUsers, bindings_of};
 use super::{OpenStore, StoreContext, StoreProvider};
 use crate::config::Config;
 use crate::config::store::{JOURNAL, JournalSettings, StoreSettings};
 use crate::error::ServiceError;
 use crate::metrics::{Metric, Samples};
+use crate::polled::Polled;
 
 /// The store of a configuration that names no other one.
 #[derive(Debug)]
@@ -28,7 +29,19 @@ struct JournalStorage {
     journal: Arc<Journal>,
     recovery: RecoveryReport,
     syncs: Histogram,
-    disk: DividedDisk,
+    disk: Polled<Option<DiskBudget>>,
+    users: Arc<Mutex<DiskUsers>>,
+}
+
+impl JournalStorage {
+    /// Changes what the disk budget is divided between.
+    fn change_users(&self, change: impl FnOnce(&mut DiskUsers)) {
+        let mut users = self.users.lock().unwrap_or_else(PoisonError::into_inner);
+        change(&mut users);
+        if let Some(budget) = self.disk.get() {
+            users.divide(budget);
+        }
+    }
 }
 
 impl StoreProvider for JournalProvider {
@@ -57,8 +70,10 @@ impl StoreProvider for JournalProvider {
             match Journal::open_timed(&folder, options, on_sync) {
                 Ok((journal, recovery)) => {
                     let journal = Arc::new(journal);
+                    let users = Arc::new(Mutex::new(DiskUsers::new(journal.clone(), &config)));
                     Ok(Arc::new(JournalStorage {
-                        disk: DividedDisk::new(journal.clone(), &config),
+                        disk: DiskBudget::polled(&config, Some(users.clone())),
+                        users,
                         journal,
                         recovery,
                         syncs,
@@ -77,16 +92,16 @@ impl OpenStore for JournalStorage {
     }
 
     fn use_names(&self, names: Arc<QueueNames>) {
-        self.disk.change(|users| users.names = names);
+        self.change_users(|users| users.names = names);
     }
 
     fn use_trail(&self, trail: &Trail) {
-        self.disk.change(|users| users.trail = trail.clone());
+        self.change_users(|users| users.trail = trail.clone());
     }
 
     fn reconfigure(&self, config: &Config) {
         let bindings = bindings_of(config);
-        self.disk.change(|users| users.bindings = bindings);
+        self.change_users(|users| users.bindings = bindings);
     }
 
     fn metrics(&self, samples: &mut Samples) {
@@ -110,11 +125,21 @@ impl OpenStore for JournalStorage {
             self.recovery.new_damage(),
         );
         samples.extend(self.syncs.collect());
-        self.disk.metrics(samples);
+        if let Some(budget) = self.disk.get() {
+            budget.volume_metrics(samples);
+            let help = "Bytes that the journal and the trail may take together.";
+            samples.gauge("bridge_disk_budget_bytes", help, &[], budget.bytes());
+            let help = "Bytes that the journal and the trail take together.";
+            samples.gauge("bridge_disk_used_bytes", help, &[], budget.used());
+        }
     }
 
     fn add_facts(&self, facts: &mut ServiceFacts) {
-        self.disk.add_facts(facts);
+        if let Some(budget) = self.disk.get() {
+            facts.budgets.disk = Some(budget.bytes());
+            facts.budgets.disk_used = Some(budget.used());
+            facts.symptoms.extend(budget.symptom());
+        }
         let (lost, damaged) = (self.recovery.lost_records(), self.recovery.new_damage());
         if lost + damaged > 0 {
             let summary = "the journal was damaged when the bridge started";
@@ -139,7 +164,7 @@ pub fn journal_options(config: &Config) -> JournalOptions {
         segment_bytes: config.journal.segment_size,
         ..JournalOptions::default()
     };
-    if let Some(budget) = DiskBudget::measure(&config.data_dir, config.limits.disk) {
+    if let Some(budget) = DiskBudget::measure(config) {
         options.reserve_bytes = budget.for_journal().reserve_bytes();
     }
     options

@@ -16,7 +16,7 @@ use serde::Deserialize;
 use tokio::task::spawn_blocking;
 use tracing::warn;
 
-use super::disk::DiskSpace;
+use super::disk::DiskBudget;
 use super::shared::{Replica, SharedDatabase};
 use super::{OpenStore, StoreContext, StoreProvider, TRAIL};
 use crate::config::store::{SharedQueue, StoreSettings};
@@ -65,9 +65,9 @@ impl StoreProvider for PostgresProvider {
             let queue = context.config.shared_queue();
             let queue = queue.ok_or(ServiceError::StoreSettings(self.name()))?;
             // The folder has other files also without a journal.
-            let folder = context.config.data_dir.clone();
+            let (config, folder) = (context.config.clone(), context.config.data_dir.clone());
             let locking = spawn_blocking(move || match lock_folder(&folder) {
-                Ok(lock) => Ok((lock, DiskSpace::of(folder))),
+                Ok(lock) => Ok((lock, DiskBudget::polled(&config, None))),
                 Err(source) => Err(ServiceError::DataDir { folder, source }),
             });
             let (lock, disk) = locking.await??;

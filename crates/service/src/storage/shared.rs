@@ -34,12 +34,13 @@ use uuid::{NoContext, Uuid};
 use self::adoption::Adopter;
 use self::fencing::FencingGuard;
 use self::queues::ReplicaQueues;
-use super::disk::DiskSpace;
+use super::disk::DiskBudget;
 use super::{OpenStore, StoreChange, StoreContext};
 use crate::config::Config;
 use crate::config::store::SharedQueue;
 use crate::error::ServiceError;
 use crate::metrics::Samples;
+use crate::polled::Polled;
 
 /// How long a stop waits for the database.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -74,7 +75,7 @@ pub struct Replica {
     unattended: watch::Receiver<Vec<Symptom>>,
     _renewing_fence: AbortOnDropHandle<()>,
     lock: Mutex<Option<LockedFolder>>,
-    disk: Option<DiskSpace>,
+    disk: Option<Polled<Option<DiskBudget>>>,
     peers: Option<Arc<dyn PeerQueues>>,
     trail: Option<Arc<dyn TrailStorage>>,
 }
@@ -205,7 +206,11 @@ impl Replica {
     }
 
     /// Keeps the lock of the data folder until the store is closed.
-    pub(super) fn with_folder(mut self, lock: LockedFolder, disk: DiskSpace) -> Self {
+    pub(super) fn with_folder(
+        mut self,
+        lock: LockedFolder,
+        disk: Polled<Option<DiskBudget>>,
+    ) -> Self {
         (self.lock, self.disk) = (Mutex::new(Some(lock)), Some(disk));
         self
     }
@@ -347,8 +352,8 @@ impl OpenStore for Replica {
     }
 
     fn metrics(&self, samples: &mut Samples) {
-        if let Some(disk) = &self.disk {
-            disk.metrics(samples);
+        if let Some(disk) = self.disk.as_ref().and_then(Polled::get) {
+            disk.volume_metrics(samples);
         }
     }
 
@@ -376,7 +381,7 @@ impl OpenStore for Replica {
         facts.symptoms.extend(lost.map(went_back));
         facts
             .symptoms
-            .extend(self.disk.as_ref().and_then(DiskSpace::symptom));
+            .extend(self.disk.as_ref().and_then(|disk| disk.get()?.symptom()));
     }
 
     fn hand_over(&self) -> BoxFuture<'_, ()> {

@@ -25,7 +25,7 @@ const ASSUMED: Quantity = Quantity {
 /// The budgets, and the words for the rate at which they cover their outage.
 fn measure(config: &Config) -> (BudgetsView, &'static str) {
     let disk = (config.shared_queue().is_none())
-        .then(|| DiskBudget::measure(&config.data_dir, config.limits.disk))
+        .then(|| DiskBudget::measure(config))
         .flatten();
     let room = Quantity {
         entries: index_limits(config).shared,

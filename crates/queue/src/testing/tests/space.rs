@@ -282,7 +282,7 @@ fn with_budget(disk: &SimDisk) -> Life {
     disk.set_capacity(Some(BUDGET));
     let (life, _) = Life::with(disk, JournalOptions::default());
     let budget = crate::JournalBudget(BUDGET);
-    life.journal.set_budget(budget, &[key(0), key(1)]);
+    life.journal.set_budget(budget, BUDGET, &[key(0), key(1)]);
     life
 }
 
