@@ -15,7 +15,7 @@ use bridge_core::{
 use bridge_lease::{LeaseConfig, LeaseLocation, LeaseSettings};
 use bridge_postgres::PostgresSettings;
 use bridge_queue::simulation::{CrashPoint, JournalDriver, SimDisk};
-use bridge_queue::{Journal, JournalOptions};
+use bridge_queue::{Journal, JournalBudget, JournalOptions};
 use bridge_runtime::{
     BindingSpec, CatchUp, Condition, Control, DeadLetterBounds, DeadLetterFilter, DeferralSpec,
     JobKind, JobState, OnDeadLettersFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec,
@@ -86,6 +86,7 @@ pub struct Bridge {
     /// The documents on the disk.
     documents: Arc<MemoryState>,
     journal: JournalOptions,
+    disk_budget: Option<u64>,
     chance: SeededRng,
     routes: Vec<RouteSpec>,
     renamed_from: BTreeMap<BindingKey, BindingKey>,
@@ -298,6 +299,7 @@ impl Bridge {
                 slack_bytes: 0,
                 ..JournalOptions::default()
             },
+            disk_budget: plan.disk_budget,
             chance: SeededRng::new(plan.seed),
             routes,
             renamed_from: BTreeMap::new(),
@@ -542,6 +544,10 @@ impl Bridge {
     ) -> (Arc<SimJournal>, AbortHandle) {
         self.fill_disk(self.space.is_full());
         let (journal, steps) = self.open_journal().await;
+        if let Some(bytes) = self.disk_budget {
+            let bindings: Vec<_> = self.routes.iter().flat_map(RouteSpec::keys).collect();
+            journal.set_budget(JournalBudget(bytes), u64::MAX, &bindings);
+        }
         let chance = SeededRng::new(self.chance.below(u64::MAX));
         let work = disk::work(steps, clock.clone(), chance, self.longest_sync);
         let work = tokio::spawn(process_task(clock.clone(), work));

@@ -42,6 +42,8 @@ pub const BINDINGS: [&str; 3] = ["one", "two", "three"];
 const WITNESSES: u64 = 200;
 /// The number of the first of these messages.
 const FIRST_WITNESS: u64 = 1_000_000;
+/// The part of a small disk budget that is for the reserve and the open segments.
+const JOURNAL_OVERHEAD: u64 = 3 << 19;
 
 /// The plan of one world.
 #[derive(Debug)]
@@ -84,6 +86,8 @@ pub struct Plan {
     pub longest_sync: Duration,
     /// The highest size of a journal file.
     pub segment_bytes: u64,
+    /// The disk budget of the journal in bytes.
+    pub disk_budget: Option<u64>,
     /// The messages, with the times at which they are published at the source. The number of a
     /// message is its index in this list.
     pub messages: Vec<(Duration, RawPublish)>,
@@ -361,6 +365,8 @@ impl Plan {
             unfenced: false,
             shared,
             segment_bytes: draw.pick(&[16 << 10, 64 << 10]),
+            disk_budget: (!shared && matches!(seed % 16, 3 | 6))
+                .then(|| JOURNAL_OVERHEAD + draw_store.pick(&[16 << 10, 64 << 10, 256 << 10])),
             source_limit: draw.pick(&[10, 100_000, 100_000, 100_000]),
             protocols: [protocol(&mut draw), protocol(&mut draw)],
             max_packet_size: draw.one_in(10).then_some(10_000),
@@ -423,6 +429,11 @@ impl Plan {
     /// How many messages are published, including the witnesses.
     pub fn count(&self) -> u64 {
         (self.messages.len() + self.witnesses().count()) as u64
+    }
+
+    /// Whether the queue of this binding can become full.
+    pub fn may_fill(&self, binding: &Binding) -> bool {
+        self.disk_budget.is_some() || binding.max_entries < self.count()
     }
 
     /// Whether the plan has such a fault.
@@ -703,6 +714,9 @@ impl fmt::Display for Plan {
             self.protocols,
             self.messages.len()
         )?;
+        if let Some(bytes) = self.disk_budget {
+            writeln!(f, "the disk budget is {bytes} bytes")?;
+        }
         if let (Some(bottleneck), Some((span, last))) = (self.bottleneck, self.messages.last()) {
             let (qos, sync) = (last.qos, self.longest_sync);
             writeln!(

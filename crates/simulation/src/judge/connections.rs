@@ -202,7 +202,7 @@ impl Judge<'_> {
         let mut others = plan.bindings.iter();
         others.any(|other| {
             let fills_up = other.on_full == OnFull::Backpressure
-                && other.max_entries < plan.messages.len() as u64;
+                && (other.max_entries < plan.messages.len() as u64 || plan.disk_budget.is_some());
             let mut faults = plan.faults.iter();
             let closes = faults.any(|fault| match &fault.trouble {
                 Trouble::Denied(host, rule) | Trouble::DeniedForGood(host, rule) => {

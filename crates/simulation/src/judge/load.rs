@@ -27,9 +27,9 @@ pub(super) fn the_source_never_waits(
 ) -> Option<Finding> {
     let fills_up = plan.bindings.iter().any(|binding| {
         // No policy drops a message that is in flight.
-        let cannot_drop = binding.max_entries <= u64::from(binding.max_in_flight);
-        (binding.on_full == OnFull::Backpressure || cannot_drop)
-            && binding.max_entries < plan.count()
+        let cannot_drop =
+            binding.max_entries <= u64::from(binding.max_in_flight) || plan.disk_budget.is_some();
+        (binding.on_full == OnFull::Backpressure || cannot_drop) && plan.may_fill(binding)
     });
     if fills_up || plan.holds() || plan.has(Trouble::affects_the_store) {
         return None;

@@ -59,7 +59,7 @@ impl Judge<'_> {
     /// I13: a policy drops messages only if it is configured and its bound can be reached.
     pub(super) fn drops_have_a_cause(&mut self, metrics: &ScrapedMetrics) {
         let Self { plan, binding, .. } = *self;
-        let full = |policy| binding.on_full == policy && binding.max_entries < plan.count();
+        let full = |policy| binding.on_full == policy && plan.may_fill(binding);
         let emptied = plan.has(|trouble| matches!(trouble, Trouble::Delete | Trouble::Redrive));
         let limit = binding.max_dead_letters;
         let kept = BindingLedger::of(metrics, binding.route, binding.name).dead_letters;
@@ -69,7 +69,9 @@ impl Judge<'_> {
             ("expired", binding.on_expired == OnExpired::Drop),
             (
                 "dead_letters_full",
-                kept >= limit || emptied && limit < plan.count(),
+                kept >= limit
+                    || emptied && limit < plan.count()
+                    || plan.disk_budget.is_some() && (kept > 0 || emptied),
             ),
         ] {
             let labels = [("binding", binding.name), ("policy", policy)];

@@ -167,7 +167,7 @@ impl Judge<'_> {
             "was sent again after it was refused for good",
         )?;
         let may_vanish = self.binding.max_dead_letters < self.plan.count()
-            || self.binding.max_entries < self.plan.count()
+            || self.plan.may_fill(self.binding)
             || self.plan.has(|trouble| *trouble == Trouble::Delete)
             || allowed > 0
                 && (history.expires().is_some()

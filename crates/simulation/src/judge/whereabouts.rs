@@ -174,8 +174,9 @@ impl Judge<'_> {
 
     /// I08: no message expires before its expiry interval is over, even if the wall clock jumps.
     pub(super) fn nothing_expires_early(&mut self, bridge: &Bridge) {
-        let full =
-            self.binding.on_full != OnFull::Backpressure || self.binding.max_dead_letters < 1000;
+        let full = self.binding.on_full != OnFull::Backpressure
+            || self.binding.max_dead_letters < 1000
+            || self.plan.disk_budget.is_some();
         let mut faults = self.plan.faults.iter();
         let others =
             |trouble: &Trouble| matches!(trouble, Trouble::Delete | Trouble::PowerCut(true));

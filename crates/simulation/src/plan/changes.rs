@@ -106,6 +106,7 @@ impl Plan {
             shared,
             longest_sync: Duration::from_millis(10),
             segment_bytes: 16 << 10,
+            disk_budget: None,
             messages: draw.messages_at(times),
             faults,
             way_back: None,

@@ -228,6 +228,7 @@ impl Bottleneck {
             shared,
             longest_sync: draw.pick(&[Duration::from_millis(2), slow_sync]),
             segment_bytes: 1 << 20,
+            disk_budget: None,
             messages: (0..count).map(message).collect(),
             faults,
         }
