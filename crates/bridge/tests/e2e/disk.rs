@@ -178,7 +178,10 @@ routes:
     /// Ends the outage. All messages of `far` that were not dropped have to arrive.
     async fn deliver(&mut self, numbers: Range<u64>) {
         self.away.restart().await;
-        self.far.until(numbers.end - numbers.start, TIMEOUT).await;
+        // A source with a window of 1 sends only about 40 messages a second.
+        self.far
+            .until(numbers.end - numbers.start, 3 * TIMEOUT)
+            .await;
         let missing = self.far.tally().missing(numbers.end);
         assert_eq!(missing, Vec::from_iter(0..numbers.start));
     }
