@@ -331,12 +331,12 @@ fn i09_stored_messages_become_dead_letters_beyond_the_disk_budget_but_later_ones
         stored.queue.entries = waiting;
         happens(&mut harness.lane, handle, "refused for good");
         let mut effects = std::iter::from_fn(|| harness.lane.next(true, &|| stored));
-        let moves = effects.any(|effect| matches!(effect, LaneEffect::DeadLetter(..)));
-        if moves {
+        let is_kept = effects.any(|effect| matches!(effect, LaneEffect::DeadLetter(..)));
+        if is_kept {
             happens(&mut harness.lane, handle, "stored");
             stored.dead_letters.entries += 1;
         }
-        moved.push(moves);
+        moved.push(is_kept);
     }
     assert_eq!(moved, [true, true, true, false, false]);
 }
