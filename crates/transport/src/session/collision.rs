@@ -33,9 +33,13 @@ const RESET_SCORE: u32 = 1;
 /// A close during a silence counts this many times.
 const SILENT_FACTOR: u32 = 4;
 /// After this many connections in a row on which no message has passed, a silence begins. After each
-/// silence that the connection survives, four times as many are needed.
+/// silence that the connection survives, four times as many are needed, unless the session has
+/// waited [`LONG_WAIT`] for a connection.
 const FRUITLESS_CLOSES: usize = 5;
-/// A silence is twice as long as the last connection, within these bounds.
+/// After such a back-off, a silence costs little, and many more connections would take minutes.
+const LONG_WAIT: Duration = Duration::from_secs(3);
+/// A silence is twice as long as the last connection, or as long as the longest wait for a
+/// connection if that is more, within these bounds.
 const SILENCE: RangeInclusive<Duration> = Duration::from_millis(100)..=Duration::from_millis(1_500);
 /// This many later connections can clear a close. A close that is not cleared lowers the score.
 const MAX_OPEN_CLOSES: usize = 8;
@@ -71,6 +75,10 @@ pub(crate) struct CollisionDetector {
     latest_cleared: usize,
     score: u32,
     latest_uptime: Duration,
+    latest_end: Option<Duration>,
+    /// The longest wait for a connection since a message has passed or a connection has survived
+    /// its silence.
+    longest_wait: Duration,
     /// How many connections in a row have sent messages, of which none has passed.
     fruitless: usize,
     /// The end of the silence of the current connection, if it has one.
@@ -147,11 +155,18 @@ impl CollisionDetector {
 
     /// For how long a connection that could begin to publish now should not do so.
     pub(crate) fn begin_silence(&mut self, now: Duration) -> Option<Duration> {
-        let rounds = 4_usize.saturating_pow(self.survived_silences);
+        let wait = now.saturating_sub(self.latest_end.unwrap_or(now));
+        self.longest_wait = self.longest_wait.max(wait);
+        let rounds = if self.longest_wait < LONG_WAIT {
+            4_usize.saturating_pow(self.survived_silences)
+        } else {
+            1
+        };
         if self.fruitless < FRUITLESS_CLOSES.saturating_mul(rounds) {
             return None;
         }
-        let silence = (self.latest_uptime * 2).clamp(*SILENCE.start(), *SILENCE.end());
+        let wanted = (self.latest_uptime * 2).max(self.longest_wait);
+        let silence = wanted.clamp(*SILENCE.start(), *SILENCE.end());
         self.silent_until = Some(now + silence);
         Some(silence)
     }
@@ -174,8 +189,12 @@ impl CollisionDetector {
             return false;
         }
         let was_silent = self.silent_until.take().map(|until| now < until);
-        self.survived_silences += u32::from(was_silent == Some(false));
+        if was_silent == Some(false) {
+            self.survived_silences += 1;
+            self.longest_wait = Duration::ZERO;
+        }
         self.latest_uptime = uptime;
+        self.latest_end = Some(now);
         let suspects = self.take_suspects(now);
         if !std::mem::replace(&mut self.recording, true) || kind == CloseKind::OnRequest {
             return false;
@@ -230,6 +249,7 @@ impl CollisionDetector {
             self.fruitless += usize::from(!suspects.is_empty());
         } else {
             self.fruitless = 0;
+            self.longest_wait = Duration::ZERO;
         }
         let earlier = self.open_closes.iter_mut().map(|close| &mut close.suspects);
         for suspects in earlier.chain([&mut suspects]) {
@@ -363,6 +383,35 @@ mod tests {
     fn i06_i17_a_rare_silence_tells_a_collision_from_refusals_if_no_message_passes() {
         assert_eq!(too_short_for_qos0(false), (vec![7, 8, 9], Some(9)));
         assert_eq!(too_short_for_qos0(true), (vec![7, 22, 82], None));
+    }
+
+    /// Another client ends each connection after `millis`. A close after a QoS 0 message looks like
+    /// a refusal, so a back-off follows. Returns the number of the first connection after which a
+    /// collision is suspected.
+    fn suspected_with_back_off(millis: impl Fn(u32) -> u64) -> Option<u32> {
+        let (mut detector, mut now) = (CollisionDetector::default(), SECOND);
+        let mut message = Message::new(Topic::parse("t").unwrap(), "x");
+        message.qos = QoS::AtMostOnce;
+        (1..=200).find(|number| {
+            let uptime = Duration::from_millis(millis(*number));
+            let silence = detector.begin_silence(now).unwrap_or_default();
+            let end = now + uptime;
+            if silence < uptime {
+                detector.sent(&message, now + silence);
+                now += SECOND * 4;
+            }
+            now += uptime;
+            detector.ended(CloseKind::Closed, uptime, end)
+        })
+    }
+
+    #[test]
+    fn case_101_a_client_that_returns_late_does_not_hide_a_collision_during_the_back_off() {
+        let slower = |number: u32| if number < 7 { 50 } else { 300 };
+        assert_eq!(suspected_with_back_off(slower), Some(9));
+        // The seventh connection survives even the longest silence.
+        let late_once = |number: u32| if number == 7 { 2_000 } else { 50 };
+        assert_eq!(suspected_with_back_off(late_once), Some(11));
     }
 
     #[test]
