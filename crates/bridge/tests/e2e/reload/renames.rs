@@ -240,7 +240,10 @@ async fn a_pause_and_the_dead_letters_follow_a_rename_and_survive_a_kill() {
     let answer: serde_json::Value = serde_json::from_str(&said.out).unwrap();
     assert_eq!(answer["changed"], true, "{}", said.all());
     site.line.accept().await;
-    site.rig.until("newest", |it| it.delivered >= BACKLOG).await;
+    // Redriven values of one topic are sent one at a time, which is slow on a busy machine.
+    for count in (100..=BACKLOG).step_by(100) {
+        site.rig.until("newest", |it| it.delivered >= count).await;
+    }
     site.ends_with_value("newest", BACKLOG - 1).await;
 }
 
