@@ -105,7 +105,8 @@ async fn all_are_told_that_it_has_ended(cut: bool) {
     let large = message("t", vec![0; 48 * 1024 * 1024], QoS::AtLeastOnce);
     all.push(admit(&writer, large).await);
     bridge_testkit::wait_until("it is being written", crate::common::DEADLINE, || {
-        waits_to_be_sent_to(proxy.port()) > 0
+        // The few bytes of the first message count too, until TCP has acknowledged them.
+        waits_to_be_sent_to(proxy.port()) > 1_000
     })
     .await;
     for _ in 0..50 {
