@@ -21,7 +21,7 @@ const BEGIN: &str = "<!-- `cargo xtask bench suite` writes the text from here --
 const END: &str = "<!-- to here -->\n";
 
 const MINIMAL: Load = Load {
-    messages: 1_000_000,
+    messages: 500_000,
     window: 1_000,
     brokers: BrokerKind::Minimal,
     ..Load::DEFAULT
@@ -34,13 +34,13 @@ const REAL_BROKERS: &str = "between Mosquittos";
 #[rustfmt::skip]
 pub(super) const LOADS: [(&str, Load, &[Contender]); 8] = [
     (ONE_ROUTE, MINIMAL, &Contender::ALL),
-    ("100 routes", Load { routes: 100, ..MINIMAL }, &[Live]),
-    (MANY_ROUTES, Load { routes: 1_000, ..MINIMAL }, &[Live]),
-    ("4 destinations", Load { fan_out: 4, messages: 250_000, ..MINIMAL }, &[Live, Outbox]),
-    ("4 KiB", Load { payload: 4 << 10, messages: 200_000, ..MINIMAL }, &[Live, Outbox, Relay]),
-    ("64 KiB", Load { payload: 64 << 10, messages: 20_000, ..MINIMAL }, &[Live, Outbox, Relay]),
-    ("1,000 messages/s", Load { rate: Some(1_000), messages: 5_000, ..MINIMAL }, &[Live, Outbox, Mosquitto, Relay]),
-    (REAL_BROKERS, Load::DEFAULT, &[Live, Outbox, Mosquitto, Relay]),
+    ("100 routes", Load { routes: 100, messages: 200_000, ..MINIMAL }, &[Live]),
+    (MANY_ROUTES, Load { routes: 1_000, messages: 100_000, ..MINIMAL }, &[Live]),
+    ("4 destinations", Load { fan_out: 4, messages: 100_000, ..MINIMAL }, &[Live, Outbox]),
+    ("4 KiB", Load { payload: 4 << 10, messages: 50_000, ..MINIMAL }, &[Live, Outbox, Relay]),
+    ("64 KiB", Load { payload: 64 << 10, messages: 5_000, ..MINIMAL }, &[Live, Outbox, Relay]),
+    ("1,000 messages/s", Load { rate: Some(1_000), messages: 3_000, ..MINIMAL }, &[Live, Outbox, Mosquitto, Relay]),
+    (REAL_BROKERS, Load { messages: 50_000, ..Load::DEFAULT }, &[Live, Outbox, Mosquitto, Relay]),
 ];
 
 /// The report of each load, with its name.
