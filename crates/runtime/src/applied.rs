@@ -139,8 +139,10 @@ impl AppliedConfig {
                 binding.is_merged |= was_there;
             }
         }
+        let queues = next.bindings.values().flat_map(|it| &it.queues);
+        let mut queues: BTreeSet<_> = queues.cloned().collect();
         for key in wanted.bindings.keys() {
-            next.choose_queue(key, is_empty);
+            next.choose_queue(key, &mut queues, is_empty);
         }
         next
     }
@@ -205,8 +207,14 @@ impl AppliedConfig {
     }
 
     /// Chooses the name under which the new messages of a binding are stored: its own one, unless
-    /// another binding still has messages under this name.
-    fn choose_queue(&mut self, key: &str, is_empty: &dyn Fn(&str) -> bool) {
+    /// another binding still has messages under this name. `queues` has the queue names of all
+    /// bindings, and gets the chosen name.
+    fn choose_queue(
+        &mut self,
+        key: &str,
+        queues: &mut BTreeSet<String>,
+        is_empty: &dyn Fn(&str) -> bool,
+    ) {
         let Some(own) = self.bindings.get(key).map(|it| it.queues.clone()) else {
             return;
         };
@@ -221,7 +229,7 @@ impl AppliedConfig {
             return;
         }
         let is_free = |name: &String| {
-            let is_unused = !self.has_queue(name) || is_empty(name);
+            let is_unused = !queues.contains(name) || is_empty(name);
             own.contains(name) || (is_unused && (name == key || !self.bindings.contains_key(name)))
         };
         // A long name is cut, so that there is room for the number.
@@ -233,11 +241,13 @@ impl AppliedConfig {
                 .find(is_free)
         });
         let name = name.unwrap_or_default();
-        for (other, binding) in &mut self.bindings {
-            binding.queues.retain(|queue| *queue != name);
-            if other == key {
-                binding.queues.insert(0, name.clone());
+        if !queues.insert(name.clone()) {
+            for binding in self.bindings.values_mut() {
+                binding.queues.retain(|queue| *queue != name);
             }
+        }
+        if let Some(binding) = self.bindings.get_mut(key) {
+            binding.queues.insert(0, name);
         }
     }
 

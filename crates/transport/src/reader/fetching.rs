@@ -1,13 +1,14 @@
 //! Asks the broker for its retained values: with a subscription, on request, and when the broker may
 //! have dropped some. For the design see `docs/adr/0035-retained-values-are-fetched-again.md`.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
-    QoS, ReasonCode, RetainedError, RetainedRequest, SourceState, Subscription, TopicFilter,
+    FilterTrie, QoS, ReasonCode, RetainedError, RetainedRequest, SourceState, Subscription,
+    TopicFilter,
 };
 use bridge_mqtt::{ConnAck, Protocol, RetainHandling};
 use tokio::sync::{Notify, oneshot};
@@ -299,11 +300,12 @@ pub(super) async fn await_values(
 
 impl Fetch {
     /// Fetches the values. `subscribe` subscribes again to one of the `granted` subscriptions, and
-    /// returns whether the broker has granted it.
+    /// returns whether the broker has granted it. `places` has the indexes of `granted`.
     pub(super) async fn run<F: Future<Output = Result<bool, SubscribeError>>>(
         self,
         shared: &ReaderShared,
         granted: &[Subscription],
+        places: &FilterTrie<usize>,
         subscribe: impl Fn(Subscription, ReplayPlan) -> F,
     ) -> Result<(), SubscribeError> {
         match self {
@@ -323,7 +325,8 @@ impl Fetch {
             }
             Self::Requested(request, done) => {
                 let mut values = 0;
-                let result = fetch(shared, granted, &request, subscribe, &mut values).await;
+                let found = overlapping(granted, places, &request.filters);
+                let result = fetch(shared, &found, &request, subscribe, &mut values).await;
                 // The caller may have stopped waiting.
                 let _ = done.send(match result {
                     Ok(result) => result,
@@ -334,6 +337,18 @@ impl Fetch {
             }
         }
     }
+}
+
+/// The `granted` subscriptions that may overlap one of `filters`, in their order.
+fn overlapping(
+    granted: &[Subscription],
+    places: &FilterTrie<usize>,
+    filters: &[TopicFilter],
+) -> Vec<Subscription> {
+    let found = filters.iter().flat_map(|filter| places.overlapping(filter));
+    let found: BTreeSet<usize> = found.collect();
+    let found = found.into_iter().filter_map(|place| granted.get(place));
+    found.cloned().collect()
 }
 
 /// Fetches the values of a request, and counts them in `values`.

@@ -195,7 +195,10 @@ impl ReplayTracker {
     /// The latest marked and the latest unmarked replay stay: the broker may still send their values.
     fn follow(&mut self, new: &mut FilterReplay) {
         let filter = new.subscription.filter.clone();
-        new.sent_to_all = self.of(&filter).and_then(|before| before.sent_to_all);
+        let Some(previous) = self.of(&filter) else {
+            return;
+        };
+        new.sent_to_all = previous.sent_to_all;
         let mut kept = Vec::new();
         self.latest.reverse();
         self.latest.retain_mut(|before| {

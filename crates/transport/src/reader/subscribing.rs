@@ -4,7 +4,7 @@ use std::num::NonZeroU32;
 use std::pin::pin;
 use std::sync::{Arc, PoisonError};
 
-use bridge_core::{QoS, ReasonCode, SourceState, Subscription, TopicFilter};
+use bridge_core::{FilterTrie, QoS, ReasonCode, SourceState, Subscription, TopicFilter};
 use bridge_mqtt::{ConnAck, Protocol};
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -178,6 +178,7 @@ async fn serve(
             }
             sleep(delay).await;
         };
+        let places: FilterTrie<usize> = granted.iter().map(|one| &one.filter).zip(0..).collect();
         let (mut again, mut record_read) = (pin!(again), pin!(stale.record().retry()));
         loop {
             let fetch = tokio::select! {
@@ -193,7 +194,7 @@ async fn serve(
                 let codes = subscribe_each(shared, &[asked], &plan).await?;
                 Ok(!codes.iter().any(|code| code.is_refusal()))
             };
-            if let Err(why) = fetch.run(shared, granted, subscribe).await {
+            if let Err(why) = fetch.run(shared, granted, &places, subscribe).await {
                 return Some(disconnect_reason(shared, ("SUBSCRIBE", why)).await);
             }
         }
