@@ -526,7 +526,10 @@ impl TrailWriter {
             }
             Ok(catalog)
         });
-        self.storage.take_reserve();
+        // Blocks that wait need the free space first: one may be the record of a deletion.
+        if self.pending.is_empty() {
+            self.storage.take_reserve();
+        }
         let problem = |error| format!("its old records cannot be deleted: {error}");
         self.retention_problem = applied.as_ref().err().map(problem);
         let room = match applied {
@@ -606,7 +609,9 @@ impl TrailWriter {
             self.append_unless_full(now)?;
         }
         self.unsummarised.retain(|old| old.number != segment.number);
-        self.storage.delete(segment.number, Some(end))
+        self.storage.delete(segment.number, Some(end))?;
+        // If the disk was full, the record is still waiting.
+        self.append_unless_full(now)
     }
 
     /// On a full disk, the record of a deletion takes the space of the reserve. If that is gone too,

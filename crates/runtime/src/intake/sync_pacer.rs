@@ -30,8 +30,9 @@ const PERIOD: Duration = Duration::from_secs(5);
 /// A window that was found holds for this time, or until the rate has doubled: a publisher with
 /// regular pauses looks like a full window.
 const FOUND_WINDOW_LIFETIME: Duration = Duration::from_secs(600);
-/// A silence of fewer gaps may be chance, unless it ends promptly after the sync.
+/// A pause of more than this many average gaps between messages suggests a full window.
 const MIN_SILENT_GAPS: u32 = 5;
+/// A shorter pause suggests it too, if the next message comes within this time after the group ends.
 const PROMPT_ANSWER: Duration = Duration::from_millis(50);
 /// The smallest window that is tried.
 const FIRST_WINDOW: u64 = 4;

@@ -34,8 +34,8 @@ pub(super) struct StoreWriter {
     superseded: Option<u64>,
     /// Room in the queue that is reserved for running redrives.
     reserved: Quantity,
-    /// While the disk budget has no room for dead letters: how many there will be if all messages
-    /// become dead letters that were stored before.
+    /// The number of dead letters that the binding may reach while the disk budget has no room for
+    /// them. It counts all messages that were stored when the room ran out.
     promised_dead_letters: Option<u64>,
     /// How many acknowledgements wait for a flush, and since when none of them has been given.
     flushes: (u64, Duration),

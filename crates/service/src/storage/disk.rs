@@ -29,8 +29,8 @@ const MIN_BUDGET: u64 = 8 << 20;
 const MIN_TRAIL_BYTES: u64 = 1 << 20;
 /// The trail leaves the journal a sixteenth of the budget to grow into, but no more than this.
 const MAX_MARGIN: u64 = 64 << 20;
-/// For this time after another program has filled the volume, the trail frees only that margin.
-const TRAIL_PATIENCE: Duration = Duration::from_secs(60);
+/// The trail follows a lower budget after this time, because deleted records do not come back.
+const TRAIL_SHRINK_DELAY: Duration = Duration::from_secs(60);
 /// Stands for the free space of a file system that does not tell its size.
 const UNKNOWN_BYTES: u64 = 1 << 50;
 
@@ -53,9 +53,12 @@ pub(super) struct DiskUsers {
     pub(super) trail: Trail,
     /// `trail.max_bytes`.
     max_trail_bytes: u64,
-    /// The budget from before a recent drop, and when it was measured.
-    usual: (u64, Instant),
+    recent: RecentBudgets,
 }
+
+/// The budgets in bytes that were measured within [`TRAIL_SHRINK_DELAY`].
+#[derive(Debug, Default)]
+struct RecentBudgets(Vec<(Instant, u64)>);
 
 // === impl DiskBudget ===
 
@@ -130,11 +133,11 @@ impl DiskBudget {
         JournalBudget(self.bytes() - self.smallest_trail() / 8 * 9)
     }
 
-    /// The trail gets what the journal leaves of the budget `usual`, but for a margin. So the journal
-    /// finds free space until the next measurement.
-    fn for_trail(&self, usual: u64) -> u64 {
+    /// The trail gets what the journal leaves of the `highest` recent budget, minus a margin. So the
+    /// journal finds free space until the next measurement.
+    fn for_trail(&self, highest: u64) -> u64 {
         let margin = (self.bytes() / 16).min(MAX_MARGIN);
-        let both = usual.min(self.available());
+        let both = highest.min(self.available());
         (both.saturating_sub(self.journal + margin)).max(self.smallest_trail())
     }
 
@@ -186,7 +189,7 @@ impl DiskUsers {
             names: Arc::default(),
             trail: Trail::default(),
             max_trail_bytes: config.trail.map_or(0, |trail| trail.max_bytes),
-            usual: (0, Instant::now()),
+            recent: RecentBudgets::default(),
         }
     }
 
@@ -198,16 +201,21 @@ impl DiskUsers {
         let volume = budget.available().saturating_sub(budget.smallest_trail());
         self.journal
             .set_budget(budget.for_journal(), volume, &names.collect::<Vec<_>>());
-        self.usual = usual_budget(self.usual, (budget.bytes(), Instant::now()));
+        let highest = self.recent.add(budget.bytes(), Instant::now());
         self.trail
-            .set_max_bytes(budget.for_trail(self.usual.0).min(self.max_trail_bytes));
+            .set_max_bytes(budget.for_trail(highest).min(self.max_trail_bytes));
     }
 }
 
-/// Follows the `latest` budget, but a sudden drop only after it has lasted.
-fn usual_budget(usual: (u64, Instant), latest: (u64, Instant)) -> (u64, Instant) {
-    let is_brief_drop = latest.0 < usual.0 / 32 * 31 && latest.1 < usual.1 + TRAIL_PATIENCE;
-    if is_brief_drop { usual } else { latest }
+// === impl RecentBudgets ===
+
+impl RecentBudgets {
+    /// Adds a measurement, and returns the highest recent budget.
+    fn add(&mut self, bytes: u64, now: Instant) -> u64 {
+        self.0.retain(|(at, _)| now < *at + TRAIL_SHRINK_DELAY);
+        self.0.push((now, bytes));
+        self.0.iter().map(|it| it.1).fold(bytes, u64::max)
+    }
 }
 
 pub(super) fn bindings_of(config: &Config) -> Vec<BindingKey> {
@@ -251,12 +259,16 @@ mod tests {
             journal: 3_000 * MIB,
             trail: 1_000 * MIB,
         };
-        let before = (20_000 * MIB, Instant::now());
-        let trail_after = |seconds| {
-            let latest = (full.bytes(), before.1 + Duration::from_secs(seconds));
-            full.for_trail(usual_budget(before, latest).0) / MIB
-        };
-        assert_eq!([1, 59, 60].map(trail_after), [936, 936, 536]);
+        let (mut recent, start) = (RecentBudgets::default(), Instant::now());
+        // Another program writes 50 MiB a second for 20 seconds.
+        let mut trail = Vec::new();
+        for second in 0..=80_u64 {
+            let free = 20_u64.saturating_sub(second) * 50 * MIB;
+            let budget = DiskBudget { free, ..full };
+            let highest = recent.add(budget.bytes(), start + Duration::from_secs(second));
+            trail.push(budget.for_trail(highest) / MIB);
+        }
+        assert_eq!([trail[20], trail[59], trail[80]], [936, 936, 536]);
     }
 
     #[test]
