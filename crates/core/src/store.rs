@@ -147,8 +147,8 @@ pub trait Store: Send + Sync + fmt::Debug {
         false
     }
 
-    /// Set if [`Store::has_newer`] has said no, but the store has only a part of the topics in memory.
-    /// The result is the true answer.
+    /// Asks the database whether the topic has a newer value, after [`Store::has_newer`] has said no.
+    /// Returns `None` if that answer is certain, because the store has forgotten no newer value.
     fn look_up_newer(
         &self,
         _binding: &BindingKey,

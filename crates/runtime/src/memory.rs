@@ -49,7 +49,8 @@ pub(crate) struct MemoryPool {
     free: AtomicU64,
 }
 
-/// What all bindings to one destination session have. They hang together, so they are limited together.
+/// The memory of all bindings to one destination session. If the destination hangs, none of them
+/// frees memory, so they have a common limit.
 #[derive(Debug)]
 pub(crate) struct SessionMemory {
     /// The bytes that they have borrowed for messages.
@@ -63,7 +64,8 @@ pub(crate) struct SessionMemory {
 pub(crate) struct PoolShare {
     pool: Arc<MemoryPool>,
     borrowed: u64,
-    /// The same for the group of the binding.
+    /// What the binding and the others of its group have borrowed. For messages, the group is the
+    /// bindings to one destination session.
     group: Arc<AtomicU64>,
 }
 

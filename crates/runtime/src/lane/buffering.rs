@@ -39,7 +39,7 @@ const RESTORE_ROOM: u64 = 300_000;
 pub(super) struct LaneMemory {
     buffers: PoolShare,
     keys: PoolShare,
-    /// With whether its message was offered. The next message has to wait for its own turn.
+    /// The flag says whether its message was offered. The next message needs a new overdraft.
     overdraft: Option<(Overdraft, bool)>,
     /// The memory of the message that was evicted last. The next read returns that message.
     evicted: u64,
@@ -138,7 +138,8 @@ impl Lane {
 
     /// Reserves `bytes` for the only message that the lane works on, however large it is.
     fn reserve_for_one(&mut self, bytes: u64) -> bool {
-        if !self.can_send() || self.active_memory() > 0 {
+        // If the offer has to wait, only the worker may take the overdraft: it then repeats the offer.
+        if !self.can_send() || self.active_memory() > 0 || self.needs_overdraft() {
             return false;
         }
         self.memory
@@ -282,14 +283,14 @@ impl Lane {
             || bytes.saturating_sub(self.scheduler.parked_memory()) <= keys.fair()
     }
 
-    /// The same for a deferred message of an earlier run. The bindings may start in any order, so each
-    /// may take all that is free.
+    /// Whether there is memory for a deferred message of an earlier run. The bindings may start in any
+    /// order, so each binding may take all free memory.
     pub(super) fn can_restore(&self, key: &Topic) -> bool {
         self.deferrals.quantity().entries == 0
             || self.key_memory_with_deferral(key) <= self.memory.keys.available()
     }
 
-    /// Whether so much memory is free again that it is worth reading more of these messages.
+    /// Whether enough memory is free to read more deferred messages of an earlier run.
     pub(super) fn can_restore_more(&self) -> bool {
         self.deferrals.quantity().entries == 0
             || self.key_memory() + RESTORE_ROOM <= self.memory.keys.available()

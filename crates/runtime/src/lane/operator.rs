@@ -123,7 +123,7 @@ impl Lane {
         self.takes_dead_letters(Quantity::default(), size, usage)
     }
 
-    /// The same behind the further dead letters `before`.
+    /// Like [`Lane::takes_dead_letter`], if the dead letters `before` are added first.
     pub(super) fn takes_dead_letters(
         &self,
         mut before: Quantity,

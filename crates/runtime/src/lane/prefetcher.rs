@@ -41,12 +41,13 @@ pub(super) struct Prefetcher {
     cache_bytes: u64,
 }
 
-/// How the lane makes room for the deferred messages that it has not read. It offers those that it has.
+/// The lane offers the deferred messages in memory to make room for the unread ones. This says what
+/// happens to a message that is refused again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum DeferredExcess {
-    /// A message that is refused again stays until its window is over.
+    /// The message stays deferred until its window is over.
     Waits,
-    /// It becomes a dead letter, as does any refused message for which there is no room.
+    /// The message becomes a dead letter at once.
     Overflows,
 }
 

@@ -163,8 +163,8 @@ impl Lane {
         if self.needs_overdraft() {
             Some("the unanswered messages of other bindings use the memory (limits.memory)")
         } else {
-            let cause = "an earlier run has deferred more messages than fit into limits.memory, \
-                         and these go first";
+            let cause = "an earlier run has deferred more messages than fit into limits.memory; \
+                         they are sent before the queue";
             self.prefetcher.excess().map(|_| cause)
         }
     }

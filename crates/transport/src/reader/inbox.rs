@@ -31,7 +31,7 @@ pub(super) struct Inbox {
     reader: AtomicWaker,
     max_qos0: usize,
     max_bytes: AtomicU64,
-    /// So many more bytes may wait if an answer of the broker is behind them.
+    /// How many bytes may wait beyond `max_bytes` while an answer of the broker is late.
     reserve: AtomicU64,
 }
 
