@@ -310,7 +310,7 @@ impl IndexLimits {
 
 #[cfg(test)]
 mod tests {
-    use futures_util::FutureExt as _;
+    use futures_util::FutureExt;
 
     use super::*;
 
@@ -337,7 +337,7 @@ mod tests {
         let memory = RuntimeMemory::new(MemoryBudget::new(128 * MIB));
         let [hanging, healthy] = [(); 2].map(|()| SessionMemory::default());
         let mut all = [(); 10].map(|()| memory.overdraft(&hanging, 100 * MIB));
-        let mut taken: Vec<_> = all.iter_mut().filter_map(|it| it.now_or_never()).collect();
+        let mut taken: Vec<_> = all.iter_mut().filter_map(FutureExt::now_or_never).collect();
         assert_eq!(taken.len(), 1);
         assert!(
             memory

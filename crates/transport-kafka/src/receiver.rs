@@ -369,7 +369,7 @@ fn message(topic: Topic, record: &BorrowedMessage<'_>) -> Message {
         headers::set(properties, "kafka-key", headers::to_text(key));
     }
     if record.payload().is_none() {
-        headers::set(properties, TOMBSTONE, "true".to_owned());
+        headers::set(properties, TOMBSTONE, "true");
     }
     headers::set(
         properties,

@@ -136,7 +136,7 @@ fn a_message_that_differs_in_anything_but_its_expiry_is_another_one() {
         |message| message.properties.response_topic = Some("r".to_owned()),
         |message| message.properties.correlation_data = Some("c".into()),
         |message| {
-            message.properties.user_properties = vec![("a".to_owned(), "b".to_owned())].into()
+            message.properties.user_properties = vec![("a".to_owned(), "b".to_owned())].into();
         },
         |message| message.properties.message_expiry = Some(9),
         |_| {},

@@ -667,7 +667,7 @@ fn i34_deferred_messages_that_do_not_fit_after_a_restart_are_still_sent_in_order
     scene.policy = Box::new(|_, _| ModelReply::Code(0));
     scene.queue((0..100).map(|number| format!("denied/{number}")), 10);
     scene.run(20, |scene| {
-        assert!(scene.table.lane.deferrals.quantity().entries < 20)
+        assert!(scene.table.lane.deferrals.quantity().entries < 20);
     });
     assert_eq!(
         (scene.accepted.len(), scene.usage().dead_letters.entries),
