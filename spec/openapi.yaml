@@ -1543,6 +1543,9 @@ components:
           type: integer
           description: The number of bindings whose queue is blocked.
           minimum: 0
+        budgets:
+          $ref: "#/components/schemas/BudgetsView"
+          description: The budgets for memory and disk.
         configured:
           type:
           - string
@@ -1615,6 +1618,42 @@ components:
         version:
           type: string
           description: The version of the program.
+    BudgetsView:
+      type: object
+      description: The budgets for memory and disk, and the outage that they cover.
+      properties:
+        covered_outage_seconds:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: |-
+            How long all destinations may be away before the first queue is full, at the rate of the last
+            minute; absent if no message has arrived in this time.
+          minimum: 0
+        disk_bytes:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: >-
+            The budget for the journal and the trail; absent if the messages wait in a
+            database.
+          minimum: 0
+        disk_used_bytes:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: What the journal and the trail take.
+          minimum: 0
+        memory_bytes:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: The budget for memory.
+          minimum: 0
     CauseView:
       type: object
       description: The earlier dead letter of a message.
