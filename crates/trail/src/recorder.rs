@@ -23,6 +23,9 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 /// Messages wait this long for a writer that takes no records. Then they go on, and records are lost.
 const MAX_WAIT: Duration = Duration::from_secs(2);
 
+/// A block ends after this many bytes of topics, because encoding makes several copies of them.
+const BLOCK_TOPIC_BYTES: usize = 1 << 20;
+
 /// The state that the callers of a [`Trail`](crate::Trail) share with its thread.
 #[derive(Debug, Default)]
 pub(crate) struct Recorder {
@@ -42,7 +45,8 @@ struct RecordBuffer {
     bytes: usize,
     /// Their size with their topics in bytes.
     record_bytes: usize,
-    /// Since when they take more than a third of their room. The rest is for the messages in flight.
+    /// Set while they take more than a third of their room: since when the writer has taken none.
+    /// The rest of the room is for the messages in flight.
     behind_since: Option<Instant>,
     events: VecDeque<Vec<u8>>,
     /// Their size in bytes.
@@ -125,11 +129,14 @@ impl Drop for WriterExitGuard<'_> {
     }
 }
 
-fn record_bytes(record: &TrailRecord) -> usize {
+fn topic_bytes(record: &TrailRecord) -> usize {
     let path = &record.message_path;
     let topics = path.sent_to.iter().chain([&path.topic]);
-    let texts: usize = topics.map(|topic| topic.as_str().len()).sum();
-    size_of::<(TrailRecord, Option<UnreadPayload>)>() + texts
+    topics.map(|topic| topic.as_str().len()).sum()
+}
+
+fn record_bytes(record: &TrailRecord) -> usize {
+    size_of::<(TrailRecord, Option<UnreadPayload>)>() + topic_bytes(record)
 }
 
 impl RecordBuffer {
@@ -138,6 +145,18 @@ impl RecordBuffer {
     /// further ones are lost.
     fn quarter(&self) -> usize {
         usize::try_from(self.budget.trail() / 4).unwrap_or(usize::MAX)
+    }
+
+    /// How many of the first `most` records go into the next block.
+    fn block_length(&self, most: usize) -> usize {
+        let mut bytes = 0;
+        let records = self.records.iter().take(most.min(MAX_RECORDS));
+        let fitting = records.take_while(|(record, _)| {
+            let fits = bytes < BLOCK_TOPIC_BYTES;
+            bytes += topic_bytes(record);
+            fits
+        });
+        fitting.count()
     }
 
     /// Whether to write at once. After a failure, the next attempt waits for its time.
@@ -330,14 +349,16 @@ impl Recorder {
         // While this fails, the buffer keeps the rest, within its limits.
         writer.write_pending(clock.wall())?;
         while records > 0 {
-            let (count, mut waiting) = (records.min(MAX_RECORDS), self.lock());
+            let mut waiting = self.lock();
+            let count = waiting.block_length(records);
             let taken: Vec<_> = waiting.records.drain(..count).collect();
             let payloads = taken.iter().flat_map(|(_, payload)| payload);
             waiting.bytes -= payloads.map(|(bytes, _)| bytes.len()).sum::<usize>();
             let sizes = taken.iter().map(|(record, _)| record_bytes(record));
             waiting.record_bytes -= sizes.sum::<usize>();
-            waiting.behind_since = None;
-            self.is_behind.store(false, Ordering::Relaxed);
+            let is_behind = waiting.record_bytes > waiting.quarter();
+            waiting.behind_since = is_behind.then(Instant::now);
+            self.is_behind.store(is_behind, Ordering::Relaxed);
             let lost = std::mem::take(&mut waiting.lost);
             waiting.lost_earlier += lost;
             drop(waiting);
