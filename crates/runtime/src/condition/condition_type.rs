@@ -103,7 +103,7 @@ condition_types! {
         "remove the cause at the destination, or give the message up with `mqtt-bridge queue give-up`";
     /// A queue has no room.
     QueueFull "queue_full", Critical, "BridgeQueueFull",
-        "let the destination take messages again, or raise the limits in `queue`";
+        "let the destination take messages again, or raise the limits in `queue`; if a budget is used up, raise it in `limits` and restart";
     /// A source is not acknowledged, so it sends no more.
     SourceHeldUp "source_held_up", Critical, "BridgeMessagesStopped",
         "remove the cause quickly: a broker drops messages when its own queue is full, and does not tell the bridge";
