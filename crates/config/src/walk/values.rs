@@ -275,7 +275,9 @@ impl Cursor<'_> {
             Ok(_) | Err(QuantityError::OutOfRange) => self.out_of_range(text, min, max),
             Err(QuantityError::MissingUnit) => {
                 let example = match (unit, shown.parse()) {
-                    (Unit::Bytes, Ok(bytes)) => show_size(bytes),
+                    (Unit::Bytes, Ok(bytes)) if is_within(bytes) => show_size(bytes),
+                    // `memory: 128` most likely means MiB.
+                    (Unit::Bytes, Ok(_)) => format!("{shown} MiB"),
                     (Unit::PerSecond, _) => format!("{shown}/s"),
                     _ => format!("{shown}s"),
                 };
