@@ -183,7 +183,7 @@ routes:
             .until(numbers.end - numbers.start, 3 * TIMEOUT)
             .await;
         let missing = self.far.tally().missing(numbers.end);
-        assert_eq!(missing, Vec::from_iter(0..numbers.start));
+        assert_eq!(missing, (0..numbers.start).collect::<Vec<_>>());
     }
 }
 

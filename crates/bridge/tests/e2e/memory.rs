@@ -120,13 +120,14 @@ routes:
             }
             yaml
         });
-        let bridge = installation.bridge(&tested_program()).start().await;
+        let bridge = installation.bridge(tested_program()).start().await;
         let peak = Arc::new(Mutex::new(PeakMemory::default()));
         peak.lock().unwrap().pid = bridge.pid();
         let watched = Arc::downgrade(&peak);
         std::thread::spawn(move || {
             while let Some(peak) = watched.upgrade() {
                 peak.lock().unwrap().measure();
+                #[expect(clippy::disallowed_methods, reason = "this thread only takes samples")]
                 std::thread::sleep(Duration::from_millis(10));
             }
         });
