@@ -220,6 +220,7 @@ impl Handovers {
             configs,
             sessions,
             &self.clock,
+            self.permit(record.is_exclusive),
             last.is_none(),
         );
         let others: Vec<_> = before.iter().filter(|it| *it != record).cloned().collect();

@@ -159,6 +159,8 @@ fn worlds_that_have_failed_keep_the_promises() {
         1_723_325_520,
         // I32: a replica that never got the lease of its queue had no condition.
         931_639_694,
+        // I18: the temporary client of a reload stayed connected without the lease.
+        177_534_998,
     ];
     keep_the_promises(seeds.into_iter());
 }

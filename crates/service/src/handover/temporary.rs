@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Clock, SourceState};
+use bridge_core::{Clock, Permit, SourceState};
 use bridge_transport_kit::{SessionReader, SessionState, SessionUse, Side, SkippedBy};
 use tokio::time::{Instant, sleep};
 use tracing::warn;
@@ -27,12 +27,14 @@ pub(super) fn client_id(record: &SourceRecord) -> String {
 }
 
 /// Starts the temporary client for the session of `record`, if the session needs one and can have one.
-/// `next` is its record in the configuration `new`.
+/// `next` is its record in the configuration `new`. The client of an exclusive session needs the
+/// `permit` of the lease too (I18).
 pub(super) async fn start(
     (record, next): (&SourceRecord, &SourceRecord),
     (old, new): (&Config, &Config),
     sessions: &Sessions,
     clock: &Arc<dyn Clock>,
+    permit: Option<Arc<dyn Permit>>,
     is_client_id_free: bool,
 ) -> Option<Arc<dyn SessionReader>> {
     let (name, client_id) = (&record.session, client_id(record));
@@ -72,7 +74,7 @@ pub(super) async fn start(
         roles: READING,
         wanted,
     };
-    let reader = session.start_reader(&usage, clock.clone(), None, SessionState::default())?;
+    let reader = session.start_reader(&usage, clock.clone(), permit, SessionState::default())?;
     let has_result = || reader.is_answered() || reader.stats().connect_failures > 0;
     if !(until(has_result, SUBSCRIBE_TIMEOUT).await && reader.is_answered()) {
         failed("the broker does not accept a second client id");
