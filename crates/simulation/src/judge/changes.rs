@@ -611,8 +611,8 @@ impl ReceiverJudge<'_> {
         }
     }
 
-    /// Whether `old` has arrived as a repeat or from an ended process, and a removal has kept the repeat
-    /// of `newest` from following it.
+    /// Whether `old` has arrived as a repeat, from an ended process or from an old session that was
+    /// away, and a removal has kept the repeat of `newest` from following it.
     fn repeats_were_cut_off(
         &self,
         topic: &str,
@@ -624,7 +624,10 @@ impl ReceiverJudge<'_> {
         let is_unrouted =
             last.route_for(self.receiver, topic).is_none() && !self.owed(topic).contains(&newest);
         let arrivals = self.arrivals.iter().filter(|one| one.number == Some(old));
-        (arrivals.count() > 1 || self.changed_hands(old, Instant::now()))
+        let now = Instant::now();
+        (arrivals.count() > 1
+            || self.changed_hands(old, now)
+            || self.old_session_was_away(topic, old, now))
             && (is_stored || is_unrouted)
     }
 
