@@ -21,7 +21,8 @@ routes:
       to-kafka:
         session: cluster
         topic: telemetry
-        # key: "{topic}"
+        # key: "{topic}"                # a record from Kafka keeps its key and its timestamp
+        # timestamp: "{received}"
         # partition: "0"
   commands:
     from: { session: cluster, topics: [commands] }

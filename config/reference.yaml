@@ -417,8 +417,10 @@ routes:
         #   {topic[1..]}   is boiler/1
         #   {topic[..2]}   is sensors/boiler
         #   {session} and {route} are the names of the source session and of this route
+        #   {header[unit]} is a header, {json[/meta/site]} a value of the payload; see docs/src/templates.md
+        #   {topic|replace('/', '.')} is sensors.boiler.1
         #   {{ and }}      are braces
-        # If a topic does not have a level that is used here, the message becomes a dead letter.
+        # If a message does not have a level or a value that is used here, it becomes a dead letter.
         topic: "{topic}"
 
         # The QoS to publish with: keep (that of the received message), 0, 1 or 2.
@@ -500,8 +502,8 @@ routes:
         # message becomes a dead letter. An outage or an overload spends no attempt. An MQTT broker never fails like this.
         max_attempts: 10
 
-        # Example. Headers for each message; in MQTT 5 they are user properties. The values have the placeholders of `topic`,
-        # and {header[name]} for a header of the received message. An empty value removes the header.
+        # Example. Headers for each message; in MQTT 5 they are user properties. The values are templates like `topic`.
+        # An empty value removes the header.
         headers: { origin: "{session}" }
 
         # The header for the id of the message, so that receivers can drop duplicates. "" means none. The default is

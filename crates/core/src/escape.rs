@@ -65,6 +65,11 @@ pub fn escape_json(json: &str) -> String {
     out + rest
 }
 
+/// Whether a broker may close the connection on a text with this character (MQTT 5 §1.5.4).
+pub fn is_unfit_for_mqtt(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{fdd0}'..='\u{fdef}') || u32::from(c) & 0xfffe == 0xfffe
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

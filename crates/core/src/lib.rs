@@ -21,6 +21,7 @@ pub mod codec;
 mod dead_letter_selector;
 pub mod escape;
 mod id;
+mod json;
 mod memory;
 mod message;
 mod outage;
@@ -43,6 +44,7 @@ pub use backoff::{Backoff, InvalidBackoff};
 pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};
 pub use dead_letter_selector::DeadLetterSelector;
 pub use id::{BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, Seq};
+pub use json::{InvalidJsonPointer, JsonPointer, JsonText, NotJson};
 pub use memory::MemoryBudget;
 pub use message::{Expiry, Message, PayloadFormat, Properties, QoS};
 pub use outage::{Outage, ReconnectOutcome};
@@ -66,8 +68,8 @@ pub use store::{
     StoreUsage, StoredEntry, StoredMessage, View,
 };
 pub use template::{
-    InvalidTemplate, RenderError, TemplateContext, TemplateProblem, TextTemplate, TopicShape,
-    TopicTemplate,
+    InvalidTemplate, RenderError, Template, TemplateContext, TemplateProblem, TemplateValue,
+    TopicShape,
 };
 pub use topic::{FilterTrie, InvalidFilter, InvalidTopic, Topic, TopicFilter, TopicSearch};
 pub use user_properties::UserProperties;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::{
     AckPacket, BoxFuture, Message, Outage, QoS, Reason, ReasonCode, ReconnectOutcome, Refusal,
-    TextTemplate,
+    Template, TemplateValue,
 };
 
 /// A session that publishes messages to a broker, or to another system.
@@ -79,14 +79,19 @@ pub struct Outgoing {
     pub message: Message,
     /// The settings of the binding that only its transport understands, with their templates filled
     /// in for this message: for example the `key` of a Kafka record.
-    pub parameters: Vec<(String, String)>,
+    pub parameters: Vec<(String, TemplateValue)>,
 }
 
 impl Outgoing {
     /// The value of a parameter, if the binding has it.
-    pub fn parameter(&self, name: &str) -> Option<&str> {
+    pub fn value(&self, name: &str) -> Option<&TemplateValue> {
         let found = self.parameters.iter().find(|(known, _)| known == name);
-        found.map(|(_, value)| value.as_str())
+        found.map(|(_, value)| value)
+    }
+
+    /// The value of a parameter, if the binding has it and it is text. A missing value is empty.
+    pub fn parameter(&self, name: &str) -> Option<&str> {
+        std::str::from_utf8(self.value(name)?.as_bytes()).ok()
     }
 }
 
@@ -106,9 +111,17 @@ pub struct Envelope {
     pub id_header: Option<String>,
     /// Further headers. They replace user properties of the same name; an empty value only removes
     /// these.
-    pub headers: Vec<(String, TextTemplate)>,
+    pub headers: Vec<(String, Template)>,
     /// The templates of [`Outgoing::parameters`].
-    pub parameters: Vec<(String, TextTemplate)>,
+    pub parameters: Vec<(String, Template)>,
+}
+
+impl Envelope {
+    /// The template of a parameter, if the binding has it.
+    pub fn parameter(&self, name: &str) -> Option<&Template> {
+        let found = self.parameters.iter().find(|(known, _)| known == name);
+        found.map(|(_, template)| template)
+    }
 }
 
 /// The second step of a publish: completes with the answer.

@@ -1,15 +1,18 @@
-//! Topic templates: a binding uses one to compute the topic to publish to.
+//! The one template language for topics, paths, keys, headers and columns (decision 45).
 
+mod filter;
 mod parse;
 mod shape;
-mod text;
 
+use std::borrow::Cow;
 use std::fmt;
 
-use crate::{InvalidTopic, Name, Topic};
+use bytes::Bytes;
 
-pub use shape::TopicShape;
-pub use text::TextTemplate;
+use self::filter::TemplateFilter;
+pub use self::parse::{InvalidTemplate, TemplateProblem};
+pub use self::shape::TopicShape;
+use crate::{InvalidTopic, JsonPointer, MessageId, Name, NotJson, StoredMessage, Timestamp, Topic};
 
 /// A parsed template such as `plants/7/{topic}`.
 ///
@@ -20,22 +23,26 @@ pub use text::TextTemplate;
 /// | `{topic[2..]}` | all levels from the third on: strips two levels |
 /// | `{topic[..2]}`, `{topic[1..3]}` | the first two; the second and the third |
 /// | `{session}`, `{route}` | the names of the source session and of the route |
+/// | `{header[name]}` | the first user property with this name, in upper or lower case |
+/// | `{json[/order/id]}` | the value at this [`JsonPointer`] in the payload |
+/// | `{payload}` | the whole payload |
+/// | `{id}`, `{received}` | the id of the message, and the time of its arrival (RFC 3339) |
 /// | `{{`, `}}` | a brace |
 ///
-/// ```
-/// use bridge_core::{Name, TemplateContext, Topic, TopicTemplate};
+/// Filters change a value: `{topic|replace('/', '.')}`, `default('none')`, `unix_time('ms')`, `tojson`.
 ///
-/// let template = TopicTemplate::parse("plants/{session}/{topic[1..]}")?;
-/// let topic = template.render(&TemplateContext {
-///     topic: &Topic::parse("sensors/boiler/1")?,
-///     session: &Name::parse("plant")?,
-///     route: &Name::parse("telemetry")?,
-/// })?;
-/// assert_eq!(topic.as_str(), "plants/plant/boiler/1");
+/// ```
+/// use bridge_core::{Name, Template, TemplateContext, Topic};
+///
+/// let template = Template::parse_topic("{session}.{topic[1..]|replace('/', '.')}")?;
+/// let (session, route) = (Name::parse("plant")?, Name::parse("telemetry")?);
+/// let received = Topic::parse("sensors/boiler/1")?;
+/// let topic = template.render_topic(&TemplateContext::example(&received, &session, &route))?;
+/// assert_eq!(topic.as_str(), "plant.boiler.1");
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TopicTemplate {
+pub struct Template {
     text: String,
     parts: Vec<TemplatePart>,
 }
@@ -43,72 +50,51 @@ pub struct TopicTemplate {
 /// A piece of a template.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum TemplatePart {
-    /// Literal text.
     Literal(String),
+    Placeholder(TemplateField, Vec<TemplateFilter>),
+}
+
+/// What a placeholder reads.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum TemplateField {
     /// Levels of the topic, from `from` up to but not including `to`; without `to`, up to the end.
-    Levels { from: usize, to: Option<usize> },
-    /// The name of the source session.
+    Levels {
+        from: usize,
+        to: Option<usize>,
+    },
     Session,
-    /// The name of the route.
     Route,
-}
-
-/// Why a text is not a topic template, and the position of the error.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{problem}")]
-pub struct InvalidTemplate {
-    /// The first byte of the error.
-    pub start: usize,
-    /// The byte after the error.
-    pub end: usize,
-    /// The kind of error.
-    pub problem: TemplateProblem,
-}
-
-/// What is wrong with a template.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum TemplateProblem {
-    /// The text is empty, and a topic needs at least one character.
-    #[error("a topic template must not be empty")]
-    Empty,
-    /// A `{` without its `}`.
-    #[error("`{{` without a closing `}}`; for a literal brace write `{{{{`")]
-    Unclosed,
-    /// A `}` without its `{`.
-    #[error("`}}` without an opening `{{`; for a literal brace write `}}}}`")]
-    Unopened,
-    /// A placeholder with an unknown name.
-    #[error(
-        "unknown placeholder `{{{0}}}`; the placeholders are {{topic}}, {{topic[1]}}, \
-         {{topic[2..]}}, {{session}} and {{route}}"
-    )]
-    Unknown(String),
-    /// The text between `[` and `]` is not an index or a range.
-    #[error("`[{0}]` selects no levels: write [1], [2..], [..2] or [1..3], counted from 0")]
-    Range(String),
-    /// A range that contains no level.
-    #[error("`[{0}]` is an empty range: its end must be greater than its start")]
-    EmptyRange(String),
-    /// MQTT 5 §3.3.2.1: a topic to publish to contains no wildcards.
-    #[error("a topic to publish to must not contain the wildcard `{0}`")]
-    Wildcard(char),
-    /// MQTT 5 §4.7.3.
-    #[error("a topic must not contain the character NUL")]
-    Nul,
+    Header(String),
+    Json(JsonPointer),
+    /// `{json[…]|tojson}`: the value as it is written in the payload.
+    JsonSource(JsonPointer),
+    Payload,
+    Id,
+    Received,
 }
 
 /// The values that a template can use.
 #[derive(Debug, Clone, Copy)]
 pub struct TemplateContext<'a> {
-    /// The topic with which the message arrived.
-    pub topic: &'a Topic,
-    /// The session that received the message.
-    pub session: &'a Name,
-    /// The route of the message.
-    pub route: &'a Name,
+    topic: &'a Topic,
+    session: &'a Name,
+    route: &'a Name,
+    message: Option<&'a StoredMessage>,
+    stand_in: Option<&'a str>,
 }
 
-/// Why a template cannot produce a topic for a message.
+/// The result of a template for a transport, which may know more than text.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub enum TemplateValue {
+    /// The template is one placeholder, and the message does not have its header or JSON value.
+    Missing,
+    /// A text.
+    Text(String),
+    /// The template is `{payload}`. The bytes need not be text.
+    Payload(Bytes),
+}
+
+/// Why a template has no result for a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RenderError {
     /// The topic of the message has fewer levels than the template needs.
@@ -119,23 +105,70 @@ pub enum RenderError {
         /// How many levels the topic has.
         have: usize,
     },
+    /// The template of a topic needs a value that the message does not have.
+    #[error("the message does not have the header or the JSON value that the template needs")]
+    MissingValue,
+    /// The template reads a JSON value.
+    #[error(transparent)]
+    Json(#[from] NotJson),
+    /// The template needs the payload as text.
+    #[error("the payload is not UTF-8")]
+    NotText,
+    /// A broker may close the connection on such a topic or user property (MQTT 5 §1.5.4).
+    #[error("a value from the payload contains a control character or a non-character")]
+    ControlCharacter,
+    /// The filter `unix_time` has failed.
+    #[error("the value for `unix_time` is not a time between 1970 and 9999 in this unit")]
+    NotUnixTime,
+    /// The filter `replace` has failed.
+    #[error("`replace` would add more than 64 KiB")]
+    TooLong,
     /// The result is not a valid topic.
     #[error(transparent)]
     Topic(#[from] InvalidTopic),
 }
 
-impl TopicTemplate {
-    /// Parses and checks a template.
+/// What a result is used for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum RenderTarget {
+    Topic,
+    Header,
+    Parameter,
+}
+
+impl Template {
+    /// Parses a template for any text. It may be empty.
     ///
     /// # Errors
     ///
-    /// Fails if `text` is empty, contains a wildcard or NUL, has an unmatched brace, or has an
-    /// invalid placeholder. The error has the position in `text`.
+    /// Fails if `text` contains NUL, has an unmatched brace, or has an invalid placeholder. The
+    /// error has the position in `text`.
     pub fn parse(text: &str) -> Result<Self, InvalidTemplate> {
-        Ok(Self {
-            text: text.to_owned(),
-            parts: parse::parts(text, &['+', '#'], parse::placeholder)?,
-        })
+        parse::template(text, &[])
+    }
+
+    /// Parses the template for a topic.
+    ///
+    /// # Errors
+    ///
+    /// Like [`Template::parse`]. Also fails if `text` is empty or contains a wildcard.
+    pub fn parse_topic(text: &str) -> Result<Self, InvalidTemplate> {
+        if text.is_empty() {
+            return Err(InvalidTemplate {
+                start: 0,
+                end: 0,
+                problem: TemplateProblem::Empty,
+            });
+        }
+        parse::template(text, &['+', '#'])
+    }
+
+    /// A template whose result is always `text`.
+    pub fn literal(text: &str) -> Self {
+        Self {
+            text: escape_braces(text),
+            parts: vec![TemplatePart::Literal(text.to_owned())],
+        }
     }
 
     /// A template that removes the first `strip` levels of a topic and puts `prefix` before the
@@ -150,8 +183,7 @@ impl TopicTemplate {
             0 => "{topic}".to_owned(),
             levels => format!("{{topic[{levels}..]}}"),
         };
-        let prefix = prefix.replace('{', "{{").replace('}', "}}");
-        Self::parse(&format!("{prefix}{rest}"))
+        Self::parse_topic(&(escape_braces(prefix) + &rest))
     }
 
     /// The template as it was written.
@@ -159,40 +191,241 @@ impl TopicTemplate {
         &self.text
     }
 
+    /// The result, if the template has no placeholders.
+    pub fn constant(&self) -> Option<&str> {
+        match self.parts.as_slice() {
+            [] => Some(""),
+            [TemplatePart::Literal(text)] => Some(text),
+            _ => None,
+        }
+    }
+
+    /// Whether all messages of one route and session have the same result.
+    pub fn is_fixed(&self) -> bool {
+        self.fields()
+            .all(|field| matches!(field, TemplateField::Session | TemplateField::Route))
+    }
+
+    /// Whether the result depends on more of a message than its topic.
+    pub fn reads_message(&self) -> bool {
+        self.fields().any(TemplateField::reads_message)
+    }
+
+    /// Whether the result may contain text of the template itself, which may be a secret.
+    pub fn has_literal(&self) -> bool {
+        self.masked("").parts != self.parts
+    }
+
+    /// A template to show results with: it has `mask` in the place of each literal text.
+    pub fn masked(&self, mask: &str) -> Self {
+        let parts = self.parts.iter().map(|part| match part {
+            TemplatePart::Literal(_) => TemplatePart::Literal(mask.to_owned()),
+            TemplatePart::Placeholder(field, filters) => {
+                let filters = filters.iter().map(|filter| filter.masked(mask));
+                TemplatePart::Placeholder(field.clone(), filters.collect())
+            }
+        });
+        Self {
+            text: mask.to_owned(),
+            parts: parts.collect(),
+        }
+    }
+
     /// The topic to publish to.
     ///
     /// # Errors
     ///
-    /// Returns [`RenderError::MissingLevel`] if the topic of the message has fewer levels than the
-    /// template needs, or [`RenderError::Topic`] if the result is not a valid topic.
-    pub fn render(&self, context: &TemplateContext<'_>) -> Result<Topic, RenderError> {
-        if let [TemplatePart::Levels { from: 0, to: None }] = self.parts[..] {
+    /// A placeholder has no value, or the result is not a valid topic.
+    pub fn render_topic(&self, context: &TemplateContext<'_>) -> Result<Topic, RenderError> {
+        if let Some((TemplateField::Levels { from: 0, to: None }, [])) = self.only_placeholder() {
             return Ok(context.topic.clone());
         }
-        let topic = context.topic.as_str();
-        let mut out = String::with_capacity(self.text.len() + topic.len());
+        Ok(Topic::parse(&self.join(context, RenderTarget::Topic)?)?)
+    }
+
+    /// The value of a header. A missing header or JSON value is an empty text.
+    ///
+    /// # Errors
+    ///
+    /// The topic lacks a level, or the payload or a value is not what the template needs.
+    pub fn render(&self, context: &TemplateContext<'_>) -> Result<String, RenderError> {
+        self.join(context, RenderTarget::Header)
+    }
+
+    /// The value of a parameter of a transport. Unlike a header, it may be missing, binary, or have
+    /// control characters.
+    ///
+    /// # Errors
+    ///
+    /// Like [`Template::render`].
+    pub fn value(&self, context: &TemplateContext<'_>) -> Result<TemplateValue, RenderError> {
+        Ok(match self.only_placeholder() {
+            Some((TemplateField::Payload, [])) if context.stand_in.is_none() => {
+                let payload = context.message.map(|it| it.message.payload.clone());
+                TemplateValue::Payload(payload.unwrap_or_default())
+            }
+            Some((field, filters)) => field
+                .filtered(filters, context)?
+                .map_or(TemplateValue::Missing, |text| {
+                    TemplateValue::Text(text.into_owned())
+                }),
+            None => TemplateValue::Text(self.join(context, RenderTarget::Parameter)?),
+        })
+    }
+
+    fn join(
+        &self,
+        context: &TemplateContext<'_>,
+        target: RenderTarget,
+    ) -> Result<String, RenderError> {
+        let mut out = String::with_capacity(self.text.len() + context.topic.as_str().len());
         for part in &self.parts {
-            out.push_str(part.render(context)?);
+            match part {
+                TemplatePart::Literal(text) => out.push_str(text),
+                TemplatePart::Placeholder(field, filters) => {
+                    let text = field.filtered(filters, context)?;
+                    if text.is_none() && target == RenderTarget::Topic {
+                        return Err(RenderError::MissingValue);
+                    }
+                    let text = text.unwrap_or_default();
+                    if target != RenderTarget::Parameter
+                        && field.reads_payload()
+                        && text.contains(crate::escape::is_unfit_for_mqtt)
+                    {
+                        return Err(RenderError::ControlCharacter);
+                    }
+                    out.push_str(&text);
+                }
+            }
         }
-        Ok(Topic::parse(&out)?)
+        Ok(out)
+    }
+
+    fn fields(&self) -> impl Iterator<Item = &TemplateField> {
+        self.parts.iter().filter_map(|part| match part {
+            TemplatePart::Literal(_) => None,
+            TemplatePart::Placeholder(field, _) => Some(field),
+        })
+    }
+
+    fn only_placeholder(&self) -> Option<(&TemplateField, &[TemplateFilter])> {
+        match self.parts.as_slice() {
+            [TemplatePart::Placeholder(field, filters)] => Some((field, filters)),
+            _ => None,
+        }
     }
 }
 
-impl TemplatePart {
-    fn render<'a>(&'a self, context: &TemplateContext<'a>) -> Result<&'a str, RenderError> {
+impl fmt::Display for Template {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl<'a> TemplateContext<'a> {
+    /// The values of a message of `route`.
+    pub const fn of(stored: &'a StoredMessage, route: &'a Name) -> Self {
+        Self {
+            message: Some(stored),
+            ..Self::example(&stored.message.topic, &stored.session, route)
+        }
+    }
+
+    /// For a check that knows only a topic. The message has no headers and no JSON values, its payload
+    /// is empty, and its id and its times are zero.
+    pub const fn example(topic: &'a Topic, session: &'a Name, route: &'a Name) -> Self {
+        Self {
+            topic,
+            session,
+            route,
+            message: None,
+            stand_in: None,
+        }
+    }
+
+    /// Each placeholder that [reads the message](Template::reads_message) gives `text`.
+    pub const fn with_stand_in(mut self, text: &'a str) -> Self {
+        self.stand_in = Some(text);
+        self
+    }
+}
+
+impl TemplateValue {
+    /// The bytes; none if the value is missing.
+    pub fn as_bytes(&self) -> &[u8] {
+        match self {
+            Self::Missing => &[],
+            Self::Text(text) => text.as_bytes(),
+            Self::Payload(bytes) => bytes,
+        }
+    }
+}
+
+impl From<&str> for TemplateValue {
+    fn from(text: &str) -> Self {
+        Self::Text(text.to_owned())
+    }
+}
+
+impl TemplateField {
+    const fn reads_message(&self) -> bool {
+        !matches!(self, Self::Levels { .. } | Self::Session | Self::Route)
+    }
+
+    const fn reads_payload(&self) -> bool {
+        matches!(self, Self::Json(_) | Self::JsonSource(_) | Self::Payload)
+    }
+
+    fn filtered<'a>(
+        &self,
+        filters: &'a [TemplateFilter],
+        context: &TemplateContext<'a>,
+    ) -> Result<Option<Cow<'a, str>>, RenderError> {
+        if let Some(text) = context.stand_in.filter(|_| self.reads_message()) {
+            return Ok(Some(text.into()));
+        }
+        let is_example = context.message.is_none();
+        let filters = filters.iter();
+        filters.fold(self.read(context), |value, filter| {
+            filter.apply(value, is_example)
+        })
+    }
+
+    fn read<'a>(&self, context: &TemplateContext<'a>) -> Result<Option<Cow<'a, str>>, RenderError> {
+        let stored = context.message;
+        let payload = stored.map(|stored| &*stored.message.payload);
+        let json = |pointer: &JsonPointer| payload.map_or(Ok(None), |json| pointer.find(json));
         Ok(match self {
-            Self::Literal(text) => text,
-            Self::Levels { from, to } => levels(context.topic.as_str(), *from, *to)?,
-            Self::Session => context.session.as_str(),
-            Self::Route => context.route.as_str(),
+            Self::Levels { from, to } => Some(levels(context.topic.as_str(), *from, *to)?.into()),
+            Self::Session => Some(context.session.as_str().into()),
+            Self::Route => Some(context.route.as_str().into()),
+            Self::Header(wanted) => stored.and_then(|stored| {
+                let mut headers = stored.message.properties.user_properties.iter();
+                let (_, value) = headers.find(|(name, _)| name.eq_ignore_ascii_case(wanted))?;
+                Some(value.into())
+            }),
+            Self::Json(pointer) => json(pointer)?.map(crate::JsonText::to_text).transpose()?,
+            Self::JsonSource(pointer) => {
+                Some(json(pointer)?.map_or("null", |it| it.as_json()).into())
+            }
+            Self::Payload => {
+                let text = std::str::from_utf8(payload.unwrap_or_default());
+                Some(text.map_err(|_| RenderError::NotText)?.into())
+            }
+            Self::Id => {
+                let id = stored.map_or(MessageId::from_bytes([0; 16]), |stored| stored.id);
+                Some(id.to_string().into())
+            }
+            Self::Received => {
+                let time = stored.map_or(Timestamp::default(), |stored| stored.received);
+                Some(time.to_string().into())
+            }
         })
     }
 }
 
-impl fmt::Display for TopicTemplate {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
-    }
+fn escape_braces(text: &str) -> String {
+    text.replace('{', "{{").replace('}', "}}")
 }
 
 /// The levels of `topic` from `from` up to but not including `to`; an error if one of them is

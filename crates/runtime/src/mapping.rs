@@ -4,8 +4,8 @@
 use std::num::NonZeroU8;
 
 use bridge_core::{
-    ConnectionLimits, Expiry, Message, Name, Outgoing, Reason, StoredMessage, TemplateContext,
-    TextTemplate, Timestamp, Topic, UserProperties,
+    ConnectionLimits, Expiry, Message, Name, Outgoing, Reason, Refusal, RenderError, StoredMessage,
+    TemplateContext, Timestamp, Topic, UserProperties,
 };
 
 use crate::BindingSpec;
@@ -14,12 +14,24 @@ use crate::BindingSpec;
 const HOPS: &str = "bridge-hops";
 
 /// Why a binding does not publish a message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MappingError {
     /// The expiry interval of the message is over.
     Expired,
     /// The message can never be published here.
     Refused(Reason),
+    /// A template has no result for the message. The text says which one, and why.
+    Template(Reason, String),
+}
+
+impl MappingError {
+    fn template(name: &str, error: RenderError) -> Self {
+        let reason = match error {
+            RenderError::MissingLevel { .. } => Reason::TopicInvalid,
+            _ => Reason::Refused(Refusal::Rejected),
+        };
+        Self::Template(reason, format!("not sent: `{name}` has no value: {error}"))
+    }
 }
 
 /// The message that `binding` publishes for `stored` at `now`, to a broker with `limits`.
@@ -47,30 +59,31 @@ pub(crate) fn outgoing(
             mapped.as_str().clone_into(original);
         }
     }
-    let topic = topic.ok_or(MappingError::Refused(Reason::TopicInvalid))?;
+    let context = TemplateContext::of(stored, route);
+    let topic = topic.map_or_else(|| binding.topic.render_topic(&context), Ok);
+    let topic = topic.map_err(|error| {
+        MappingError::Template(Reason::TopicInvalid, format!("not sent: {error}"))
+    })?;
     let qos = binding.qos.unwrap_or(stored.message.qos);
-    let render = |(name, template): &(String, TextTemplate)| {
-        let received = &stored.message.properties.user_properties;
-        let value = template.render(&context(stored, route), received);
-        value
-            .map(|value| (name.clone(), value))
-            .map_err(|_| MappingError::Refused(Reason::TopicInvalid))
-    };
     let envelope = &binding.envelope;
-    for header in &envelope.headers {
-        set_header(&mut properties.user_properties, render(header)?);
+    for (name, template) in &envelope.headers {
+        let value = template.render(&context);
+        let value = value.map_err(|error| MappingError::template(name, error))?;
+        set_header(&mut properties.user_properties, name, &value);
     }
     if let Some(name) = &envelope.id_header {
         set_header(
             &mut properties.user_properties,
-            (name.clone(), stored.id.to_string()),
+            name,
+            &stored.id.to_string(),
         );
     }
-    let parameters = envelope
-        .parameters
-        .iter()
-        .map(render)
-        .collect::<Result<_, _>>()?;
+    let mut parameters = Vec::with_capacity(envelope.parameters.len());
+    for (name, template) in &envelope.parameters {
+        let value = template.value(&context);
+        let value = value.map_err(|error| MappingError::template(name, error))?;
+        parameters.push((name.clone(), value));
+    }
     let message = Message {
         topic,
         payload: stored.message.payload.clone(),
@@ -87,10 +100,10 @@ pub(crate) fn outgoing(
 }
 
 /// Replaces the user properties with this name. An empty value only removes them.
-fn set_header(pairs: &mut UserProperties, (name, value): (String, String)) {
-    pairs.remove(|known| known.eq_ignore_ascii_case(&name));
+fn set_header(pairs: &mut UserProperties, name: &str, value: &str) {
+    pairs.remove(|known| known.eq_ignore_ascii_case(name));
     if !value.is_empty() {
-        pairs.push(&name, &value);
+        pairs.push(name, value);
     }
 }
 
@@ -108,22 +121,15 @@ fn count_hop(pairs: &mut UserProperties, most: NonZeroU8) -> Result<(), MappingE
 
 /// The topic to which `binding` publishes `stored`, if the topic is valid.
 pub(crate) fn topic(stored: &StoredMessage, route: &Name, binding: &BindingSpec) -> Option<Topic> {
-    binding.topic.render(&context(stored, route)).ok()
-}
-
-const fn context<'a>(stored: &'a StoredMessage, route: &'a Name) -> TemplateContext<'a> {
-    TemplateContext {
-        topic: &stored.message.topic,
-        session: &stored.session,
-        route,
-    }
+    let context = TemplateContext::of(stored, route);
+    binding.topic.render_topic(&context).ok()
 }
 
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
 
-    use bridge_core::{MessageId, QoS, TopicTemplate};
+    use bridge_core::{MessageId, QoS, Template};
 
     use super::*;
     use crate::{
@@ -142,7 +148,7 @@ mod tests {
         BindingSpec {
             name: Name::parse("cloud").unwrap(),
             sink: Name::parse("cloud").unwrap(),
-            topic: TopicTemplate::parse("plants/7/{topic}").unwrap(),
+            topic: Template::parse_topic("plants/7/{topic}").unwrap(),
             qos: None,
             retain: RetainPolicy::Keep,
             max_in_flight: 100.try_into().unwrap(),
@@ -245,7 +251,7 @@ mod tests {
     #[test]
     fn the_headers_of_a_binding_replace_those_of_the_publisher() {
         let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
-        let header = |name: &str, text| (name.to_owned(), TextTemplate::parse(text).unwrap());
+        let header = |name: &str, text| (name.to_owned(), Template::parse(text).unwrap());
         let (mut spec, mut message) = (binding(), stored(None));
         message.message.properties.user_properties = vec![
             pair("Sensor", "9"),
@@ -269,6 +275,21 @@ mod tests {
                 .to_vec(),
             expected
         );
+    }
+
+    #[test]
+    fn case_123_a_template_without_a_result_names_itself_in_the_dead_letter() {
+        let mut spec = binding();
+        let column = Template::parse("{json[/t]}").unwrap();
+        spec.envelope.parameters = vec![("columns.t".to_owned(), column)];
+        let why = "not sent: `columns.t` has no value: the payload is not a JSON object or array";
+        let refused = MappingError::Template(Reason::Refused(Refusal::Rejected), why.to_owned());
+        assert_eq!(map(&stored(None), &spec, 0), Err(refused));
+        spec.topic = Template::parse_topic("keys/{header[kafka-key]}").unwrap();
+        assert!(matches!(
+            map(&stored(None), &spec, 0),
+            Err(MappingError::Template(Reason::TopicInvalid, why)) if why.contains("the header")
+        ));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Maps the response topic of a request (MQTT 5 §4.10), so that a route carries the response back
 //! to the topic on which the requester waits.
 
-use bridge_core::{Name, TemplateContext, Topic, TopicFilter, TopicTemplate};
+use bridge_core::{Name, Template, TemplateContext, Topic, TopicFilter};
 
 /// Stands for a level that a wildcard matches. No template contains this character in practice.
 const LEVEL: char = '\u{1}';
@@ -27,7 +27,7 @@ impl ResponseTopic {
     pub(crate) fn of(
         (session, route): (&Name, &Name),
         (filter, except): (&TopicFilter, &[TopicFilter]),
-        template: &TopicTemplate,
+        template: &Template,
     ) -> impl Iterator<Item = Self> {
         let pattern = filter.pattern();
         let wildcard = pattern.find(['+', '#']).unwrap_or(pattern.len());
@@ -50,12 +50,9 @@ impl ResponseTopic {
         samples.into_iter().flatten().filter_map(move |sample| {
             let (destination, levels) = sample;
             let topic = &Topic::parse(&format!("{destination}{levels}")).ok()?;
-            let context = TemplateContext {
-                topic,
-                session,
-                route,
-            };
-            let mapped = template.render(&context).ok()?;
+            let context = TemplateContext::example(topic, session, route);
+            let mapped = template.render_topic(&context).ok();
+            let mapped = mapped.filter(|_| !template.reads_message())?;
             let source = mapped.as_str().strip_suffix(&levels)?;
             let filter = match levels.as_str() {
                 "" => TopicFilter::parse(destination).ok()?,
@@ -108,19 +105,17 @@ mod tests {
             // These templates cannot be inverted.
             ("p/+/+", "{topic[2]}/{topic[1]}", "a/b", None),
             ("p/#", "{topic[2..]}", "a/b", None),
+            ("p/#", "{topic|replace('/', '.')}", "p.a", None),
+            ("p/#", "{header[a]|default('x')}/{topic}", "x/p/a", None),
         ] {
             let filter = TopicFilter::parse(filter).unwrap();
-            let template = TopicTemplate::parse(template).unwrap();
+            let template = Template::parse_topic(template).unwrap();
             let mut topics = ResponseTopic::of((name, name), (&filter, &except), &template);
             let mapped = topics.find_map(|topics| topics.map(original));
             assert_eq!(mapped.as_ref().map(Topic::as_str), expected, "{filter}");
             if let Some(topic) = &mapped {
-                let context = TemplateContext {
-                    topic,
-                    session: name,
-                    route: name,
-                };
-                assert_eq!(template.render(&context).unwrap().as_str(), original);
+                let context = TemplateContext::example(topic, name, name);
+                assert_eq!(template.render_topic(&context).unwrap().as_str(), original);
             }
         }
     }

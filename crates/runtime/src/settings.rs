@@ -151,8 +151,8 @@ pub struct BindingSection {
     /// message becomes a dead letter; an outage or an overload spends no attempt.
     #[schemars(range(min = 1, max = 1_000_000_000), extend("default" = 10))]
     pub max_attempts: NonZeroU32,
-    /// Headers (in MQTT 5: user properties) for each message; the values have the placeholders of
-    /// `topic` and `{header[name]}`; an empty value removes the header.
+    /// Headers (in MQTT 5: user properties) for each message; the values are templates like `topic`;
+    /// an empty value removes the header.
     #[serde(default)]
     #[schemars(transform = at_least_one("header"))]
     pub headers: Pairs<String>,

@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use bridge_config::types::{duration, rate, size};
 use bridge_core::{
-    BindingKey, Envelope, Message, Name, QoS, Quantity, Subscription, Topic, TopicFilter,
-    TopicTemplate,
+    BindingKey, Envelope, Message, Name, QoS, Quantity, Subscription, Template, Topic, TopicFilter,
 };
 use bridge_trail::TrailKey;
 use schemars::JsonSchema;
@@ -85,7 +84,7 @@ pub struct BindingSpec {
     /// The session that the binding publishes to.
     pub sink: Name,
     /// The template for the topic at the destination.
-    pub topic: TopicTemplate,
+    pub topic: Template,
     /// The QoS to publish with; `None` keeps the message's own.
     pub qos: Option<QoS>,
     /// How the binding sets the retain flag.

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BindingKey, Name, QoS, ReadLimit, Reason, ReasonCode, Sink, Source, SourceState,
-    Store as _, StoreError, Subscription, SystemClock, TopicFilter, TopicTemplate, View,
+    Store as _, StoreError, Subscription, SystemClock, Template, TopicFilter, View,
 };
 use bridge_runtime::{
     BindingSpec, BindingStatus, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode,
@@ -54,7 +54,7 @@ fn binding() -> BindingSpec {
     BindingSpec {
         name: name("binding"),
         sink: name("destination"),
-        topic: TopicTemplate::parse("{topic}").unwrap(),
+        topic: Template::parse_topic("{topic}").unwrap(),
         qos: None,
         retain: RetainPolicy::Keep,
         max_in_flight: 50.try_into().unwrap(),

@@ -9,8 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, MemoryState, Name, QoS, Store, Subscription, TopicFilter, TopicTemplate,
-    process_task,
+    BindingKey, MemoryState, Name, QoS, Store, Subscription, Template, TopicFilter, process_task,
 };
 use bridge_lease::{LeaseConfig, LeaseLocation, LeaseSettings};
 use bridge_postgres::PostgresSettings;
@@ -166,7 +165,7 @@ fn spec(binding: &Binding) -> BindingSpec {
     BindingSpec {
         name: name(binding.name),
         sink: name(&sink_of(binding)),
-        topic: TopicTemplate::parse(&format!("{}/{{topic}}", binding.name)).unwrap(),
+        topic: Template::parse_topic(&format!("{}/{{topic}}", binding.name)).unwrap(),
         qos: binding.qos.map(|qos| match qos {
             1 => QoS::AtLeastOnce,
             _ => QoS::ExactlyOnce,

@@ -1,24 +1,19 @@
 //! The key of a message: the value by which people know it, such as the number of an order.
 
-use std::fmt;
 use std::sync::Arc;
 
-use bridge_core::Message;
-use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
-use serde_json::value::RawValue;
+use bridge_core::{InvalidJsonPointer, JsonPointer, Message};
 
 /// Only this many bytes of a key are recorded and compared.
 const MAX_KEY_BYTES: usize = 128;
-/// Each level of a pointer reads a part of the payload once more.
-const MAX_POINTER_LEVELS: usize = 16;
 
 /// Where the messages of a route have their key: `trail_key` in the configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TrailKey {
     /// In the first header (user property) with this name, in capital or small letters.
     Header(Arc<str>),
-    /// In the payload, at the JSON pointer with these levels (RFC 6901).
-    Pointer(Arc<[String]>),
+    /// In the payload, at the JSON pointer.
+    Pointer(JsonPointer),
 }
 
 /// Why a text is not a [`TrailKey`].
@@ -30,38 +25,31 @@ pub enum InvalidTrailKey {
     /// The text is a path of jq or of `JSONPath`.
     #[error("this looks like a path in the payload, but is not a JSON pointer")]
     OtherPath,
-    /// RFC 6901 §3.
-    #[error("in a JSON pointer, `~` must be followed by 0 (for `~`) or 1 (for `/`)")]
-    Escape,
-    /// The pointer is too deep.
-    #[error("a JSON pointer may have at most {MAX_POINTER_LEVELS} levels")]
-    TooDeep,
+    /// The text is a template, but not one that a trail key can be.
+    #[error("of all templates, only one `{{header[…]}}` or one `{{json[…]}}` is possible here")]
+    OtherTemplate,
+    /// The pointer is wrong.
+    #[error(transparent)]
+    Pointer(#[from] InvalidJsonPointer),
 }
 
 impl TrailKey {
-    /// A text that begins with `/` is a JSON pointer. Any other text is the name of a header.
+    /// A text that begins with `/` is a JSON pointer. Any other text is the name of a header. Both may
+    /// also be written as in a template: `{json[/order/id]}`, `{header[order-id]}`.
     ///
     /// # Errors
     /// The text is neither.
     pub fn parse(text: &str) -> Result<Self, InvalidTrailKey> {
-        let Some(pointer) = text.strip_prefix('/') else {
-            return match text {
-                "" => Err(InvalidTrailKey::Empty),
-                _ if text.starts_with('.') || text.starts_with("$.") => {
-                    Err(InvalidTrailKey::OtherPath)
-                }
-                _ => Ok(Self::Header(text.into())),
-            };
-        };
-        let mut escapes = pointer.split('~').skip(1);
-        if !escapes.all(|rest| rest.starts_with(['0', '1'])) {
-            return Err(InvalidTrailKey::Escape);
+        let placeholder = text.strip_suffix("]}").filter(|it| !it.contains('}'));
+        match placeholder.and_then(|it| it.split_once('[')) {
+            Some(("{json", pointer)) => Ok(Self::Pointer(JsonPointer::parse(pointer)?)),
+            Some(("{header", name)) if !name.is_empty() => Ok(Self::Header(name.into())),
+            _ if text.is_empty() => Err(InvalidTrailKey::Empty),
+            _ if text.starts_with('/') => Ok(Self::Pointer(JsonPointer::parse(text)?)),
+            _ if text.starts_with('{') => Err(InvalidTrailKey::OtherTemplate),
+            _ if text.starts_with('.') || text.starts_with("$.") => Err(InvalidTrailKey::OtherPath),
+            _ => Ok(Self::Header(text.into())),
         }
-        if pointer.split('/').count() > MAX_POINTER_LEVELS {
-            return Err(InvalidTrailKey::TooDeep);
-        }
-        let unescape = |level: &str| level.replace("~1", "/").replace("~0", "~");
-        Ok(Self::Pointer(pointer.split('/').map(unescape).collect()))
     }
 
     /// The key of `message`, if it has one.
@@ -72,7 +60,7 @@ impl TrailKey {
                 let (_, value) = headers.find(|(name, _)| name.eq_ignore_ascii_case(wanted))?;
                 recorded(value)
             }
-            Self::Pointer(levels) => in_payload(levels, &message.payload),
+            Self::Pointer(pointer) => in_payload(pointer, &message.payload),
         }
     }
 }
@@ -91,77 +79,11 @@ fn recorded(key: &str) -> Option<String> {
 }
 
 /// The text or the number at a JSON pointer. A number keeps its digits as they are written.
-///
-/// This builds no tree and does not recurse. So its time and memory grow only with the length of
-/// the payload, whatever the payload contains.
-pub(crate) fn in_payload(levels: &[String], payload: &[u8]) -> Option<String> {
-    let mut json = std::str::from_utf8(payload).ok()?;
-    json = json.strip_prefix('\u{feff}').unwrap_or(json);
-    for level in levels {
-        let mut reader = serde_json::Deserializer::from_str(json);
-        json = reader.deserialize_any(JsonChild(level)).ok()??.get();
-    }
-    match json.bytes().next()? {
-        b'"' => recorded(&serde_json::from_str::<String>(json).ok()?),
-        b'-' | b'0'..=b'9' => recorded(json),
+pub(crate) fn in_payload(pointer: &JsonPointer, payload: &[u8]) -> Option<String> {
+    let value = pointer.find_in_first(payload)?;
+    match value.as_json().bytes().next()? {
+        b'"' | b'-' | b'0'..=b'9' => recorded(&value.to_text().ok()?),
         _ => None,
-    }
-}
-
-/// Finds the member of an object with this name, or the element of an array with this index.
-struct JsonChild<'a>(&'a str);
-
-impl<'de> Visitor<'de> for JsonChild<'_> {
-    type Value = Option<&'de RawValue>;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object or an array")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Self::Value, A::Error> {
-        let mut found = None;
-        while let Some(is_wanted) = members.next_key_seed(NameIs(self.0))? {
-            if is_wanted {
-                found = Some(members.next_value()?);
-            } else {
-                members.next_value::<IgnoredAny>()?;
-            }
-        }
-        Ok(found)
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut elements: A) -> Result<Self::Value, A::Error> {
-        let (wanted, mut at, mut found) = (self.0.parse::<usize>().ok(), 0, None);
-        while let Some(element) = elements.next_element()? {
-            if wanted == Some(at) {
-                found = Some(element);
-            }
-            at += 1;
-        }
-        Ok(found)
-    }
-}
-
-/// Compares the name of a member without copying it.
-struct NameIs<'a>(&'a str);
-
-impl<'de> DeserializeSeed<'de> for NameIs<'_> {
-    type Value = bool;
-
-    fn deserialize<D: Deserializer<'de>>(self, name: D) -> Result<bool, D::Error> {
-        name.deserialize_str(self)
-    }
-}
-
-impl Visitor<'_> for NameIs<'_> {
-    type Value = bool;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the name of a member")
-    }
-
-    fn visit_str<E>(self, name: &str) -> Result<bool, E> {
-        Ok(name == self.0)
     }
 }
 
@@ -183,6 +105,8 @@ mod tests {
                           "o": {}, "null": null, "empty": ""}"#;
         for (setting, expected) in [
             ("order-id", Some("ORDER-1")),
+            ("{header[order-id]}", Some("ORDER-1")),
+            ("{json[/a~1b/~0/0]}", Some("1")),
             ("other", None),
             ("/a~1b/~0/1", Some("xä")),
             ("/a~1b/~0/0", Some("1")),
@@ -216,8 +140,9 @@ mod tests {
             ("", InvalidTrailKey::Empty),
             (".order.id", InvalidTrailKey::OtherPath),
             ("$.order.id", InvalidTrailKey::OtherPath),
-            ("/a~b", InvalidTrailKey::Escape),
-            (&"/a".repeat(17), InvalidTrailKey::TooDeep),
+            ("/a~b", InvalidJsonPointer::Escape.into()),
+            ("{topic}", InvalidTrailKey::OtherTemplate),
+            (&"/a".repeat(17), InvalidJsonPointer::TooDeep.into()),
         ] {
             assert_eq!(TrailKey::parse(text), Err(error));
         }

@@ -251,7 +251,7 @@ impl Trail {
         };
         let (mut record, mut pointer) = (record(), None);
         match &self.key {
-            Some(TrailKey::Pointer(levels)) => pointer = Some(levels.clone()),
+            Some(TrailKey::Pointer(to_key)) => pointer = Some(to_key.clone()),
             Some(header) => record.key = header.of(message),
             None => {}
         }

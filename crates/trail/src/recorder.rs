@@ -36,7 +36,7 @@ pub(crate) struct Recorder {
 }
 
 /// The payload of a record whose digest is still missing, and the JSON pointer to its key.
-pub(crate) type UnreadPayload = (Bytes, Option<Arc<[String]>>);
+pub(crate) type UnreadPayload = (Bytes, Option<bridge_core::JsonPointer>);
 
 #[derive(Debug, Default)]
 struct RecordBuffer {
@@ -391,8 +391,8 @@ impl Recorder {
 fn complete((mut record, payload): (TrailRecord, Option<UnreadPayload>)) -> TrailRecord {
     if let Some((payload, pointer)) = payload {
         record.digest = PayloadDigest::of(&payload);
-        if let Some(levels) = pointer {
-            record.key = key::in_payload(&levels, &payload);
+        if let Some(pointer) = pointer {
+            record.key = key::in_payload(&pointer, &payload);
         }
     }
     record

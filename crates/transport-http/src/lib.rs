@@ -22,9 +22,9 @@ mod settings;
 use std::sync::Arc;
 
 use bridge_config::Cursor;
-use bridge_core::{BoxFuture, Envelope, Topic, TopicFilter};
+use bridge_core::{BoxFuture, Envelope, Template, Topic, TopicFilter};
 use bridge_transport_kit::{
-    Batching, Description, LinkFault, Receiver, Roles, Sender, Transport, UrlScheme,
+    Batching, Description, LinkFault, Receiver, Roles, RouteContext, Sender, Transport, UrlScheme,
 };
 
 use self::settings::HttpSettings;
@@ -50,6 +50,9 @@ static DESCRIPTION: Description = Description {
     batching: Batching::Single,
 };
 
+/// The header with the topic of the received message.
+const TOPIC_HEADER: &str = "bridge-topic";
+
 /// The transport for `http://` and `https://`.
 #[derive(Debug)]
 pub struct Http;
@@ -64,6 +67,15 @@ impl Transport for Http {
 
     fn check_session(&self, section: &Cursor<'_>, settings: &HttpSettings, roles: Roles) {
         settings::check(section, settings, roles);
+    }
+
+    fn add_defaults(&self, envelope: &mut Envelope, _: &RouteContext<'_>) {
+        let mut names = envelope.headers.iter().map(|(name, _)| name);
+        if !names.any(|name| name.eq_ignore_ascii_case(TOPIC_HEADER))
+            && let Ok(topic) = Template::parse("{topic}")
+        {
+            envelope.headers.push((TOPIC_HEADER.to_owned(), topic));
+        }
     }
 
     fn check_binding(&self, section: &Cursor<'_>, path: &Topic, envelope: &Envelope) {

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use hyper::Request;
 use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::http::request::Builder;
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode, utf8_percent_encode};
 
 use crate::settings::HttpSettings;
 
@@ -148,8 +148,8 @@ fn target(base: &str, outgoing: &Outgoing) -> Result<String, RequestBuildError> 
         ),
     };
     let pairs = outgoing.parameters.iter().filter_map(|(name, value)| {
-        let [name, value] =
-            [name.strip_prefix("query.")?, value].map(|text| utf8_percent_encode(text, IN_WORD));
+        let [name, value] = [name.strip_prefix("query.")?.as_bytes(), value.as_bytes()]
+            .map(|bytes| percent_encode(bytes, IN_WORD));
         Some(format!("{name}={value}"))
     });
     let query = Some(fixed_query.to_owned())

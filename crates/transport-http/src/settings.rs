@@ -78,7 +78,7 @@ pub(crate) enum ClientAuthentication {
 /// The fields of a binding that sends to an HTTP server.
 #[derive(Debug, Deserialize, Serialize, JsonSchema)]
 pub struct HttpBinding {
-    /// The path below the URL of the session, with the placeholders of `topic`; `/` is this URL
+    /// A template for the path below the URL of the session; `/` is this URL
     /// itself.
     #[schemars(extend("default" = "/"))]
     path: String,

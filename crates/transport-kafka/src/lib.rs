@@ -12,11 +12,11 @@ use std::sync::Arc;
 
 use bridge_config::Cursor;
 use bridge_config::types::{Pairs, at_least_one};
-use bridge_core::{BoxFuture, Envelope, Topic, TopicFilter};
+use bridge_core::{BoxFuture, Envelope, Template, Topic, TopicFilter};
 use bridge_transport_kit::keys::Secret;
 use bridge_transport_kit::{
-    Batching, ConsumerGroup, Description, LinkFault, LoginSettings, Receiver, Roles, Sender,
-    Transport, UrlScheme,
+    Batching, ConsumerGroup, Description, LinkFault, LoginSettings, Receiver, Roles, RouteContext,
+    Sender, Transport, UrlScheme,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -75,12 +75,14 @@ enum SaslMechanism {
 /// The fields of a binding that sends to Kafka.
 #[derive(Debug, Deserialize, Serialize, JsonSchema)]
 pub struct KafkaBinding {
-    /// The Kafka topic, for example `telemetry` or `plant.{topic[1]}`.
+    /// The Kafka topic, for example `telemetry` or `plant.{topic|replace('/', '.')}`.
     topic: String,
     /// A template for the key; records with the same key keep their order; an empty result means no
-    /// key.
-    #[schemars(extend("default" = "{topic}"))]
-    key: String,
+    /// key. The default is `{topic}`, but a record from Kafka keeps its key.
+    key: Option<String>,
+    /// A template for the timestamp: milliseconds since 1970, or RFC 3339 as in `{received}`; an empty
+    /// result means the time of sending. By default, only a record from Kafka keeps its timestamp.
+    timestamp: Option<String>,
     /// A template for the number of the partition; without it the key decides, as in the Java
     /// client.
     partition: Option<String>,
@@ -88,6 +90,9 @@ pub struct KafkaBinding {
 
 /// The header of a message whose record has no value. In a compacted topic, this deletes its key.
 const TOMBSTONE: &str = "kafka-tombstone";
+/// The headers of a message with the key and the timestamp of its record.
+const KEY: &str = "kafka-key";
+const TIMESTAMP: &str = "kafka-timestamp";
 const NAME_RULE: &str = "a Kafka topic has up to 249 letters, digits, `.`, `_` and `-`";
 
 /// The transport for `kafka://` and `kafkas://`.
@@ -110,21 +115,38 @@ impl Transport for Kafka {
         Some(settings.options.consumer.name(settings))
     }
 
+    fn add_defaults(&self, envelope: &mut Envelope, route: &RouteContext<'_>) {
+        // The headers of other sources are set by their publishers, who must not choose the key.
+        let header = |name| format!("{{header[{name}]}}");
+        let defaults = if route.source_schemes.contains(&"kafka") {
+            vec![("key", header(KEY)), ("timestamp", header(TIMESTAMP))]
+        } else {
+            vec![("key", "{topic}".to_owned())]
+        };
+        for (name, text) in defaults {
+            if let (None, Ok(template)) = (envelope.parameter(name), Template::parse(&text)) {
+                envelope.parameters.push((name.to_owned(), template));
+            }
+        }
+    }
+
     fn check_binding(&self, section: &Cursor<'_>, example: &Topic, envelope: &Envelope) {
         if !is_topic_name(example.as_str()) {
             let problem = format!("this gives topics such as `{example}`, but {NAME_RULE}");
             section.key("topic").error(
                 problem,
-                "write a fixed name, or single levels as in `plant.{topic[1]}`; the key contains the whole topic");
+                "write a fixed name, `plant.{topic[1]}` or `{topic|replace('/', '.')}`; the key contains the whole topic");
         }
-        let partition = envelope
-            .parameters
-            .iter()
-            .find(|(name, _)| name == "partition");
-        if partition
-            .and_then(|(_, template)| template.constant())
-            .is_some_and(|text| partition_number(text).is_none())
+        let constant = |name| envelope.parameter(name).and_then(Template::constant);
+        if constant("timestamp")
+            .is_some_and(|text| !text.is_empty() && milliseconds(text).is_none())
         {
+            section.key("timestamp").error(
+                "this is not a time",
+                "write it like \"{received}\" or \"{json[/time]}\"",
+            );
+        }
+        if constant("partition").is_some_and(|text| partition_number(text).is_none()) {
             section.key("partition").error(
                 "this is not the number of a partition",
                 "write it like \"0\" or \"{topic[1]}\"",
@@ -161,4 +183,10 @@ fn is_topic_name(name: &str) -> bool {
 
 fn partition_number(text: &str) -> Option<i32> {
     text.parse().ok().filter(|number| *number >= 0)
+}
+
+/// The timestamp of a record, for a number or a time in RFC 3339.
+fn milliseconds(text: &str) -> Option<i64> {
+    let time = || Some(text.parse::<jiff::Timestamp>().ok()?.as_millisecond());
+    text.parse().ok().or_else(time).filter(|time| *time >= 0)
 }

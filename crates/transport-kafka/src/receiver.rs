@@ -16,10 +16,10 @@ use rdkafka::message::{BorrowedMessage, Headers as _};
 use rdkafka::{ClientConfig, ClientContext, Message as _, Offset, TopicPartitionList};
 use tracing::{debug, warn};
 
-use crate::KafkaSettings;
 use crate::TOMBSTONE;
 use crate::client::{self, ClientErrors, blocking, drop_elsewhere, topic_error};
 use crate::offsets::Offsets;
+use crate::{KEY, KafkaSettings, TIMESTAMP};
 
 /// The longest wait for a record, and the time between two updates of the offsets.
 const ROUND: Duration = Duration::from_millis(50);
@@ -365,8 +365,17 @@ fn message(topic: Topic, record: &BorrowedMessage<'_>) -> Message {
             }
         }
     }
-    if let Some(key) = record.key() {
-        headers::set(properties, "kafka-key", headers::to_text(key));
+    // Another bridge may have written these headers for an earlier record.
+    let is_ours =
+        |name: &str| name.eq_ignore_ascii_case(KEY) || name.eq_ignore_ascii_case(TIMESTAMP);
+    properties.user_properties.remove(is_ours);
+    match record.key() {
+        Some([]) => headers::set(properties, KEY, headers::to_base64(&[])),
+        Some(key) => headers::set(properties, KEY, headers::to_text(key)),
+        None => {}
+    }
+    if let Some(time) = record.timestamp().to_millis() {
+        headers::set(properties, TIMESTAMP, time.to_string());
     }
     if record.payload().is_none() {
         headers::set(properties, TOMBSTONE, "true");

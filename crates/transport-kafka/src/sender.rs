@@ -3,10 +3,11 @@
 //! librdkafka repeats a request after a lost connection or a new leader, and Kafka recognises the
 //! repeat. Only after `answer_timeout` do the messages go back to their lanes.
 
+use std::borrow::Cow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{Answer, BoxFuture, Outgoing, Refusal};
+use bridge_core::{Answer, BoxFuture, Outgoing, Refusal, TemplateValue};
 use bridge_transport_kit::{BatchSlot, LinkFault, Sender, headers};
 use rdkafka::error::RDKafkaErrorCode as Code;
 use rdkafka::message::{Header, OwnedHeaders};
@@ -14,7 +15,7 @@ use rdkafka::producer::{FutureProducer, FutureRecord, Producer as _};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::client::{self, ClientErrors, blocking, drop_elsewhere};
-use crate::{KafkaSettings, NAME_RULE, is_topic_name, partition_number};
+use crate::{KafkaSettings, NAME_RULE, is_topic_name, milliseconds, partition_number};
 
 const PRODUCER: [(&str, &str); 6] = [
     ("acks", "all"),
@@ -124,14 +125,11 @@ impl KafkaSender {
             .answer_timeout_for(largest.unwrap_or(0));
         let deadline = Instant::now() + timeout;
         // The records are prepared first, so that they all reach librdkafka within `linger.ms`.
-        let keys: Vec<_> = slots
-            .iter()
-            .map(|slot| headers::to_bytes(slot.outgoing.parameter("key").unwrap_or_default()))
-            .collect();
+        let keys: Vec<_> = slots.iter().map(|slot| key(&slot.outgoing)).collect();
         let records: Vec<_> = slots
             .iter()
             .zip(&keys)
-            .map(|(slot, key)| record(&slot.outgoing, key))
+            .map(|(slot, key)| record(&slot.outgoing, key.as_deref()))
             .collect();
         let reports: Vec<_> = records
             .into_iter()
@@ -215,6 +213,13 @@ fn impossible(outgoing: &Outgoing) -> Option<String> {
     if !is_topic_name(outgoing.message.topic.as_str()) {
         return Some(format!("not sent: {NAME_RULE}"));
     }
+    let timestamp = outgoing.parameter("timestamp");
+    if timestamp.is_some_and(|text| !text.is_empty() && milliseconds(text).is_none()) {
+        return Some(
+            "not sent: `timestamp` gives neither milliseconds since 1970 nor a time in RFC 3339"
+                .to_owned(),
+        );
+    }
     let partition = outgoing
         .parameter("partition")
         .filter(|text| !text.is_empty())?;
@@ -223,7 +228,16 @@ fn impossible(outgoing: &Outgoing) -> Option<String> {
         .then(|| format!("not sent: `{partition}` is not the number of a partition"))
 }
 
-fn record<'a>(outgoing: &'a Outgoing, key: &'a [u8]) -> FutureRecord<'a, [u8], [u8]> {
+/// An empty text means no key. A key of zero bytes arrives here in base64.
+fn key(outgoing: &Outgoing) -> Option<Cow<'_, [u8]>> {
+    match outgoing.value("key")? {
+        value if value.as_bytes().is_empty() => None,
+        TemplateValue::Text(text) => Some(headers::to_bytes(text)),
+        value => Some(value.as_bytes().into()),
+    }
+}
+
+fn record<'a>(outgoing: &'a Outgoing, key: Option<&'a [u8]>) -> FutureRecord<'a, [u8], [u8]> {
     let message = &outgoing.message;
     let (mut all, mut is_tombstone) = (OwnedHeaders::new(), false);
     for (key, value) in headers::of(&message.properties) {
@@ -237,8 +251,8 @@ fn record<'a>(outgoing: &'a Outgoing, key: &'a [u8]) -> FutureRecord<'a, [u8], [
         topic: message.topic.as_str(),
         partition: outgoing.parameter("partition").and_then(partition_number),
         payload: (!is_tombstone).then_some(&message.payload),
-        key: (!key.is_empty()).then_some(key),
-        timestamp: None,
+        key,
+        timestamp: outgoing.parameter("timestamp").and_then(milliseconds),
         headers: Some(all),
     }
 }

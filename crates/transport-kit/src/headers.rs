@@ -5,6 +5,7 @@
 
 use std::borrow::Cow;
 
+use bridge_core::escape::is_unfit_for_mqtt;
 use bridge_core::{Properties, Topic};
 use data_encoding::BASE64;
 
@@ -54,13 +55,15 @@ pub fn set(properties: &mut Properties, name: &str, value: impl AsRef<str>) {
 /// The bytes as text. If MQTT does not allow them in a text (MQTT 5 §1.5.4), the result is
 /// `=?base64?…?=`.
 pub fn to_text(bytes: &[u8]) -> String {
-    let is_forbidden = |c: char| {
-        c.is_control() || matches!(c, '\u{fdd0}'..='\u{fdef}') || u32::from(c) & 0xfffe == 0xfffe
-    };
     match std::str::from_utf8(bytes) {
-        Ok(text) if !text.contains(is_forbidden) => text.to_owned(),
-        _ => format!("=?base64?{}?=", BASE64.encode(bytes)),
+        Ok(text) if !text.contains(is_unfit_for_mqtt) => text.to_owned(),
+        _ => to_base64(bytes),
     }
+}
+
+/// The bytes as `=?base64?…?=`.
+pub fn to_base64(bytes: &[u8]) -> String {
+    format!("=?base64?{}?=", BASE64.encode(bytes))
 }
 
 /// Reverses [`to_text`].

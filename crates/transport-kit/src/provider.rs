@@ -7,14 +7,14 @@ use std::sync::Arc;
 
 use bridge_config::{Cursor, Schema};
 use bridge_core::{
-    Envelope, InvalidTemplate, Name, QoS, TemplateContext, TemplateProblem, Topic, TopicFilter,
-    TopicShape, TopicTemplate, UserProperties,
+    Envelope, InvalidTemplate, Name, QoS, RenderError, Template, TemplateContext, TemplateProblem,
+    Topic, TopicFilter, TopicShape,
 };
 
 use crate::{Identity, Roles, Session};
 
-const PLACEHOLDERS: &str =
-    "placeholders are {topic}, {topic[1]}, {topic[2..]}, {session} and {route}";
+const PLACEHOLDERS: &str = "placeholders are {topic}, {topic[1]}, {topic[2..]}, {header[name]}, \
+    {json[/name]}, {payload}, {id}, {received}, {session} and {route}";
 
 /// An entry of the registry: it reads the sessions and the bindings of one protocol. Every
 /// [`Transport`](crate::Transport) is one.
@@ -114,6 +114,8 @@ pub struct RouteContext<'a> {
     pub name: &'a Name,
     /// The session that the route reads from; `None` if it is wrong.
     pub source: Option<&'a Name>,
+    /// The URL schemes of the transport of that session.
+    pub source_schemes: &'a [&'static str],
     /// The valid filters.
     pub filters: &'a [TopicFilter],
 }
@@ -122,7 +124,7 @@ pub struct RouteContext<'a> {
 #[derive(Debug)]
 pub struct BindingTarget {
     /// The template for the topic at the destination.
-    pub topic: TopicTemplate,
+    pub topic: Template,
     /// The QoS; `None` keeps that of the message.
     pub qos: Option<QoS>,
     /// The retain flag; `None` keeps that of the message.
@@ -139,7 +141,7 @@ pub struct ReverseRoute {
     /// The topics that it does not take.
     pub except: Vec<TopicFilter>,
     /// The template for the topic at the source.
-    pub topic: TopicTemplate,
+    pub topic: Template,
 }
 
 /// Whether the server leaves out the messages that a session has published itself.
@@ -200,15 +202,15 @@ impl<'a> SourceUse<'a> {
 
 impl RouteContext<'_> {
     /// Checks the template in `field`, which says where a message goes.
-    pub fn topic(&self, field: &Cursor<'_>, text: &str) -> Option<TopicTemplate> {
+    pub fn topic(&self, field: &Cursor<'_>, text: &str) -> Option<Template> {
         let template =
-            accept_template(field, TopicTemplate::parse(text)).filter(|_| field.is_valid())?;
+            accept_template(field, Template::parse_topic(text)).filter(|_| field.is_valid())?;
         self.check_shape(field, &template);
         Some(template)
     }
 
     /// Reports the filters whose topics can never be published with this template.
-    pub fn check_shape(&self, field: &Cursor<'_>, template: &TopicTemplate) {
+    pub fn check_shape(&self, field: &Cursor<'_>, template: &Template) {
         let Some(source) = self.source else {
             return;
         };
@@ -235,8 +237,8 @@ impl RouteContext<'_> {
                 continue;
             };
             for (name, template) in envelope.headers.iter().chain(&envelope.parameters) {
-                if let Err(why) =
-                    template.render(&self.template_context(&topic), &UserProperties::default())
+                if let Err(why @ RenderError::MissingLevel { .. }) =
+                    template.render(&self.template_context(&topic))
                 {
                     section.error(
                         format_args!("`{name}` cannot be filled in for `{filter}`: {why}"),
@@ -248,20 +250,17 @@ impl RouteContext<'_> {
     }
 
     /// The result of `template` for a topic that `filter` matches.
-    pub fn example(&self, template: &TopicTemplate, filter: &TopicFilter) -> Option<Topic> {
+    pub fn example(&self, template: &Template, filter: &TopicFilter) -> Option<Topic> {
         ["a/b", "a/b/c/d/e/f/g/h"].into_iter().find_map(|levels| {
             let topic =
                 Topic::parse(&filter.pattern().replace('+', "a").replace('#', levels)).ok()?;
-            template.render(&self.template_context(&topic)).ok()
+            template.render_topic(&self.template_context(&topic)).ok()
         })
     }
 
     fn template_context<'a>(&'a self, topic: &'a Topic) -> TemplateContext<'a> {
-        TemplateContext {
-            topic,
-            session: self.source.unwrap_or(self.name),
-            route: self.name,
-        }
+        TemplateContext::example(topic, self.source.unwrap_or(self.name), self.name)
+            .with_stand_in("a")
     }
 }
 
@@ -279,7 +278,7 @@ pub fn accept_template<T>(field: &Cursor<'_>, parsed: Result<T, InvalidTemplate>
                 let remedy = format!("{PLACEHOLDERS}; for a literal brace write `{{{{`");
                 part.error("this value contains a `{…}` that is no valid placeholder", &remedy);
             }
-            TemplateProblem::Unclosed | TemplateProblem::Unopened => {
+            TemplateProblem::Unknown(_) | TemplateProblem::Unclosed | TemplateProblem::Unopened => {
                 part.error(error.problem, PLACEHOLDERS);
             }
             TemplateProblem::Wildcard(_) => part.error(

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_config::types::{at_least_one, duration, one_or_list};
 use bridge_config::{Cursor, Schema};
-use bridge_core::{Backoff, Envelope, Name, TextTemplate};
+use bridge_core::{Backoff, Envelope, Name, Template};
 use bridge_net::dial::TcpDialer;
 use bridge_net::settings::{
     PlaintextCredentials, ProxySettings, TlsSettings, reject_url, server_key, split_url,
@@ -155,6 +155,7 @@ impl<T: Transport> TransportProvider for T {
                 add_parameter(&mut envelope, name, value, &section.at(name));
             }
         }
+        self.add_defaults(&mut envelope, route);
         let text = fields.get(target).and_then(Value::as_str);
         let topic = route.topic(&section.at(target), text.unwrap_or_default())?;
         // One error is enough for all filters.
@@ -337,7 +338,7 @@ fn add_parameter(envelope: &mut Envelope, name: &str, value: &Value, field: &Cur
         Value::String(text) => text.clone(),
         other => other.to_string(),
     };
-    let template = accept_template(field, TextTemplate::parse(&text));
+    let template = accept_template(field, Template::parse(&text));
     envelope
         .parameters
         .extend(template.map(|template| (name.to_owned(), template)));

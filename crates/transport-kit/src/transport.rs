@@ -13,7 +13,7 @@ use bridge_net::http::HttpError;
 use serde::Serialize;
 
 use crate::keys::KeyError;
-use crate::{Roles, SessionSettings, SourceInbox};
+use crate::{Roles, RouteContext, SessionSettings, SourceInbox};
 
 /// One protocol. The checks do no I/O: they run whenever the configuration is read.
 pub trait Transport: Send + Sync + fmt::Debug + 'static {
@@ -38,6 +38,11 @@ pub trait Transport: Send + Sync + fmt::Debug + 'static {
         roles: Roles,
     ) {
         let _ = (section, settings, roles);
+    }
+
+    /// Adds the headers and parameters that a binding has unless the file says otherwise.
+    fn add_defaults(&self, envelope: &mut Envelope, route: &RouteContext<'_>) {
+        let _ = (envelope, route);
     }
 
     /// Checks a binding. `example` is the result of its [target](Description::target) for a topic

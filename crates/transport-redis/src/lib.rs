@@ -70,7 +70,7 @@ pub struct RedisOptions {
 /// The fields of a binding that sends to Redis.
 #[derive(Debug, Deserialize, Serialize, JsonSchema)]
 pub struct RedisBinding {
-    /// The key of the stream, with the placeholders of `topic`.
+    /// A template for the key of the stream.
     #[schemars(extend("default" = "{topic}"))]
     stream: String,
     /// Redis deletes the oldest entries when the stream has about this many, also unread ones; no

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use bridge_config::ColorMode;
 use bridge_core::quantity::{show_duration, show_size};
-use bridge_core::{Name, TemplateContext, TextTemplate, Topic, TopicFilter, UserProperties};
+use bridge_core::{Name, Template, TemplateContext, Topic, TopicFilter};
 use bridge_runtime::{
     BindingSpec, CatchUpOrder, DeliveryMode, OnDeadLettersFull, OnExpired, OnFull, RetainPolicy,
     RouteSpec,
@@ -390,31 +390,27 @@ impl<'a> RouteMatch<'a> {
             .filter(|subscription| subscription.filter.matches(topic))
             .map(|subscription| subscription.filter.to_string())
             .collect();
-        let context = TemplateContext {
-            topic,
-            session: &route.source,
-            route: &route.name,
-        };
-        let render = |(name, template): &(String, TextTemplate), may_be_secret: bool| {
+        let context = TemplateContext::example(topic, &route.source, &route.name)
+            .with_stand_in("<from the message>");
+        let render = |(name, template): &(String, Template), may_be_secret: bool| {
             let masked = may_be_secret.then(|| template.masked("•••"));
-            let value = match masked
-                .as_ref()
-                .unwrap_or(template)
-                .render(&context, &UserProperties::default())
-            {
+            let value = match masked.as_ref().unwrap_or(template).render(&context) {
                 Ok(value) => value,
                 Err(why) => format!("cannot be filled in: {why}"),
             };
             (name.clone(), value)
         };
-        let parameter = |pair: &(String, TextTemplate)| render(pair, pair.0.starts_with("query."));
+        let parameter = |pair: &(String, Template)| render(pair, pair.0.starts_with("query."));
         let id = |name: &String| (name.clone(), "<the id of the message>".to_owned());
         let bindings = route
             .bindings
             .iter()
             .map(|binding| BindingMatch {
                 binding,
-                topic: binding.topic.render(&context).map_err(|e| e.to_string()),
+                topic: binding
+                    .topic
+                    .render_topic(&context)
+                    .map_err(|e| e.to_string()),
                 parameters: binding.envelope.parameters.iter().map(parameter).collect(),
                 headers: binding
                     .envelope

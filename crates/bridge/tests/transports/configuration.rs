@@ -86,7 +86,7 @@ routes:
     bindings:
       a: { session: h, path: "x?y=1", method: GET, retain: always }
       b: { session: k, topic: "{topic}" }
-      c: { session: k, topic: t, partition: first, key: "{id}" }
+      c: { session: k, topic: t, partition: first, key: "{no}" }
   in:
     from: { session: in, topics: [a], qos: 2 }
     bindings: { a: { session: u, headers: { x: "{topic[5]}" } } }

@@ -39,6 +39,7 @@ async fn templates_make_the_request_and_a_publisher_cannot_change_its_login() {
         ("x-api-key", "x"),
         ("Content-Length", "99"),
         ("a b", "ä"),
+        ("Bridge-Topic", "x"),
     ];
     site.publish([pairs
         .iter()
@@ -57,6 +58,7 @@ async fn templates_make_the_request_and_a_publisher_cannot_change_its_login() {
         ["Basic bWU6cHc=", "ours", "ä"]
     );
     assert!(head.header("idempotency-key").is_some());
+    assert_eq!(head.header("bridge-topic"), Some("a b"), "case 123");
     assert!(
         head.headers.iter().all(|(_, value)| !value.ends_with('x')),
         "{head:?}"

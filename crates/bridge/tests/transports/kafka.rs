@@ -1,8 +1,9 @@
 //! Kafka: the conformance suite, and what only Kafka has.
 
 use bridge_testkit::systems::Tansu;
-use bridge_testkit::transport_conformance::ConformanceSetup;
+use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{RawProperty, RawPublish};
+use serde_json::json;
 
 use crate::{PROGRAM, command};
 
@@ -48,4 +49,60 @@ async fn templates_choose_key_and_partition_and_impossible_records_cost_only_the
     assert_eq!(reasons, ["not_found", "rejected", "rejected", "too_large"]);
     let (succeeded, output) = command(&site, "check --connect").await;
     assert!(succeeded && output.contains("other kafka://"), "{output}");
+}
+
+#[tokio::test]
+async fn case_123_a_record_keeps_key_and_timestamp_and_its_key_can_be_a_topic() {
+    let kafka = Tansu::in_memory().await;
+    kafka.create("in", 1).await;
+    kafka.create("in.copy", 1).await;
+    let route = "from: { session: other, topics: [in] }, bindings: { \
+        out: { session: other, topic: '{topic}.copy' }, \
+        keys: { session: mqtt, topic: \"keys/{header[kafka-key]|default('none')}/{json[/n]}\" } }";
+    let session = format!("url: 'kafka://{}'", kafka.address());
+    let site = ConformanceSetup::start(PROGRAM, &session, route).await;
+    let mut subscriber = site.subscriber().await;
+    // `a/b`, bytes that are not text, an empty key, and no key.
+    let keys = [json!("612f62"), json!("ff00"), json!(""), json!(null)];
+    let lines = keys.iter().zip(1_u64..).map(|(key, n)| {
+        json!([key, 1_700_000_000_000 + n, format!(r#"{{"n":{n}}}"#)]).to_string() + "\n"
+    });
+    kafka
+        .client("in write-keys", &lines.collect::<String>())
+        .await;
+    site.until(|ledger| ledger.delivered == 4).await;
+    let records = kafka.records("in.copy").await;
+    let kept = records.iter().map(|it| json!([it["key"], it["timestamp"]]));
+    let expected = json!([
+        ["a/b", 1_700_000_000_001_u64],
+        ["\u{ff}\0", 1_700_000_000_002_u64],
+        ["", 1_700_000_000_003_u64],
+        [null, 1_700_000_000_004_u64]
+    ]);
+    assert_eq!(kept.collect::<serde_json::Value>(), expected);
+    let topics = subscriber.collect(4, TIMEOUT).await.unwrap();
+    assert_eq!(
+        [&topics[0].topic, &topics[3].topic],
+        ["keys/a/b/1", "keys/none/4"]
+    );
+}
+
+#[tokio::test]
+async fn case_123_levels_become_a_kafka_topic_and_a_publisher_cannot_choose_the_key() {
+    let kafka = Tansu::in_memory().await;
+    kafka.create("a.b", 1).await;
+    let route = r#"from: { session: mqtt, topics: ['a/#'] }, bindings: { out: { session: other, topic: "{topic|replace('/', '.')}", timestamp: "{json[/at]}" } }"#;
+    let session = format!("url: 'kafka://{}'", kafka.address());
+    let site = ConformanceSetup::start(PROGRAM, &session, route).await;
+    site.subscribed().await;
+    let payloads = [r#"{"at": "noon"}"#, r#"{"at": "2023-11-14T22:13:20Z"}"#];
+    let message = |json| RawPublish::new("a/b", json).with(RawProperty::user("kafka-key", "x"));
+    site.publish(payloads.map(message)).await;
+    site.until(|ledger| ledger.delivered == 1 && ledger.dead_letters == 1)
+        .await;
+    let record = &kafka.records("a.b").await[0];
+    assert!(
+        record["key"] == "a/b" && record["timestamp"] == 1_700_000_000_000_u64,
+        "{record}"
+    );
 }

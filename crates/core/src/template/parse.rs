@@ -1,16 +1,63 @@
 //! Parses the text of a template into its parts.
 
-use super::{InvalidTemplate, TemplatePart, TemplateProblem};
+use super::{Template, TemplateField, TemplateFilter, TemplatePart};
+use crate::{InvalidJsonPointer, JsonPointer};
 
 /// The largest bound of a range: a topic of 65,535 bytes has at most 65,536 levels.
 const MAX_LEVEL: usize = 65_536;
 
-/// The parts of `text`. Adjacent literals are joined, and must not contain `wildcards`.
-pub(super) fn parts<P: From<TemplatePart>>(
-    text: &str,
-    wildcards: &[char],
-    placeholder: fn(&str) -> Result<P, TemplateProblem>,
-) -> Result<Vec<P>, InvalidTemplate> {
+/// Why a text is not a template, and the position of the error.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{problem}")]
+pub struct InvalidTemplate {
+    /// The first byte of the error.
+    pub start: usize,
+    /// The byte after the error.
+    pub end: usize,
+    /// The kind of error.
+    pub problem: TemplateProblem,
+}
+
+/// What is wrong with a template.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum TemplateProblem {
+    /// The text is empty, and a topic needs at least one character.
+    #[error("a topic template must not be empty")]
+    Empty,
+    /// A `{` without its `}`.
+    #[error("`{{` without a closing `}}`; for a literal brace write `{{{{`")]
+    Unclosed,
+    /// A `}` without its `{`.
+    #[error("`}}` without an opening `{{`; for a literal brace write `}}}}`")]
+    Unopened,
+    /// A placeholder with an unknown name.
+    #[error("unknown placeholder `{{{0}}}`")]
+    Unknown(String),
+    /// The text after `|` is not a filter with its arguments.
+    #[error(
+        "this is not a filter; the filters are replace('/', '.'), default('text'), tojson, and \
+         unix_time with 's', 'ms', 'us' or 'ns'"
+    )]
+    Filter,
+    /// The text between `json[` and `]` is wrong.
+    #[error(transparent)]
+    Pointer(#[from] InvalidJsonPointer),
+    /// The text between `[` and `]` is not an index or a range.
+    #[error("`[{0}]` selects no levels: write [1], [2..], [..2] or [1..3], counted from 0")]
+    Range(String),
+    /// A range that contains no level.
+    #[error("`[{0}]` is an empty range: its end must be greater than its start")]
+    EmptyRange(String),
+    /// MQTT 5 §3.3.2.1: a topic to publish to contains no wildcards.
+    #[error("a topic to publish to must not contain the wildcard `{0}`")]
+    Wildcard(char),
+    /// MQTT 5 §4.7.3.
+    #[error("a topic must not contain the character NUL")]
+    Nul,
+}
+
+/// Parses `text`. Adjacent literals are joined, and must not contain `wildcards`.
+pub(super) fn template(text: &str, wildcards: &[char]) -> Result<Template, InvalidTemplate> {
     let mut parts = Vec::new();
     let mut literal = String::new();
     let mut rest = text;
@@ -21,8 +68,8 @@ pub(super) fn parts<P: From<TemplatePart>>(
         end: start + length,
         problem,
     };
-    if text.is_empty() {
-        return Err(wrong(0, 0, TemplateProblem::Empty));
+    if let Some(at) = text.find('\0') {
+        return Err(wrong(at, 1, TemplateProblem::Nul));
     }
     while let Some(c) = rest.chars().next() {
         let at = offset(rest);
@@ -33,13 +80,15 @@ pub(super) fn parts<P: From<TemplatePart>>(
             literal.push('}');
             rest = after;
         } else if let Some(after) = rest.strip_prefix('{') {
-            let Some((inner, after)) = after.split_once('}') else {
+            let Some((inner, _)) = after.split_once('}') else {
                 return Err(wrong(at, rest.len(), TemplateProblem::Unclosed));
             };
             if !literal.is_empty() {
-                parts.push(TemplatePart::Literal(std::mem::take(&mut literal)).into());
+                parts.push(TemplatePart::Literal(std::mem::take(&mut literal)));
             }
-            parts.push(placeholder(inner).map_err(|p| wrong(at, inner.len() + 2, p))?);
+            let (part, after) =
+                placeholder(inner, after, wildcards).map_err(|p| wrong(at, inner.len() + 2, p))?;
+            parts.push(part);
             rest = after;
         } else {
             match c {
@@ -47,35 +96,89 @@ pub(super) fn parts<P: From<TemplatePart>>(
                 _ if wildcards.contains(&c) => {
                     return Err(wrong(at, 1, TemplateProblem::Wildcard(c)));
                 }
-                '\0' => return Err(wrong(at, 1, TemplateProblem::Nul)),
                 _ => literal.push(c),
             }
             rest = rest.get(c.len_utf8()..).unwrap_or_default();
         }
     }
     if !literal.is_empty() {
-        parts.push(TemplatePart::Literal(literal).into());
+        parts.push(TemplatePart::Literal(literal));
     }
-    Ok(parts)
+    Ok(Template {
+        text: text.to_owned(),
+        parts,
+    })
 }
 
-/// Parses the text between `{` and `}`.
-pub(super) fn placeholder(inner: &str) -> Result<TemplatePart, TemplateProblem> {
-    let unknown = || TemplateProblem::Unknown(inner.to_owned());
-    match inner {
-        "topic" => Ok(TemplatePart::Levels { from: 0, to: None }),
-        "session" => Ok(TemplatePart::Session),
-        "route" => Ok(TemplatePart::Route),
-        _ => {
-            let selector = inner.strip_prefix("topic").ok_or_else(unknown)?;
-            let selector = selector.strip_prefix('[').ok_or_else(unknown)?;
-            range(selector.strip_suffix(']').ok_or_else(unknown)?)
+/// Parses the placeholder at the beginning of `text`, which follows a `{`, and returns the rest.
+/// `inner` is `text` up to the first `}`; only the argument of a filter may contain that brace.
+fn placeholder<'a>(
+    inner: &str,
+    text: &'a str,
+    wildcards: &[char],
+) -> Result<(TemplatePart, &'a str), TemplateProblem> {
+    // The name of a header or of a JSON member may contain `|`.
+    let mut names = inner
+        .match_indices('|')
+        .filter_map(|(at, _)| inner.get(..at));
+    let name = names.find(|name| !name.contains('[') || name.trim_end().ends_with(']'));
+    let name = name.unwrap_or(inner);
+    let mut field = field(name.trim())?;
+    let mut rest = text.get(name.len()..).unwrap_or_default();
+    let mut filters = Vec::new();
+    while let Some(after) = rest.strip_prefix('|') {
+        let (filter, after) = filter(after.trim_start()).ok_or(TemplateProblem::Filter)?;
+        if let Some(wildcard) = filter.literal().chars().find(|c| wildcards.contains(c)) {
+            return Err(TemplateProblem::Wildcard(wildcard));
         }
+        match (&field, filter) {
+            (TemplateField::Json(pointer), TemplateFilter::ToJson) if filters.is_empty() => {
+                field = TemplateField::JsonSource(pointer.clone());
+            }
+            (_, filter) => filters.push(filter),
+        }
+        rest = after.trim_start();
     }
+    let rest = rest.strip_prefix('}').ok_or(TemplateProblem::Filter)?;
+    Ok((TemplatePart::Placeholder(field, filters), rest))
+}
+
+fn field(text: &str) -> Result<TemplateField, TemplateProblem> {
+    let selected = text.strip_suffix(']').and_then(|text| text.split_once('['));
+    Ok(match (text, selected) {
+        ("topic", _) => TemplateField::Levels { from: 0, to: None },
+        ("session", _) => TemplateField::Session,
+        ("route", _) => TemplateField::Route,
+        ("payload", _) => TemplateField::Payload,
+        ("id", _) => TemplateField::Id,
+        ("received", _) => TemplateField::Received,
+        (_, Some(("topic", selector))) => range(selector)?,
+        (_, Some(("header", name))) if !name.is_empty() => TemplateField::Header(name.to_owned()),
+        (_, Some(("json", pointer))) => TemplateField::Json(JsonPointer::parse(pointer)?),
+        _ => return Err(TemplateProblem::Unknown(text.to_owned())),
+    })
+}
+
+/// Parses the filter at the beginning of `text`, and returns the rest.
+fn filter(text: &str) -> Option<(TemplateFilter, &str)> {
+    let (name, mut rest) = text.split_at_checked(text.find(['(', '|', '}', ' '])?)?;
+    let mut arguments = Vec::new();
+    let mut separator = '(';
+    while let Some(after) = rest.strip_prefix(separator) {
+        let after = after.trim_start();
+        let quote = after.chars().next().filter(|c| matches!(c, '\'' | '"'))?;
+        let (argument, after) = after.strip_prefix(quote)?.split_once(quote)?;
+        arguments.push(argument);
+        (rest, separator) = (after.trim_start(), ',');
+    }
+    if !arguments.is_empty() {
+        rest = rest.strip_prefix(')')?;
+    }
+    Some((TemplateFilter::of(name, &arguments)?, rest))
 }
 
 /// Parses the text between `[` and `]`.
-fn range(selector: &str) -> Result<TemplatePart, TemplateProblem> {
+fn range(selector: &str) -> Result<TemplateField, TemplateProblem> {
     let bound = |digits: &str| {
         // Only digits: `parse` alone would also accept a sign.
         let plain = !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit());
@@ -96,6 +199,6 @@ fn range(selector: &str) -> Result<TemplatePart, TemplateProblem> {
     };
     match to {
         Some(to) if to <= from => Err(TemplateProblem::EmptyRange(selector.to_owned())),
-        _ => Ok(TemplatePart::Levels { from, to }),
+        _ => Ok(TemplateField::Levels { from, to }),
     }
 }

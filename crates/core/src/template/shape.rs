@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use super::{TemplatePart, TopicTemplate};
+use super::{Template, TemplateContext, TemplateField, TemplateFilter, TemplatePart};
 use crate::topic::MAX_BYTES;
 use crate::{Name, Topic, TopicFilter};
 
@@ -246,6 +246,15 @@ impl TopicShape {
         levels.next().is_none() && !self.open_ended
     }
 
+    /// The topic, if the set has exactly one.
+    fn only_topic(&self) -> Option<Topic> {
+        let levels = self.levels.iter().map(|level| match level {
+            LevelPattern::Exact(text) if !self.open_ended => Some(text.as_str()),
+            _ => None,
+        });
+        Topic::parse(&levels.collect::<Option<Vec<_>>>()?.join("/")).ok()
+    }
+
     /// The level at index `at`; `None` if all topics are shorter.
     fn level(&self, at: usize) -> Option<&LevelPattern> {
         self.levels
@@ -308,9 +317,36 @@ impl TopicShape {
         self.open_ended |= to.is_none() && input.open_ended;
         Some(length)
     }
+
+    /// Appends a text of which only one thing is known: whether it may contain a slash. Returns `None`
+    /// if no topic of `input` has the levels of `field`.
+    fn append_unknown(
+        &mut self,
+        input: &Self,
+        field: &TemplateField,
+        filters: &[TemplateFilter],
+    ) -> Option<()> {
+        let mut has_slash = match field {
+            TemplateField::Levels { from, to } => {
+                let is_default = |filter| matches!(filter, &TemplateFilter::Default(_));
+                if !filters.iter().any(is_default) {
+                    input.level(to.map_or(*from, |to| to - 1))?;
+                }
+                *to != Some(from + 1)
+            }
+            field => field.reads_payload() || matches!(field, TemplateField::Header(_)),
+        };
+        for filter in filters {
+            has_slash &= !matches!(filter, TemplateFilter::Replace { from, .. } if from == "/");
+            has_slash |= filter.literal().contains('/');
+        }
+        self.append(&ANY);
+        self.open_ended |= has_slash;
+        Some(())
+    }
 }
 
-impl TopicTemplate {
+impl Template {
     /// The topics that the template produces from topics of `input`; `None` if it produces no valid
     /// topic.
     pub fn shape(&self, input: &TopicShape, session: &Name, route: &Name) -> Option<TopicShape> {
@@ -318,16 +354,35 @@ impl TopicTemplate {
             levels: vec![LevelPattern::Exact(String::new())],
             open_ended: false,
         };
+        let is_replace = |filter| matches!(filter, &TemplateFilter::Replace { .. });
+        let only_replaces = self.parts.iter().all(|part| match part {
+            TemplatePart::Literal(_) => true,
+            TemplatePart::Placeholder(field, filters) => {
+                !field.reads_message() && filters.iter().all(is_replace)
+            }
+        });
+        // The result for a single topic is known exactly.
+        if let Some(topic) = input.only_topic().filter(|_| only_replaces) {
+            let context = TemplateContext::example(&topic, session, route);
+            shape.append_text(self.render_topic(&context).ok()?.as_str());
+            return Some(shape);
+        }
         let mut length: usize = 0;
         for part in &self.parts {
             let text = match part {
                 TemplatePart::Literal(text) => text,
-                TemplatePart::Session => session.as_str(),
-                TemplatePart::Route => route.as_str(),
-                TemplatePart::Levels { from, to } => {
-                    length += shape.append_levels(input, *from, *to)?;
-                    ""
-                }
+                TemplatePart::Placeholder(field, filters) => match (field, filters.as_slice()) {
+                    (TemplateField::Session, []) => session.as_str(),
+                    (TemplateField::Route, []) => route.as_str(),
+                    (TemplateField::Levels { from, to }, []) => {
+                        length += shape.append_levels(input, *from, *to)?;
+                        ""
+                    }
+                    _ => {
+                        shape.append_unknown(input, field, filters)?;
+                        ""
+                    }
+                },
             };
             shape.append_text(text);
             length += text.len();

@@ -1,20 +1,160 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::TopicFilter;
+use crate::{InvalidJsonPointer, Message, TopicFilter};
 
 fn name(text: &str) -> Name {
     Name::parse(text).unwrap()
 }
 
+fn message(topic: &str, payload: impl Into<Bytes>) -> StoredMessage {
+    let mut message = Message::new(Topic::parse(topic).unwrap(), payload);
+    let headers = [("Unit", "K"), ("key", "a/b"), ("a|b", "7"), ("empty", "")];
+    message.properties.user_properties = headers.into_iter().collect();
+    StoredMessage {
+        id: MessageId::from_bytes([0x11; 16]),
+        cause: None,
+        session: name("plant"),
+        received: Timestamp::from_millis(1_700_000_000_123),
+        message,
+    }
+}
+
 fn render(template: &str, topic: &str) -> Result<String, RenderError> {
-    let context = TemplateContext {
-        topic: &Topic::parse(topic).unwrap(),
-        session: &name("plant"),
-        route: &name("telemetry"),
-    };
-    let template = TopicTemplate::parse(template).unwrap();
-    template.render(&context).map(|t| t.as_str().to_owned())
+    let stored = message(topic, r#"{"site": "x/y", "line": "a\nb", "wild": "+"}"#);
+    let template = Template::parse_topic(template).unwrap();
+    let topic = template.render_topic(&TemplateContext::of(&stored, &name("telemetry")));
+    topic.map(|topic| topic.to_string())
+}
+
+fn value(template: &str, payload: impl Into<Bytes>) -> Result<TemplateValue, RenderError> {
+    let stored = message("a/b", payload);
+    let template = Template::parse(template).unwrap();
+    template.value(&TemplateContext::of(&stored, &name("telemetry")))
+}
+
+#[test]
+fn case_123_a_topic_can_have_headers_json_values_and_other_separators() {
+    use RenderError::{ControlCharacter, MissingValue};
+    for (template, expected) in [
+        ("keys/{header[KEY]}", Ok("keys/a/b")),
+        ("{topic|replace('/', '.')}", Ok("s.1")),
+        (
+            r#"{ topic | replace( "/" , '}' ) | replace('s','') }"#,
+            Ok("}1"),
+        ),
+        ("{json[/site]|replace('/', '_')}/{topic[1]}", Ok("x_y/1")),
+        ("{header[a|b]}{header[a|b]|replace('7', '|')}", Ok("7|")),
+        (
+            "{header[none]|default('x')}/{topic[5]|default('y')}",
+            Ok("x/y"),
+        ),
+        ("keys/{header[none]}", Err(MissingValue)),
+        ("keys/{json[/none]}", Err(MissingValue)),
+        ("{json[/line]}", Err(ControlCharacter)),
+        ("{json[/wild]}", Err(InvalidTopic::Wildcard('+').into())),
+    ] {
+        assert_eq!(
+            render(template, "s/1"),
+            expected.map(str::to_owned),
+            "{template}"
+        );
+    }
+}
+
+#[test]
+fn a_value_is_exactly_what_the_message_has() {
+    let payload = r#"{"n": 12345678901234567890.10, "s": "\u00e4\n", "e": "", "o": {"a": [1, true]},
+                      "null": null, "ms": 1700000000123, "sec": "1700000000.5"}"#;
+    for (template, expected) in [
+        ("", Some("")),
+        ("ld+json #{topic[1]}", Some("ld+json #b")),
+        ("{header[unit]}-{header[none]}", Some("K-")),
+        ("{header[empty]|default('x')}", Some("")),
+        ("{header[none]}", None),
+        ("{id}", Some("11111111-1111-1111-1111-111111111111")),
+        ("{received}", Some("2023-11-14T22:13:20.123Z")),
+        ("{json[/n]}", Some("12345678901234567890.10")),
+        ("{json[/s]}", Some("ä\n")),
+        ("{json[/e]}", Some("")),
+        ("{json[/o]}", Some(r#"{"a": [1, true]}"#)),
+        ("{json[/o/a/1]}", Some("true")),
+        ("{json[/null]}", None),
+        ("{json[/n/deeper]}", None),
+        ("{json[/none]|unix_time('s')}", None),
+        (
+            "{json[/ms]|unix_time('ms')}",
+            Some("2023-11-14T22:13:20.123Z"),
+        ),
+        (
+            "{json[/ms]|unix_time('ns')}",
+            Some("1970-01-01T00:28:20.000000123Z"),
+        ),
+        (
+            "{json[/sec]|unix_time('s')}",
+            Some("2023-11-14T22:13:20.5Z"),
+        ),
+        (
+            "[{json[/e]|tojson},{json[/ms]|tojson},{json[/no]|tojson},{topic|tojson}]",
+            Some(r#"["",1700000000123,null,"a/b"]"#),
+        ),
+    ] {
+        let expected = expected.map_or(TemplateValue::Missing, TemplateValue::from);
+        assert_eq!(value(template, payload), Ok(expected), "{template}");
+    }
+    for wrong in ["{json[/ms]|unix_time('s')}", "{json[/e]|unix_time('s')}"] {
+        assert_eq!(value(wrong, payload), Err(RenderError::NotUnixTime));
+    }
+}
+
+#[test]
+fn only_a_template_that_reads_json_needs_json() {
+    let binary = &b"\xff\0"[..];
+    assert_eq!(value("{topic}", binary), Ok("a/b".into()));
+    assert_eq!(
+        value("{payload}", binary),
+        Ok(TemplateValue::Payload(binary.into()))
+    );
+    assert_eq!(value("x{payload}", binary), Err(RenderError::NotText));
+    assert_eq!(value("{json[/a]|default('-')}", binary), Ok("-".into()));
+    for payload in [
+        "",
+        "21.5",
+        r#"{"a": 1"#,
+        r#"{"a": 1} {"a": 2}"#,
+        r#"{"a": "\ud800"}"#,
+    ] {
+        assert_eq!(
+            value("{json[/a]}", payload),
+            Err(NotJson.into()),
+            "{payload}"
+        );
+    }
+}
+
+#[test]
+fn i25_a_hostile_payload_costs_no_more_than_its_length() {
+    let (open, close) = ("[".repeat(200_000), "]".repeat(200_000));
+    let digits = "9".repeat(200_000);
+    let payload = format!(r#"{{"deep": {open}{close}, "n": {digits}, "a": 1}}"#);
+    assert_eq!(value("{json[/a]}", payload.clone()), Ok("1".into()));
+    assert_eq!(value("{json[/0/0]}", open), Err(NotJson.into()));
+    let time = value("{json[/n]|unix_time('s')}", payload.clone());
+    assert_eq!(time, Err(RenderError::NotUnixTime));
+    let grown = value("{json[/n]|replace('9', '99')}", payload);
+    assert_eq!(grown, Err(RenderError::TooLong));
+}
+
+#[test]
+fn a_masked_template_shows_no_text_of_its_own() {
+    let template = Template::parse("pw{header[x]|default('pw')}{topic|replace('/', '.')}").unwrap();
+    let (stored, route) = (message("a/b", ""), name("r"));
+    let shown = template
+        .masked("*")
+        .render(&TemplateContext::of(&stored, &route));
+    assert_eq!(shown.unwrap(), "**a.b");
+    let has_literal = |text| Template::parse(text).unwrap().has_literal();
+    assert!(has_literal("{header[x]|default('pw')}") && !has_literal("{topic}{id}"));
 }
 
 #[test]
@@ -77,7 +217,7 @@ fn a_level_that_is_not_there_gives_no_topic() {
 
 #[test]
 fn a_template_error_says_where_it_is() {
-    use TemplateProblem::{EmptyRange, Nul, Range, Unclosed, Unknown, Unopened, Wildcard};
+    use TemplateProblem::{EmptyRange, Filter, Nul, Range, Unclosed, Unknown, Unopened, Wildcard};
     for (text, start, end, problem) in [
         ("", 0, 0, TemplateProblem::Empty),
         ("a/{topic", 2, 8, Unclosed),
@@ -97,11 +237,18 @@ fn a_template_error_says_where_it_is() {
         ),
         ("{topic[2..1]}", 0, 13, EmptyRange("2..1".into())),
         ("{topic[..0]}", 0, 12, EmptyRange("..0".into())),
+        ("{header[]}", 0, 10, Unknown("header[]".into())),
+        ("{json[a.b]}", 0, 11, InvalidJsonPointer::NoSlash.into()),
+        ("{topic|upper}", 0, 13, Filter),
+        ("{topic|replace(/,.)}", 0, 20, Filter),
+        ("{topic|replace('', 'a')}", 0, 24, Filter),
+        ("{topic|default('a'}", 0, 19, Filter),
+        ("{topic|default('#')}", 0, 20, Wildcard('#')),
         ("a/+/b", 2, 3, Wildcard('+')),
         ("a/#", 2, 3, Wildcard('#')),
         ("a\0", 1, 2, Nul),
     ] {
-        let error = TopicTemplate::parse(text).unwrap_err();
+        let error = Template::parse_topic(text).unwrap_err();
         let expected = InvalidTemplate {
             start,
             end,
@@ -124,20 +271,20 @@ fn a_prefix_is_replaced_by_whole_levels() {
         (0, "//", "a", "//a"),
         (0, "{topic}/", "a", "{topic}/a"),
     ] {
-        let template = TopicTemplate::replacing_prefix(strip, add).unwrap();
+        let template = Template::replacing_prefix(strip, add).unwrap();
         assert_eq!(
             render(template.as_str(), topic).as_deref(),
             Ok(expected),
             "{strip} {add:?}"
         );
     }
-    assert!(TopicTemplate::replacing_prefix(0, "a/#/").is_err());
+    assert!(Template::replacing_prefix(0, "a/#/").is_err());
     assert!(render("{topic[2..]}", "plants/7").is_err());
 }
 
 fn shape(template: &str, filter: &str) -> Option<String> {
     let filter = TopicShape::of(&TopicFilter::parse(filter).unwrap());
-    let template = TopicTemplate::parse(template).unwrap();
+    let template = Template::parse_topic(template).unwrap();
     let shape = template.shape(&filter, &name("plant"), &name("telemetry"))?;
     Some(shape.to_string())
 }
@@ -159,6 +306,11 @@ fn a_shape_says_what_a_template_can_produce() {
         ("{session}/{route}", "a", Some("plant/telemetry")),
         ("{topic[1]}", "a/", None),
         ("{topic}", "/", Some("/")),
+        ("{topic|replace('.', '/')}", "a.b", Some("a/b")),
+        ("k/{header[key]}", "a", Some("k/+/#")),
+        ("k/{topic|replace('/', '.')}/v", "a/#", Some("k/+/v")),
+        ("{topic[2]|replace('a', 'b')}", "a/+", None),
+        ("{topic[2]|default('b')}", "a/+", Some("+")),
     ] {
         assert_eq!(
             shape(template, filter).as_deref(),
@@ -170,7 +322,7 @@ fn a_shape_says_what_a_template_can_produce() {
 
 #[test]
 fn a_template_never_produces_a_topic_that_is_too_long() {
-    let twice = TopicTemplate::parse("{topic}/{topic}").unwrap();
+    let twice = Template::parse_topic("{topic}/{topic}").unwrap();
     let mut shape = TopicShape::of(&TopicFilter::parse("a/+").unwrap());
     let mut rounds = 0;
     while let Some(next) = twice.shape(&shape, &name("plant"), &name("telemetry")) {
@@ -199,7 +351,7 @@ fn shapes_meet_only_if_they_can_share_a_topic() {
         assert_eq!(of(a).intersection(&of(b)).is_some(), meet, "{a} and {b}");
     }
     let like = |template: &str| {
-        let template = TopicTemplate::parse(template).unwrap();
+        let template = Template::parse_topic(template).unwrap();
         template
             .shape(&of("s/+"), &name("plant"), &name("telemetry"))
             .unwrap()
@@ -274,6 +426,11 @@ fn template() -> impl Strategy<Value = String> {
         "{topic[..2]}",
         "{session}",
         "{route}",
+        "{header[key]}",
+        "{header[key]|replace('/', '')}",
+        "{topic|replace('/', '.')}",
+        "{topic[0]|replace('a', '/')}",
+        "{topic[2]|default('$/a')}",
         "a",
         "$x",
         "/",
@@ -302,10 +459,10 @@ proptest! {
         let filter = TopicFilter::parse(&filter).unwrap();
         let topic = Topic::parse(&topic).unwrap();
         prop_assume!(filter.matches(&topic));
-        let template = TopicTemplate::parse(&template).unwrap();
+        let template = Template::parse_topic(&template).unwrap();
         let (session, route) = (name("plant"), name("telemetry"));
-        let context = TemplateContext { topic: &topic, session: &session, route: &route };
-        if let Ok(rendered) = template.render(&context) {
+        let stored = message(topic.as_str(), "");
+        if let Ok(rendered) = template.render_topic(&TemplateContext::of(&stored, &route)) {
             let shape = template.shape(&TopicShape::of(&filter), &session, &route);
             prop_assert!(
                 shape.as_ref().is_some_and(|shape| shape.contains(&rendered)),
@@ -325,8 +482,8 @@ proptest! {
     }
 
     #[test]
-    fn any_text_is_a_template_or_a_located_error(text in "[a-c{}\\[\\].0-9topicüé/+#]{0,24}") {
-        match TopicTemplate::parse(&text) {
+    fn any_text_is_a_template_or_a_located_error(text in "[a-c{}\\[\\].0-9topicüé/+#|(',)]{0,24}") {
+        match Template::parse_topic(&text) {
             Ok(template) => prop_assert_eq!(template.as_str(), text),
             Err(error) => prop_assert!(text.get(error.start..error.end).is_some()),
         }
@@ -361,7 +518,7 @@ fn topics_are_within_a_filter_that_matches_all_of_them() {
     ] {
         assert!(!within(topics, filter), "{topics} in {filter}");
     }
-    let template = TopicTemplate::parse("east/{topic}").unwrap();
+    let template = Template::parse_topic("east/{topic}").unwrap();
     let all = TopicShape::of(&TopicFilter::parse("#").unwrap());
     let name = |text| Name::parse(text).unwrap();
     let made = template.shape(&all, &name("s"), &name("r")).unwrap();

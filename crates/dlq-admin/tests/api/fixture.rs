@@ -7,9 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use bridge_core::{
-    Backoff, Clock, Name, QoS, Sink, Source, Subscription, SystemClock, TopicTemplate,
-};
+use bridge_core::{Backoff, Clock, Name, QoS, Sink, Source, Subscription, SystemClock, Template};
 use bridge_dlq_admin::{
     AccessRole, Admin, AdminOptions, BridgeInfo, LeaseStatus, ManagedBridge, NamedToken,
     SessionSummary, TlsFiles, Token, TokenOrigin,
@@ -177,7 +175,7 @@ fn binding(name_of: &str) -> BindingSpec {
     BindingSpec {
         name: name(name_of),
         sink: name(name_of),
-        topic: TopicTemplate::parse("out/{topic}").unwrap(),
+        topic: Template::parse_topic("out/{topic}").unwrap(),
         qos: None,
         retain: RetainPolicy::Keep,
         max_in_flight: 50.try_into().unwrap(),
@@ -242,7 +240,7 @@ impl Fixture {
             .map(|binding| (binding, Arc::new(SteadySink::default())))
             .collect();
         let mut bindings: Vec<_> = BINDINGS.into_iter().map(binding).collect();
-        bindings[0].topic = TopicTemplate::parse(setup.topic).unwrap();
+        bindings[0].topic = Template::parse_topic(setup.topic).unwrap();
         let route = RouteSpec {
             name: name("telemetry"),
             source: name("plant"),

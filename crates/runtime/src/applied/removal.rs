@@ -2,7 +2,7 @@
 
 use std::num::{NonZeroU8, NonZeroU16, NonZeroU32};
 
-use bridge_core::{BindingKey, Envelope, Name, QoS, TextTemplate, TopicTemplate};
+use bridge_core::{BindingKey, Envelope, Name, QoS, Template};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::{
@@ -64,12 +64,12 @@ impl RemovalSettings {
             headers,
             parameters,
         } = &spec.envelope;
-        let texts = |templates: &[(String, TextTemplate)]| {
-            let text = |(name, value): &(String, TextTemplate)| (name.clone(), value.to_string());
+        let texts = |templates: &[(String, Template)]| {
+            let text = |(name, value): &(String, Template)| (name.clone(), value.to_string());
             templates.iter().map(text).collect()
         };
         // Any literal text in a header may be a secret.
-        let is_literal = |(_, value): &(String, TextTemplate)| value.masked("") != *value;
+        let is_literal = |(_, value): &(String, Template)| value.has_literal();
         // So may literal text in a query. It is recorded only if the file asks for more than `keep`.
         let mut query = parameters.iter().filter(|it| it.0.starts_with("query."));
         let has_literal = headers.iter().any(is_literal)
@@ -104,15 +104,14 @@ impl RemovalSettings {
             None => ("{topic}", &[][..], &[][..]),
         };
         let parsed = |texts: &[(String, String)]| -> Option<_> {
-            let parse = |(name, text): &(String, String)| {
-                Some((name.clone(), TextTemplate::parse(text).ok()?))
-            };
+            let parse =
+                |(name, text): &(String, String)| Some((name.clone(), Template::parse(text).ok()?));
             texts.iter().map(parse).collect()
         };
         Some(BindingSpec {
             name: key.binding.clone(),
             sink,
-            topic: TopicTemplate::parse(topic).ok()?,
+            topic: Template::parse_topic(topic).ok()?,
             qos: self.qos.and_then(QoS::from_u8),
             retain: self.retain,
             max_in_flight: self.max_in_flight,

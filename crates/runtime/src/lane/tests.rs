@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use bridge_core::{
     AckPacket, Acknowledge, AdmissionError, Answer, Backoff, BindingKey, ConnectionLimits, Message,
-    MessageId, Name, QoS, Quantity, Reason, ReasonCode, StoreError, Timestamp, Topic,
-    TopicTemplate, Unanswered,
+    MessageId, Name, QoS, Quantity, Reason, ReasonCode, StoreError, Template, Timestamp, Topic,
+    Unanswered,
 };
 use bridge_trail::Trail;
 use prometheus::Registry;
@@ -53,7 +53,7 @@ fn spec() -> BindingSpec {
     BindingSpec {
         name: name(),
         sink: name(),
-        topic: TopicTemplate::parse("{topic}").unwrap(),
+        topic: Template::parse_topic("{topic}").unwrap(),
         qos: None,
         retain: RetainPolicy::Keep,
         max_in_flight: 100.try_into().unwrap(),

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{SystemClock, TopicFilter, TopicSearch, TopicTemplate};
+use bridge_core::{SystemClock, Template, TopicFilter, TopicSearch};
 use bridge_runtime::{
     DeliveryMode, EntryId, EntryOutcome, FoundPage, MessageFilter, MessageState, OfflineRuntime,
     RedriveOptions, RedriveVerdict, Selection,
@@ -183,7 +183,7 @@ async fn i30_many_dead_letters_do_not_hide_a_delivered_message() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i30_a_dead_letter_is_found_by_its_topic_at_the_destination_without_the_configuration() {
-    let template = TopicTemplate::parse("plants/{topic}").unwrap();
+    let template = Template::parse_topic("plants/{topic}").unwrap();
     let setup = Setup::new(MODE).adjust(move |spec| spec.topic = template.clone());
     let fixture = setup.start();
     fixture.sink().policy(|_| SinkReply::Refuse(0x99));

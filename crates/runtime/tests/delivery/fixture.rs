@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BindingKey, Clock, ManualClock, Name, QoS, ReadLimit, Sink, Source, Store,
-    StoredEntry, Subscription, SystemClock, TopicFilter, TopicTemplate, View,
+    StoredEntry, Subscription, SystemClock, Template, TopicFilter, View,
 };
 use bridge_runtime::{
     BindingSpec, BindingStatus, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode,
@@ -123,7 +123,7 @@ impl Setup {
             let mut spec = BindingSpec {
                 name: name(&format!("b{n}")),
                 sink: name(&format!("b{n}")),
-                topic: TopicTemplate::parse("{topic}").unwrap(),
+                topic: Template::parse_topic("{topic}").unwrap(),
                 qos: None,
                 retain: RetainPolicy::Keep,
                 max_in_flight: 50.try_into().unwrap(),

@@ -147,7 +147,7 @@ async fn i06_beside_a_binding_that_kills_the_connection_nobody_else_is_condemned
             let innocent = spec.name == name("b1");
             spec.sink = name("b0");
             if innocent {
-                let topic = bridge_core::TopicTemplate::parse("innocent/{topic}").unwrap();
+                let topic = bridge_core::Template::parse_topic("innocent/{topic}").unwrap();
                 spec.topic = topic;
             }
         })
@@ -261,7 +261,7 @@ async fn i06_what_is_far_behind_a_long_run_of_closing_messages_is_found_too() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i08_no_message_goes_before_one_under_suspicion_of_the_same_topic_at_the_destination() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
-        .adjust(|spec| spec.topic = bridge_core::TopicTemplate::parse("one").unwrap())
+        .adjust(|spec| spec.topic = bridge_core::Template::parse_topic("one").unwrap())
         .start();
     let closing = Arc::new(AtomicBool::new(true));
     let asked = closing.clone();

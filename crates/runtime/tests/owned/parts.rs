@@ -8,7 +8,7 @@ use std::time::Duration;
 use bridge_core::{
     Backoff, BindingKey, BoxFuture, Clock, Delivery, MarkOwnedError, Message, Move, Name,
     Placement, QoS, ReadLimit, Sink, Source, SourceState, Store, StoreError, StoredEntry,
-    Subscription, Timestamp, Topic, TopicFilter, TopicTemplate, View,
+    Subscription, Template, Timestamp, Topic, TopicFilter, View,
 };
 use bridge_runtime::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,
@@ -155,7 +155,7 @@ impl Running {
         let mut binding = BindingSpec {
             name: name("binding"),
             sink: name("writer"),
-            topic: TopicTemplate::parse("{topic}").unwrap(),
+            topic: Template::parse_topic("{topic}").unwrap(),
             qos: None,
             retain: RetainPolicy::Keep,
             max_in_flight: 50.try_into().unwrap(),

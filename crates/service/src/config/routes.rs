@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU16;
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::{BindingKey, Envelope, Name, Subscription, TextTemplate, TopicShape};
+use bridge_core::{BindingKey, Envelope, Name, Subscription, Template, TopicShape};
 use bridge_runtime::{
     BindingSection, BindingSpec, RetainPolicy, RouteDirection, RouteSection, RouteSpec,
 };
@@ -335,6 +335,7 @@ fn way_back<'a>(
     let context = RouteContext {
         name: &route.name,
         source: Some(&route.source),
+        source_schemes: &[],
         filters: &filters.collect::<Vec<_>>(),
     };
     let transport = sessions.transport(binding.sink.as_str())?.transport;
@@ -398,7 +399,7 @@ fn read_route<'a>(
         filters: Vec::new(),
         no_local: false,
     };
-    let (mut source, mut except) = (None, Vec::new());
+    let (mut source, mut source_schemes, mut except) = (None, Vec::new(), Vec::new());
     if let Some(from) = &fields.from {
         source = sessions.resolve(&usage.section.at("session"), &from.session);
         usage.filters = from.filters(&usage.section);
@@ -406,6 +407,7 @@ fn read_route<'a>(
         except = from.except(&usage.section, &usage.filters);
         if let Some(known) = sessions.transport(&from.session) {
             known.transport.check_source(&usage);
+            source_schemes = known.transport.schemes();
         }
     }
     let filters: Vec<_> = usage
@@ -416,6 +418,7 @@ fn read_route<'a>(
     let context = RouteContext {
         name: &name,
         source: source.as_ref(),
+        source_schemes: &source_schemes,
         filters: &filters,
     };
     let (mut specs, mut bindings) = (Vec::new(), Vec::new());
@@ -509,7 +512,7 @@ fn read_binding(
 fn envelope(section: &Cursor<'_>, fields: &BindingSection) -> Envelope {
     let list = section.at("headers");
     let header = |(name, text): &(String, String)| {
-        let template = accept_template(&list.at(name), TextTemplate::parse(text));
+        let template = accept_template(&list.at(name), Template::parse(text));
         if name.is_empty() || name.contains(char::is_control) {
             let remedy = "a name has letters, digits and dashes, as in X-Tenant";
             return list

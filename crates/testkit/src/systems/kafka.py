@@ -1,4 +1,4 @@
-"""A Kafka client for tests: ADDRESS TOPIC (write | show | prefixes N | time-write N | time-read N)."""
+"""A Kafka client for tests: ADDRESS TOPIC (write | write-keys | show | prefixes N | time-write N | time-read N)."""
 
 import json
 import sys
@@ -43,12 +43,19 @@ if action in ("show", "prefixes", "time-read"):
 
 if action == "write":
     write(sys.stdin.read().split(), **{"max.in.flight": 1})
+elif action == "write-keys":
+    # Each line is a JSON list: the key in hexadecimal or null, the timestamp, the payload.
+    producer = Producer(settings)
+    for key, timestamp, value in map(json.loads, sys.stdin):
+        producer.produce(topic, value, None if key is None else bytes.fromhex(key), timestamp=timestamp)
+        assert producer.flush(60) == 0
 elif action == "show":
     for record in read():
         if record.headers():
             headers = {name: value.decode() for name, value in record.headers()}
-            key, payload = record.key().decode(), record.value().decode()
-            print(json.dumps({"partition": record.partition(), "key": key, "payload": payload, "headers": headers}))
+            key = None if record.key() is None else record.key().decode("latin-1")
+            fields = {"partition": record.partition(), "key": key, "timestamp": record.timestamp()[1]}
+            print(json.dumps({**fields, "payload": record.value().decode(), "headers": headers}))
 elif action == "prefixes":
     for record in read():
         print(record.value()[: int(count[0])].decode())

@@ -141,7 +141,7 @@ impl Tansu {
         run_client(&mut python, input.as_bytes()).await
     }
 
-    /// All records of a topic, each with `partition`, `key`, `payload` and `headers`.
+    /// All records of a topic, each with `partition`, `key`, `timestamp`, `payload` and `headers`.
     pub async fn records(&self, topic: &str) -> Vec<Value> {
         let output = self.client(&format!("{topic} show"), "").await;
         output

@@ -1,7 +1,7 @@
 //! The fields of a binding that publishes to a broker.
 
 use bridge_config::Cursor;
-use bridge_core::{Envelope, QoS, TopicFilter, TopicTemplate};
+use bridge_core::{Envelope, QoS, Template, TopicFilter};
 use bridge_transport_kit::{BindingTarget, ReverseRoute, RouteContext};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -10,9 +10,8 @@ use super::limits::has_fixed_topics;
 
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct MqttBindingSection {
-    /// The topic to publish to; `{topic}` is the topic of the received message, `{topic[1]}` its
-    /// second level, `{topic[2..]}` its levels from the third one on, and `{session}` and `{route}`
-    /// are the names of the source session and of this route.
+    /// A template for the topic to publish to; `{topic}` is the topic of the received message,
+    /// `{topic[1]}` its second level, `{header[name]}` a header and `{json[/name]}` a value of the payload.
     #[schemars(extend("default" = "{topic}"))]
     topic: String,
     /// Instead of `topic`: whole levels to remove from the beginning, for example "plants/7/"; a
@@ -65,7 +64,7 @@ impl MqttBindingSection {
         let topic = self.template(section, route)?;
         // Without a valid session, this may be the binding of another transport.
         if section.has("topic") && section.is_valid() && !has_fixed_topics(section) {
-            warn_of_slips(&section.at("topic"), &self.topic, route, &envelope);
+            warn_of_slips(&section.at("topic"), &topic, route, &envelope);
         }
         Some(BindingTarget {
             topic,
@@ -85,7 +84,7 @@ impl MqttBindingSection {
     }
 
     /// The template for the topic: from `topic`, or from `strip_prefix` and `add_prefix`.
-    fn template(&self, section: &Cursor<'_>, route: &RouteContext<'_>) -> Option<TopicTemplate> {
+    fn template(&self, section: &Cursor<'_>, route: &RouteContext<'_>) -> Option<Template> {
         let Some(name) = ["strip_prefix", "add_prefix"]
             .into_iter()
             .find(|name| section.has(name))
@@ -112,7 +111,7 @@ impl MqttBindingSection {
                 &format!("let every filter of the route begin with `{strip}`, or use `topic` with levels such as {{topic[2..]}}"),
             );
         }
-        let template = TopicTemplate::replacing_prefix(strip.matches('/').count(), add);
+        let template = Template::replacing_prefix(strip.matches('/').count(), add);
         let template = add_field.accept(template, "")?;
         route.check_shape(&section.key(name), &template);
         Some(template)
@@ -149,7 +148,7 @@ pub(super) fn reverse(
         Some(below) if !strip.is_empty() => moved(&filter.intersection(below)?),
         _ => moved(filter),
     });
-    let topic = TopicTemplate::replacing_prefix(add.matches('/').count(), &strip);
+    let topic = Template::replacing_prefix(add.matches('/').count(), &strip);
     Some(ReverseRoute {
         filters: reversed,
         except: except.collect(),
@@ -158,14 +157,19 @@ pub(super) fn reverse(
 }
 
 /// Warns of a valid `topic` that was probably meant in another way.
-fn warn_of_slips(field: &Cursor<'_>, text: &str, route: &RouteContext<'_>, envelope: &Envelope) {
-    let text = text.replace("{{", "(");
+fn warn_of_slips(
+    field: &Cursor<'_>,
+    template: &Template,
+    route: &RouteContext<'_>,
+    envelope: &Envelope,
+) {
+    let text = template.as_str().replace("{{", "(");
     let shown = field.shown();
     let mut filters = route.filters.iter();
     let wildcard = filters.find(|filter| filter.pattern().contains(['+', '#']));
     let mut headers = envelope.headers.iter();
     let has_topic_header = headers.any(|(_, value)| value.constant().is_none());
-    let is_fixed = !text.contains("{topic");
+    let is_fixed = template.is_fixed();
     let before_topic = text.split_once("{topic}").map(|(before, _)| before);
     if is_fixed && text.ends_with('/') {
         field.warn(

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bridge_config::Cursor;
-use bridge_core::TopicTemplate;
+use bridge_core::Template;
 use bridge_core::quantity::show_duration;
 use bridge_mqtt::Protocol;
 use bridge_transport_kit::{RouteContext, SessionSection};
@@ -197,7 +197,7 @@ pub(super) fn has_fixed_topics(binding: &Cursor<'_>) -> bool {
 }
 
 /// Warns if a binding publishes to IoT Hub on topics that it does not have.
-pub(super) fn check_binding(binding: &Cursor<'_>, route: &RouteContext<'_>, topic: &TopicTemplate) {
+pub(super) fn check_binding(binding: &Cursor<'_>, route: &RouteContext<'_>, topic: &Template) {
     let session = session_of(binding);
     if session.at("preset").peek() != Preset::AzureIotHub.to_string() {
         return;

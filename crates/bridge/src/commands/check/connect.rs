@@ -8,9 +8,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bridge_config::ColorMode;
 use bridge_core::quantity::show_size;
-use bridge_core::{
-    Message, Name, Outgoing, SystemClock, TemplateContext, TextTemplate, Topic, UserProperties,
-};
+use bridge_core::{Message, Name, Outgoing, SystemClock, TemplateContext, TemplateValue, Topic};
 use bridge_lease::{LeaseStoreError, PostgresLease};
 use bridge_postgres::ConnectError;
 use bridge_queue::{JournalSnapshot, LockHolder};
@@ -166,28 +164,21 @@ fn test_messages(config: &Config, session: &Name) -> Vec<Outgoing> {
                 let Ok(topic) = Topic::parse(&levels.join("/")) else {
                     continue;
                 };
-                let context = TemplateContext {
-                    topic: &topic,
-                    session: &route.source,
-                    route: &route.name,
-                };
-                let Ok(target) = binding.topic.render(&context) else {
+                let context = TemplateContext::example(&topic, &route.source, &route.name);
+                let Ok(target) = binding.topic.render_topic(&context.with_stand_in(LEVEL)) else {
                     continue;
                 };
-                let render = |(name, template): &(String, TextTemplate)| {
-                    Some((
-                        name.clone(),
-                        template.render(&context, &UserProperties::default()).ok()?,
-                    ))
-                };
+                let headers = binding.envelope.headers.iter();
                 let mut message = Message::new(target, Vec::new());
-                message.properties.user_properties =
-                    binding.envelope.headers.iter().filter_map(render).collect();
-                let parameters = binding
-                    .envelope
-                    .parameters
-                    .iter()
-                    .filter_map(render)
+                message.properties.user_properties = headers
+                    .filter_map(|(name, template)| Some((name, template.render(&context).ok()?)))
+                    .collect();
+                let parameters = binding.envelope.parameters.iter();
+                let parameters = parameters
+                    .map(|(name, template)| {
+                        let value = template.value(&context);
+                        (name.clone(), value.unwrap_or(TemplateValue::Missing))
+                    })
                     .collect();
                 tests.push(Outgoing {
                     message,

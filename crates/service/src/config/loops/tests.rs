@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use bridge_core::{QoS, Subscription, TemplateContext, Topic, TopicFilter, TopicTemplate};
+use bridge_core::{QoS, Subscription, Template, TemplateContext, Topic, TopicFilter};
 use bridge_runtime::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,
     OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy,
@@ -17,7 +17,7 @@ fn binding(number: usize, sink: &str, topic: &str) -> BindingSpec {
     BindingSpec {
         name: name(&format!("b{number}")),
         sink: name(sink),
-        topic: TopicTemplate::parse(topic).unwrap(),
+        topic: Template::parse_topic(topic).unwrap(),
         qos: None,
         retain: RetainPolicy::Keep,
         max_in_flight: 1.try_into().unwrap(),
@@ -100,12 +100,8 @@ fn hops(routes: &[RouteSpec], broker: &str, topic: &Topic, limit: usize) -> usiz
             continue;
         }
         for binding in &route.bindings {
-            let context = TemplateContext {
-                topic,
-                session: &route.source,
-                route: &route.name,
-            };
-            if let Ok(topic) = binding.topic.render(&context) {
+            let context = TemplateContext::example(topic, &route.source, &route.name);
+            if let Ok(topic) = binding.topic.render_topic(&context) {
                 most = most.max(1 + hops(routes, &brokers[&binding.sink][0], &topic, limit - 1));
                 if most == limit {
                     return most;
