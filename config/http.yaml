@@ -38,7 +38,11 @@ routes:
         headers: { Content-Type: application/json }
         # method: POST
         # query: { sensor: "{topic[1]}" }
-        # max_in_flight: 1          # more is faster, but gives up the order
+        # order_by: "{topic}"       # one request at a time for each key; "" keeps no order
+        # on_status: { 409: accepted, 5xx: unavailable }
+        # batch: { max_messages: 1000, max_bytes: 512 KiB, linger: 10ms }
+        # body: lines               # with batch; or json_array
+        # compression: gzip
         # max_attempts: 10
   commands:                         # POST /in/commands/pump/1
     from: { session: hooks, topics: ["commands/#"] }

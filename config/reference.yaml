@@ -499,7 +499,8 @@ routes:
         max_hops: 8
 
         # How often the destination may fail on a message without a verdict, as an HTTP server does with 500. Then the
-        # message becomes a dead letter. An outage or an overload spends no attempt. An MQTT broker never fails like this.
+        # message becomes a dead letter. A failure counts only if other messages are accepted meanwhile. An MQTT broker never
+        # fails like this.
         max_attempts: 10
 
         # Example. Headers for each message; in MQTT 5 they are user properties. The values are templates like `topic`.

@@ -4,7 +4,7 @@ use std::process::Command;
 use std::time::Instant;
 
 use anyhow::{Context as _, Result};
-use bridge_testkit::systems::{Nginx, RedisServer, SystemUnderTest as _, Tansu};
+use bridge_testkit::systems::{HttpApp, InfluxDb, Nginx, RedisServer, SystemUnderTest as _, Tansu};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{BindingLedger, RawPublish, find_program};
 
@@ -15,6 +15,8 @@ const PAYLOAD: [u8; 256] = [b'1'; 256];
 /// The number of messages in one measurement. HTTP has a tenth of them.
 const MESSAGES: u32 = 300_000;
 const REQUESTS: u32 = MESSAGES / 10;
+/// The number of topics, where it matters.
+const TOPICS: u32 = 100;
 
 #[derive(Debug, Clone, clap::Args)]
 pub(crate) struct TransportsArgs {
@@ -53,6 +55,10 @@ pub(crate) fn run(args: &TransportsArgs) -> Result<()> {
         rounds.push(
             [
                 runtime.block_on(http(&program))?,
+                [
+                    runtime.block_on(distant(&program))?,
+                    runtime.block_on(influxdb(&program))?,
+                ],
                 runtime.block_on(kafka(&program))?,
                 runtime.block_on(redis(&program))?,
             ]
@@ -63,6 +69,8 @@ pub(crate) fn run(args: &TransportsArgs) -> Result<()> {
     for (index, name) in [
         "to HTTP",
         "from HTTP",
+        "to HTTP at 50 to 100 ms",
+        "to InfluxDB",
         "to Kafka",
         "from Kafka",
         "to Redis",
@@ -112,6 +120,71 @@ async fn http(program: &str) -> Result<[Pair; 2]> {
     );
     site.until(|ledger| ledger.queued >= REQUESTS.into()).await;
     Ok([to, from])
+}
+
+/// The plain client has one request at a time for each of the topics.
+async fn distant(program: &str) -> Result<Pair> {
+    const EACH: u32 = 50;
+    let app = HttpApp::start().await;
+    app.set_latency(50..100);
+    let (port, messages) = (app.port(), EACH * TOPICS);
+    let all =
+        (0..messages).map(|number| RawPublish::new(format!("t{}", number % TOPICS), &PAYLOAD[..]));
+    let bridge = drain_all(
+        program,
+        &format!("http://127.0.0.1:{port}"),
+        "",
+        all.collect(),
+    )
+    .await;
+    let client = |_| {
+        post_all(
+            port,
+            "/",
+            vec![PAYLOAD.escape_ascii().to_string(); EACH as usize],
+        )
+    };
+    let began = Instant::now();
+    let clients: tokio::task::JoinSet<_> = (0..TOPICS).map(client).collect();
+    clients
+        .join_all()
+        .await
+        .into_iter()
+        .collect::<Result<()>>()?;
+    Ok((bridge, f64::from(messages) / began.elapsed().as_secs_f64()))
+}
+
+/// The plain client sends 1,000 lines in each request, as the bridge does.
+async fn influxdb(program: &str) -> Result<Pair> {
+    let note = "1".repeat(200);
+    let line = |n: u32| format!("heat,sensor=s{} value={n},note=\"{note}\" {n}", n % TOPICS);
+    let influx = InfluxDb::start().await;
+    let all =
+        (0..MESSAGES).map(|number| RawPublish::new(format!("t{}", number % TOPICS), line(number)));
+    let bridge = drain_all(program, &influx.url(), "batch: {}", all.collect()).await;
+    anyhow::ensure!(
+        influx.count("heat").await == u64::from(MESSAGES),
+        "InfluxDB lacks points"
+    );
+    drop(influx);
+
+    let influx = InfluxDb::start().await;
+    let lines: Vec<_> = (0..MESSAGES).map(line).collect();
+    let bodies = lines.chunks(1_000).map(|lines| lines.join("\n")).collect();
+    let began = Instant::now();
+    post_all(influx.port(), "/write?db=test", bodies).await?;
+    Ok((bridge, f64::from(MESSAGES) / began.elapsed().as_secs_f64()))
+}
+
+async fn post_all(port: u16, path: &'static str, bodies: Vec<String>) -> Result<()> {
+    for body in bodies {
+        let response = bridge_testkit::http::request(port, "POST", path, &[], &body).await?;
+        anyhow::ensure!(
+            response.status < 300,
+            "the plain client has got {response:?}"
+        );
+    }
+    Ok(())
 }
 
 async fn kafka(program: &str) -> Result<[Pair; 2]> {
@@ -167,10 +240,15 @@ fn timed(messages: u32, client: &mut Command) -> Result<f64> {
 
 /// The rate at which the bridge sends its queue to `url`.
 async fn drain(program: &str, url: &str, binding: &str, messages: u32) -> f64 {
+    let all = (0..messages).map(|_| RawPublish::new("out", &PAYLOAD[..]));
+    drain_all(program, url, binding, all.collect()).await
+}
+
+async fn drain_all(program: &str, url: &str, binding: &str, all: Vec<RawPublish>) -> f64 {
+    let messages = u32::try_from(all.len()).unwrap_or(u32::MAX);
     let site = ConformanceSetup::sending(program, &format!("url: '{url}'"), binding).await;
     site.pause(true).await;
-    site.publish((0..messages).map(|_| RawPublish::new("out", &PAYLOAD[..])))
-        .await;
+    site.publish(all).await;
     site.until(|ledger| ledger.queued == u64::from(messages))
         .await;
     let began = Instant::now();

@@ -54,8 +54,8 @@ pub use replicas::{ClusterState, PeerPage, PeerQueues, PeerReplica, Replicas};
 pub use retained::{RetainedError, RetainedReplay, RetainedRequest};
 pub use seq_map::SeqMap;
 pub use sink::{
-    AdmissionError, Answer, AnswerFuture, ConnectionLimits, Envelope, LinkState, LocalRefusal,
-    Outgoing, Sink, Unanswered,
+    AdmissionError, Answer, AnswerFuture, BatchLimits, ConnectionLimits, Dispatch, Envelope,
+    LinkState, LocalRefusal, OrderBy, Outgoing, Sink, Unanswered,
 };
 pub use source::{
     Acknowledge, Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, Source, SourceState,

@@ -4,8 +4,8 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::{
-    AckPacket, BoxFuture, Message, Outage, QoS, Reason, ReasonCode, ReconnectOutcome, Refusal,
-    Template, TemplateValue,
+    AckPacket, BindingKey, BoxFuture, InvalidTemplate, Message, Outage, QoS, Reason, ReasonCode,
+    ReconnectOutcome, Refusal, Template, TemplateValue, Topic,
 };
 
 /// A session that publishes messages to a broker, or to another system.
@@ -26,8 +26,11 @@ use crate::{
 /// Promises of an implementation:
 /// - A refusal is an [`Answer::Answered`] or an [`Answer::Refused`]. It neither ends the connection
 ///   nor affects other messages, also not those of the same batch (I01).
-/// - A destination that is unavailable or overloaded changes the [`LinkState`]. This is never an
-///   [`Answer::Failed`], because it says nothing about a message.
+/// - Only a fault of the whole destination changes the [`LinkState`]. A fault of one address is an
+///   [`Answer::Unavailable`] or an [`Answer::Overloaded`] (I35). Neither is an [`Answer::Failed`],
+///   because it says nothing about a message.
+/// - With a [`Dispatch`], only the messages of one key keep their order. After an answer that is not
+///   [final](Answer::is_final), later messages of the key are not sent until the caller has read it.
 /// - When a connection ends, each unanswered message that it carried completes at once with
 ///   [`Answer::Unanswered`]. The sink never sends a message again after its answer.
 /// - The number of unanswered messages never exceeds the broker's Receive Maximum.
@@ -39,6 +42,11 @@ pub trait Sink: Send + Sync + fmt::Debug {
     /// If one task makes all calls, messages are sent in the order of the calls. Returns
     /// [`AdmissionError::LinkDown`] as soon as there is no connection: it does not wait for one.
     fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>>;
+
+    /// Answers the admitted messages of a binding that are not sent yet with [`Unanswered::Recalled`].
+    fn recall(&self, binding: &BindingKey) {
+        let _ = binding;
+    }
 
     /// The current state of the connection.
     fn link(&self) -> LinkState;
@@ -80,9 +88,84 @@ pub struct Outgoing {
     /// The settings of the binding that only its transport understands, with their templates filled
     /// in for this message: for example the `key` of a Kafka record.
     pub parameters: Vec<(String, TemplateValue)>,
+    /// Set if the binding has [`Envelope::order_by`].
+    pub dispatch: Option<Dispatch>,
+}
+
+/// Which messages a message has to follow, and with which ones it may share a batch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Dispatch {
+    /// The binding. A batch has the messages of only one.
+    pub binding: BindingKey,
+    /// Messages of the binding with the same key keep their order (I08).
+    pub key: Topic,
+    /// The setting `batch` of the binding.
+    pub batch: Option<BatchLimits>,
+    /// With `batch`: the values of [`Envelope::headers`]. A request has only one set of headers.
+    pub headers: Vec<String>,
+    /// The message tests whether its key works again, so it is sent alone.
+    pub is_retry: bool,
+}
+
+/// When a batch is complete.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BatchLimits {
+    /// The highest number of messages.
+    pub max_messages: u16,
+    /// The highest sum of [`Message::size`]. Only a batch of one message has more.
+    pub max_bytes: u64,
+    /// How long the first message waits for further ones.
+    pub linger: Duration,
+}
+
+/// What a binding keeps the order by.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum OrderBy {
+    /// The topic with which the message has arrived.
+    Topic,
+    /// The result of a template; the topic, if the result is empty.
+    Template(Template),
+    /// Nothing: each message may pass every other one.
+    Nothing,
+}
+
+impl OrderBy {
+    /// Parses the setting `order_by`.
+    ///
+    /// # Errors
+    /// The text is not a template.
+    pub fn parse(text: &str) -> Result<Self, InvalidTemplate> {
+        match text {
+            "{topic}" => Ok(Self::Topic),
+            "" => Ok(Self::Nothing),
+            text => Template::parse(text).map(Self::Template),
+        }
+    }
+}
+
+impl fmt::Display for OrderBy {
+    /// A text that [`OrderBy::parse`] turns into the same value.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Topic => f.write_str("{topic}"),
+            Self::Template(template) => template.fmt(f),
+            Self::Nothing => Ok(()),
+        }
+    }
 }
 
 impl Outgoing {
+    /// Messages with the same key keep their order.
+    pub fn key(&self) -> &Topic {
+        let dispatch = self.dispatch.as_ref();
+        dispatch.map_or(&self.message.topic, |dispatch| &dispatch.key)
+    }
+
+    /// See [`Dispatch::is_retry`].
+    pub fn is_retry(&self) -> bool {
+        self.dispatch.as_ref().is_some_and(|it| it.is_retry)
+    }
+
     /// The value of a parameter, if the binding has it.
     pub fn value(&self, name: &str) -> Option<&TemplateValue> {
         let found = self.parameters.iter().find(|(known, _)| known == name);
@@ -100,11 +183,12 @@ impl From<Message> for Outgoing {
         Self {
             message,
             parameters: Vec::new(),
+            dispatch: None,
         }
     }
 }
 
-/// What a binding adds to each message. The default adds nothing.
+/// What a binding adds to each message, and how it sends it. The default adds nothing.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Envelope {
     /// The name of the header for the id of the message.
@@ -114,6 +198,13 @@ pub struct Envelope {
     pub headers: Vec<(String, Template)>,
     /// The templates of [`Outgoing::parameters`].
     pub parameters: Vec<(String, Template)>,
+    /// The key of a message. With `None`, as for MQTT, it is the topic at the destination, and the
+    /// sink sends all messages in their order.
+    pub order_by: Option<OrderBy>,
+    /// The setting `batch`.
+    pub batch: Option<BatchLimits>,
+    /// Whether all messages go to the same path, topic or stream (I35).
+    pub fixed_address: bool,
 }
 
 impl Envelope {
@@ -134,6 +225,16 @@ pub enum Answer {
     Accepted,
     /// A destination without MQTT reason codes has refused the message, with these words.
     Refused(Refusal, String),
+    /// The address of the message takes nothing at present, or refuses the login. Other addresses of
+    /// the destination may work. This says nothing about the message.
+    Unavailable(String),
+    /// Like [`Answer::Unavailable`], because of the load or of a quota.
+    Overloaded {
+        /// What the destination has said.
+        words: String,
+        /// The pause that the destination asks for.
+        retry_after: Option<Duration>,
+    },
     /// An MQTT broker has answered. For QoS 0, the message was written to the socket.
     Answered {
         /// The packet that answered.
@@ -156,11 +257,35 @@ pub enum Answer {
     },
 }
 
+impl Answer {
+    /// Whether a destination without MQTT reason codes never gets the message again.
+    pub const fn is_final(&self) -> bool {
+        matches!(
+            self,
+            Self::Accepted | Self::Refused(Refusal::Rejected | Refusal::TooLarge, _)
+        )
+    }
+
+    /// What a destination without MQTT reason codes has said, if it has not accepted the message.
+    pub const fn words_mut(&mut self) -> Option<&mut String> {
+        match self {
+            Self::Refused(_, words) | Self::Unavailable(words) | Self::Overloaded { words, .. } => {
+                Some(words)
+            }
+            Self::Failed { detail, .. } => detail.as_mut(),
+            Self::Accepted | Self::Answered { .. } | Self::Unanswered(_) => None,
+        }
+    }
+}
+
 /// What is known about a message that was not answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unanswered {
     /// No byte of the message was written to the socket.
     NeverSent,
+    /// The message was not sent, although the link is up: an older message of its key has to be sent
+    /// again, or the binding has [recalled](Sink::recall) it.
+    Recalled,
     /// Some or all of the message was written to the socket: the broker may have it.
     MayHaveBeenSent,
     /// Like [`Unanswered::MayHaveBeenSent`], but the connection ended because the session was no
@@ -182,6 +307,9 @@ pub enum Unanswered {
 pub enum AdmissionError {
     /// There is no connection. This says nothing about the message.
     LinkDown,
+    /// Many older messages of its key wait in the sink. The message should wait for their answers,
+    /// and leave its place in the window to other keys. Only with a [`Dispatch`].
+    KeyBusy,
     /// This broker can never accept the message.
     Refused(LocalRefusal),
 }

@@ -11,15 +11,17 @@
 //! [`Lane::next`] computes the next step anew each time and returns it as a value, and the
 //! [worker](crate::worker) carries it out. So a missed event cannot leave a message waiting.
 //!
-//! Each field of [`Lane`] is a part with private fields. The modules `offering`, `verdict`, `storing`,
-//! `reading`, `buffering`, `operator` and `status` are the steps, which connect the parts. For the design see
+//! Each field of [`Lane`] is a part with private fields. The modules `offering`, `verdict`, `faults`,
+//! `storing`, `reading`, `buffering`, `operator` and `status` are the steps, which connect the parts. For the design see
 //! `docs/adr/0023-the-queue-is-a-write-behind-buffer.md`.
 
+mod breaker;
 mod buffering;
 mod config;
 mod deferrals;
 mod entries;
 mod entry;
+mod faults;
 mod head;
 mod lifecycle;
 mod link;
@@ -48,6 +50,8 @@ use bridge_core::{
 };
 use bridge_trail::DropPolicy;
 
+use self::breaker::CircuitBreaker;
+pub(crate) use self::breaker::{BindingHold, FaultKind};
 use self::buffering::LaneMemory;
 pub(crate) use self::config::LaneConfig;
 pub(crate) use self::deferrals::DeferralId;
@@ -114,6 +118,7 @@ pub(crate) struct Lane {
     scheduler: Scheduler,
     deferrals: Deferrals,
     window: SendWindow,
+    breaker: CircuitBreaker,
     head: HeadStatus,
     prefetcher: Prefetcher,
     writer: StoreWriter,
@@ -145,6 +150,7 @@ impl Lane {
             scheduler: Scheduler::default(),
             deferrals: Deferrals::default(),
             window: SendWindow::default(),
+            breaker: CircuitBreaker::default(),
             head: HeadStatus::default(),
             prefetcher: Prefetcher::new(usage),
             writer: StoreWriter::default(),
@@ -192,7 +198,7 @@ impl Lane {
         let times = self.write_times().chain(self.offer_times());
         let times = times
             .chain([self.prefetcher.retry_at()])
-            .chain(self.lifecycle.stop_deadline(self.oldest_offer()));
+            .chain(self.stop_deadline());
         times
             .filter(|at| *at > now)
             .fold(now + MAX_IDLE, Duration::min)
@@ -310,12 +316,14 @@ impl Lane {
     ) {
         (self.scheduler, self.deferrals, self.window, self.head) = Default::default();
         self.memory = LaneMemory::new(&config.memory, session.memory());
+        self.breaker = CircuitBreaker::default();
         (self.link, self.session) = (LinkTracker::new(), session);
         self.prefetcher = Prefetcher::new(usage);
         self.lifecycle.set_restarting(false);
         self.reconfigure(config);
         self.entries.retain(|entry| {
             entry.topic = self.config.destination_topic(&entry.message);
+            entry.order_key = self.config.order_key(&entry.message);
             (entry.retain, entry.failures, entry.live_first) = Default::default();
             if let DeliveryState::Retained = entry.delivery {
                 // It is sent again after the older value, and so counts as delivered twice (I24).
@@ -331,10 +339,7 @@ impl Lane {
     /// Whether the work on the lane has ended: every message has settled or is left with its
     /// source. Before a restart, it is enough that no answer is missing.
     pub(crate) fn has_ended(&self) -> bool {
-        let awaits_answers = self
-            .lifecycle
-            .stop_deadline(self.oldest_offer())
-            .is_none_or(|at| self.now() < at);
+        let awaits_answers = self.stop_deadline().is_none_or(|at| self.now() < at);
         if (awaits_answers && self.entries.has(EntryGroup::InFlight)) || !self.writer.is_idle() {
             return false;
         }
@@ -374,7 +379,10 @@ impl Lane {
 
     fn new_entry(&self, message: Arc<StoredMessage>, storage: StorageState) -> LaneEntry {
         let topic = self.config.destination_topic(&message);
-        LaneEntry::new(message, topic, storage, self.now())
+        LaneEntry {
+            order_key: self.config.order_key(&message),
+            ..LaneEntry::new(message, topic, storage, self.now())
+        }
     }
 
     /// A message has to wait. If it is stored, it is a message of the queue from now on.
@@ -411,6 +419,13 @@ impl Lane {
     fn oldest_offer(&self) -> Option<Duration> {
         let (_, entry) = self.entries.first(EntryGroup::InFlight)?;
         entry.offer().map(|offer| offer.at)
+    }
+
+    /// When a stop does not wait for answers any more. An offer may be old although its request is
+    /// new, if the message has waited in the sink for its key.
+    fn stop_deadline(&self) -> Option<Duration> {
+        let oldest = self.oldest_offer().filter(|_| !self.config.orders_by_key());
+        self.lifecycle.stop_deadline(oldest)
     }
 
     /// Whether the destination can take messages now, apart from the window.

@@ -4,8 +4,8 @@
 use std::num::NonZeroU8;
 
 use bridge_core::{
-    ConnectionLimits, Expiry, Message, Name, Outgoing, Reason, Refusal, RenderError, StoredMessage,
-    TemplateContext, Timestamp, Topic, UserProperties,
+    ConnectionLimits, Expiry, Message, Name, OrderBy, Outgoing, Reason, Refusal, RenderError,
+    StoredMessage, TemplateContext, Timestamp, Topic, UserProperties,
 };
 
 use crate::BindingSpec;
@@ -96,6 +96,7 @@ pub(crate) fn outgoing(
     Ok(Outgoing {
         message,
         parameters,
+        dispatch: None,
     })
 }
 
@@ -123,6 +124,22 @@ fn count_hop(pairs: &mut UserProperties, most: NonZeroU8) -> Result<(), MappingE
 pub(crate) fn topic(stored: &StoredMessage, route: &Name, binding: &BindingSpec) -> Option<Topic> {
     let context = TemplateContext::of(stored, route);
     binding.topic.render_topic(&context).ok()
+}
+
+/// The key of `stored`, if `binding` has `order_by`.
+pub(crate) fn order_key(
+    stored: &StoredMessage,
+    route: &Name,
+    binding: &BindingSpec,
+) -> Option<Topic> {
+    let text = match binding.envelope.order_by.as_ref()? {
+        OrderBy::Topic => None,
+        OrderBy::Template(template) => template.render(&TemplateContext::of(stored, route)).ok(),
+        OrderBy::Nothing => Some(stored.id.to_string()),
+    };
+    // Two texts may get the same key. That only costs speed.
+    let key = text.and_then(|text| Topic::parse(&text.replace(['+', '#', '\0'], "_")).ok());
+    Some(key.unwrap_or_else(|| stored.message.topic.clone()))
 }
 
 #[cfg(test)]

@@ -121,7 +121,7 @@ pub struct BindingSection {
     pub session: String,
     /// How many messages of this binding may be unanswered at a time; after a lost connection, the
     /// bridge sends the unanswered messages again, so with 1 at most the last message arrives twice;
-    /// the default is that of an MQTT session, 1 for HTTP, and otherwise 1000.
+    /// the default is that of an MQTT session, and otherwise at least 1000, or two batches.
     #[schemars(range(min = 1, max = 65_535))]
     pub max_in_flight: Option<NonZeroU16>,
     /// How many messages may wait, and what happens when the queue is full.
@@ -148,7 +148,8 @@ pub struct BindingSection {
     #[schemars(range(min = 1, max = 255))]
     pub max_hops: Option<NonZeroU8>,
     /// How often the destination may fail on a message without a verdict, as with HTTP 500; then the
-    /// message becomes a dead letter; an outage or an overload spends no attempt.
+    /// message becomes a dead letter; a failure counts only if the destination accepts other messages
+    /// meanwhile.
     #[schemars(range(min = 1, max = 1_000_000_000), extend("default" = 10))]
     pub max_attempts: NonZeroU32,
     /// Headers (in MQTT 5: user properties) for each message; the values are templates like `topic`;

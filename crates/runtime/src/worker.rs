@@ -275,6 +275,9 @@ impl BindingWorker<'_> {
                 Some(LaneEffect::Leave(token)) => token.leave(),
             }
         }
+        if lane.take_recall() {
+            self.sink.recall(&lane.config().key);
+        }
         self.store.puts.extend(binding.take_puts());
         self.adjust_memory(&lane);
         lane.log_phase();

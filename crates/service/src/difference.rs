@@ -494,6 +494,8 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         ("max_attempts", *max_attempts != new.max_attempts),
         ("response topics", *response_topics != new.response_topics),
         ("id_header", envelope.id_header != new.envelope.id_header),
+        ("order_by", envelope.order_by != new.envelope.order_by),
+        ("batch", envelope.batch != new.envelope.batch),
         ("headers", envelope.headers != new.envelope.headers),
         (
             TRANSPORT_SETTINGS,

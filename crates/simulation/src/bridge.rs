@@ -37,6 +37,7 @@ use crate::disk::{self, FreeSpace};
 use crate::lease::{LeaseLine, PAIR, SimLeases};
 use crate::network::{SimNetwork, Uplink};
 use crate::plan::{BACK, Binding, Plan, ROUTES, SOURCE};
+use crate::server::SimServer;
 use crate::state::StateLine;
 use crate::storage::{SimJournal, SimStore};
 use crate::trace::Trace;
@@ -80,6 +81,8 @@ pub struct Bridge {
     leases: Arc<SimLeases>,
     /// The database with the queue. Without it, the queue is in a journal on the disk.
     database: Option<Arc<SimDatabase>>,
+    /// If set, all sessions but that of the source lead here.
+    server: Option<Arc<SimServer>>,
     disk: SimDisk,
     space: Arc<FreeSpace>,
     /// The documents on the disk.
@@ -278,6 +281,16 @@ impl Bridge {
                 ..routes[0].clone()
             });
         }
+        for spec in routes.iter_mut().flat_map(|route| &mut route.bindings) {
+            let Some(server) = plan.server else { break };
+            (spec.envelope.order_by, spec.envelope.batch) =
+                (Some(bridge_core::OrderBy::Topic), server.batch);
+            (spec.envelope.fixed_address, spec.retain) =
+                (server.fixed_address, RetainPolicy::Never);
+            if server.fixed_address {
+                spec.topic = Template::literal("all");
+            }
+        }
         for session in sessions.values_mut().filter(|_| spare) {
             session.client_id = format!("{SPARE}{}", session.client_id);
         }
@@ -289,6 +302,7 @@ impl Bridge {
             pair: plan.pair,
             leases: Arc::clone(&around.leases),
             database: plan.shared.then(|| Arc::clone(&around.database)),
+            server: around.server.clone(),
             disk: SimDisk::new(plan.seed + u64::from(instance)),
             space: Arc::default(),
             documents: Arc::default(),
@@ -411,6 +425,12 @@ impl Bridge {
     /// it are not used, because the environment replaces the stores.
     fn config(&self, uplink: &Arc<Uplink>) -> Config {
         let sessions = self.sessions.iter().map(|(name, session)| {
+            if let Some(server) = self.server.as_ref().filter(|_| name.as_str() != READER) {
+                return (
+                    name.clone(),
+                    server.session(name, uplink, session.keep_alive),
+                );
+            }
             let network = Network::Embedded(uplink.clone());
             let session = SessionConfig {
                 network,

@@ -12,6 +12,7 @@ mod load;
 mod metrics;
 mod order;
 mod pair;
+mod server;
 mod verdicts;
 mod way_back;
 mod whereabouts;
@@ -30,6 +31,7 @@ use crate::world::Surroundings;
 pub use changes::judge_changes;
 use history::MessageHistory;
 pub use pair::judge_pair;
+pub use server::judge_server;
 pub use way_back::judge_way_back;
 
 /// How long a message may take if nothing holds it up. A session can wait up to a minute before it

@@ -13,6 +13,9 @@
 //! The seeds from [`CHANGING`](plan::CHANGING) on give worlds in which the configuration changes, by
 //! reload and by restart, while messages wait in the queues and at the source.
 //!
+//! The seeds from [`BATCHING`](plan::BATCHING) on give worlds whose destination is not a broker, but a
+//! [server] that takes batches and parallel requests.
+//!
 //! ```text
 //!   seed ─► Plan ─► World ─┬─ Bridge: Reader ─► Runtime ─► Writer    (real)
 //!                          │         and the journal, or the store that replicas share
@@ -30,6 +33,7 @@ pub mod lease;
 pub mod machine;
 pub mod network;
 pub mod plan;
+pub mod server;
 pub mod state;
 pub mod storage;
 pub mod trace;

@@ -3,6 +3,7 @@
 mod changes;
 mod layout;
 mod load;
+mod server;
 mod way_back;
 mod without;
 
@@ -23,6 +24,7 @@ pub use layout::{
     Edit, Layout, LayoutBinding, LayoutName, LayoutRoute, LayoutSession, Renaming, TOPICS, stem,
 };
 pub use load::{Bottleneck, CONGESTED};
+pub use server::{BATCHING, ServerFault, ServerSetup};
 pub use way_back::{BACK, TWO_WAY, WayBack};
 pub use without::{InvalidWithout, Without};
 
@@ -97,6 +99,8 @@ pub struct Plan {
     pub way_back: Option<WayBack>,
     /// Set in a world whose configuration changes. It then has no `bindings`.
     pub changes: Option<ChangeSetup>,
+    /// Set if all bindings send to a server, and not to brokers.
+    pub server: Option<ServerSetup>,
 }
 
 /// One binding.
@@ -163,6 +167,8 @@ pub enum Trouble {
     RateLimit(&'static str, u32),
     /// A broker is halted: its connections stay open, but it answers neither them nor new ones.
     BrokerHalted(&'static str),
+    /// A fault of the server that takes batches.
+    Server(ServerFault),
     /// The bridge is killed during a write, and started again at the end.
     Kill,
     /// The bridge is stopped in an orderly way, and started again at the end.
@@ -305,6 +311,9 @@ impl Plan {
 
     /// The plan for this seed.
     pub fn of(seed: u64) -> Self {
+        if seed >= BATCHING {
+            return Self::with_server(seed);
+        }
         if seed >= CHANGING {
             return Self::with_changes(seed);
         }
@@ -377,6 +386,7 @@ impl Plan {
             faults,
             way_back: None,
             changes: None,
+            server: None,
         };
         if seed % 32 == 18 {
             draw.halted_beside_a_spare(plan)
@@ -732,6 +742,9 @@ impl fmt::Display for Plan {
         }
         if let Some(size) = self.max_packet_size {
             writeln!(f, "  the destinations take packets of up to {size} bytes")?;
+        }
+        if let Some(server) = &self.server {
+            writeln!(f, "  {server:?}")?;
         }
         if let Some(WayBack { host, messages, .. }) = &self.way_back {
             writeln!(f, "  {} messages go back from {host}", messages.len())?;

@@ -18,6 +18,7 @@ use crate::lease::SimLeases;
 use crate::machine;
 use crate::network::{Direction, Reach, SimNetwork};
 use crate::plan::{Activation, DESTINATIONS, Fault, Plan, SOURCE, Trouble};
+use crate::server::SimServer;
 use crate::trace::Trace;
 
 /// How long a world stays quiet before it is judged.
@@ -62,6 +63,8 @@ pub struct Surroundings {
     pub clock: Arc<SimClock>,
     /// The brokers by their hosts.
     pub brokers: BTreeMap<&'static str, Arc<SimBroker>>,
+    /// The server that takes batches, if the plan has one.
+    pub server: Option<Arc<SimServer>>,
     /// The leases.
     pub leases: Arc<SimLeases>,
     /// The database with the queue, if the plan has one.
@@ -104,6 +107,9 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     let mut findings = match &bridges[..] {
         all if plan.changes.is_some() => {
             judge::judge_changes(plan, &happened, all, &around, times).await
+        }
+        [bridge] if plan.server.is_some() => {
+            judge::judge_server(plan, bridge, &around, times).await
         }
         [bridge] => judge::judge(plan, bridge, &around, times).await,
         pair => judge::judge_pair(plan, pair, &around, times).await,
@@ -168,6 +174,8 @@ impl Surroundings {
         });
         Self {
             brokers: brokers.collect(),
+            server: (plan.server)
+                .map(|setup| Arc::new(SimServer::new(setup, trace.clone(), plan.seed))),
             clock: Arc::default(),
             leases: Arc::default(),
             database: Arc::new(SimDatabase::new(
@@ -327,6 +335,10 @@ impl Surroundings {
                 }
             }
             Trouble::TakenOver(host) if begins => self.brokers[host].take_over(),
+            Trouble::Server(fault) => self
+                .server
+                .iter()
+                .for_each(|it| it.set_fault(*fault, begins)),
             Trouble::LeaseAway => self.leases.set_away(begins),
             Trouble::DatabaseAway(reach) => {
                 self.leases.set_away(begins);

@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use bridge_simulation::Finding;
 use bridge_simulation::broker::{BrokerRefusal, Rule, Which};
-use bridge_simulation::plan::{Bottleneck, CHANGING, Fault, Plan, SOURCE, TWO_WAY, Trouble};
+use bridge_simulation::plan::{
+    BATCHING, Bottleneck, CHANGING, Fault, Plan, SOURCE, TWO_WAY, Trouble,
+};
 
 /// Enough for one world under load with each bottleneck.
 const WORLDS: u64 = 96;
@@ -87,6 +89,11 @@ fn i33_an_old_session_stays_subscribed_while_another_one_catches_up_for_the_same
 #[test]
 fn worlds_with_both_directions_on_one_connection_keep_the_promises() {
     keep_the_promises(TWO_WAY..TWO_WAY + 24);
+}
+
+#[test]
+fn i35_worlds_with_batches_and_parallel_requests_keep_the_promises() {
+    keep_the_promises(BATCHING..BATCHING + 16);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Real servers of the transports other than MQTT, each with a client that is not the bridge's.
 
 mod http;
+mod influxdb;
 mod kafka;
 mod redis;
 
@@ -8,6 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 pub use self::http::{HttpApp, Nginx};
+pub use self::influxdb::InfluxDb;
 pub use self::kafka::{KAFKA_PACKAGES, Tansu, kafka_folder};
 pub use self::redis::RedisServer;
 use crate::{Proxy, RawPublish};
@@ -31,6 +33,8 @@ pub trait SystemUnderTest {
     /// server.
     const REFUSAL: (&str, &str);
 
+    /// The fields of a session for which the server creates no missing address.
+    const CREATES_NOTHING: &str = "";
     /// The states that a binding may have while the server is full.
     const WHEN_FULL: &[&str] = &["overloaded"];
     /// How many settled messages a source may not have acknowledged yet, with `receive_maximum: 20`.
@@ -52,6 +56,8 @@ pub trait SystemUnderTest {
     async fn restart(&mut self);
     /// While the server is full, it cannot store messages.
     async fn set_full(&self, full: bool);
+    /// Makes the place for the messages with this topic missing, or creates it.
+    async fn set_missing(&self, topic: &'static str, missing: bool);
     /// All stored messages, in their order.
     async fn arrivals(&self) -> Vec<ServerMessage>;
     /// A number that grows when the server stores messages. This must work while the proxy stalls.

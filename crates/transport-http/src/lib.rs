@@ -3,12 +3,13 @@
 //! | to find | look at |
 //! |---|---|
 //! | the fields and their checks | `settings` |
-//! | how a message becomes a request | `request` |
+//! | how a message becomes a request | `request`, `body` |
 //! | what a response means for the message | `response` |
 //! | basic, bearer and OAuth 2 | `login` |
 //! | sending, and requests without an answer | `sender`, `connection` |
 //! | receiving | `listener`, `endpoint`, `idempotency` |
 
+mod body;
 mod connection;
 mod endpoint;
 mod idempotency;
@@ -47,7 +48,7 @@ static DESCRIPTION: Description = Description {
     several_urls: false,
     proxy: true,
     target: "path",
-    batching: Batching::Single,
+    batching: Batching::Parallel,
 };
 
 /// The header with the topic of the received message.
@@ -71,7 +72,9 @@ impl Transport for Http {
 
     fn add_defaults(&self, envelope: &mut Envelope, _: &RouteContext<'_>) {
         let mut names = envelope.headers.iter().map(|(name, _)| name);
-        if !names.any(|name| name.eq_ignore_ascii_case(TOPIC_HEADER))
+        // Messages with different headers of the binding cannot share a request.
+        if envelope.batch.is_none()
+            && !names.any(|name| name.eq_ignore_ascii_case(TOPIC_HEADER))
             && let Ok(topic) = Template::parse("{topic}")
         {
             envelope.headers.push((TOPIC_HEADER.to_owned(), topic));
@@ -79,6 +82,7 @@ impl Transport for Http {
     }
 
     fn check_binding(&self, section: &Cursor<'_>, path: &Topic, envelope: &Envelope) {
+        settings::check_binding(section, envelope);
         let headers = envelope.headers.iter().map(|(name, _)| ("headers", name));
         for (field, name) in
             headers.chain(envelope.id_header.iter().map(|name| ("id_header", name)))

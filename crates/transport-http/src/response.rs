@@ -2,44 +2,67 @@
 
 use std::time::Duration;
 
-use bridge_core::{Answer, Reason, Refusal};
-use bridge_transport_kit::LinkFault;
+use bridge_core::{Answer, Outgoing, Reason, Refusal};
 use hyper::Response;
 use hyper::header::{DATE, HeaderValue, LOCATION, RETRY_AFTER};
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
+use serde::Deserialize as _;
+use serde::de::value::StrDeserializer;
 
-use crate::settings::HttpSettings;
+use crate::settings::{HttpSettings, StatusMeaning};
 
 /// Shorter texts, such as the path `/v1`, are not treated as secrets.
 const SHORTEST_SECRET: usize = 8;
 
-/// The answer for the message, or the fault of the link.
-pub(crate) fn answer(response: &Response<Vec<u8>>, now: Timestamp) -> Result<Answer, LinkFault> {
-    let retry_after = retry_after(response, now);
-    let refusal = match (response.status().as_u16(), retry_after) {
-        (200..=299, _) => return Ok(Answer::Accepted),
-        (408 | 425 | 429 | 503 | 507, _) | (500..=599, Some(_)) => {
-            return Err(LinkFault::Overloaded {
-                words: words(response),
-                retry_after,
-            });
+/// The answer for the messages of a request. `outgoing` is one of them.
+pub(crate) fn answer(response: &Response<Vec<u8>>, outgoing: &Outgoing, now: Timestamp) -> Answer {
+    let (status, retry_after) = (response.status().as_u16(), retry_after(response, now));
+    let usual = || usual_meaning(status, retry_after.is_some());
+    let refusal = match configured_meaning(outgoing, status).unwrap_or_else(usual) {
+        StatusMeaning::Accepted => return Answer::Accepted,
+        StatusMeaning::Failed => return failed(words(response)),
+        StatusMeaning::Unavailable => return Answer::Unavailable(words(response)),
+        StatusMeaning::Overloaded => {
+            let words = words(response);
+            return Answer::Overloaded { words, retry_after };
         }
-        // A gateway cannot reach the server. The codes from 520 on are those of Cloudflare. The
-        // body is left out: it often differs each time, and each new reason is logged.
-        (502 | 504 | 520..=530, _) => {
-            return Err(LinkFault::Unavailable(format!(
-                "HTTP {}",
-                response.status()
-            )));
-        }
-        (401 | 403, _) => Refusal::Forbidden,
-        (404 | 410, _) => Refusal::NotFound,
-        (413 | 414 | 431, _) => Refusal::TooLarge,
-        (400..=499, _) => Refusal::Rejected,
-        _ => return Ok(failed(words(response))),
+        StatusMeaning::Rejected => Refusal::Rejected,
+        StatusMeaning::TooLarge => Refusal::TooLarge,
+        StatusMeaning::NotFound => Refusal::NotFound,
+        StatusMeaning::Forbidden => Refusal::Forbidden,
     };
-    Ok(Answer::Refused(refusal, words(response)))
+    Answer::Refused(refusal, words(response))
+}
+
+const fn usual_meaning(status: u16, has_retry_after: bool) -> StatusMeaning {
+    match (status, has_retry_after) {
+        (200..=299, _) => StatusMeaning::Accepted,
+        (408 | 425 | 429 | 503 | 507, _) | (500..=599, true) => StatusMeaning::Overloaded,
+        // The login, the account or the connection.
+        (401 | 402 | 407 | 421 | 426 | 511, _) => StatusMeaning::Unavailable,
+        (403, _) => StatusMeaning::Forbidden,
+        // A server without the application answers a POST with 405 or 501, or redirects it.
+        (300..=399 | 404 | 405 | 410 | 501, _) => StatusMeaning::NotFound,
+        (413 | 414 | 431, _) => StatusMeaning::TooLarge,
+        (400..=499, _) => StatusMeaning::Rejected,
+        _ => StatusMeaning::Failed,
+    }
+}
+
+/// What `on_status` of the binding says. A code goes before its class.
+pub(crate) fn configured_meaning(outgoing: &Outgoing, status: u16) -> Option<StatusMeaning> {
+    let mut names = outgoing.parameters.iter();
+    names.find(|(name, _)| name.starts_with("on_status."))?;
+    let of_code = outgoing.parameter(&format!("on_status.{status}"));
+    let text = of_code.or_else(|| outgoing.parameter(&format!("on_status.{}xx", status / 100)))?;
+    StatusMeaning::deserialize(StrDeserializer::<serde::de::value::Error>::new(text)).ok()
+}
+
+/// Whether a gateway says that it got no answer from the server. The codes from 520 on are those of
+/// Cloudflare.
+pub(crate) const fn is_of_a_gateway(status: u16) -> bool {
+    matches!(status, 502 | 504 | 520..=530)
 }
 
 /// Removes the secrets of the session from the body of an error: many servers repeat the request.
@@ -68,7 +91,7 @@ pub(crate) fn hide_secrets(
         .into();
 }
 
-/// An answer that spends one attempt of the message.
+/// An answer that may spend one attempt of the message.
 pub(crate) const fn failed(words: String) -> Answer {
     Answer::Failed {
         reason: Reason::DestinationFailed,
@@ -111,26 +134,32 @@ fn retry_after(response: &Response<Vec<u8>>, now: Timestamp) -> Option<Duration>
 mod tests {
     use super::*;
 
-    fn answer_to(status: u16, headers: &[(&str, &str)]) -> Result<Answer, LinkFault> {
+    fn answer_to(status: u16, headers: &[(&str, &str)]) -> Answer {
         let response = Response::builder().status(status);
         let response = headers.iter().fold(response, |response, (name, value)| {
             response.header(*name, *value)
         });
         answer(
             &response.body(b"no\r\n\0way".to_vec()).unwrap(),
+            &bridge_core::Message::new("t".parse().unwrap(), "").into(),
             Timestamp::UNIX_EPOCH,
         )
     }
 
     #[test]
-    fn i01_every_4xx_is_a_verdict_except_408_425_and_429() {
-        let no_verdict =
-            (400..500).filter(|status| !matches!(answer_to(*status, &[]), Ok(Answer::Refused(..))));
-        assert_eq!(no_verdict.collect::<Vec<_>>(), [408, 425, 429]);
+    fn i35_only_a_status_about_the_message_makes_a_dead_letter_at_once() {
+        let waits = (400..500).filter(|status| !answer_to(*status, &[]).is_final());
+        let expected = [401, 402, 403, 404, 405, 407, 408, 410, 421, 425, 426, 429];
+        assert_eq!(waits.collect::<Vec<_>>(), expected);
+        assert!(
+            !(300..400)
+                .chain(500..600)
+                .any(|status| answer_to(status, &[]).is_final())
+        );
         let words = "HTTP 403 Forbidden: no way".to_owned();
         assert_eq!(
             answer_to(403, &[]),
-            Ok(Answer::Refused(Refusal::Forbidden, words))
+            Answer::Refused(Refusal::Forbidden, words)
         );
     }
 
@@ -146,7 +175,7 @@ mod tests {
                 ("date", "Fri, 25 Dec 2026 10:00:00 GMT"),
                 ("retry-after", asked),
             ];
-            let Err(LinkFault::Overloaded { retry_after, .. }) = answer_to(503, &headers) else {
+            let Answer::Overloaded { retry_after, .. } = answer_to(503, &headers) else {
                 panic!("{asked}")
             };
             assert_eq!(retry_after, seconds.map(Duration::from_secs), "{asked}");

@@ -1,11 +1,9 @@
-//! Sends each message as one request.
+//! Sends each message, or each batch, as one request.
 
-use std::collections::HashSet;
-use std::hash::BuildHasher as _;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bridge_core::{Answer, BoxFuture, Outgoing, Refusal, Unanswered};
-use bridge_transport_kit::{BatchSlot, LinkFault, Sender};
+use bridge_core::{Answer, BoxFuture, Outgoing, Refusal};
+use bridge_transport_kit::{BatchParts, BatchSlot, LinkFault, Sender};
 use bytes::Bytes;
 use hyper::header::{AUTHORIZATION, HeaderValue};
 use hyper::{Method, StatusCode};
@@ -15,10 +13,7 @@ use tokio::time::Instant;
 use crate::connection::PooledConnection;
 use crate::login::{Authorization, READ_AGAIN};
 use crate::settings::HttpSettings;
-use crate::{request, response};
-
-/// How many messages without a response are remembered.
-const MAX_UNANSWERED: usize = 1_024;
+use crate::{body, request, response};
 
 pub(crate) struct HttpSender {
     settings: Arc<HttpSettings>,
@@ -26,9 +21,6 @@ pub(crate) struct HttpSender {
     /// When a new token last got a 401. For a while, further ones are no reason to renew it.
     renewed_in_vain: Mutex<Option<Instant>>,
     idle: Mutex<Vec<PooledConnection>>,
-    /// The digests of the messages whose latest request got no response. An outage ends the sender,
-    /// and with it this list.
-    unanswered: Mutex<HashSet<u64>>,
 }
 
 impl HttpSender {
@@ -39,7 +31,6 @@ impl HttpSender {
             authorization: Authorization::default(),
             renewed_in_vain: Mutex::default(),
             idle: Mutex::default(),
-            unanswered: Mutex::default(),
         };
         sender.open().await?;
         sender.authorization.get(&sender.settings, None).await?;
@@ -95,59 +86,46 @@ impl HttpSender {
             .headers_mut()
             .extend(login.clone().map(|login| (AUTHORIZATION, login)));
         let reused = self.idle().pop();
-        let (mut connection, is_new) = match reused {
-            Some(connection) => (connection, false),
-            None => (self.open().await?, true),
+        let mut connection = match reused {
+            Some(connection) => connection,
+            None => self.open().await?,
         };
-        let fault = match connection.exchange(&self.settings, request).await {
+        let failed = match connection.exchange(&self.settings, request).await {
             Ok(mut response) => {
-                self.set_unanswered(outgoing, false);
                 response::hide_secrets(&mut response, &self.settings, login.as_ref());
                 self.idle().push(connection);
-                let answer = response::answer(&response, Timestamp::now())?;
-                return Ok((answer, response.status() == StatusCode::UNAUTHORIZED));
+                let answer = response::answer(&response, outgoing, Timestamp::now());
+                let status = response.status();
+                if !response::is_of_a_gateway(status.as_u16())
+                    || !matches!(answer, Answer::Failed { .. })
+                    || response::configured_meaning(outgoing, status.as_u16()).is_some()
+                {
+                    return Ok((answer, status == StatusCode::UNAUTHORIZED));
+                }
+                answer
             }
-            Err(fault) => fault,
+            Err(fault) => {
+                drop(connection);
+                if !outgoing.is_retry() {
+                    // A firewall or a restart has probably ended these connections too.
+                    self.idle().clear();
+                }
+                response::failed(fault.to_string())
+            }
         };
-        drop(connection);
-        self.idle().clear();
-        if !is_new {
-            // A server may close a connection between two requests at any time.
-            return Ok((Answer::Unanswered(Unanswered::Interrupted), false));
+        // Either the server is unavailable, or it fails on this message.
+        let status = self.ask_without_message(login).await?;
+        if response::is_of_a_gateway(status.as_u16()) || status == StatusCode::SERVICE_UNAVAILABLE {
+            return Ok((Answer::Unavailable(format!("HTTP {status}")), false));
         }
-        // Either the server is unavailable, or it fails on this message. Only the second spends an attempt.
-        self.ask_without_message(login).await?;
-        // One failure proves nothing: the server may have been halted or restarted until just now.
-        // So a failure counts only between two answers of the server.
-        if !self.set_unanswered(outgoing, true) {
-            return Ok((Answer::Unanswered(Unanswered::Interrupted), false));
-        }
-        Ok((response::failed(fault.to_string()), false))
+        Ok((failed, false))
     }
 
-    /// Remembers whether the request for a message got no response. Returns the previous value.
-    fn set_unanswered(&self, outgoing: &Outgoing, unanswered: bool) -> bool {
-        let mut known = self
-            .unanswered
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
-        if known.len() > MAX_UNANSWERED {
-            known.clear();
-        }
-        if known.is_empty() && !unanswered {
-            return false;
-        }
-        let message = &outgoing.message;
-        let digest = known.hasher().hash_one((&message.topic, &message.payload));
-        if unanswered {
-            !known.insert(digest)
-        } else {
-            known.remove(&digest)
-        }
-    }
-
-    /// Succeeds if the server answers a request that carries no message.
-    async fn ask_without_message(&self, login: Option<HeaderValue>) -> Result<(), LinkFault> {
+    /// The status of a request that carries no message.
+    async fn ask_without_message(
+        &self,
+        login: Option<HeaderValue>,
+    ) -> Result<StatusCode, LinkFault> {
         let mut request = request::of_session(&self.settings)
             .method(Method::HEAD)
             .uri(self.settings.url.path.expose())
@@ -157,15 +135,24 @@ impl HttpSender {
             .headers_mut()
             .extend(login.map(|login| (AUTHORIZATION, login)));
         let response = self.open().await?.exchange(&self.settings, request).await?;
-        response::answer(&response, Timestamp::now()).map(drop)
+        Ok(response.status())
     }
 }
 
 impl Sender for HttpSender {
     fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
         Box::pin(async move {
-            for slot in batch {
-                slot.answer = Some(self.deliver(&slot.outgoing).await?);
+            for slot in &mut *batch {
+                slot.answer =
+                    body::unfit(&slot.outgoing).map(|why| Answer::Refused(Refusal::Rejected, why));
+            }
+            let mut parts = BatchParts::new(batch);
+            while let Some(part) = parts.next_part()
+                && let [first, others @ ..] = part.as_slice()
+            {
+                let merged = body::merged(first, others)?;
+                let answer = self.deliver(merged.as_ref().unwrap_or(first)).await?;
+                parts.answer(answer);
             }
             Ok(())
         })

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bridge_config::Cursor;
 use bridge_config::types::{Pairs, SecretFile, at_least_one, duration, size};
+use bridge_core::Envelope;
 use bridge_net::settings::LoginSettings;
 use bridge_net::url::HttpUrl;
 use bridge_transport_kit::Roles;
@@ -89,6 +90,53 @@ pub struct HttpBinding {
     #[serde(default)]
     #[schemars(transform = at_least_one("parameter"))]
     query: Pairs<String>,
+    /// With `batch`: how the payloads become one body; the default is `lines`.
+    body: Option<BodyFormat>,
+    /// Compresses each body; none if left out.
+    compression: Option<BodyCompression>,
+    /// What a status means, if not the usual; the keys are codes such as `409`, or classes such as
+    /// `4xx`.
+    #[serde(default)]
+    #[schemars(transform = at_least_one("status"))]
+    on_status: Pairs<StatusMeaning>,
+}
+
+#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum BodyFormat {
+    /// Each payload ends with a line feed, as for InfluxDB and for NDJSON.
+    Lines,
+    /// A JSON array; a payload that is not JSON becomes a dead letter.
+    JsonArray,
+}
+
+#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum BodyCompression {
+    /// `Content-Encoding: gzip`.
+    Gzip,
+}
+
+/// What the status of a response means.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum StatusMeaning {
+    /// The message is delivered.
+    Accepted,
+    /// The message is bad, and becomes a dead letter.
+    Rejected,
+    /// The message is too large, and becomes a dead letter.
+    TooLarge,
+    /// The path does not exist: the binding waits, or the key is deferred.
+    NotFound,
+    /// The path is forbidden: the binding waits, or the key is deferred.
+    Forbidden,
+    /// The message may be the cause: it is retried up to `max_attempts`.
+    Failed,
+    /// The message is not the cause: it is retried without a limit.
+    Unavailable,
+    /// Like `unavailable`, and the bridge sends fewer requests at a time.
+    Overloaded,
 }
 
 #[derive(Debug, Deserialize, Serialize, JsonSchema)]
@@ -112,6 +160,27 @@ impl OAuth2Settings {
             self.client_secret.as_ref(),
             self.client_secret_file.as_ref(),
         )
+    }
+}
+
+pub(crate) fn check_binding(section: &Cursor<'_>, envelope: &Envelope) {
+    if envelope.batch.is_none() {
+        section.no_effect(
+            "body",
+            "without `batch`, the body is the payload of one message",
+        );
+    }
+    let statuses = section.at("on_status");
+    for key in statuses.keys() {
+        if !matches!(
+            key.as_bytes(),
+            [b'2'..=b'5', b'0'..=b'9', b'0'..=b'9'] | [b'2'..=b'5', b'x', b'x']
+        ) {
+            statuses.key(key).error(
+                "this is not the status of a response",
+                "write a code from 200 to 599, or a class such as `4xx`",
+            );
+        }
     }
 }
 

@@ -102,6 +102,12 @@ impl KafkaSender {
             }
             let Some(refusal) = refusal? else { continue };
             group.retain(|slot| slot.answer.is_none());
+            if !refusal.is_final() {
+                for slot in group {
+                    slot.answer = Some(refusal.clone());
+                }
+                break;
+            }
             if let [slot] = group.as_mut_slice() {
                 slot.answer = Some(refusal);
             } else {
@@ -168,10 +174,8 @@ impl KafkaSender {
             let words = format!(
                 "the cluster has not stored records of `{topic}` within {timeout:?}; check its disks, leaders and in-sync replicas"
             );
-            return Err(LinkFault::Overloaded {
-                words,
-                retry_after: None,
-            });
+            self.end_producer();
+            return Ok(Some(Answer::Unavailable(words)));
         }
         fault.map_or(Ok(uncertain), Err)
     }
@@ -273,11 +277,11 @@ fn answer(code: Code) -> Result<Answer, LinkFault> {
         | Code::InvalidTopic
         | Code::PolicyViolation
         | Code::UnsupportedForMessageFormat => Refusal::Rejected,
-        Code::QueueFull
-        | Code::KafkaStorageError
-        | Code::NotEnoughReplicas
-        | Code::NotEnoughReplicasAfterAppend
-        | Code::ThrottlingQuotaExceeded => {
+        // These are about one partition, so the other topics go on (I35).
+        Code::KafkaStorageError | Code::NotEnoughReplicas | Code::NotEnoughReplicasAfterAppend => {
+            return Ok(Answer::Unavailable(words));
+        }
+        Code::QueueFull | Code::ThrottlingQuotaExceeded => {
             return Err(LinkFault::Overloaded {
                 words,
                 retry_after: None,

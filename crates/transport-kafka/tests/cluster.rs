@@ -113,8 +113,8 @@ async fn i01_an_error_of_a_topic_is_a_verdict_and_a_lack_of_replicas_is_an_overl
         RDKafkaApiKey::Produce,
         &[Error::RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS; 200],
     );
-    assert!(matches!(send(&sink, "t").await, Answer::Unanswered(_)));
-    assert_eq!(sink.link(), LinkState::Overloaded);
+    assert!(matches!(send(&sink, "t").await, Answer::Unavailable(_)));
+    assert!(sink.link().is_up(), "I35");
     cluster.clear_request_errors(RDKafkaApiKey::Produce);
     assert_eq!(send(&sink, "t").await, Answer::Accepted);
     assert_eq!(sink.stats().connects, 1);

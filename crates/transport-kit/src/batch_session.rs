@@ -143,13 +143,9 @@ async fn why_not_accepted(sender: &dyn Sender, outgoing: Outgoing) -> Option<Str
     let [BatchSlot { answer, .. }] = batch;
     match answer {
         Some(Answer::Accepted) => None,
-        Some(
-            Answer::Refused(_, words)
-            | Answer::Failed {
-                detail: Some(words),
-                ..
-            },
-        ) => Some(words.chars().take(200).collect()),
-        _ => Some("no answer arrived".to_owned()),
+        mut other => Some(other.as_mut().and_then(Answer::words_mut).map_or_else(
+            || "no answer arrived".to_owned(),
+            |words| words.chars().take(200).collect(),
+        )),
     }
 }

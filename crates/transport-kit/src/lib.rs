@@ -17,6 +17,7 @@
 
 pub mod headers;
 
+mod batch_parts;
 mod batch_session;
 mod health;
 mod identity;
@@ -33,6 +34,7 @@ mod stats;
 mod subscriptions;
 mod transport;
 
+pub use batch_parts::BatchParts;
 pub use batch_session::BatchSession;
 pub use bridge_net::dial::MaybeTlsStream;
 pub use bridge_net::settings::LoginSettings;
@@ -45,7 +47,9 @@ pub use provider::{
     RouteContext, SessionSection, SourceUse, TransportProvider, accept_template,
 };
 pub use reconnect_delay::ReconnectDelay;
-pub use sections::{ConnectionSection, ConsumerGroup, ReconnectSection, StartPosition};
+pub use sections::{
+    BatchSection, ConnectionSection, ConsumerGroup, ReconnectSection, StartPosition,
+};
 pub use session::{
     Roles, Session, SessionInfo, SessionReader, SessionState, SessionUse, SessionWriter, Side,
 };

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_config::types::{at_least_one, duration, one_or_list};
+use bridge_config::types::{at_least_one, duration, one_or_list, size};
 use bridge_config::{Cursor, Schema};
-use bridge_core::{Backoff, Envelope, Name, Template};
+use bridge_core::{Backoff, BatchLimits, Envelope, Name, OrderBy, Template, Topic};
 use bridge_net::dial::TcpDialer;
 use bridge_net::settings::{
     PlaintextCredentials, ProxySettings, TlsSettings, reject_url, server_key, split_url,
@@ -89,6 +89,43 @@ struct BatchSessionSection {
     receive_maximum: usize,
 }
 
+/// The fields that the bindings of every [`Transport`] have.
+#[derive(Deserialize, JsonSchema)]
+struct DispatchSection {
+    /// The key of a message, with the placeholders of `headers`: messages with the same key arrive in
+    /// their order, and a key that has to wait delays no other; "" keeps no order; the default is the
+    /// topic with which the message has arrived.
+    order_by: Option<String>,
+    /// How messages are collected into batches; without this section, HTTP sends a request for each
+    /// message, and other destinations get the messages that wait, up to 1000 and 512 KiB.
+    batch: Option<BatchSection>,
+}
+
+/// When a batch is sent.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct BatchSection {
+    /// The highest number of messages in a batch.
+    #[schemars(range(min = 1, max = 30_000), extend("default" = 1000))]
+    max_messages: u16,
+    /// The largest size of a batch before compression, with topics and headers; a larger message is
+    /// sent alone.
+    #[schemars(transform = size("1 KiB", "64 MiB"), extend("default" = "512 KiB"))]
+    max_bytes: u64,
+    /// How long a message waits for further ones while its batch is not full.
+    #[schemars(transform = duration("0s", "1m"), extend("default" = "10ms"))]
+    linger: Duration,
+}
+
+impl From<BatchSection> for BatchLimits {
+    fn from(section: BatchSection) -> Self {
+        Self {
+            max_messages: section.max_messages,
+            max_bytes: section.max_bytes,
+            linger: section.linger,
+        }
+    }
+}
+
 impl ReconnectSection {
     /// Checks the section `reconnect` of `session`.
     pub fn check(&self, session: &Cursor<'_>) -> Option<Backoff> {
@@ -120,7 +157,7 @@ impl<T: Transport> TransportProvider for T {
     }
 
     fn binding_schema(&self) -> Schema {
-        Schema::of::<T::Binding>()
+        Schema::of::<T::Binding>().and(&Schema::of::<DispatchSection>())
     }
 
     fn check_source(&self, source: &SourceUse<'_>) {
@@ -147,6 +184,10 @@ impl<T: Transport> TransportProvider for T {
         if !section.has("id_header") {
             envelope.id_header = Some("bridge-message-id".to_owned());
         }
+        let dispatch: DispatchSection = section.parse_part()?;
+        envelope.batch = dispatch.batch.map(BatchLimits::from);
+        let order_by = OrderBy::parse(dispatch.order_by.as_deref().unwrap_or("{topic}"));
+        envelope.order_by = accept_template(&section.at("order_by"), order_by);
         let fields = serde_json::to_value(section.parse_part::<T::Binding>()?);
         let fields = section.accept(fields, "")?;
         let target = self.description().target;
@@ -158,6 +199,8 @@ impl<T: Transport> TransportProvider for T {
         self.add_defaults(&mut envelope, route);
         let text = fields.get(target).and_then(Value::as_str);
         let topic = route.topic(&section.at(target), text.unwrap_or_default())?;
+        let has_one_topic = matches!(route.filters, [only] if Topic::parse(only.pattern()).is_ok());
+        envelope.fixed_address = topic.is_fixed() || (has_one_topic && !topic.reads_message());
         // One error is enough for all filters.
         for example in route
             .filters

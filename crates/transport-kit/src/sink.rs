@@ -1,34 +1,32 @@
 //! Makes a [`Sink`] of a [`Sender`].
 
-use std::sync::Arc;
+mod concurrency;
+mod dispatcher;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
-    AdmissionError, Answer, AnswerFuture, BoxFuture, Clock, ConnectionLimits, LinkState, Outage,
-    Outgoing, Permit, QoS, ReconnectOutcome, Sink, Unanswered,
+    AdmissionError, Answer, AnswerFuture, BindingKey, BoxFuture, Clock, ConnectionLimits,
+    LinkState, Outage, Outgoing, Permit, QoS, ReconnectOutcome, Sink, Unanswered,
 };
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
-use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::{Instant, timeout};
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::health::{Health, shorten, without_panic};
+use self::dispatcher::{Dispatcher, OpenBatch};
+use crate::health::{Health, without_panic};
 use crate::{
-    BatchSession, BatchSlot, Batching, LinkFault, ReconnectDelay, Sender, SessionSettings,
-    SessionStats, SessionWriter, Transport,
+    BatchSession, LinkFault, ReconnectDelay, Sender, SessionSettings, SessionStats, SessionWriter,
+    Transport,
 };
 
-/// How many admitted messages may wait for their batch, and the largest number in one batch.
+/// The default number of messages in one batch, and in flight for one binding.
 pub(crate) const WINDOW: u16 = 1_000;
-/// Only a batch of one message has more bytes.
-const BATCH_BYTES: u64 = 512 * 1024;
-/// The largest number of calls at a time with [`Batching::Single`].
-const CALLS: usize = 256;
 /// How long a close waits for answers.
 const CLOSING: Duration = Duration::from_secs(2);
-
-type SendRequest = (Outgoing, oneshot::Sender<Answer>);
 
 /// A transport with its settings, without their types.
 trait DynTransport: std::fmt::Debug + Send + Sync {
@@ -42,6 +40,8 @@ impl<T: Transport> DynTransport for BatchSession<T> {
 }
 
 /// A destination session: it connects, collects messages into batches, and waits after a fault.
+///
+/// It admits each message at once. The `max_in_flight` of the bindings limits how many wait here.
 #[derive(Debug)]
 pub struct BatchSink {
     driver: Arc<SinkDriver>,
@@ -52,12 +52,11 @@ pub struct BatchSink {
 #[derive(Debug)]
 struct SinkDriver {
     session: Box<dyn DynTransport>,
-    batching: Batching,
     permit: Option<Arc<dyn Permit>>,
     health: Health,
-    /// The link, and while it is up the channel for messages. After a fault the channel is new, so
-    /// that no waiting message overtakes an interrupted one.
-    link: watch::Sender<(LinkState, Option<mpsc::Sender<SendRequest>>)>,
+    link: watch::Sender<LinkState>,
+    dispatcher: Mutex<Dispatcher>,
+    admitted: Notify,
     delay: ReconnectDelay,
     closing: CancellationToken,
 }
@@ -75,10 +74,14 @@ impl BatchSink {
                 transport,
                 settings: settings.clone(),
             }),
-            batching: transport.description().batching,
+            dispatcher: Mutex::new(Dispatcher::new(
+                transport.description().batching,
+                settings.answer_timeout / 2,
+            )),
+            admitted: Notify::new(),
             permit,
             health: Health::new(settings, "writer", clock),
-            link: watch::Sender::new((LinkState::Down, None)),
+            link: watch::Sender::new(LinkState::Down),
             delay: ReconnectDelay::default(),
             closing: CancellationToken::new(),
         });
@@ -104,21 +107,22 @@ impl SessionWriter for BatchSink {
 
 impl Sink for BatchSink {
     fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
-        let channel = self.driver.link.borrow().1.clone();
-        Box::pin(async move {
-            let (reply, answer) = oneshot::channel();
-            let channel = channel.ok_or(AdmissionError::LinkDown)?;
-            channel
-                .send((outgoing, reply))
-                .await
-                .map_err(|_| AdmissionError::LinkDown)?;
+        let admitted = self.driver.dispatcher().admit(outgoing, Instant::now());
+        self.driver.admitted.notify_one();
+        let answer = admitted.map(|answer| {
             let interrupted = Answer::Unanswered(Unanswered::Interrupted);
-            Ok(Box::pin(async { answer.await.unwrap_or(interrupted) }) as AnswerFuture)
-        })
+            Box::pin(async { answer.await.map_or(interrupted, |(answer, _fence)| answer) })
+                as AnswerFuture
+        });
+        Box::pin(std::future::ready(answer))
+    }
+
+    fn recall(&self, binding: &BindingKey) {
+        self.driver.dispatcher().recall(binding);
     }
 
     fn link(&self) -> LinkState {
-        self.driver.link.borrow().0
+        *self.driver.link.borrow()
     }
 
     fn outage(&self) -> Option<Outage> {
@@ -132,9 +136,9 @@ impl Sink for BatchSink {
     fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {
         Box::pin(async move {
             let mut link = self.driver.link.subscribe();
-            link.wait_for(|(link, _)| *link != seen)
+            link.wait_for(|link| *link != seen)
                 .await
-                .map_or(LinkState::Down, |now| now.0)
+                .map_or(LinkState::Down, |now| *now)
         })
     }
 
@@ -144,23 +148,28 @@ impl Sink for BatchSink {
             if timeout(CLOSING, self.ended.cancelled()).await.is_err() {
                 self.task.abort();
             }
-            self.driver.link.send_replace((LinkState::Down, None));
+            self.driver.end_link(LinkState::Down);
         })
     }
 }
 
 impl SinkDriver {
+    fn dispatcher(&self) -> MutexGuard<'_, Dispatcher> {
+        let dispatcher = self.dispatcher.lock();
+        dispatcher.unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Connects and sends until the sink is closed.
     async fn run(&self) {
-        let (mut kept, mut batch_bytes) = (None, BATCH_BYTES);
+        let mut kept = None;
         for epoch in 1.. {
             let connected = self.closing.run_until_cancelled(self.connect(kept.take()));
             let next_attempt = match connected.await {
                 None => return,
                 Some(Err(fault)) => self.interrupt(&fault),
                 Some(Ok((sender, token))) => {
-                    let next_attempt = self.serve(&*sender, epoch, token, &mut batch_bytes).await;
-                    kept = Some(sender).filter(|_| self.link.borrow().0 == LinkState::Overloaded);
+                    let next_attempt = self.serve(&*sender, epoch, token).await;
+                    kept = Some(sender).filter(|_| *self.link.borrow() == LinkState::Overloaded);
                     next_attempt
                 }
             };
@@ -205,57 +214,49 @@ impl SinkDriver {
     }
 
     /// Sends batches until a fault or the close. Returns the time of the next attempt.
-    ///
-    /// `batch_bytes` shrinks with each fault and grows again with each answer: a slow line, or a
-    /// server that is almost full, may accept a smaller batch.
-    async fn serve(
-        &self,
-        sender: &dyn Sender,
-        epoch: u64,
-        token: Option<u64>,
-        batch_bytes: &mut u64,
-    ) -> Instant {
-        let (batch_size, most_calls) = match self.batching {
-            Batching::Ordered => (usize::from(WINDOW), 1),
-            Batching::Single => (1, CALLS),
-        };
+    async fn serve(&self, sender: &dyn Sender, epoch: u64, token: Option<u64>) -> Instant {
         let limits = ConnectionLimits {
-            window: WINDOW,
+            window: u16::MAX,
             maximum_packet_size: None,
             maximum_qos: QoS::ExactlyOnce,
             retain_available: false,
         };
-        let (channel, mut requests) = mpsc::channel(WINDOW.into());
-        let mut waiting = Vec::new();
         self.health.connected();
-        self.link.send_replace((
-            LinkState::Up {
-                epoch,
-                after_refusal: false,
-                limits,
-            },
-            Some(channel),
-        ));
+        self.dispatcher().open();
+        self.link.send_replace(LinkState::Up {
+            epoch,
+            after_refusal: false,
+            limits,
+        });
         let (mut calls, mut lost) = (FuturesUnordered::new(), sender.lost());
-        let mut grow_until = Instant::now();
-        // The link always changes before a message is told that it has no answer. Otherwise its
-        // lane would offer it again behind later messages.
         let mut next_attempt = loop {
+            let next = self.dispatcher().next_call(Instant::now());
+            let due = match next {
+                Ok(batch) if token.is_none() || self.token() != token => {
+                    let fault =
+                        LinkFault::unavailable("this replica did not renew its lease in time");
+                    let next_attempt = self.interrupt(&fault);
+                    self.dispatcher().finish(batch, Instant::now());
+                    break next_attempt;
+                }
+                Ok(batch) => {
+                    calls.push(self.send(batch, sender));
+                    continue;
+                }
+                Err(due) => due,
+            };
             tokio::select! {
                 biased;
                 Some((batch, result)) = calls.next() => {
                     if let Err(fault) = result {
-                        *batch_bytes /= 4;
                         let next_attempt = self.interrupt(&fault);
-                        OpenBatch::reply(batch);
+                        let mut dispatcher = self.dispatcher();
+                        dispatcher.reduce(&batch);
+                        dispatcher.finish(batch, Instant::now());
                         break next_attempt;
                     }
-                    // On a narrow line, batches must not grow until they time out again.
-                    if Instant::now() < grow_until {
-                        *batch_bytes = BATCH_BYTES.min(*batch_bytes * 5 / 4 + 1_024);
-                    }
                     self.health.answered();
-                    OpenBatch::reply(batch);
+                    self.dispatcher().finish(batch, Instant::now());
                 }
                 fault = &mut lost => {
                     let next_attempt = self.interrupt(&fault);
@@ -263,24 +264,13 @@ impl SinkDriver {
                     break next_attempt;
                 }
                 () = self.closing.cancelled() => {
-                    self.link.send_replace((LinkState::Down, None));
+                    self.end_link(LinkState::Down);
                     break Instant::now();
                 }
-                () = fill(&mut waiting, &mut requests, batch_size), if calls.len() < most_calls => {
-                    if token.is_none() || self.token() != token {
-                        break self.interrupt(&LinkFault::unavailable("this replica did not renew its lease in time"));
-                    }
-                    grow_until = Instant::now() + self.health.settings.answer_timeout / 2;
-                    calls.push(OpenBatch::take_from(&mut waiting, *batch_bytes).send(sender, &self.closing));
-                }
+                () = self.admitted.notified() => {}
+                () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {}
             }
         };
-        requests.close();
-        while requests.recv_many(&mut waiting, WINDOW.into()).await > 0 {}
-        for (_, reply) in waiting {
-            // The lane may have ended.
-            let _ = reply.send(Answer::Unanswered(Unanswered::NeverSent));
-        }
         // Further faults belong to the same outage, but may ask for a longer pause.
         while let Some((batch, result)) = calls.next().await {
             if let Err(
@@ -292,98 +282,45 @@ impl SinkDriver {
             {
                 next_attempt = next_attempt.max(self.interrupt(&fault));
             }
-            batch.reply();
+            self.dispatcher().finish(batch, Instant::now());
         }
         next_attempt
     }
 
-    /// Changes the link after a fault. Returns the time of the next attempt.
-    fn interrupt(&self, fault: &LinkFault) -> Instant {
-        let delay = self.health.failed(fault);
-        let link = match fault {
-            LinkFault::Unavailable(_) => LinkState::Down,
-            LinkFault::Overloaded { .. } => LinkState::Overloaded,
-        };
-        self.link.send_replace((link, None));
-        Instant::now() + delay
-    }
-}
-
-/// Fills `waiting` up to `size` requests. Waits only while it is empty.
-async fn fill(
-    waiting: &mut Vec<SendRequest>,
-    requests: &mut mpsc::Receiver<SendRequest>,
-    size: usize,
-) {
-    if waiting.is_empty() || !requests.is_empty() {
-        requests.recv_many(waiting, size - waiting.len()).await;
-    }
-}
-
-/// The messages of one call, and where their answers go.
-#[derive(Default)]
-struct OpenBatch {
-    slots: Vec<BatchSlot>,
-    replies: Vec<oneshot::Sender<Answer>>,
-}
-
-impl OpenBatch {
-    /// Takes the first requests, as many as fit.
-    fn take_from(waiting: &mut Vec<SendRequest>, most_bytes: u64) -> Self {
-        let (mut batch, mut bytes) = (Self::default(), 0);
-        let fitting = waiting
-            .iter()
-            .take_while(|(outgoing, _)| {
-                let is_first = bytes == 0;
-                bytes += outgoing.message.size();
-                is_first || bytes <= most_bytes
-            })
-            .count();
-        for (outgoing, reply) in waiting.drain(..fitting) {
-            batch.slots.push(BatchSlot {
-                outgoing,
-                answer: None,
-            });
-            batch.replies.push(reply);
-        }
-        batch
-    }
-
     /// A close ends the call if nobody waits for its answers: a stop has left them in the queue.
     async fn send(
-        mut self,
+        &self,
+        mut batch: OpenBatch,
         sender: &dyn Sender,
-        closing: &CancellationToken,
-    ) -> (Self, Result<(), LinkFault>) {
+    ) -> (OpenBatch, Result<(), LinkFault>) {
         let abandoned = async {
-            closing.cancelled().await;
-            for reply in &mut self.replies {
+            self.closing.cancelled().await;
+            for (_, reply) in &mut batch.replies {
                 reply.closed().await;
             }
         };
         let result = tokio::select! {
             biased;
-            result = without_panic(sender.send(&mut self.slots)) => result,
+            result = without_panic(sender.send(&mut batch.slots)) => result,
             () = abandoned => Ok(()),
         };
-        (self, result)
+        (batch, result)
     }
 
-    fn reply(self) {
-        for (slot, reply) in self.slots.into_iter().zip(self.replies) {
-            let mut answer = slot
-                .answer
-                .unwrap_or(Answer::Unanswered(Unanswered::Interrupted));
-            if let Answer::Refused(_, words)
-            | Answer::Failed {
-                detail: Some(words),
-                ..
-            } = &mut answer
-            {
-                shorten(words);
-            }
-            // The lane may have ended.
-            let _ = reply.send(answer);
-        }
+    /// Changes the link after a fault. Returns the time of the next attempt.
+    fn interrupt(&self, fault: &LinkFault) -> Instant {
+        let delay = self.health.failed(fault);
+        self.end_link(match fault {
+            LinkFault::Unavailable(_) => LinkState::Down,
+            LinkFault::Overloaded { .. } => LinkState::Overloaded,
+        });
+        Instant::now() + delay
+    }
+
+    /// The link always changes before a message is told that it has no answer. Otherwise its lane
+    /// would offer it again behind later messages.
+    fn end_link(&self, link: LinkState) {
+        self.link.send_replace(link);
+        self.dispatcher().close();
     }
 }

@@ -114,30 +114,43 @@ pub struct UrlScheme {
     pub encrypted: bool,
 }
 
-/// How messages are given to [`Sender::send`].
+/// How messages are given to [`Sender::send`]. A call has the messages of only one binding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Batching {
-    /// Many messages in each call, and one call at a time. So the messages keep their order.
+    /// Many messages in each call, and one call at a time. The bindings take turns.
     Ordered,
-    /// One message in each call, and many calls at a time. To keep the order, the default
-    /// `max_in_flight` of a binding is 1.
-    Single,
+    /// Many messages in each call, and several calls at a time. The calls are first polled in their
+    /// order, and a key may be in several of them.
+    Pipelined {
+        /// How many calls a binding may have at a time. [Retries](Outgoing::is_retry) do not count.
+        calls: u16,
+        /// Whether a call has only one [target](Description::target). Then `calls` counts for each
+        /// target, so that one that hangs delays no other.
+        one_address: bool,
+    },
+    /// Many calls at a time, and fewer when the server is overloaded. A key is in only one of them.
+    /// A call has one message, unless the binding has `batch`. Then its messages have the same
+    /// target, the same parameters and the same `headers` of the binding.
+    Parallel,
 }
 
 impl Batching {
-    /// The default `max_in_flight` of a binding.
-    pub const fn default_window(self) -> NonZeroU16 {
-        match self {
-            Self::Ordered => NonZeroU16::MIN.saturating_add(crate::sink::WINDOW - 1),
-            Self::Single => NonZeroU16::MIN,
-        }
+    /// The default `max_in_flight` of a binding without `batch`.
+    pub fn default_window(self) -> NonZeroU16 {
+        let batches = match self {
+            Self::Pipelined { calls, .. } => calls.clamp(1, 4),
+            Self::Ordered | Self::Parallel => 1,
+        };
+        NonZeroU16::MIN.saturating_add(batches * crate::sink::WINDOW - 1)
     }
 }
 
 /// A connection to a destination.
 pub trait Sender: Send + Sync {
     /// Sends the messages in their order, and writes the answer of the destination into each slot.
-    /// A message without an answer is sent again later, and spends no attempt.
+    /// A message without an answer is sent again later, and spends no attempt. After an answer that
+    /// is not [final](Answer::is_final), no later message of the same [key](Outgoing::key) may be
+    /// stored. [`BatchParts`](crate::BatchParts) helps if the server answers a batch as a whole.
     ///
     /// Every wait needs a limit: see [`SessionSettings::with_timeout`].
     fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>>;
@@ -172,7 +185,8 @@ pub trait Receiver: Send {
     fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>>;
 }
 
-/// Why a server cannot be used now. A fault says nothing about a message.
+/// Why a whole server cannot be used now, so that all bindings of the session wait. A fault says
+/// nothing about a message. A fault of one address is an [`Answer`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LinkFault {
     /// The server cannot be reached, or refuses the login. The session connects again later.

@@ -117,7 +117,9 @@ fn answer(reply: &Value) -> Result<Option<Answer>, LinkFault> {
     let words = words(error);
     match error.code() {
         "NOPERM" => Ok(Some(Answer::Refused(Refusal::Forbidden, words))),
-        "WRONGTYPE" | "ERR" => Ok(Some(Answer::Refused(Refusal::Rejected, words))),
+        // Redis takes any fields, so these errors are about the key, and not about the message (I35).
+        "WRONGTYPE" => Ok(Some(Answer::Refused(Refusal::NotFound, words))),
+        "ERR" => Ok(Some(Answer::Unavailable(words))),
         "OOM" | "BUSY" | "MISCONF" | "NOREPLICAS" | "TRYAGAIN" => Err(LinkFault::Overloaded {
             words,
             retry_after: None,

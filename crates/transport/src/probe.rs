@@ -154,6 +154,7 @@ async fn why_not_accepted(writer: &MqttWriter, topic: Topic) -> Option<String> {
             _ => Some("the broker closed the connection because of it".to_owned()),
         },
         Err(AdmissionError::LinkDown) => Some("the connection ended".to_owned()),
+        Err(AdmissionError::KeyBusy) => Some("the session is busy".to_owned()),
         Err(AdmissionError::Refused(reason)) => Some(reason.to_string()),
     }
 }

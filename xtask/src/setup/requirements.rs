@@ -94,6 +94,13 @@ pub(crate) const TESTS: &[Requirement] = &[
         only_for: None,
     },
     Requirement {
+        name: "InfluxDB",
+        why: "a real HTTP server that takes batches",
+        origin: Origin::Apt("influxdb"),
+        is_met: || has("influxd"),
+        only_for: Some("test(influxdb)"),
+    },
+    Requirement {
         name: "Redis",
         why: "Redis Streams (7.0 or newer)",
         origin: Origin::Apt("redis-server"),

@@ -97,7 +97,7 @@ pub(crate) async fn publish(writer: &MqttWriter, message: Message) -> Answer {
             match writer.publish(message.clone().into()).await {
                 Ok(admitted) => return admitted.await,
                 Err(AdmissionError::LinkDown) => up(writer).await,
-                Err(AdmissionError::Refused(why)) => panic!("refused: {why}"),
+                Err(why) => panic!("refused: {why:?}"),
             }
         }
     })

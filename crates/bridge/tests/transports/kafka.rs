@@ -13,7 +13,7 @@ bridge_testkit::transport_conformance!(Tansu, PROGRAM);
 async fn templates_choose_key_and_partition_and_impossible_records_cost_only_themselves() {
     let kafka = Tansu::in_memory().await;
     kafka.create("t", 3).await;
-    let binding = "topic: '{topic}', key: 'of-{topic}', partition: '{header[line]}'";
+    let binding = "topic: '{topic}', key: 'of-{topic}', partition: '{header[line]}', deferred: { window: 1s, retry_interval: 1s }";
     let site = ConformanceSetup::sending(
         PROGRAM,
         &format!("url: 'kafka://{}'", kafka.address()),

@@ -10,6 +10,7 @@
 #[cfg(feature = "kafka")]
 mod configuration;
 mod http;
+mod http_load;
 #[cfg(feature = "kafka")]
 mod kafka;
 mod progress;

@@ -106,7 +106,7 @@ async fn i19_an_http_server_that_goes_on_just_after_the_timeout_spends_no_attemp
 }
 
 #[tokio::test]
-async fn i19_an_http_server_that_only_sends_102_spends_an_attempt_at_the_second_timeout() {
+async fn i19_an_http_server_that_only_sends_102_costs_the_message_after_its_window() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let server = tokio::spawn(async move {
@@ -132,7 +132,11 @@ async fn i19_an_http_server_that_only_sends_102_spends_an_attempt_at_the_second_
             }
         }
     });
-    let site = sending(&url, "path: t").await;
+    let site = sending(
+        &url,
+        "path: t, deferred: { window: 1s, retry_interval: 1s }",
+    )
+    .await;
     site.publish([RawPublish::new("t", "1")]).await;
     site.until(|ledger| ledger.dead_letters == 1).await;
     wait_until("it was sent twice", TIMEOUT, || server.is_finished()).await;

@@ -1,8 +1,9 @@
 //! The settings that a removed binding needs after a restart, to finish with its waiting messages.
 
 use std::num::{NonZeroU8, NonZeroU16, NonZeroU32};
+use std::time::Duration;
 
-use bridge_core::{BindingKey, Envelope, Name, QoS, Template};
+use bridge_core::{BatchLimits, BindingKey, Envelope, Name, OrderBy, QoS, Template};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::{
@@ -30,6 +31,11 @@ pub(crate) struct RemovalSettings {
     catch_up: CatchUp,
     max_hops: Option<NonZeroU8>,
     id_header: Option<String>,
+    /// The fields of [`BatchLimits`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    batch: Option<(u16, u64, Duration)>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    fixed_address: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +43,8 @@ struct Templates {
     topic: String,
     headers: Vec<(String, String)>,
     parameters: Vec<(String, String)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    order_by: Option<String>,
 }
 
 /// Settings that another version has written in an unknown form must not make the whole record invalid.
@@ -63,6 +71,9 @@ impl RemovalSettings {
             id_header,
             headers,
             parameters,
+            order_by,
+            batch,
+            fixed_address,
         } = &spec.envelope;
         let texts = |templates: &[(String, Template)]| {
             let text = |(name, value): &(String, Template)| (name.clone(), value.to_string());
@@ -81,6 +92,7 @@ impl RemovalSettings {
                 topic: spec.topic.to_string(),
                 headers: texts(headers),
                 parameters: texts(parameters),
+                order_by: order_by.as_ref().map(OrderBy::to_string),
             }),
             qos: spec.qos.map(|qos| qos as u8),
             retain: spec.retain,
@@ -93,6 +105,8 @@ impl RemovalSettings {
             catch_up: spec.catch_up,
             max_hops: spec.max_hops,
             id_header: id_header.clone(),
+            batch: batch.map(|it| (it.max_messages, it.max_bytes, it.linger)),
+            fixed_address: *fixed_address,
         }
     }
 
@@ -108,6 +122,11 @@ impl RemovalSettings {
                 |(name, text): &(String, String)| Some((name.clone(), Template::parse(text).ok()?));
             texts.iter().map(parse).collect()
         };
+        let order_by = self
+            .templates
+            .as_ref()
+            .and_then(|it| it.order_by.as_deref());
+        let order_by = order_by.map(OrderBy::parse).transpose().ok()?;
         Some(BindingSpec {
             name: key.binding.clone(),
             sink,
@@ -127,6 +146,15 @@ impl RemovalSettings {
                 id_header: self.id_header.clone(),
                 headers: parsed(headers)?,
                 parameters: parsed(parameters)?,
+                order_by,
+                batch: self
+                    .batch
+                    .map(|(max_messages, max_bytes, linger)| BatchLimits {
+                        max_messages,
+                        max_bytes,
+                        linger,
+                    }),
+                fixed_address: self.fixed_address,
             },
             response_topics: [].into(),
         })

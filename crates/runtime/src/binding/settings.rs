@@ -54,7 +54,8 @@ impl RunningBinding {
         let same = outlets.next.is_none()
             && Arc::ptr_eq(&now.sink, &sink_handle.sink)
             && lane.config().key == config.key
-            && lane.config().spec.topic == config.spec.topic;
+            && lane.config().spec.topic == config.spec.topic
+            && lane.config().spec.envelope.order_by == config.spec.envelope.order_by;
         *self.key.write().unwrap_or_else(PoisonError::into_inner) = config.key.clone();
         let was_removed = lane.lifecycle().mark_configured();
         if same && !was_removed {

@@ -14,7 +14,7 @@ use super::list::RECENT;
 use super::symptom::{BINDINGS, Symptom};
 use super::trend::BindingTrend;
 use crate::ages::ClockReading;
-use crate::lane::LaneStatus;
+use crate::lane::{FaultKind, LaneStatus};
 use crate::{BindingSpec, OnDeadLettersFull, OnFull, RouteSpec, covered_outage};
 
 /// Something that has waited this long is stuck. The conditions are checked once a second, so this
@@ -193,6 +193,24 @@ impl BindingFacts<'_> {
             let summary = format!("the messages of {BINDINGS} wait behind those of {other}");
             let cause = "that binding has older messages with the same topics, from before a change of the configuration";
             return Some(Symptom::new(Type::QueueBlocked, summary).because(cause));
+        }
+        if let Some(hold) = lane.hold.as_ref().filter(|_| link.is_up()) {
+            let symptom = if hold.kind == FaultKind::Overload {
+                about(Type::DestinationOverloaded, "is overloaded")
+            } else {
+                about(
+                    Type::DestinationRefusing,
+                    &format!("refuses all messages of {BINDINGS}"),
+                )
+            };
+            let refusals = &hold.refusals;
+            return Some(Symptom {
+                next_attempt: Some(refusals.next_attempt).filter(|at| *at >= self.now.wall),
+                ..symptom
+                    .because(refusals)
+                    .since(refusals.since)
+                    .critical_if(is_stuck)
+            });
         }
         if let Some(cause) = lane.lacks_memory
             && is_stuck

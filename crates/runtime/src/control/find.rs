@@ -504,7 +504,7 @@ impl ControlShared {
             return Ok(None);
         }
         let (id, ahead) = (reached.id.clone(), Some(reached.before()));
-        let place = self.location_of(stored_entry, id, sent_to.as_ref(), ahead, obstacle.cloned());
+        let place = self.location_of(stored_entry, id, ahead, obstacle.cloned());
         Ok(Some(self.found(key, &stored, sent_to, place)))
     }
 
@@ -513,18 +513,18 @@ impl ControlShared {
         &self,
         stored_entry: StoredEntry,
         entry: EntryId,
-        sent_to: Option<&Topic>,
         ahead: Option<u64>,
         obstacle: Option<Arc<Condition>>,
     ) -> MessageLocation {
+        let message = stored_entry.message.as_ref().ok();
         match (stored_entry.deferred, stored_entry.dead_letter) {
             (_, Some(info)) => MessageLocation::DeadLetter { id: entry, info },
             (Some(info), None) => {
                 let topology = self.topology.current();
                 let served = topology.sending(&entry.binding);
                 let window = served.map(|binding| binding.config().spec.deferral.window);
-                let next_try = served.zip(sent_to);
-                let next_try = next_try.and_then(|(binding, topic)| binding.lane().next_try(topic));
+                let next_try = served.zip(message);
+                let next_try = next_try.and_then(|(binding, it)| binding.lane().next_try(it));
                 let is_stopped = obstacle
                     .as_ref()
                     .is_some_and(|one| one.severity != Severity::Info);
@@ -545,8 +545,8 @@ impl ControlShared {
                 MessageLocation::Queued {
                     in_flight: lane.is_some_and(|lane| lane.is_in_flight(stored_entry.seq)),
                     joins: lane
-                        .zip(sent_to)
-                        .is_some_and(|(lane, topic)| lane.next_try(topic).is_some()),
+                        .zip(message)
+                        .is_some_and(|(lane, message)| lane.next_try(message).is_some()),
                     entry,
                     ahead,
                     obstacle,

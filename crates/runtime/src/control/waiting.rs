@@ -157,7 +157,7 @@ impl ControlShared {
     fn located(&self, id: &EntryId, entry: StoredEntry, stored: &StoredMessage) -> FoundMessage {
         let sent_to = self.sent_to(&id.binding, stored);
         let obstacle = self.obstacles().remove(&id.binding);
-        let place = self.location_of(entry, id.clone(), sent_to.as_ref(), None, obstacle);
+        let place = self.location_of(entry, id.clone(), None, obstacle);
         self.found(&id.binding, stored, sent_to, place)
     }
 

@@ -42,8 +42,24 @@ impl LaneConfig {
         crate::mapping::topic(message, &self.key.route, &self.spec)
     }
 
-    /// The key of a message: its topic at the destination, or else its own.
+    /// Whether the destination keeps only the order of each key, and not that of all messages.
+    pub(super) const fn orders_by_key(&self) -> bool {
+        self.spec.envelope.order_by.is_some()
+    }
+
+    /// The result of `order_by`, if the binding has it.
+    pub(super) fn order_key(&self, message: &StoredMessage) -> Option<Topic> {
+        crate::mapping::order_key(message, &self.key.route, &self.spec)
+    }
+
+    /// The key of a message: see [`LaneEntry::key`](super::entry::LaneEntry::key).
     pub(super) fn key_of(&self, message: &StoredMessage) -> Topic {
+        self.order_key(message)
+            .unwrap_or_else(|| self.sent_to(message))
+    }
+
+    /// The topic of a message at the destination, or else its own.
+    fn sent_to(&self, message: &StoredMessage) -> Topic {
         self.destination_topic(message)
             .unwrap_or_else(|| message.message.topic.clone())
     }
@@ -95,7 +111,7 @@ impl LaneConfig {
             at,
             stored: stored.clone(),
             binding: self.key.clone(),
-            sent_to: self.key_of(stored),
+            sent_to: self.sent_to(stored),
             size: stored.message.payload.len() as u64,
             took,
             queued,
@@ -118,7 +134,7 @@ impl LaneConfig {
                 binding: Some(self.key.clone()),
                 session: stored.session.clone(),
                 topic: stored.message.topic.clone(),
-                sent_to: Some(sent_to.unwrap_or_else(|| self.key_of(stored))),
+                sent_to: Some(sent_to.unwrap_or_else(|| self.sent_to(stored))),
             };
             TrailRecord {
                 id: stored.id,

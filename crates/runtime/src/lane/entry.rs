@@ -1,5 +1,6 @@
 //! One message at a binding. Its durability and its delivery are independent of each other.
 
+use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -60,6 +61,10 @@ pub(super) struct Offer {
     pub(super) kind: OfferKind,
     /// The [round](super::window::SendWindow::round) of the window.
     pub(super) round: u32,
+    /// The [faults](super::breaker::CircuitBreaker::faults) of the binding so far.
+    pub(super) faults: u32,
+    /// Whether the destination has accepted another message since the latest failure of this one.
+    pub(super) others_accepted: bool,
     /// Whether it is the only message of its session in flight.
     pub(super) alone: bool,
     /// Whether its key has waited in the scheduler.
@@ -81,6 +86,8 @@ pub(super) enum OfferKind {
     Probe,
     /// Whether the broker accepts a smaller message than the suspect before it. It is sent alone.
     SizeProbe,
+    /// Whether the destination accepts the message behind those of its key that always fail.
+    Bypass,
 }
 
 /// Where a message comes from.
@@ -110,6 +117,12 @@ pub(super) struct RetainState {
 pub(super) struct FailedAttempts {
     pub(super) count: u32,
     pub(super) first: Timestamp,
+    /// The failures that count, because the destination has accepted other messages meanwhile.
+    pub(super) spent: u32,
+    /// The failures since the last one of these.
+    pub(super) unproven: u32,
+    /// The number of the latest failure among the faults of the binding.
+    pub(super) latest: NonZeroU32,
 }
 
 /// A message that the lane has in memory.
@@ -118,6 +131,8 @@ pub(super) struct LaneEntry {
     pub(super) message: Arc<StoredMessage>,
     /// The topic at the destination; `None` if the template gives no valid topic.
     pub(super) topic: Option<Topic>,
+    /// The result of `order_by`, if the binding has it.
+    pub(super) order_key: Option<Topic>,
     pub(super) storage: StorageState,
     pub(super) delivery: DeliveryState,
     pub(super) origin: EntryOrigin,
@@ -141,6 +156,31 @@ impl OfferKind {
     }
 }
 
+// === impl FailedAttempts ===
+
+impl FailedAttempts {
+    pub(super) const fn new(count: u32, first: Timestamp) -> Self {
+        Self {
+            count,
+            first,
+            spent: 0,
+            unproven: 0,
+            latest: NonZeroU32::MAX,
+        }
+    }
+
+    /// Adds a failure. If other messages were accepted since the one before, both count (I35).
+    pub(super) fn add(&mut self, number: NonZeroU32, others_accepted: bool) {
+        (self.count, self.latest) = (self.count.saturating_add(1), number);
+        if others_accepted {
+            self.spent = self.spent.saturating_add(1 + self.unproven.min(1));
+            self.unproven = 0;
+        } else {
+            self.unproven = self.unproven.saturating_add(1);
+        }
+    }
+}
+
 // === impl LaneEntry ===
 
 impl LaneEntry {
@@ -154,6 +194,7 @@ impl LaneEntry {
         Self {
             message,
             topic,
+            order_key: None,
             storage,
             delivery: DeliveryState::Waiting,
             origin: EntryOrigin::Queue,
@@ -166,9 +207,11 @@ impl LaneEntry {
         }
     }
 
-    /// Messages with the same key keep their order (I08).
+    /// Messages with the same key keep their order (I08). The key is the result of `order_by`, or
+    /// else the topic at the destination.
     pub(super) fn key(&self) -> &Topic {
-        self.topic.as_ref().unwrap_or(&self.message.message.topic)
+        let key = self.order_key.as_ref().or(self.topic.as_ref());
+        key.unwrap_or(&self.message.message.topic)
     }
 
     pub(super) const fn position(&self) -> SendOrder {

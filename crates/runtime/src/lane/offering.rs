@@ -5,7 +5,9 @@
 
 use std::time::Duration;
 
-use bridge_core::{DeliveryPath, LinkState, Message, Outgoing, QoS, StoredMessage, Topic};
+use bridge_core::{
+    DeliveryPath, Dispatch, LinkState, Message, Outgoing, QoS, StoredMessage, Topic,
+};
 use bridge_trail::DropPolicy;
 
 use super::entries::{EntryGroup, EntryHandle};
@@ -71,6 +73,11 @@ impl Lane {
         if !self.may_offer() {
             return None;
         }
+        if self.breaker.prefers_queue(self.now())
+            && let Some(next) = self.next_in_order()
+        {
+            return Some(Candidate::InOrder(next));
+        }
         if let Some(next) = self.next_parked() {
             match self.parked_message(next.position) {
                 Some(message)
@@ -83,9 +90,8 @@ impl Lane {
                 _ => {}
             }
         }
-        let next = self
-            .next_in_order()
-            .filter(|_| !self.entries.has(EntryGroup::Retrying));
+        let waits = self.entries.has(EntryGroup::Retrying) && !self.config.orders_by_key();
+        let next = self.next_in_order().filter(|_| !waits);
         next.map(Candidate::InOrder)
     }
 
@@ -142,6 +148,18 @@ impl Lane {
             && next.is_none_or(|(_, entry)| self.sends_at_stop(&entry.message))
     }
 
+    /// Whether the sink has to give back the messages that it has not sent yet.
+    pub(crate) fn take_recall(&mut self) -> bool {
+        let is_held = self.breaker.take_recall();
+        let oldest = self.entries.first(EntryGroup::InFlight);
+        oldest.is_some_and(|(_, entry)| {
+            is_held
+                || self.lifecycle.paused().is_some()
+                || self.lifecycle.is_restarting()
+                || (self.lifecycle.is_stopping() && !self.sends_at_stop(&entry.message))
+        })
+    }
+
     fn is_in_grace(&self) -> bool {
         self.config.mode == DeliveryMode::StoreAndForward
             && !self.lifecycle.is_retired()
@@ -155,7 +173,8 @@ impl Lane {
         }
         let is_due = |next: &Scheduled| next.at <= self.now();
         let safe = self.scheduler.first(KeyClass::Safe).filter(is_due);
-        safe.or_else(|| self.probes().find(is_due))
+        let next = self.next_bypass().or(safe);
+        next.or_else(|| self.probes().find(is_due))
     }
 
     /// The next probe of each class, with the time from which it is allowed.
@@ -297,9 +316,10 @@ impl Lane {
         let Some(entry) = self.entries.get(handle) else {
             return true;
         };
-        let (key, live) = (&message.topic, entry.seq().is_none());
+        let (key, live) = (&entry.key().clone(), entry.seq().is_none());
         let gate = self.scheduler.gate(key);
-        let is_behind_others = scheduled.is_none() && self.scheduler.holds(key, live);
+        let passes_deferred = live && !self.config.orders_by_key();
+        let is_behind_others = scheduled.is_none() && self.scheduler.holds(key, passes_deferred);
         // A live message that passes deferred ones must not change their gate.
         let may_probe = scheduled.map_or(gate.is_none(), |next| !next.kind.is_probe());
         match (self.scheduler.refusal(key), gate) {
@@ -365,11 +385,17 @@ impl Lane {
             false
         } else {
             self.scheduler.park(key, entry.position(), entry.size());
-            !entry.is_evictable()
-                || is_below(
-                    self.entries.quantity(EntryGroup::Parked),
-                    self.page(PARKED_PAGE),
-                )
+            let parked = self.entries.quantity(EntryGroup::Parked);
+            let has_room = is_below(parked, self.page(PARKED_PAGE));
+            match entry.seq().zip(entry.failures) {
+                Some((seq, failures))
+                    if !(has_room || entry.retain.offered || self.breaker.bypasses(handle)) =>
+                {
+                    self.scheduler.keep_failures(seq, failures);
+                    false
+                }
+                _ => has_room || !entry.is_evictable(),
+            }
         };
         if stays {
             self.entries.set_delivery(handle, DeliveryState::Parked);
@@ -425,13 +451,35 @@ impl Lane {
                 &mut message.properties.user_properties,
             );
         }
+        let kind = scheduled
+            .as_ref()
+            .map_or(OfferKind::Pipelined, |next| next.kind);
+        outgoing.dispatch = entry.order_key.clone().map(|key| {
+            let (envelope, sent) = (
+                &self.config.spec.envelope,
+                &message.properties.user_properties,
+            );
+            let headers = envelope.headers.iter().filter(|_| envelope.batch.is_some());
+            let value = |(name, _): &(String, _)| sent.get(name).unwrap_or_default().to_owned();
+            Dispatch {
+                binding: self.config.key.clone(),
+                key,
+                batch: envelope.batch,
+                headers: headers.map(value).collect(),
+                is_retry: kind != OfferKind::Pipelined,
+            }
+        });
         let offer = Offer {
             at: now,
             path: entry
                 .seq()
                 .map_or(DeliveryPath::Live, |_| DeliveryPath::Replay),
             was_parked: scheduled.is_some(),
-            kind: scheduled.map_or(OfferKind::Pipelined, |next| next.kind),
+            kind,
+            faults: self.breaker.faults(),
+            others_accepted: entry
+                .failures
+                .is_some_and(|it| self.breaker.has_accepted_after(it.latest)),
             round: self.window.round(),
             alone,
             exactly_once: message.qos == QoS::ExactlyOnce,
@@ -447,6 +495,12 @@ impl Lane {
             self.release_key(handle);
         }
         self.window.offered(now);
+        if let Some(at) = self
+            .breaker
+            .offered(&offer, |n| self.config.overload_delay(n))
+        {
+            self.window.pause(at);
+        }
         self.link.offered();
         self.effects.push_back(LaneEffect::Offer(handle, outgoing));
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_core::{
     DeadLetterInfo, DeferInfo, MessageId, Quantity, Reason, Seq, StoreUsage, StoredMessage,
-    Timestamp, Topic,
+    Timestamp,
 };
 
 use super::entries::{EntryGroup, EntryHandle};
@@ -98,10 +98,10 @@ impl Lane {
         self.entries.find(EntryGroup::InFlight, position).is_some()
     }
 
-    /// When the first deferred message of `topic` is retried. `topic` is the topic at the
-    /// destination.
-    pub(crate) fn next_try(&self, topic: &Topic) -> Option<Timestamp> {
-        let left = self.scheduler.next_retry(topic)?.saturating_sub(self.now());
+    /// When the first deferred message with the key of `message` is retried.
+    pub(crate) fn next_try(&self, message: &StoredMessage) -> Option<Timestamp> {
+        let key = self.config.key_of(message);
+        let left = self.scheduler.next_retry(&key)?.saturating_sub(self.now());
         Some(self.time.now().wall.after(left))
     }
 
@@ -152,8 +152,10 @@ impl Lane {
             if let Some(info) = deferred.filter(|_| entry.origin != EntryOrigin::Deferred) {
                 // The deferred messages of an earlier run have not been read yet.
                 let (count, first) = (info.attempts, info.first_refusal);
-                (entry.origin, entry.failures) =
-                    (EntryOrigin::Deferred, Some(FailedAttempts { count, first }));
+                (entry.origin, entry.failures) = (
+                    EntryOrigin::Deferred,
+                    Some(FailedAttempts::new(count, first)),
+                );
             }
             self.entries.insert(entry)
         });

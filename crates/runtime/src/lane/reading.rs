@@ -213,6 +213,7 @@ impl Lane {
     ) -> LaneEntry {
         let mut entry = self.stored_entry(seq, message);
         entry.delivery = DeliveryState::Parked;
+        entry.failures = self.scheduler.failures(seq);
         if let Some(deferral) = self.deferrals.get(key, seq) {
             (entry.origin, entry.failures) = (EntryOrigin::Deferred, deferral.failures);
         }

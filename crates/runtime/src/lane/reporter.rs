@@ -15,6 +15,9 @@ use crate::refusal_log::RefusalLog;
 use crate::refusals::Refusals;
 use crate::tap::TapEventKind;
 
+/// A fault of an address is logged again only after this time without one.
+const UNAVAILABLE_CALM: Duration = Duration::from_secs(120);
+
 /// What a binding currently does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LanePhase {
@@ -94,6 +97,8 @@ pub(super) struct Reporter {
     activity: LaneActivity,
     /// Set while the dead letters are full: how many of the waiting ones were counted.
     overflow: Option<u64>,
+    /// The latest fault of an address, with the monotonic time.
+    unavailable: Option<(Reason, Duration)>,
 }
 
 /// Logs a warning about a message, once for each topic and reason (I26).
@@ -123,6 +128,7 @@ impl Reporter {
             has_waited: true,
             activity: LaneActivity::default(),
             overflow: None,
+            unavailable: None,
         }
     }
 
@@ -240,7 +246,7 @@ impl Reporter {
             event = "attempt_failed",
             reason_string = detail,
             max_attempts = self.config.spec.max_attempts,
-            "the destination has failed on a message; retrying, and later messages wait"
+            "the destination has failed on a message; retrying, and later messages of its key wait"
         );
     }
 
@@ -253,6 +259,30 @@ impl Reporter {
             event = "refused_for_now",
             "the broker refuses a message for now; retrying"
         );
+    }
+
+    /// The destination does not take a message for now, which is not the fault of the message.
+    pub(super) fn address_unavailable(
+        &mut self,
+        entry: &LaneEntry,
+        reason: Reason,
+        words: Option<&str>,
+        time: &AgeTracker,
+    ) {
+        // Such a fault often affects all topics, so it is logged for the binding.
+        let now = time.now().monotonic;
+        let before = self.unavailable.replace((reason, now));
+        if before.is_none_or(|(known, at)| known != reason || now >= at + UNAVAILABLE_CALM) {
+            warn!(
+                event = "address_unavailable",
+                binding = %self.config.key,
+                topic = %entry.message.message.topic,
+                %reason,
+                reason_string = words,
+                "the destination does not take messages of this binding for now; they wait, and \
+                 spend no attempt"
+            );
+        }
     }
 
     /// A message was refused, and is about to be deferred.
@@ -362,7 +392,7 @@ impl Reporter {
         self.show(entry, TapEventKind::Ended(end.0), time);
         let (took, _) = durations(entry, time);
         self.config
-            .record(&entry.message, Some(entry.key().clone()), end, took);
+            .record(&entry.message, entry.topic.clone(), end, took);
     }
 
     fn show(&self, entry: &LaneEntry, event: TapEventKind, time: &AgeTracker) {

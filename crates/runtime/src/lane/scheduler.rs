@@ -10,7 +10,7 @@ use std::time::Duration;
 use bridge_core::{Reason, Seq, Topic};
 
 use super::entries::EntryHandle;
-use super::entry::{OfferKind, SendOrder};
+use super::entry::{FailedAttempts, OfferKind, SendOrder};
 use crate::poison::PoisonEvidence;
 
 /// The memory for a parked message of the queue.
@@ -77,6 +77,8 @@ pub(super) struct Scheduler {
     ranks: BTreeMap<KeyClass, BTreeSet<(Rank, Topic)>>,
     /// The parked messages that are not deferred.
     queued: BTreeMap<SendOrder, Topic>,
+    /// The failures of those among them whose entries are not in memory.
+    failures: BTreeMap<Seq, FailedAttempts>,
     /// The class of the latest probe. The classes take turns, so that none of them starves.
     last_probe: Option<KeyClass>,
     next_closing_retry: Duration,
@@ -142,7 +144,7 @@ impl Scheduler {
 
     /// The memory for these messages in bytes.
     pub(super) fn parked_memory(&self) -> u64 {
-        self.queued.len() as u64 * PARKED_BYTES
+        (self.queued.len() + self.failures.len()) as u64 * PARKED_BYTES
     }
 
     /// The memory for the keys and these messages in bytes.
@@ -197,6 +199,22 @@ impl Scheduler {
         let queue = self.keys.get(key).filter(|queue| queue.refusal.is_none())?;
         let smaller = queue.queued.iter().find(|(_, parked)| parked.size < size);
         smaller.map(|(position, _)| *position)
+    }
+
+    /// The message of a key behind the one at `position`, unless the key is deferred.
+    pub(super) fn next_after(&self, key: &Topic, position: SendOrder) -> Option<SendOrder> {
+        let queue = self.keys.get(key).filter(|queue| queue.refusal.is_none())?;
+        let mut later = queue.queued.range(position..).map(|(later, _)| *later);
+        later.find(|later| *later != position)
+    }
+
+    pub(super) fn failures(&self, seq: Seq) -> Option<FailedAttempts> {
+        self.failures.get(&seq).copied()
+    }
+
+    /// How many messages have their failures here.
+    pub(super) fn failed(&self) -> usize {
+        self.failures.len()
     }
 
     /// The next message of a class. It may not be due yet.
@@ -254,6 +272,11 @@ impl Scheduler {
         });
     }
 
+    /// Keeps the failures of a parked message whose entry leaves the memory.
+    pub(super) fn keep_failures(&mut self, seq: Seq, failures: FailedAttempts) {
+        self.failures.insert(seq, failures);
+    }
+
     /// A parked message was stored, and so has a new position.
     pub(super) fn moved(&mut self, key: &Topic, from: SendOrder, to: SendOrder) {
         self.queued.remove(&from);
@@ -274,6 +297,7 @@ impl Scheduler {
         saved: bool,
     ) -> bool {
         self.queued.remove(&SendOrder::Stored(seq));
+        self.failures.remove(&seq);
         self.update(key, |queue| {
             let closes = false;
             queue.refusal.get_or_insert(KeyRefusal { reason, closes });
@@ -287,6 +311,9 @@ impl Scheduler {
     /// [overtaken](Self::overtake).
     pub(super) fn remove(&mut self, key: &Topic, position: SendOrder) -> bool {
         self.queued.remove(&position);
+        if let SendOrder::Stored(seq) = position {
+            self.failures.remove(&seq);
+        }
         self.update(key, |queue| {
             if let SendOrder::Stored(seq) = position {
                 queue.deferred.remove(&seq);
@@ -345,11 +372,13 @@ impl Scheduler {
     }
 
     /// The destination refuses a key for now. `delay` gives the back-off for a number of refusals
-    /// in a row. Returns the time of the retry.
+    /// in a row. `in_bursts` is for a sink that may send a message although the one before it is
+    /// refused. Returns the time of the retry.
     pub(super) fn back_off(
         &mut self,
         key: &Topic,
         now: Duration,
+        in_bursts: bool,
         delay: impl Fn(u32) -> Duration,
     ) -> Duration {
         self.update(key, |queue| match queue.gate {
@@ -357,7 +386,7 @@ impl Scheduler {
             KeyGate::Until(at) if at > now => at,
             _ => {
                 queue.retries = queue.retries.saturating_add(1);
-                queue.burst = Some(KeyBurst { length: 1, sent: 0 });
+                queue.burst = in_bursts.then_some(KeyBurst { length: 1, sent: 0 });
                 let at = now + delay(queue.retries);
                 queue.gate = KeyGate::Until(at);
                 at

@@ -8,7 +8,7 @@ use bridge_core::{LinkState, StoreError, StoreUsage, Timestamp};
 use super::entries::EntryGroup;
 use super::entry::{DeliveryState, EntryOrigin, LaneEntry};
 use super::reporter::LaneActivity;
-use super::{Lane, LanePhase, UsageFn};
+use super::{BindingHold, FaultKind, Lane, LanePhase, UsageFn};
 use crate::DeliveryMode;
 use crate::refusals::Refusals;
 
@@ -27,6 +27,8 @@ pub(crate) struct LaneStatus {
     pub(crate) head_failed: bool,
     /// The refusals, if the first message was refused.
     pub(crate) held: Option<Arc<Refusals>>,
+    /// Set while the destination takes none of the messages, although it is connected (I35).
+    pub(crate) hold: Option<BindingHold>,
     /// Messages of the binding that have not settled, and messages of the queue that are being
     /// sent.
     pub(crate) open: u64,
@@ -73,6 +75,14 @@ impl Lane {
             _ if self.lifecycle.paused().is_some() => LanePhase::Paused,
             LinkState::Overloaded => LanePhase::Overloaded,
             LinkState::Down => LanePhase::LinkDown,
+            LinkState::Up { .. }
+                if self
+                    .hold()
+                    .is_some_and(|hold| hold.kind == FaultKind::Overload) =>
+            {
+                return LanePhase::Overloaded;
+            }
+            LinkState::Up { .. } if self.hold().is_some() => return LanePhase::Blocked,
             LinkState::Up { .. } if self.head.is_blocked(self.now()) => LanePhase::Blocked,
             LinkState::Up { .. } => {
                 let replays = self.config.mode == DeliveryMode::Outbox
@@ -134,12 +144,13 @@ impl Lane {
             phase: self.phase(),
             head_failed: self.head.has_failed() || !self.link.get().is_up(),
             held: self.head.held().cloned(),
+            hold: self.hold().cloned(),
             open: count(|entry| entry.seq().is_none() || !entry.is_unsent())
                 + self.deferrals.pending(),
             held_dead_letters: held_dead_letters.clone().count() as u64,
             held_dead_letters_since: held_dead_letters.min(),
             counted: count(|entry| entry.failures.is_some() && entry.deferred_seq().is_none())
-                + self.deferrals.failed() as u64,
+                + (self.deferrals.failed() + self.scheduler.failed()) as u64,
             paused: self.lifecycle.paused(),
             activity: self.reporter.activity().clone(),
             has_waiting: self.has_queue() || entries.clone().any(waits),
@@ -167,6 +178,21 @@ impl Lane {
                          they are sent before the queue";
             self.prefetcher.excess().map(|_| cause)
         }
+    }
+
+    /// A single fault is no hold: the retry, or the next message, is usually accepted.
+    fn hold(&self) -> Option<&BindingHold> {
+        let waits = self.scheduler.has_parked() || self.entries.has(EntryGroup::InFlight);
+        self.breaker.hold().filter(|hold| {
+            let lasts = self.time.now().wall.since(hold.refusals.since) >= SLOW_AFTER;
+            let is_repeated = lasts && hold.refusals.times > 1;
+            waits
+                && match hold.kind {
+                    FaultKind::Overload => true,
+                    FaultKind::Address => is_repeated,
+                    FaultKind::Failure => is_repeated && !self.breaker.has_one_failing_key(),
+                }
+        })
     }
 
     /// A failure does not matter any more if no request has followed it, for example because the

@@ -343,16 +343,15 @@ fn i09_stored_messages_become_dead_letters_beyond_the_disk_budget_but_later_ones
 
 #[test]
 fn every_state_answers_every_event() {
-    const NO_VERDICT: [&str; 5] = [
+    const NO_VERDICT: [&str; 4] = [
         "refused for now",
-        "failed",
         "never sent",
         "maybe sent",
         "not admitted",
     ];
     const REFUSED: [&str; 2] = ["refused for good", "refused by policy"];
     // An event that is not listed for a state does not change it.
-    let changes: [(&str, &[&str], &str); 25] = [
+    let changes: [(&str, &[&str], &str); 29] = [
         ("memory, waiting", &[], ""),
         ("memory, live", &["accepted"], "gone"),
         ("memory, live", &REFUSED, "memory, given up"),
@@ -382,6 +381,10 @@ fn every_state_answers_every_event() {
         ("stored, replayed", &NO_VERDICT, "stored, waiting"),
         ("stored, given up", &["stored"], "gone"),
         ("deferred", &[], ""),
+        ("memory, live", &["failed"], "memory, parked"),
+        ("writing, live", &["failed"], "writing, parked"),
+        ("stored, live", &["failed"], "stored, parked"),
+        ("stored, replayed", &["failed"], "stored, parked"),
     ];
     for (state, ..) in changes {
         for event in EVENTS {

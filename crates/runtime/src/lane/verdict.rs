@@ -1,19 +1,18 @@
-//! Processes the answers of the destination. Only this file counts attempts and gives messages up
-//! (I19).
+//! Processes the answers of the destination. Only this file and [`faults`](super::faults) count
+//! attempts and give messages up (I19).
 
 use std::time::Duration;
 
 use bridge_core::{
-    AckPacket, AdmissionError, Answer, DeadLetterInfo, DeferInfo, Disposition, Reason, Topic,
-    Unanswered, Verdict,
+    AckPacket, AdmissionError, Answer, DeadLetterInfo, DeferInfo, Disposition, Reason, Refusal,
+    Topic, Unanswered, Verdict,
 };
 use bridge_trail::{DropPolicy, MessageOutcome};
 
 use super::deferrals::{Deferral, DeferralChange};
 use super::entries::{EntryGroup, EntryHandle};
 use super::entry::{
-    DeliveryState, EntryOrigin, FailedAttempts, LaneEntry, Offer, OfferKind, SendOrder,
-    StorageState,
+    DeliveryState, EntryOrigin, LaneEntry, Offer, OfferKind, SendOrder, StorageState,
 };
 use super::prefetcher::DeferredExcess;
 use super::scheduler::{KeyGate, KeyRefusal};
@@ -26,10 +25,10 @@ use crate::poison::{PoisonCause, PoisonEvidence, Strike, StrikeKind};
 const MAX_HEAD_OF_LINE_WAIT: Duration = Duration::from_secs(3);
 
 /// An offer that has ended.
-struct Attempt {
-    handle: EntryHandle,
-    key: Topic,
-    offer: Offer,
+pub(super) struct Attempt {
+    pub(super) handle: EntryHandle,
+    pub(super) key: Topic,
+    pub(super) offer: Offer,
 }
 
 impl Lane {
@@ -61,6 +60,15 @@ impl Lane {
                     reason_string,
                 );
             }
+            Ok(Answer::Refused(refusal @ (Refusal::Forbidden | Refusal::NotFound), words)) => {
+                self.address_refused(&attempt, Reason::Refused(refusal), words);
+            }
+            Ok(Answer::Unavailable(words)) => self.address_unavailable(&attempt, words),
+            Ok(Answer::Overloaded { words, retry_after }) => {
+                self.overloaded(&attempt, words, retry_after);
+            }
+            Ok(Answer::Unanswered(Unanswered::Recalled)) => self.recalled(handle),
+            Err(AdmissionError::KeyBusy) => self.key_busy(&attempt),
             Ok(Answer::Refused(refusal, reason_string)) => {
                 self.apply_verdict(
                     &attempt,
@@ -68,6 +76,7 @@ impl Lane {
                     Reason::Refused(refusal),
                     Some(reason_string),
                 );
+                self.destination_works();
             }
             Ok(Answer::Failed { reason, detail }) => self.failed(&attempt, reason, detail),
             Ok(Answer::Unanswered(how)) => self.unanswered(&attempt, how),
@@ -76,6 +85,7 @@ impl Lane {
                 self.give_up(handle, why.reason(), Some(why.to_string()));
             }
         }
+        self.breaker.answered(&offer);
         self.scheduler.answered(&attempt.key, handle, false);
         self.session.end(offer.alone && offer.kind.is_probe());
     }
@@ -121,6 +131,9 @@ impl Lane {
             now,
         ) = (attempt, self.now());
         self.withdraw(handle);
+        self.blame_bypassed(&offer);
+        self.breaker.accepted(&offer);
+        self.destination_works();
         let Some(entry) = self.entries.get(handle) else {
             return;
         };
@@ -217,6 +230,9 @@ impl Lane {
         if entry.origin != EntryOrigin::Deferred {
             self.head.set_failed(true);
         }
+        if self.config.orders_by_key() {
+            return self.recalled(attempt.handle);
+        }
         let Offer { alone, kind, .. } = attempt.offer;
         let closed = how == Unanswered::MayHaveBeenSent;
         if closed && !(alone && kind.is_probe()) {
@@ -299,7 +315,7 @@ impl Lane {
     }
 
     /// Lets a message wait for another offer, in its old position.
-    fn put_back(&mut self, handle: EntryHandle) {
+    pub(super) fn put_back(&mut self, handle: EntryHandle) {
         self.join_queue(handle);
         let Some((key, deferred, evidence)) = self.entries.update(handle, |entry| {
             (entry.delivery, entry.live_first) = (DeliveryState::Waiting, false);
@@ -324,34 +340,14 @@ impl Lane {
         }
     }
 
-    /// The destination failed on a message without a verdict. The message is offered again as often
-    /// as `max_attempts` allows.
-    fn failed(&mut self, attempt: &Attempt, reason: Reason, detail: Option<String>) {
-        let now = self.time.now();
-        let count = self.entries.update(attempt.handle, |entry| {
-            let first = now.wall;
-            let failures = entry
-                .failures
-                .get_or_insert(FailedAttempts { count: 0, first });
-            failures.count = failures.count.saturating_add(1);
-            failures.count
-        });
-        let Some((count, entry)) = count.zip(self.entries.get(attempt.handle)) else {
-            return;
-        };
-        if count >= self.config.spec.max_attempts.get() {
-            let last = detail.map_or_else(|| reason.to_string(), |d| format!("{reason}: {d}"));
-            return self.give_up(attempt.handle, Reason::RetriesExhausted, Some(last));
+    /// Lets a message that was offered wait with its key.
+    pub(super) fn step_aside(&mut self, handle: EntryHandle) {
+        self.join_queue(handle);
+        // Parked messages are sent first, so older ones that were put back have to wait there too.
+        for older in self.entries.older_waiting(handle) {
+            self.park(older);
         }
-        self.reporter
-            .attempt_failed(entry, reason, detail.as_deref(), &self.time);
-        if entry.origin != EntryOrigin::Deferred && attempt.offer.round == self.window.round() {
-            let retry_at = now.monotonic + self.config.delay(count);
-            self.window.pause(retry_at);
-            self.head
-                .refused(entry.message.id, reason, detail, now, retry_at);
-        }
-        self.put_back(attempt.handle);
+        self.park(handle);
     }
 
     // === refused ===
@@ -392,15 +388,10 @@ impl Lane {
             self.window.pause(at);
         }
         if steps_aside {
-            self.join_queue(handle);
-            // Parked messages are sent first, so older ones that were put back have to wait there too.
-            for older in self.entries.older_waiting(handle) {
-                self.park(older);
-            }
-            self.park(handle);
+            self.step_aside(handle);
             let at = self
                 .scheduler
-                .back_off(key, now, |n| self.config.overload_delay(n));
+                .back_off(key, now, true, |n| self.config.overload_delay(n));
             retry_at = retry_at.max(Some(at));
         } else {
             self.put_back(handle);
@@ -413,7 +404,7 @@ impl Lane {
 
     /// The broker refused the message because of its access rules, or closes the connection on its
     /// topic. The message gets a second chance until its window is over (I10).
-    fn refused_by_policy(
+    pub(super) fn refused_by_policy(
         &mut self,
         attempt: &Attempt,
         reason: Reason,

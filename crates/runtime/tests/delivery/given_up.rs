@@ -212,14 +212,16 @@ fn fail_hard(fixture: &Fixture) -> Arc<AtomicBool> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i19_a_message_that_fails_without_a_verdict_is_given_up_on_after_max_attempts() {
     for mode in [DeliveryMode::StoreAndForward, DeliveryMode::Outbox] {
-        let fixture = Setup::new(mode).start();
+        let fixture = Setup::new(mode)
+            .adjust(|spec| spec.deferral.window = Duration::ZERO)
+            .start();
         fail_hard(&fixture);
-        fixture.sink().connect();
         fixture.source.arrive("easy");
         fixture.source.arrive("hard");
         fixture.source.arrive("easy");
-        wait_until("given up", || fixture.waiting(0).2 == 1).await;
         fixture.acknowledges(3).await;
+        fixture.sink().connect();
+        wait_until("given up", || fixture.waiting(0).2 == 1).await;
         wait_until("the others", || fixture.sink().accepted() == [0, 2]).await;
         let offers = fixture.sink().offers();
         assert_eq!(offers.iter().filter(|n| **n == 1).count(), 5, "{mode:?}");
@@ -300,7 +302,9 @@ async fn i19_a_failure_amid_a_second_chance_is_counted_and_forgotten_with_its_me
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i20_retries_that_are_exhausted_while_the_store_fails_leave_one_dead_letter() {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .adjust(|spec| spec.deferral.window = Duration::ZERO)
+        .start();
     fail_hard(&fixture);
     fixture.source.arrive("hard");
     fixture.acknowledges(1).await;

@@ -82,7 +82,7 @@ async fn i20_redis_holds_a_message_through_10_000_nacks_and_a_dead_letter_outage
         mode,
         Arc::new(source(&redis, Duration::from_secs(3))),
         store.clone(),
-        |spec| spec.max_attempts = 3.try_into().unwrap(),
+        |spec| (spec.max_attempts, spec.deferral.window) = (3.try_into().unwrap(), Duration::ZERO),
     );
     running.sink.answer_with(0x97);
     redis.call("XADD t * payload poison").await;

@@ -103,7 +103,13 @@ pub(super) fn connect(
                 .get(&binding.sink)
                 .filter(|_| !section.has("max_in_flight"))
             {
-                binding.max_in_flight = session.default_window;
+                // The next batch is collected while one is sent.
+                let batch = binding.envelope.batch;
+                let batches =
+                    batch.and_then(|it| NonZeroU16::new(it.max_messages.saturating_mul(2)));
+                binding.max_in_flight = session
+                    .default_window
+                    .max(batches.unwrap_or(NonZeroU16::MIN));
             }
         }
     }
@@ -524,6 +530,6 @@ fn envelope(section: &Cursor<'_>, fields: &BindingSection) -> Envelope {
     Envelope {
         id_header: fields.id_header.clone().filter(|name| !name.is_empty()),
         headers: fields.headers.iter().filter_map(header).collect(),
-        parameters: Vec::new(),
+        ..Envelope::default()
     }
 }

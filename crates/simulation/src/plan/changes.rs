@@ -110,6 +110,7 @@ impl Plan {
             messages: draw.messages_at(times),
             faults,
             way_back: None,
+            server: None,
             changes: Some(ChangeSetup {
                 first,
                 max_in_flight: draw.pick(&[1, 5, 20]),

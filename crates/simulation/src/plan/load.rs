@@ -224,6 +224,7 @@ impl Bottleneck {
             spare: false,
             unfenced: false,
             way_back: None,
+            server: None,
             changes: None,
             shared,
             longest_sync: draw.pick(&[Duration::from_millis(2), slow_sync]),

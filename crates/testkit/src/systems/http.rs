@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use super::{ServerMessage, SystemUnderTest};
 use crate::acceptor::Acceptor;
 use crate::program::{Server, installed};
-use crate::{PortLease, Proxy, RawPublish, RequestHead, http, port};
+use crate::{PortLease, Proxy, RawPublish, RequestHead, SeededRng, http, port};
 
 type Handler = Box<dyn FnMut(&RequestHead, &str) -> String + Send>;
 
@@ -28,6 +28,11 @@ pub struct HttpApp {
 struct HttpAppState {
     handler: Handler,
     accepted: Vec<(RequestHead, String)>,
+    latency: Range<u64>,
+    chance: SeededRng,
+    /// The requests that have no response yet, and the most there have been.
+    open: usize,
+    peak: usize,
 }
 
 impl fmt::Debug for HttpApp {
@@ -43,6 +48,10 @@ impl HttpApp {
         let state = Arc::new(Mutex::new(HttpAppState {
             handler: Box::new(|_, _| "200 OK".to_owned()),
             accepted: Vec::new(),
+            latency: 0..0,
+            chance: SeededRng::new(1),
+            open: 0,
+            peak: 0,
         }));
         let shared = state.clone();
         let acceptor = Acceptor::start(port::listen(&port).await, move |stream| {
@@ -67,6 +76,16 @@ impl HttpApp {
         self.state.lock().unwrap().handler = Box::new(handler);
     }
 
+    /// Each request waits for a random number of milliseconds before the handler gets it.
+    pub fn set_latency(&self, millis: Range<u64>) {
+        self.state.lock().unwrap().latency = millis;
+    }
+
+    /// The highest number of requests that were open at a time.
+    pub fn peak(&self) -> usize {
+        self.state.lock().unwrap().peak
+    }
+
     /// The requests that were answered with a 2xx, except `HEAD`.
     pub fn accepted(&self) -> Vec<(RequestHead, String)> {
         self.state.lock().unwrap().accepted.clone()
@@ -83,6 +102,17 @@ async fn serve(stream: TcpStream, state: &Mutex<HttpAppState>) -> std::io::Resul
         ];
         stream.read_exact(&mut body).await?;
         let body = String::from_utf8_lossy(&body).into_owned();
+        let latency = {
+            let state = &mut *state.lock().unwrap();
+            state.open += 1;
+            state.peak = state.peak.max(state.open);
+            let Range { start, end } = state.latency;
+            start + state.chance.below(end - start + 1)
+        };
+        if latency > 0 {
+            tokio::time::sleep(Duration::from_millis(latency)).await;
+        }
+        state.lock().unwrap().open -= 1;
         let answer = (state.lock().unwrap().handler)(&head, &body);
         if answer.is_empty() {
             break;
@@ -138,7 +168,7 @@ impl SystemUnderTest for Nginx {
             .map(|kind| format!("{kind}_temp_path tmp;"))
             .concat();
         let config = format!(
-            "daemon off; master_process off; pid pid; events {{}}\n\
+            "daemon off; master_process off; pid pid; events {{ worker_connections 1000; }}\n\
              http {{ access_log off; client_max_body_size 4k; {temporary}\n\
              server {{ listen 127.0.0.1:{};\n\
              location /app/ {{ proxy_pass http://127.0.0.1:{}/; }}\n\
@@ -201,6 +231,18 @@ impl SystemUnderTest for Nginx {
         self.app.answer(move |_, _| {
             if full {
                 "507 Insufficient Storage"
+            } else {
+                "200 OK"
+            }
+            .to_owned()
+        });
+    }
+
+    async fn set_missing(&self, topic: &'static str, missing: bool) {
+        self.app.answer(move |head, _| {
+            let is_missing = missing && head.target.ends_with(topic);
+            if is_missing {
+                "404 Not Found"
             } else {
                 "200 OK"
             }

@@ -153,8 +153,9 @@ impl Tansu {
 
 impl SystemUnderTest for Tansu {
     const BINDING: &str = "topic: '{topic}'";
+    const CREATES_NOTHING: &str = "properties: { allow.auto.create.topics: 'false' }";
     /// Without its storage, Tansu may not answer at all.
-    const WHEN_FULL: &[&str] = &["overloaded", "link_down"];
+    const WHEN_FULL: &[&str] = &["blocked", "link_down"];
     /// Offsets are committed every 200 ms, and the messages of a test need less time.
     const UNACKNOWLEDGED: u64 = 200;
     const REFUSAL: (&str, &str) = ("rejected", "InvalidRecord");
@@ -211,6 +212,12 @@ impl SystemUnderTest for Tansu {
             storage.stall();
         } else {
             storage.resume();
+        }
+    }
+
+    async fn set_missing(&self, topic: &'static str, missing: bool) {
+        if !missing {
+            self.create(topic, 1).await;
         }
     }
 

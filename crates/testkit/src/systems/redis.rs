@@ -50,7 +50,7 @@ impl RedisServer {
 impl SystemUnderTest for RedisServer {
     const BINDING: &str = "stream: '{topic}'";
     const UNACKNOWLEDGED: u64 = 40;
-    const REFUSAL: (&str, &str) = ("rejected", "WRONGTYPE");
+    const REFUSAL: (&str, &str) = ("not_found", "WRONGTYPE");
 
     async fn start() -> Self {
         let (port, folder) = (PortLease::take(), TempDir::new().unwrap());
@@ -112,6 +112,15 @@ impl SystemUnderTest for RedisServer {
                 .await,
             "OK"
         );
+    }
+
+    async fn set_missing(&self, topic: &'static str, missing: bool) {
+        let (command, value) = if missing {
+            ("SET", "text")
+        } else {
+            ("DEL", "")
+        };
+        self.call(&format!("{command} {topic} {value}")).await;
     }
 
     async fn arrivals(&self) -> Vec<ServerMessage> {

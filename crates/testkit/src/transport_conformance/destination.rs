@@ -1,7 +1,7 @@
 //! The tests of a destination. Each fault may double the messages that were unanswered.
 #![expect(missing_docs, reason = "the name of a test says what it checks")]
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::{CUTS, ConformanceSetup, TIMEOUT, judge};
@@ -10,6 +10,9 @@ use crate::{RawProperty, RawPublish, wait_for};
 
 /// The number of messages around each fault.
 const ROUND: u64 = 100;
+const BACKLOG: u64 = 10_000;
+/// A message without this header has its topic as its key.
+const BY_KEY: &str = "order_by: '{header[key]}'";
 
 async fn start<S: SystemUnderTest>(
     program: &str,
@@ -79,7 +82,8 @@ pub async fn i08_messages_are_sent_in_order_with_their_headers<S: SystemUnderTes
 }
 
 pub async fn i02_a_refused_message_of_a_batch_costs_one_message<S: SystemUnderTest>(program: &str) {
-    let (system, site) = start::<S>(program, "", "").await;
+    let deferred = "deferred: { window: 1s, retry_interval: 1s }";
+    let (system, site) = start::<S>(program, "", deferred).await;
     site.pause(true).await;
     site.publish(
         numbers(0..7)
@@ -129,6 +133,67 @@ pub async fn i19_a_full_destination_spends_no_attempt<S: SystemUnderTest>(progra
     system.set_full(false).await;
     site.publish(numbers(ROUND..2 * ROUND)).await;
     finish(&system, &site, 2 * ROUND, ROUND).await;
+}
+
+/// The numbers of a backlog, with a hundred values in the header `key`.
+fn backlog() -> impl Iterator<Item = RawPublish> {
+    let keys = (0..100)
+        .cycle()
+        .map(|key| RawProperty::user("key", &key.to_string()));
+    numbers(0..BACKLOG)
+        .zip(keys)
+        .map(|(message, key)| message.with(key))
+}
+
+pub async fn i35_case_118_a_missing_address_holds_the_binding_and_makes_no_dead_letter<
+    S: SystemUnderTest,
+>(
+    program: &str,
+) {
+    let system = S::start().await;
+    system.set_missing("late", true).await;
+    let binding = format!(
+        "{}, {BY_KEY}, max_attempts: 1, deferred: {{ window: 1s, retry_interval: 1s }}",
+        S::BINDING.replace("{topic}", "late")
+    );
+    let session = format!("url: '{}', {}", system.destination().0, S::CREATES_NOTHING);
+    let site = ConformanceSetup::sending(program, &session, &binding).await;
+    site.publish(backlog()).await;
+    site.until(|ledger| ledger.queued == BACKLOG).await;
+    wait_for("a condition says why", TIMEOUT, async || {
+        let conditions = site.api("GET", "conditions").await.to_string();
+        (conditions.contains("destination_refusing") && conditions.contains("not_found"))
+            .then_some(())
+    })
+    .await;
+    system.set_missing("late", false).await;
+    let ledger = site
+        .until(|ledger| ledger.delivered + ledger.dead_letters == BACKLOG)
+        .await;
+    assert_eq!(ledger.dead_letters, 0);
+}
+
+pub async fn i35_case_119_a_missing_address_of_a_message_delays_only_its_key<S: SystemUnderTest>(
+    program: &str,
+) {
+    let binding = format!("{BY_KEY}, max_attempts: 1");
+    let (system, site) = start::<S>(program, S::CREATES_NOTHING, &binding).await;
+    system.set_missing("missing", true).await;
+    let messages = backlog().enumerate().flat_map(|(index, message)| {
+        let missing = (index % 100 == 0).then(|| RawPublish::new("missing", "0"));
+        missing.into_iter().chain([message])
+    });
+    site.publish(messages).await;
+    site.until(|ledger| ledger.delivered == BACKLOG && ledger.deferred == BACKLOG / 100)
+        .await;
+    let mut next: BTreeMap<_, _> = (0..100).map(|key: u64| (key.to_string(), key)).collect();
+    let arrivals = system.arrivals().await;
+    for arrival in &arrivals {
+        let expected = next.get_mut(&arrival.headers["key"]).unwrap();
+        assert_eq!(arrival.payload, expected.to_string(), "the order of a key");
+        *expected += 100;
+    }
+    assert_eq!(arrivals.len() as u64, BACKLOG);
 }
 
 pub async fn i07_a_cut_at_any_byte_to_the_destination_loses_nothing<S: SystemUnderTest>(

@@ -237,7 +237,7 @@ async fn publish_all(plan: &Plan, writer: &Arc<MqttWriter>) -> HashMap<Attempt, 
                             running.spawn(async move { (attempt, message, admitted.await) });
                         }
                         Err(AdmissionError::LinkDown) => sleep(Duration::from_millis(1)).await,
-                        Err(AdmissionError::Refused(why)) => panic!("refused: {why}"),
+                        Err(why) => panic!("refused: {why:?}"),
                     }
                 }
                 _ if given_up => break,

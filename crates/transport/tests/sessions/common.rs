@@ -142,7 +142,7 @@ pub(crate) async fn admit(writer: &MqttWriter, message: Message) -> AnswerFuture
                 Err(AdmissionError::LinkDown) => {
                     up(writer, 0).await;
                 }
-                Err(AdmissionError::Refused(why)) => panic!("refused: {why}"),
+                Err(why) => panic!("refused: {why:?}"),
             }
         }
     })

@@ -64,7 +64,7 @@ pub(crate) async fn deliver(writer: &MqttWriter, message: Message) {
                 Err(AdmissionError::LinkDown) => {
                     up(writer, 0).await;
                 }
-                Err(AdmissionError::Refused(why)) => panic!("refused: {why}"),
+                Err(why) => panic!("refused: {why:?}"),
             }
         }
     })

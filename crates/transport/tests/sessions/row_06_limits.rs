@@ -102,7 +102,7 @@ async fn refusal(writer: &MqttWriter, message: Message) -> LocalRefusal {
     up(writer, 0).await;
     match writer.publish(message.into()).await {
         Err(AdmissionError::Refused(why)) => why,
-        Err(AdmissionError::LinkDown) => panic!("the link is down"),
+        Err(why) => panic!("not admitted: {why:?}"),
         Ok(_) => panic!("it was admitted"),
     }
 }

@@ -181,8 +181,8 @@ fn test_messages(config: &Config, session: &Name) -> Vec<Outgoing> {
                     })
                     .collect();
                 tests.push(Outgoing {
-                    message,
                     parameters,
+                    ..message.into()
                 });
             }
         }

@@ -182,7 +182,7 @@ impl ControlShared {
             }
             // The search of the store does not find this dead letter: only the trail knows its
             // topic at the destination, its key, or its earlier id.
-            found.place = self.location_of(stored_entry, id, None, None, None);
+            found.place = self.location_of(stored_entry, id, None, None);
         } else if filter.state == Some(MessageState::DeadLetter) {
             // It was redriven or deleted later.
             return Ok(None);

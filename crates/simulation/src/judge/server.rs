@@ -1,0 +1,108 @@
+//! Checks the worlds whose destination takes batches and parallel requests.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::{Finding, Times, few, places};
+use crate::bridge::Bridge;
+use crate::broker::number_of;
+use crate::plan::{Plan, ServerFault, Trouble};
+use crate::world::Surroundings;
+
+/// How late a message may be if the bridge keeps up.
+const KEEPS_UP: Duration = Duration::from_secs(2);
+/// How many messages of a key a bypass can blame, if the server recovers just then.
+const BYPASSED: usize = 4;
+
+/// Each good message arrives, in the order of its key, and each bad one is a dead letter.
+pub async fn judge_server(
+    plan: &Plan,
+    bridge: &Bridge,
+    around: &Surroundings,
+    times: Times,
+) -> Vec<Finding> {
+    let record = around.server.as_ref().expect("a server").record();
+    let violations = record.violations.into_iter().take(3);
+    let mut findings: Vec<_> = violations
+        .map(|seen| Finding {
+            promise: "I08",
+            seen,
+        })
+        .collect();
+    let numbered = plan
+        .messages
+        .iter()
+        .map(|(at, publish)| (number_of(&publish.payload).unwrap(), (*at, publish)));
+    let published: BTreeMap<_, _> = numbered.collect();
+    let is_bad = |number: &u64| {
+        published
+            .get(number)
+            .is_some_and(|(_, it)| !it.payload.ends_with(b"good"))
+    };
+    let may_double = plan.has(|trouble| {
+        matches!(
+            trouble,
+            Trouble::Kill
+                | Trouble::Stop
+                | Trouble::Cut(_)
+                | Trouble::Server(ServerFault::Flaky { stores: true })
+        )
+    });
+    for binding in &plan.bindings {
+        let mut find = |promise, numbers: Vec<u64>, what: &str| {
+            let seen = format!("binding {}: {} {what}", binding.name, few(&numbers));
+            findings.extend((!numbers.is_empty()).then_some(Finding { promise, seen }));
+        };
+        let (mut arrived, mut newest) = (BTreeSet::new(), BTreeMap::new());
+        let (mut doubled, mut passed, mut late) = (Vec::new(), Vec::new(), Vec::new());
+        for (_, key, number, at) in record
+            .stored
+            .iter()
+            .filter(|it| it.0.as_str() == binding.name)
+        {
+            if !arrived.insert(*number) {
+                doubled.extend((!may_double).then_some(*number));
+                continue;
+            }
+            passed.extend((newest.insert(key, *number) > Some(*number)).then_some(*number));
+            let is_late = published
+                .get(number)
+                .is_some_and(|it| *at > times.begun + it.0 + KEEPS_UP);
+            let is_due = plan.server.is_some_and(|it| it.keeps_up) && key.as_str() != "t/0";
+            late.extend((is_late && is_due).then_some(*number));
+        }
+        find("I08", passed, "arrived after newer messages of their keys");
+        find("I07", doubled, "arrived twice, although no answer was lost");
+        find(
+            "I35",
+            late,
+            "arrived late, although their keys had no fault",
+        );
+        let places = places(bridge, around, binding).await;
+        let all = published.keys().copied().chain(plan.witnesses());
+        let open =
+            all.filter(|number| !arrived.contains(number) && !places.dead.contains_key(number));
+        let (waiting, lost) = open.partition(|number| places.has(*number));
+        find("I11", waiting, "still wait");
+        find("I07", lost, "are nowhere");
+        let blamed: Vec<_> = places
+            .dead
+            .keys()
+            .copied()
+            .filter(|number| !is_bad(number))
+            .collect();
+        let is_long_failure = |fault: &&crate::plan::Fault| {
+            fault.trouble == Trouble::Server(ServerFault::Failing)
+                && fault.lasts > Duration::from_secs(1)
+        };
+        // `direct_hold` cannot defer a key whose address is missing while others are accepted.
+        let cannot_defer =
+            plan.holds() && plan.has(|it| *it == Trouble::Server(ServerFault::OneMissing));
+        if !cannot_defer
+            && blamed.len() > BYPASSED * plan.faults.iter().filter(is_long_failure).count()
+        {
+            find("I35", blamed, "are dead letters, although they are good");
+        }
+    }
+    findings
+}

@@ -1,0 +1,89 @@
+//! Makes the body of a request from the payloads of its messages.
+
+use std::io::{self, Write as _};
+
+use bridge_core::{Message, Outgoing};
+use bytes::Bytes;
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use serde::de::IgnoredAny;
+
+fn is_json_array(outgoing: &Outgoing) -> bool {
+    outgoing.parameter("body") == Some("json_array")
+}
+
+/// Why a payload cannot be a part of the body. In an array, `1,2` would become two messages.
+pub(crate) fn unfit(outgoing: &Outgoing) -> Option<String> {
+    is_json_array(outgoing).then_some(())?;
+    let parsed = str::from_utf8(&outgoing.message.payload)
+        .map_err(|error| error.to_string())
+        .and_then(|text| serde_json::from_str::<IgnoredAny>(text).map_err(|e| e.to_string()));
+    let why = parsed.err()?;
+    Some(format!(
+        "not sent: `body` is `json_array`, and the payload is not JSON: {why}"
+    ))
+}
+
+/// One message that stands for a whole request: it has the body as its payload, and the headers that
+/// all messages have in common. `None` if `first` is sent as it is.
+pub(crate) fn merged(first: &Outgoing, others: &[&Outgoing]) -> io::Result<Option<Outgoing>> {
+    let has_batch = first.dispatch.as_ref().is_some_and(|it| it.batch.is_some());
+    let is_compressed = first.parameter("compression").is_some();
+    if !has_batch && !is_compressed {
+        return Ok(None);
+    }
+    let mut merged = first.clone();
+    let message = &mut merged.message;
+    if has_batch {
+        let is_array = is_json_array(first);
+        let all = std::iter::once(first).chain(others.iter().copied());
+        message.payload = join(all.map(|one| &one.message.payload), is_array);
+        keep_common_headers(message, others);
+        let content_type = &mut message.properties.content_type;
+        if is_array {
+            *content_type = Some("application/json".to_owned());
+        }
+        content_type.get_or_insert_with(|| "text/plain; charset=utf-8".to_owned());
+    }
+    if is_compressed {
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+        encoder.write_all(&message.payload)?;
+        message.payload = encoder.finish()?.into();
+        let headers = &mut message.properties.user_properties;
+        headers.remove(|name| name.eq_ignore_ascii_case("content-encoding"));
+        headers.push("content-encoding", "gzip");
+    }
+    Ok(Some(merged))
+}
+
+fn join<'a>(payloads: impl Iterator<Item = &'a Bytes> + Clone, is_array: bool) -> Bytes {
+    let size: usize = payloads.clone().map(|payload| payload.len() + 1).sum();
+    let mut body = Vec::with_capacity(size + 1);
+    for payload in payloads {
+        if is_array {
+            body.push(if body.is_empty() { b'[' } else { b',' });
+        }
+        body.extend_from_slice(payload);
+        if !is_array && !payload.ends_with(b"\n") {
+            body.push(b'\n');
+        }
+    }
+    body.extend(is_array.then_some(b']'));
+    body.into()
+}
+
+fn keep_common_headers(message: &mut Message, others: &[&Outgoing]) {
+    let ours = &mut message.properties;
+    for theirs in others.iter().map(|other| &other.message.properties) {
+        ours.content_type
+            .take_if(|it| Some(&*it) != theirs.content_type.as_ref());
+        ours.response_topic
+            .take_if(|it| Some(&*it) != theirs.response_topic.as_ref());
+        ours.correlation_data
+            .take_if(|it| Some(&*it) != theirs.correlation_data.as_ref());
+        let is_common = |pair: &(&str, &str)| theirs.user_properties.iter().any(|it| it == *pair);
+        if !ours.user_properties.iter().all(|pair| is_common(&pair)) {
+            ours.user_properties = ours.user_properties.iter().filter(is_common).collect();
+        }
+    }
+}

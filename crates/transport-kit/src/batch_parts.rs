@@ -1,0 +1,131 @@
+//! Splits a batch that a server refuses as a whole, until the bad message is alone (I02).
+
+use std::ops::Range;
+
+use bridge_core::{Answer, Outgoing, Refusal, Unanswered};
+
+use crate::BatchSlot;
+
+/// The requests for one batch, if the server gives one answer for all messages of a request.
+///
+/// ```
+/// # use bridge_core::{Answer, Outgoing};
+/// # use bridge_transport_kit::{BatchParts, BatchSlot};
+/// # async fn request(_: &[&Outgoing]) -> Answer { Answer::Accepted }
+/// # async fn send(batch: &mut [BatchSlot]) {
+/// let mut parts = BatchParts::new(batch);
+/// while let Some(part) = parts.next_part() {
+///     let answer = request(&part).await;
+///     parts.answer(answer);
+/// }
+/// # }
+/// ```
+#[derive(Debug)]
+pub struct BatchParts<'a> {
+    slots: Vec<&'a mut BatchSlot>,
+    /// The parts that are still to be sent. The last one is next.
+    parts: Vec<Range<usize>>,
+}
+
+impl<'a> BatchParts<'a> {
+    /// The first part has all slots that have no answer yet.
+    pub fn new(batch: &'a mut [BatchSlot]) -> Self {
+        let open = batch.iter_mut().filter(|slot| slot.answer.is_none());
+        let slots: Vec<_> = open.collect();
+        let all = Some(0..slots.len()).filter(|all| !all.is_empty());
+        Self {
+            slots,
+            parts: all.into_iter().collect(),
+        }
+    }
+
+    /// The messages of the next request; at least one.
+    pub fn next_part(&self) -> Option<Vec<&Outgoing>> {
+        let part = self.slots.get(self.parts.last()?.clone())?;
+        Some(part.iter().map(|slot| &slot.outgoing).collect())
+    }
+
+    /// Takes the answer to that request. If one message may be its cause, the halves are sent next.
+    /// After an answer that is not final, nothing more is sent, because it could overtake.
+    pub fn answer(&mut self, answer: Answer) {
+        let Some(part) = self.parts.pop() else {
+            return;
+        };
+        let blames_a_message = matches!(
+            answer,
+            Answer::Refused(Refusal::Rejected | Refusal::TooLarge, _) | Answer::Failed { .. }
+        );
+        if blames_a_message && part.len() > 1 {
+            let middle = part.start + part.len() / 2;
+            return self.parts.extend([middle..part.end, part.start..middle]);
+        }
+        if !answer.is_final() {
+            self.parts.clear();
+            for slot in self.slots.iter_mut().skip(part.end) {
+                slot.answer = Some(Answer::Unanswered(Unanswered::Recalled));
+            }
+        }
+        let slots = self.slots.get_mut(part.clone()).unwrap_or_default();
+        for (slot, answer) in slots
+            .iter_mut()
+            .zip(std::iter::repeat_n(answer, part.len()))
+        {
+            slot.answer = Some(answer);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bridge_core::{Message, Reason};
+
+    use super::*;
+
+    /// Sends 1,000 messages to a server that gives `answer` to each request with message 700.
+    /// Returns the answers, and the number of requests.
+    fn send(answer: &Answer) -> (Vec<Answer>, u32) {
+        let slot = |number: u32| BatchSlot {
+            outgoing: Message::new("t".parse().unwrap(), number.to_string()).into(),
+            answer: None,
+        };
+        let mut batch: Vec<_> = (0..1_000).map(slot).collect();
+        let (mut parts, mut requests) = (BatchParts::new(&mut batch), 0);
+        while let Some(part) = parts.next_part() {
+            let is_bad = part.iter().any(|one| one.message.payload == "700");
+            parts.answer(if is_bad {
+                answer.clone()
+            } else {
+                Answer::Accepted
+            });
+            requests += 1;
+        }
+        let answers = batch.into_iter().map(|slot| slot.answer.unwrap());
+        (answers.collect(), requests)
+    }
+
+    #[test]
+    fn i02_a_refused_batch_costs_one_message_and_few_requests() {
+        let refused = Answer::Refused(Refusal::Rejected, "no".to_owned());
+        let (mut answers, requests) = send(&refused);
+        assert_eq!(answers.remove(700), refused);
+        assert!(answers.iter().all(|answer| *answer == Answer::Accepted));
+        assert!(requests <= 21, "{requests}");
+    }
+
+    #[test]
+    fn i08_nothing_is_sent_after_a_message_that_has_to_be_sent_again() {
+        let failed = Answer::Failed {
+            reason: Reason::DestinationFailed,
+            detail: None,
+        };
+        let recalled = vec![Answer::Unanswered(Unanswered::Recalled); 299];
+        let expected = [vec![Answer::Accepted; 700], vec![failed.clone()], recalled];
+        assert_eq!(send(&failed).0, expected.concat());
+    }
+
+    #[test]
+    fn i35_a_fault_of_the_address_splits_nothing() {
+        let missing = Answer::Refused(Refusal::NotFound, "no".to_owned());
+        assert_eq!(send(&missing), (vec![missing; 1_000], 1));
+    }
+}

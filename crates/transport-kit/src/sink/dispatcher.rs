@@ -1,0 +1,461 @@
+//! Decides which of the admitted messages go into the next call. No I/O.
+//!
+//! Each binding has its own queue. A message passes older ones only if it has another key (I08).
+
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{AdmissionError, Answer, BatchLimits, BindingKey, Outgoing, Topic, Unanswered};
+use slab::Slab;
+use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+use super::WINDOW;
+use super::concurrency::ConcurrencyLimit;
+use crate::health::shorten;
+use crate::{BatchSlot, Batching};
+
+/// The batches of a binding without the setting `batch`.
+pub(super) const DEFAULT_BATCH: BatchLimits = BatchLimits {
+    max_messages: WINDOW,
+    max_bytes: 512 * 1024,
+    linger: Duration::ZERO,
+};
+/// How many messages of one key are admitted, if each needs a call of its own. Without a limit, a
+/// key that gets messages faster than it can send them would fill the window of its binding.
+const MAX_PER_KEY: usize = 32;
+/// With this many calls in the session, only a binding that has none may begin one.
+const MAX_SESSION_CALLS: usize = 512;
+
+/// An answer. While the [`KeyFence`] exists, no message of the key is admitted: the lane has offered
+/// it before it knew that an older one has to be sent again.
+pub(super) type FencedAnswer = (Answer, Option<KeyFence>);
+pub(super) type KeyFence = Arc<()>;
+
+/// The admitted messages of a session.
+#[derive(Debug)]
+pub(super) struct Dispatcher {
+    batching: Batching,
+    /// A call that takes longer is a sign of overload.
+    slow_after: Duration,
+    is_open: bool,
+    queues: Vec<BindingQueue>,
+    numbers: HashMap<Option<BindingKey>, usize>,
+    /// The queue whose turn is next.
+    turn: usize,
+    calls: usize,
+    /// Set after a fault of the link: a slow line, or a server that is almost full, may accept a
+    /// smaller batch.
+    reduced_bytes: Option<u64>,
+}
+
+/// The messages of one call, and where their answers go.
+#[derive(Debug)]
+pub(super) struct OpenBatch {
+    pub(super) slots: Vec<BatchSlot>,
+    /// For each slot: the number of its key, and its reply.
+    pub(super) replies: Vec<(usize, oneshot::Sender<FencedAnswer>)>,
+    queue: usize,
+    began: Instant,
+    round: u32,
+}
+
+#[derive(Debug, Default)]
+struct BindingQueue {
+    /// Boxed, because a call takes messages from the middle.
+    waiting: VecDeque<Box<SendRequest>>,
+    /// The keys of the waiting messages, and of those in calls.
+    keys: Slab<KeyTraffic>,
+    numbers: HashMap<Topic, usize>,
+    fences: HashMap<Topic, KeyFence>,
+    calls: usize,
+    /// With [`Batching::Pipelined`]: the calls that count, by [`pipeline`].
+    pipelines: HashMap<Option<Topic>, u16>,
+    limit: ConcurrencyLimit,
+    /// Counts the searches for a call.
+    search: u64,
+}
+
+#[derive(Debug)]
+struct SendRequest {
+    outgoing: Outgoing,
+    reply: oneshot::Sender<FencedAnswer>,
+    key: usize,
+    since: Instant,
+}
+
+#[derive(Debug, Default)]
+struct KeyTraffic {
+    /// The messages that wait or are in calls.
+    admitted: usize,
+    in_calls: usize,
+    /// A message has to be sent again, so the calls that have later ones must end first.
+    is_broken: bool,
+    /// The latest search that has left out a message of the key.
+    skipped_in: u64,
+}
+
+// === impl Dispatcher ===
+
+impl Dispatcher {
+    pub(super) fn new(batching: Batching, slow_after: Duration) -> Self {
+        Self {
+            batching,
+            slow_after,
+            is_open: false,
+            queues: Vec::new(),
+            numbers: HashMap::new(),
+            turn: 0,
+            calls: 0,
+            reduced_bytes: None,
+        }
+    }
+
+    /// There is a new connection, and no call is running.
+    pub(super) fn open(&mut self) {
+        (self.is_open, self.calls) = (true, 0);
+        for queue in &mut self.queues {
+            *queue = BindingQueue {
+                limit: std::mem::take(&mut queue.limit),
+                fences: std::mem::take(&mut queue.fences),
+                ..BindingQueue::default()
+            };
+            queue.limit.restart();
+        }
+    }
+
+    /// Admits nothing more, and gives the waiting messages back.
+    pub(super) fn close(&mut self) {
+        self.is_open = false;
+        for queue in &mut self.queues {
+            queue.give_back(Unanswered::NeverSent, |_| true);
+        }
+    }
+
+    /// Returns where the answer arrives.
+    pub(super) fn admit(
+        &mut self,
+        outgoing: Outgoing,
+        now: Instant,
+    ) -> Result<oneshot::Receiver<FencedAnswer>, AdmissionError> {
+        if !self.is_open {
+            return Err(AdmissionError::LinkDown);
+        }
+        let binding = outgoing.dispatch.as_ref().map(|it| it.binding.clone());
+        let number = *self.numbers.entry(binding).or_insert_with(|| {
+            self.queues.push(BindingQueue::default());
+            self.queues.len() - 1
+        });
+        let is_single = limits(self.batching, &outgoing).max_messages == 1;
+        let most = if is_single { MAX_PER_KEY } else { usize::MAX };
+        let queue = self.queues.get_mut(number);
+        queue
+            .ok_or(AdmissionError::LinkDown)?
+            .admit(outgoing, most, now)
+    }
+
+    pub(super) fn recall(&mut self, binding: &BindingKey) {
+        let number = self.numbers.get(&Some(binding.clone()));
+        if let Some(queue) = number.and_then(|number| self.queues.get_mut(*number)) {
+            queue.give_back(Unanswered::Recalled, |_| true);
+        }
+    }
+
+    /// Begins the next call. Otherwise returns when a batch is due that waits for more messages.
+    pub(super) fn next_call(&mut self, now: Instant) -> Result<OpenBatch, Option<Instant>> {
+        let mut due = None;
+        for number in (self.turn..self.queues.len()).chain(0..self.turn) {
+            let Some(queue) = self.queues.get_mut(number) else {
+                continue;
+            };
+            let is_shared_fairly = self.calls < MAX_SESSION_CALLS || queue.calls == 0;
+            let has_room = match self.batching {
+                Batching::Ordered => self.calls == 0,
+                Batching::Pipelined { .. } => is_shared_fairly,
+                Batching::Parallel => is_shared_fairly && queue.calls < queue.limit.get(),
+            };
+            if !has_room || queue.waiting.is_empty() {
+                continue;
+            }
+            match queue.choose(self.batching, self.reduced_bytes, now) {
+                Ok(chosen) => {
+                    (self.turn, self.calls) = (number + 1, self.calls + 1);
+                    return Ok(queue.begin(&chosen, number, self.batching, now));
+                }
+                Err(at) => due = due.into_iter().chain(at).min(),
+            }
+        }
+        Err(due)
+    }
+
+    /// The link has failed during this call.
+    pub(super) fn reduce(&mut self, batch: &OpenBatch) {
+        let configured = batch
+            .slots
+            .first()
+            .map_or(DEFAULT_BATCH, |slot| limits(self.batching, &slot.outgoing));
+        self.reduced_bytes = Some(self.reduced_bytes.unwrap_or(configured.max_bytes) / 4);
+    }
+
+    /// Ends a call, and gives each of its messages its answer.
+    pub(super) fn finish(&mut self, batch: OpenBatch, now: Instant) {
+        self.calls = self.calls.saturating_sub(1);
+        let is_slow = now >= batch.began + self.slow_after;
+        // On a narrow line, batches must not grow until they time out again.
+        if self.is_open && !is_slow {
+            let grown = self.reduced_bytes.map(|bytes| bytes * 5 / 4 + 1_024);
+            self.reduced_bytes = grown.filter(|bytes| *bytes < 128 * DEFAULT_BATCH.max_bytes);
+        }
+        if let Some(queue) = self.queues.get_mut(batch.queue) {
+            queue.adapt(&batch, is_slow);
+            queue.finish(batch, self.batching);
+        }
+    }
+}
+
+// === impl BindingQueue ===
+
+impl BindingQueue {
+    fn admit(
+        &mut self,
+        outgoing: Outgoing,
+        most_per_key: usize,
+        since: Instant,
+    ) -> Result<oneshot::Receiver<FencedAnswer>, AdmissionError> {
+        let (reply, answer) = oneshot::channel();
+        let name = outgoing.key();
+        let is_up = |fence: &KeyFence| Arc::strong_count(fence) > 1;
+        if self.fences.get(name).is_some_and(is_up) {
+            self.reply(name, reply, Answer::Unanswered(Unanswered::Recalled));
+            return Ok(answer);
+        }
+        let number = self.numbers.entry(name.clone());
+        let key = *number.or_insert_with(|| self.keys.insert(KeyTraffic::default()));
+        match self.keys.get_mut(key) {
+            Some(traffic) if traffic.admitted < most_per_key => traffic.admitted += 1,
+            _ => return Err(AdmissionError::KeyBusy),
+        }
+        self.waiting.push_back(Box::new(SendRequest {
+            outgoing,
+            reply,
+            key,
+            since,
+        }));
+        Ok(answer)
+    }
+
+    /// The positions of the messages for the next call, or when a batch is due.
+    fn choose(
+        &mut self,
+        batching: Batching,
+        reduced_bytes: Option<u64>,
+        now: Instant,
+    ) -> Result<Vec<usize>, Option<Instant>> {
+        self.search += 1;
+        let (mut chosen, mut bytes) = (Vec::new(), 0);
+        let mut first: Option<(&SendRequest, BatchLimits)> = None;
+        for (position, request) in self.waiting.iter().enumerate() {
+            let (outgoing, key) = (&request.outgoing, self.keys.get_mut(request.key));
+            let Some(key) = key.filter(|key| key.skipped_in != self.search) else {
+                continue;
+            };
+            let is_free = key.in_calls == 0 || !(key.is_broken || batching == Batching::Parallel);
+            let fits = || match (first, batching) {
+                (Some((first, _)), _) => may_share(batching, &first.outgoing, outgoing),
+                (None, Batching::Pipelined { calls, .. }) => pipeline(batching, outgoing)
+                    .and_then(|pipeline| self.pipelines.get(&pipeline))
+                    .is_none_or(|running| *running < calls),
+                (None, _) => true,
+            };
+            if !(is_free && fits()) {
+                key.skipped_in = self.search;
+                continue;
+            }
+            let (_, most) = *first.get_or_insert_with(|| (&**request, limits(batching, outgoing)));
+            bytes += outgoing.message.size();
+            if bytes > most.max_bytes.min(reduced_bytes.unwrap_or(u64::MAX)) && !chosen.is_empty() {
+                return Ok(chosen);
+            }
+            chosen.push(position);
+            if outgoing.is_retry() || chosen.len() >= most.max_messages.into() {
+                return Ok(chosen);
+            }
+        }
+        match first.map(|(first, limits)| first.since + limits.linger) {
+            Some(due) if due <= now => Ok(chosen),
+            due => Err(due),
+        }
+    }
+
+    /// Takes the messages at these positions, which are sorted.
+    fn begin(
+        &mut self,
+        chosen: &[usize],
+        queue: usize,
+        batching: Batching,
+        began: Instant,
+    ) -> OpenBatch {
+        let mut batch = OpenBatch {
+            slots: Vec::with_capacity(chosen.len()),
+            replies: Vec::with_capacity(chosen.len()),
+            queue,
+            began,
+            round: self.limit.round(),
+        };
+        let mut skipped = Vec::new();
+        let end = chosen.last().map_or(0, |last| last + 1);
+        for (position, request) in self.waiting.drain(..end).enumerate() {
+            if chosen.get(batch.slots.len()) != Some(&position) {
+                skipped.push(request);
+                continue;
+            }
+            if let Some(key) = self.keys.get_mut(request.key) {
+                key.in_calls += 1;
+            }
+            batch.replies.push((request.key, request.reply));
+            batch.slots.push(BatchSlot {
+                outgoing: request.outgoing,
+                answer: None,
+            });
+        }
+        for request in skipped.into_iter().rev() {
+            self.waiting.push_front(request);
+        }
+        self.calls += 1;
+        if let Some(pipeline) = batch.pipeline(batching) {
+            *self.pipelines.entry(pipeline).or_default() += 1;
+        }
+        batch
+    }
+
+    fn adapt(&mut self, batch: &OpenBatch, is_slow: bool) {
+        let mut answers = batch.slots.iter().map(|slot| slot.answer.as_ref());
+        let fault = answers.find(|answer| !answer.is_some_and(Answer::is_final));
+        // A key that fails again and again says nothing about the load.
+        let is_retry = batch.slots.iter().all(|slot| slot.outgoing.is_retry());
+        match fault {
+            None if is_slow => {}
+            None => self.limit.succeeded(self.calls),
+            Some(_) if is_retry && self.calls < self.limit.get() => {}
+            Some(Some(Answer::Overloaded { .. })) => self.limit.overloaded(batch.round),
+            Some(_) if is_slow => self.limit.overloaded(batch.round),
+            Some(_) => {}
+        }
+    }
+
+    fn finish(&mut self, batch: OpenBatch, batching: Batching) {
+        self.calls = self.calls.saturating_sub(1);
+        if let Some(pipeline) = batch.pipeline(batching) {
+            let left = self.pipelines.remove(&pipeline).filter(|calls| *calls > 1);
+            self.pipelines
+                .extend(left.map(|calls| (pipeline, calls - 1)));
+        }
+        if !self.fences.is_empty() {
+            self.fences.retain(|_, fence| Arc::strong_count(fence) > 1);
+        }
+        let mut broken = Vec::new();
+        for (slot, (key, reply)) in batch.slots.into_iter().zip(batch.replies) {
+            let interrupted = Answer::Unanswered(Unanswered::Interrupted);
+            let mut answer = slot.answer.unwrap_or(interrupted);
+            answer.words_mut().into_iter().for_each(shorten);
+            if let Some(traffic) = self.keys.get_mut(key) {
+                traffic.in_calls = traffic.in_calls.saturating_sub(1);
+                traffic.is_broken =
+                    traffic.in_calls > 0 && (traffic.is_broken || !answer.is_final());
+            }
+            broken.extend((!answer.is_final()).then_some(key));
+            self.release(key, slot.outgoing.key());
+            self.reply(slot.outgoing.key(), reply, answer);
+        }
+        if !broken.is_empty() {
+            broken.sort_unstable();
+            self.give_back(Unanswered::Recalled, |key| {
+                broken.binary_search(&key).is_ok()
+            });
+        }
+    }
+
+    /// Gives back the waiting messages of some keys.
+    fn give_back(&mut self, why: Unanswered, is_wanted: impl Fn(usize) -> bool) {
+        for request in std::mem::take(&mut self.waiting) {
+            if is_wanted(request.key) {
+                self.release(request.key, request.outgoing.key());
+                self.reply(
+                    request.outgoing.key(),
+                    request.reply,
+                    Answer::Unanswered(why),
+                );
+            } else {
+                self.waiting.push_back(request);
+            }
+        }
+    }
+
+    /// A message has left. Its key is forgotten with its last message.
+    fn release(&mut self, key: usize, name: &Topic) {
+        match self.keys.get_mut(key) {
+            Some(traffic) if traffic.admitted > 1 => traffic.admitted -= 1,
+            _ => {
+                self.keys.try_remove(key);
+                self.numbers.remove(name);
+            }
+        }
+    }
+
+    fn reply(&mut self, key: &Topic, reply: oneshot::Sender<FencedAnswer>, answer: Answer) {
+        let fence =
+            (!answer.is_final()).then(|| self.fences.entry(key.clone()).or_default().clone());
+        // The lane may have ended.
+        let _ = reply.send((answer, fence));
+    }
+}
+
+// === impl OpenBatch ===
+
+impl OpenBatch {
+    #[expect(clippy::option_option, reason = "see `pipeline`")]
+    fn pipeline(&self, batching: Batching) -> Option<Option<Topic>> {
+        pipeline(batching, &self.slots.first()?.outgoing)
+    }
+}
+
+/// The pipeline in which a call with this message counts, if any: that of a target, or the only one.
+#[expect(clippy::option_option, reason = "the inner value is the key of a map")]
+fn pipeline(batching: Batching, outgoing: &Outgoing) -> Option<Option<Topic>> {
+    match batching {
+        Batching::Pipelined { one_address, .. } if !outgoing.is_retry() => {
+            Some(one_address.then(|| outgoing.message.topic.clone()))
+        }
+        _ => None,
+    }
+}
+
+fn limits(batching: Batching, outgoing: &Outgoing) -> BatchLimits {
+    let configured = outgoing.dispatch.as_ref().and_then(|it| it.batch);
+    configured.unwrap_or(match batching {
+        Batching::Parallel => BatchLimits {
+            max_messages: 1,
+            ..DEFAULT_BATCH
+        },
+        Batching::Ordered | Batching::Pipelined { .. } => DEFAULT_BATCH,
+    })
+}
+
+/// Whether `other` may be in the call that begins with `first`.
+fn may_share(batching: Batching, first: &Outgoing, other: &Outgoing) -> bool {
+    let has_same_target = || first.message.topic == other.message.topic;
+    !other.is_retry()
+        && match batching {
+            Batching::Ordered => true,
+            Batching::Pipelined { one_address, .. } => !one_address || has_same_target(),
+            Batching::Parallel => {
+                let [ours, theirs] =
+                    [first, other].map(|one| one.dispatch.as_ref().map(|it| &it.headers));
+                has_same_target() && first.parameters == other.parameters && ours == theirs
+            }
+        }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,126 @@
+use bridge_core::{Dispatch, Message};
+
+use super::*;
+
+type Receiver = oneshot::Receiver<FencedAnswer>;
+
+const RECALLED: Answer = Answer::Unanswered(Unanswered::Recalled);
+
+fn open(batching: Batching) -> Dispatcher {
+    let mut dispatcher = Dispatcher::new(batching, Duration::from_secs(3_600));
+    dispatcher.open();
+    dispatcher
+}
+
+/// The first letter of `name` is the key and the target.
+fn message(name: &str) -> Outgoing {
+    let key: Topic = name[..1].parse().unwrap();
+    let dispatch = Some(Dispatch {
+        binding: BindingKey::new("r".parse().unwrap(), "b".parse().unwrap()),
+        key: key.clone(),
+        batch: None,
+        headers: Vec::new(),
+        is_retry: false,
+    });
+    let message = Message::new(key, name.to_owned());
+    Outgoing {
+        dispatch,
+        ..message.into()
+    }
+}
+
+fn admit(dispatcher: &mut Dispatcher, name: &str) -> Receiver {
+    dispatcher.admit(message(name), Instant::now()).unwrap()
+}
+
+/// Begins all calls that are possible, and checks their messages.
+#[track_caller]
+fn begins(dispatcher: &mut Dispatcher, expected: &[&str]) -> Vec<OpenBatch> {
+    let calls: Vec<_> = std::iter::from_fn(|| dispatcher.next_call(Instant::now()).ok()).collect();
+    let names = |call: &OpenBatch| -> String {
+        let payloads = call.slots.iter().map(|slot| &slot.outgoing.message.payload);
+        payloads.map(|name| str::from_utf8(name).unwrap()).collect()
+    };
+    assert_eq!(calls.iter().map(names).collect::<Vec<_>>(), expected);
+    calls
+}
+
+fn finish(dispatcher: &mut Dispatcher, mut call: OpenBatch, answer: &Answer) {
+    for slot in &mut call.slots {
+        slot.answer = Some(answer.clone());
+    }
+    dispatcher.finish(call, Instant::now());
+}
+
+#[test]
+fn i08_no_message_passes_one_that_has_to_be_sent_again_before_the_lane_knows_that() {
+    let dispatcher = &mut open(Batching::Parallel);
+    let [mut first, mut second, _other] = ["a1", "a2", "b1"].map(|name| admit(dispatcher, name));
+    let call = begins(dispatcher, &["a1", "b1"]).remove(0);
+    finish(dispatcher, call, &Answer::Unavailable(String::new()));
+    assert_eq!(second.try_recv().unwrap().0, RECALLED);
+    assert_eq!(admit(dispatcher, "a3").try_recv().unwrap().0, RECALLED);
+    drop(first.try_recv().unwrap());
+    let _again = admit(dispatcher, "a1");
+    begins(dispatcher, &["a1"]);
+}
+
+#[test]
+fn a_key_cannot_fill_the_window_of_its_binding() {
+    let dispatcher = &mut open(Batching::Parallel);
+    let _waiting = [(); MAX_PER_KEY].map(|()| admit(dispatcher, "a"));
+    let refused = dispatcher.admit(message("a"), Instant::now());
+    assert_eq!(refused.unwrap_err(), AdmissionError::KeyBusy);
+}
+
+#[test]
+fn case_120_the_number_of_requests_grows_with_success_and_halves_once_for_each_overload() {
+    let dispatcher = &mut open(Batching::Parallel);
+    let overloaded = Answer::Overloaded {
+        words: String::new(),
+        retry_after: None,
+    };
+    for key in ('a'..='z').chain('A'..='Z') {
+        admit(dispatcher, &key.to_string());
+    }
+    let mut running = VecDeque::new();
+    let mut after = |count: usize, answer: &Answer| {
+        for _ in 0..count {
+            running.extend(std::iter::from_fn(|| {
+                dispatcher.next_call(Instant::now()).ok()
+            }));
+            finish(dispatcher, running.pop_front().unwrap(), answer);
+        }
+        dispatcher.queues[0].limit.get()
+    };
+    assert_eq!(after(12, &Answer::Accepted), 16);
+    assert_eq!(after(10, &overloaded), 8);
+    assert_eq!(after(8, &Answer::Accepted), 9);
+}
+
+#[test]
+fn i35_a_pipeline_that_hangs_delays_no_other_target_and_a_broken_key_waits_for_its_calls() {
+    let dispatcher = &mut open(Batching::Pipelined {
+        calls: 2,
+        one_address: true,
+    });
+    let mut calls = Vec::new();
+    for (name, expected) in [
+        ("a1", &["a1"][..]),
+        ("a2", &["a2"]),
+        ("a3", &[]),
+        ("b1", &["b1"]),
+    ] {
+        admit(dispatcher, name);
+        calls.extend(begins(dispatcher, expected));
+    }
+    finish(
+        dispatcher,
+        calls.remove(0),
+        &Answer::Unavailable(String::new()),
+    );
+    let _again = ["a1", "a3"].map(|name| admit(dispatcher, name));
+    begins(dispatcher, &[]);
+    finish(dispatcher, calls.remove(0), &Answer::Accepted);
+    begins(dispatcher, &["a1a3"]);
+}
