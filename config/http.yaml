@@ -20,11 +20,17 @@ sessions:
     #   scope: telemetry.write
     #   audience: https://ingest.example.com
     # headers: { X-Api-Key: "${API_KEY}" }
+    # signature: { secret_file: /run/secrets/signing, format: standard_webhooks }
     # proxy: { url: "http://proxy.example.com:3128" }
   # A route reads from this session, so the bridge listens here.
   hooks:
     url: http://127.0.0.1:8088/in
     # token_file: /run/secrets/hooks
+    # signature:
+    #   secret_file: /run/secrets/webhook     # or secret
+    #   format: github                        # or hex, base64, stripe, standard_webhooks
+    #   header: X-Hub-Signature-256
+    # allowed_origins: ["https://app.example.com"]
     # max_body_size: 4 MiB
     # settle_timeout: 10s
 

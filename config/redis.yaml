@@ -9,6 +9,11 @@ sessions:
     url: redis://localhost:6379/0       # rediss:// is TLS
     # username: plant-7
     # password_file: /run/secrets/redis     # or password
+    # sentinel:                             # then `url` is a list of Sentinels
+    #   master: mymaster
+    #   username: plant-7
+    #   password_file: /run/secrets/sentinel    # or password
+    # min_replicas: 0
     # proxy: { url: "http://proxy.example.com:3128" }
     # payload_field: payload
     # group: plant-7.redis

@@ -193,6 +193,11 @@ pub fn at_least_one(item: &'static str) -> impl FnMut(&mut Schema) {
     move |schema| drop(schema.insert("x-item".to_owned(), json!(item)))
 }
 
+/// For a section whose secrets stay in the bridge, so that they need no encrypted connection.
+pub fn never_sent(schema: &mut Schema) {
+    schema.insert("x-never-sent".to_owned(), json!(true));
+}
+
 /// For a list whose only item needs no brackets.
 pub fn one_or_list(schema: &mut Schema) {
     schema.insert("x-single".to_owned(), json!(true));

@@ -99,7 +99,7 @@ impl Cursor<'_> {
 
     fn has_secret(&self, schema: &Json) -> bool {
         match keyword(schema, "format").as_str() {
-            _ if !self.exists() => false,
+            _ if !self.exists() || keyword(schema, "x-never-sent") == true => false,
             Some("pairs") => self.keys().any(is_credential_header),
             Some("secret-file") => true,
             _ => {

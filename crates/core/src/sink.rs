@@ -196,6 +196,9 @@ pub struct Envelope {
     /// Further headers. They replace user properties of the same name; an empty value only removes
     /// these.
     pub headers: Vec<(String, Template)>,
+    /// Whether the destination may read `_` and `.` in the name of a header as `-`. Then the headers
+    /// of the binding also replace these spellings.
+    pub folds_header_names: bool,
     /// The templates of [`Outgoing::parameters`].
     pub parameters: Vec<(String, Template)>,
     /// The key of a message. With `None`, as for MQTT, it is the topic at the destination, and the

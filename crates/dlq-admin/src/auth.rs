@@ -3,7 +3,6 @@
 
 mod role;
 mod sessions;
-mod throttle;
 mod token;
 
 use std::fmt;
@@ -13,12 +12,12 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use bridge_core::Clock;
+use bridge_net::http::Throttle;
 use bridge_net::keys::{Reload, Reloading};
 use bridge_trail::Actor;
 use tracing::{error, info};
 
 use self::sessions::{PageSessionId, PageSessions};
-use self::throttle::Throttle;
 use crate::error::FileError;
 use crate::listener::Peer;
 
@@ -303,7 +302,12 @@ impl Auth {
         };
         let (address, now) = (peer.address.ip(), self.clock.monotonic());
         let found = self.throttle.check(address, now, look).await;
-        found.ok_or(AuthError::WrongToken)
+        found.map_err(|wrong| {
+            if let Some(not_logged) = wrong.not_logged {
+                tracing::warn!(target: "audit", event = "login_failed", peer = %address, not_logged, "a wrong token");
+            }
+            AuthError::WrongToken
+        })
     }
 }
 

@@ -2,6 +2,8 @@
 
 mod client;
 mod server;
+mod throttle;
 
 pub use client::{HttpConnection, HttpError, read_body};
 pub use server::{ConnectionSlot, RequestBody, ServerLimits, serve};
+pub use throttle::{Throttle, WrongLogin};

@@ -4,8 +4,8 @@
 use std::num::NonZeroU8;
 
 use bridge_core::{
-    ConnectionLimits, Expiry, Message, Name, OrderBy, Outgoing, Reason, Refusal, RenderError,
-    StoredMessage, TemplateContext, Timestamp, Topic, UserProperties,
+    ConnectionLimits, Envelope, Expiry, Message, Name, OrderBy, Outgoing, Reason, Refusal,
+    RenderError, StoredMessage, TemplateContext, Timestamp, Topic, UserProperties,
 };
 
 use crate::BindingSpec;
@@ -69,11 +69,12 @@ pub(crate) fn outgoing(
     for (name, template) in &envelope.headers {
         let value = template.render(&context);
         let value = value.map_err(|error| MappingError::template(name, error))?;
-        set_header(&mut properties.user_properties, name, &value);
+        set_header(&mut properties.user_properties, envelope, name, &value);
     }
     if let Some(name) = &envelope.id_header {
         set_header(
             &mut properties.user_properties,
+            envelope,
             name,
             &stored.id.to_string(),
         );
@@ -101,8 +102,12 @@ pub(crate) fn outgoing(
 }
 
 /// Replaces the user properties with this name. An empty value only removes them.
-fn set_header(pairs: &mut UserProperties, name: &str, value: &str) {
-    pairs.remove(|known| known.eq_ignore_ascii_case(name));
+fn set_header(pairs: &mut UserProperties, envelope: &Envelope, name: &str, value: &str) {
+    let fold = |byte: u8| match byte {
+        b'_' | b'.' if envelope.folds_header_names => b'-',
+        byte => byte.to_ascii_lowercase(),
+    };
+    pairs.remove(|known| known.bytes().map(fold).eq(name.bytes().map(fold)));
     if !value.is_empty() {
         pairs.push(name, value);
     }

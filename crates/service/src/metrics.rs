@@ -143,7 +143,7 @@ const SESSION_GAUGES: [Metric<SessionStats>; 3] = [
 ];
 
 /// The counters of a session.
-const SESSION_COUNTERS: [Metric<SessionStats>; 24] = [
+const SESSION_COUNTERS: [Metric<SessionStats>; 25] = [
     ("connects_total", "Established connections.", |stats| {
         stats.connects
     }),
@@ -171,6 +171,11 @@ const SESSION_COUNTERS: [Metric<SessionStats>; 24] = [
         "lost_total",
         "Reconnects at which the broker no longer had the session.",
         |stats| stats.sessions_lost,
+    ),
+    (
+        "deleted_unread_total",
+        "Messages that Kafka or Redis deleted before the bridge had read them.",
+        |stats| stats.deleted_unread,
     ),
     (
         "answer_timeouts_total",

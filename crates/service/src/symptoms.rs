@@ -28,6 +28,10 @@ pub(crate) fn losses(session: &Name, stats: &SessionStats) -> impl Iterator<Item
             stats.sessions_lost,
             "times that the broker no longer had the session, with its waiting messages",
         ),
+        (
+            stats.deleted_unread,
+            "messages that the server deleted before the bridge had read them",
+        ),
         (stats.too_large, "messages larger than max_packet_size"),
         (
             stats.invalid_topics + stats.invalid_properties,

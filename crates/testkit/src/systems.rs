@@ -11,7 +11,7 @@ use std::ops::Range;
 pub use self::http::{HttpApp, Nginx};
 pub use self::influxdb::InfluxDb;
 pub use self::kafka::{KAFKA_PACKAGES, Tansu, kafka_folder};
-pub use self::redis::RedisServer;
+pub use self::redis::{RedisSentinel, RedisServer};
 use crate::{Proxy, RawPublish};
 
 /// A message that a server has stored.

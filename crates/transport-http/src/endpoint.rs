@@ -1,26 +1,33 @@
 //! Makes a message of a request, and answers when all bindings have settled it (I07).
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::net::IpAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bridge_core::{Message, Topic, TopicFilter};
-use bridge_net::http::{ConnectionSlot, RequestBody};
+use bridge_core::{FilterTrie, Message, Topic, TopicFilter};
+use bridge_net::http::{ConnectionSlot, RequestBody, Throttle};
 use bridge_transport_kit::{SettleState, SourceInbox, headers};
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Body as _;
-use hyper::header::{ACCEPT, ALLOW, AUTHORIZATION, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
+use hyper::header::{
+    ACCEPT, ALLOW, AUTHORIZATION, CONTENT_TYPE, ORIGIN, RETRY_AFTER, WWW_AUTHENTICATE,
+};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
+use jiff::Timestamp;
 use percent_encoding::percent_decode_str;
 use serde_json::json;
 use subtle::ConstantTimeEq as _;
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
+use tracing::warn;
 
 use crate::idempotency::{KeyedRequest, KnownKeys};
 use crate::login::Authorization;
 use crate::request::is_of_the_message;
 use crate::settings::HttpSettings;
+use crate::signature::{SignatureError, SignatureSettings, SigningKey};
 
 /// The memory for bodies on their way into the inbox has this many parts.
 const BODY_PARTS: u32 = 4_096;
@@ -30,6 +37,9 @@ const SMALL_BODY: usize = 8 << 10;
 
 /// The status of a request that is not accepted, and the explanation for its client.
 type Declined = (StatusCode, &'static str);
+
+/// A request that waits until its key is saved. Dropping the sender ends the wait.
+pub(crate) type SaveRequest = oneshot::Sender<()>;
 
 const NOT_SETTLED: Declined = (
     StatusCode::SERVICE_UNAVAILABLE,
@@ -46,41 +56,68 @@ const TOO_LARGE: Declined = (
     StatusCode::PAYLOAD_TOO_LARGE,
     "the body is larger than max_body_size",
 );
+const NO_SECRET: Declined = (
+    StatusCode::SERVICE_UNAVAILABLE,
+    "the bridge cannot use the file with its token, password or secret",
+);
 
 pub(crate) struct HttpEndpoint {
     settings: Arc<HttpSettings>,
-    filters: Vec<TopicFilter>,
+    filters: FilterTrie<()>,
     inbox: SourceInbox,
     authorization: Authorization,
+    signing_key: SigningKey,
+    throttle: Throttle,
+    started: Instant,
+    has_logged_origin: AtomicBool,
     keys: Mutex<KnownKeys>,
+    saves: mpsc::Sender<SaveRequest>,
     bodies: Semaphore,
 }
 
 impl HttpEndpoint {
     pub(crate) fn new(
         settings: Arc<HttpSettings>,
-        filters: Vec<TopicFilter>,
+        filters: &[TopicFilter],
         inbox: SourceInbox,
+        (keys, saves): (KnownKeys, mpsc::Sender<SaveRequest>),
     ) -> Self {
         Self {
             settings,
-            filters,
+            filters: filters.iter().map(|filter| (filter, ())).collect(),
             inbox,
             authorization: Authorization::default(),
-            keys: Mutex::default(),
+            signing_key: SigningKey::default(),
+            throttle: Throttle::default(),
+            started: Instant::now(),
+            has_logged_origin: AtomicBool::new(false),
+            keys: Mutex::new(keys),
+            saves,
             bodies: Semaphore::new(BODY_PARTS as usize),
         }
+    }
+
+    pub(crate) fn keys(&self) -> MutexGuard<'_, KnownKeys> {
+        self.keys.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) async fn answer(
         &self,
         request: Request<RequestBody>,
+        peer: IpAddr,
     ) -> hyper::http::Result<Response<Full<Bytes>>> {
         let accepted = tokio::select! {
             biased;
-            accepted = self.accept(request) => accepted,
+            accepted = self.accept(request, peer) => accepted,
             () = self.inbox.closed() => Err(NOT_SETTLED),
         };
+        if accepted == Ok(true) {
+            // After the 202, a repeat has to be recognised also if the bridge is killed at once.
+            let (save, saved) = oneshot::channel();
+            if self.saves.send(save).await.is_ok() {
+                let _ = saved.await;
+            }
+        }
         let Err((status, detail)) = accepted else {
             return Response::builder()
                 .status(StatusCode::ACCEPTED)
@@ -102,10 +139,12 @@ impl HttpEndpoint {
         response.body(format!("{problem}\n").into())
     }
 
-    async fn accept(&self, request: Request<RequestBody>) -> Result<(), Declined> {
-        let (head, body) = request.into_parts();
+    /// Returns whether the request has an idempotency key.
+    async fn accept(&self, request: Request<RequestBody>, peer: IpAddr) -> Result<bool, Declined> {
+        let (mut head, body) = request.into_parts();
         let slot = head.extensions.get::<ConnectionSlot>();
-        if self.check_login(&head).await? {
+        self.check_origin(&head, peer)?;
+        if self.check_login(&head, peer).await? {
             slot.inspect(|slot| slot.protect());
         }
         if head.method != Method::POST && head.method != Method::PUT {
@@ -116,34 +155,103 @@ impl HttpEndpoint {
         }
         let topic = self.topic(head.uri.path())?;
         let (payload, memory) = self.read(body, slot).await?;
+        let signature = self.settings.options.signature.as_ref();
+        if let Some(signature) = signature {
+            self.check_signature(signature, &head, &payload, peer)
+                .await?;
+            // With this header, a reader of the message could send the request again.
+            head.headers.remove(signature.header());
+        }
         // From here on the client waits for the bridge.
         slot.inspect(|slot| slot.protect());
         let time_limit = self.settings.options.settle_timeout;
         let message = message(&head, topic, payload);
-        let key = head
-            .headers
-            .get("idempotency-key")
-            .filter(|key| !key.is_empty());
+        let name = signature.and_then(SignatureSettings::id_header);
+        let key = head.headers.get(name.unwrap_or("idempotency-key"));
+        let key = key.filter(|key| !key.is_empty());
         let key = key.map(|key| KeyedRequest::new(key.as_bytes(), &message));
         let settled = timeout(time_limit, async {
             let progress = self.put(message, key).await?;
             drop(memory);
             progress.settled().await;
-            Ok(())
+            Ok(key.is_some())
         });
         settled.await.unwrap_or(Err(NOT_SETTLED))
     }
 
-    /// Returns whether the client has logged in: false if the session needs no login.
-    async fn check_login(&self, head: &Parts) -> Result<bool, Declined> {
-        let expected = self.authorization.get(&self.settings, None).await;
-        let Some(expected) = expected.map_err(|_| {
+    /// Refuses requests of web pages. Any page can make the browser of its visitor send a POST, also
+    /// to `localhost` and with a remembered password. The source serves no page, so an origin equal to
+    /// its `Host` is foreign too (DNS rebinding).
+    fn check_origin(&self, head: &Parts, peer: IpAddr) -> Result<(), Declined> {
+        let origin = head.headers.get(ORIGIN);
+        let is_allowed = match origin {
+            Some(origin) => {
+                let mut allowed = self.settings.options.allowed_origins.iter();
+                allowed.any(|allowed| allowed.as_bytes().eq_ignore_ascii_case(origin.as_bytes()))
+            }
+            None => head
+                .headers
+                .get("sec-fetch-site")
+                .is_none_or(|site| site == "none"),
+        };
+        if is_allowed {
+            return Ok(());
+        }
+        if !self.has_logged_origin.swap(true, Ordering::Relaxed) {
+            let origin =
+                origin.and_then(|origin| origin.to_str().ok()?.get(..origin.len().min(200)));
+            warn!(event = "origin_refused", session = %self.settings.name, %peer, origin, "a web page has sent a request; if it may, add it to `allowed_origins`; further ones are not logged");
+        }
+        Err((
+            StatusCode::FORBIDDEN,
+            "the request comes from a web page that is not in allowed_origins",
+        ))
+    }
+
+    /// Makes guessing slow, and logs wrong guesses. Returns `is_right`.
+    async fn slow_guesses(&self, peer: IpAddr, is_right: bool, wrong: &str) -> bool {
+        let look = || is_right.then_some(());
+        let checked = self
+            .throttle
+            .check(peer, self.started.elapsed(), look)
+            .await;
+        if let Some(not_logged) = checked.err().and_then(|wrong| wrong.not_logged) {
+            warn!(event = "source_login_failed", session = %self.settings.name, %peer, not_logged, wrong, "a request was refused");
+        }
+        is_right
+    }
+
+    async fn check_signature(
+        &self,
+        signature: &SignatureSettings,
+        head: &Parts,
+        body: &[u8],
+        peer: IpAddr,
+    ) -> Result<(), Declined> {
+        let key = self
+            .signing_key
+            .get(signature)
+            .await
+            .map_err(|_| NO_SECRET)?;
+        let verified = signature.verify(&key, &head.headers, body, Timestamp::now());
+        let (wrong, detail) = if verified == Err(SignatureError::Expired) {
             (
-                StatusCode::SERVICE_UNAVAILABLE,
-                "the bridge cannot use the file with its token or password",
+                "time",
+                "the signed time is more than five minutes from the clock of the bridge",
             )
-        })?
-        else {
+        } else {
+            ("signature", "the signature is missing or wrong")
+        };
+        let is_right = self.slow_guesses(peer, verified.is_ok(), wrong).await;
+        is_right
+            .then_some(())
+            .ok_or((StatusCode::UNAUTHORIZED, detail))
+    }
+
+    /// Returns whether the client has logged in: false if the session needs no login.
+    async fn check_login(&self, head: &Parts, peer: IpAddr) -> Result<bool, Declined> {
+        let expected = self.authorization.get(&self.settings, None).await;
+        let Some(expected) = expected.map_err(|_| NO_SECRET)? else {
             return Ok(false);
         };
         // The name of the scheme may be in upper or lower case (RFC 9110 §11.1).
@@ -153,6 +261,9 @@ impl HttpEndpoint {
             expected.0.eq_ignore_ascii_case(given.0)
                 && expected.1.as_bytes().ct_eq(given.1.as_bytes()).into()
         });
+        // A request without the header is no guess: many clients first wait for the 401.
+        let agree = head.headers.contains_key(AUTHORIZATION)
+            && self.slow_guesses(peer, agree, "login").await;
         agree.then_some(true).ok_or((
             StatusCode::UNAUTHORIZED,
             "the header Authorization is missing or wrong",
@@ -175,7 +286,7 @@ impl HttpEndpoint {
             StatusCode::BAD_REQUEST,
             "the path is not a topic: use UTF-8 without +, # and control characters",
         ))?;
-        let is_taken = self.filters.iter().any(|filter| filter.matches(&topic));
+        let is_taken = !self.filters.matching(&topic).is_empty();
         is_taken.then_some(topic).ok_or(NO_ROUTE)
     }
 
@@ -234,7 +345,7 @@ impl HttpEndpoint {
     ) -> Result<Arc<SettleState>, Declined> {
         loop {
             {
-                let mut keys = self.keys.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut keys = self.keys();
                 let known = key.map_or(Ok(None), |key| keys.find(key));
                 if let Some(progress) = known.map_err(|_| {
                     (

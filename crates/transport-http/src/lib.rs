@@ -6,19 +6,24 @@
 //! | how a message becomes a request | `request`, `body` |
 //! | what a response means for the message | `response` |
 //! | basic, bearer and OAuth 2 | `login` |
+//! | HMAC signatures, in both directions | `signature` |
 //! | sending, and requests without an answer | `sender`, `connection` |
-//! | receiving | `listener`, `endpoint`, `idempotency` |
+//! | receiving | `listener`, `endpoint` |
+//! | repeated requests, also after a restart | `idempotency`, `key_log` |
 
 mod body;
 mod connection;
 mod endpoint;
 mod idempotency;
+mod key_log;
 mod listener;
 mod login;
 mod request;
 mod response;
+mod secrets;
 mod sender;
 mod settings;
+mod signature;
 
 use std::sync::Arc;
 
@@ -71,6 +76,7 @@ impl Transport for Http {
     }
 
     fn add_defaults(&self, envelope: &mut Envelope, _: &RouteContext<'_>) {
+        envelope.folds_header_names = true;
         let mut names = envelope.headers.iter().map(|(name, _)| name);
         // Messages with different headers of the binding cannot share a request.
         if envelope.batch.is_none()
@@ -123,7 +129,7 @@ impl Transport for Http {
         Some(if roles.source {
             "a port that is in use passes this check, because the running bridge may have it"
         } else {
-            "only --publish sends a request, and so tests the path and the login"
+            "only --publish sends a message, and so tests the path and the login"
         })
     }
 

@@ -1,21 +1,26 @@
 //! Accepts the connections of a source: a limited number, each with deadlines.
 
 use std::io::ErrorKind;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BoxFuture, TopicFilter};
+use bridge_core::{BoxFuture, StoreError, TopicFilter};
 use bridge_net::http::{ServerLimits, serve};
 use bridge_net::keys::{Reload, ServerCertificate};
 use bridge_transport_kit::{LinkFault, Receiver, RefusedFilters, SourceInbox};
 use tokio::net::TcpListener;
+use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
-use crate::endpoint::HttpEndpoint;
+use crate::endpoint::{HttpEndpoint, SaveRequest};
+use crate::idempotency::KnownKeys;
+use crate::key_log::KeyLog;
 use crate::settings::HttpSettings;
+use crate::signature::SigningKey;
 
 const LIMITS: ServerLimits = ServerLimits {
     // Further connections wait, so that the journal and the other sessions can still open files.
@@ -32,6 +37,10 @@ const LIMITS: ServerLimits = ServerLimits {
 };
 /// How often the files of the certificate are checked.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(2);
+/// How often keys are saved while no request waits for this.
+const SAVE_INTERVAL: Duration = Duration::from_millis(200);
+/// How long the saving of keys may delay the answers.
+const SAVE_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(crate) struct HttpListener {
     pub(crate) settings: Arc<HttpSettings>,
@@ -65,14 +74,72 @@ impl HttpListener {
         std::future::pending::<()>().await;
     }
 
+    /// Saves the keys of settled messages until the source is closed. The requests that are `waiting`
+    /// for this share one write.
+    async fn save_keys(
+        &self,
+        mut log: KeyLog,
+        endpoint: Arc<HttpEndpoint>,
+        mut waiting: mpsc::Receiver<SaveRequest>,
+        inbox: &SourceInbox,
+    ) {
+        let (mut is_failing, mut is_last_round) = (false, false);
+        while !is_last_round {
+            let mut requests = Vec::new();
+            // A message may also settle after its client has stopped waiting.
+            tokio::select! {
+                _ = waiting.recv_many(&mut requests, LIMITS.connections) => {}
+                () = sleep(SAVE_INTERVAL) => {}
+                () = inbox.closed() => is_last_round = true,
+            }
+            let settled = endpoint.keys().take_settled();
+            if !settled.is_empty() {
+                let saved = self.in_time(SAVE_TIMEOUT, log.append(&settled)).await;
+                if let Some(error) = saved.as_ref().err().filter(|_| !is_failing) {
+                    self.log_failure(error);
+                }
+                is_failing = saved.is_err();
+            }
+            drop(requests);
+        }
+    }
+
+    async fn in_time<T>(
+        &self,
+        limit: Duration,
+        work: impl Future<Output = Result<T, StoreError>>,
+    ) -> Result<T, StoreError> {
+        timeout(limit, work).await.unwrap_or_else(|_| {
+            Err(StoreError::Io {
+                action: "use",
+                place: format!("the idempotency keys of session {}", self.settings.name),
+                error: format!("no answer within {limit:?}"),
+            })
+        })
+    }
+
+    /// The source goes on without the store, because a duplicate is better than a refused message.
+    fn log_failure(&self, error: &StoreError) {
+        warn!(event = "idempotency_keys_not_kept", session = %self.settings.name, %error, "a request that is repeated after a restart may add a second message; check the disk or the database");
+    }
+
     async fn listen(&self, inbox: &SourceInbox) -> Result<(), LinkFault> {
         let certificate = self.certificate().await?;
         let listener = self.bind().await.map_err(|error| cannot_listen(&error))?;
+        let mut log = KeyLog::new(inbox.documents(), &self.settings.name);
+        let loaded = self
+            .in_time(self.settings.connect_timeout, log.load())
+            .await;
+        let loaded = loaded.inspect_err(|error| self.log_failure(error));
+        let keys = KnownKeys::of_settled(loaded.unwrap_or_default());
+        let (saves, waiting) = mpsc::channel(LIMITS.connections);
         let endpoint = Arc::new(HttpEndpoint::new(
             self.settings.clone(),
-            self.filters.clone(),
+            &self.filters,
             inbox.clone(),
+            (keys, saves),
         ));
+        let saving = self.save_keys(log, endpoint.clone(), waiting, inbox);
         inbox.subscribed(&Vec::new());
         let stop = CancellationToken::new();
         let serving = serve(
@@ -80,12 +147,12 @@ impl HttpListener {
             certificate.clone(),
             LIMITS,
             stop.clone(),
-            move |request, _| {
+            move |request, peer: SocketAddr| {
                 let endpoint = endpoint.clone();
-                async move { endpoint.answer(request).await }
+                async move { endpoint.answer(request, peer.ip()).await }
             },
         );
-        tokio::join!(serving, async {
+        tokio::join!(serving, saving, async {
             tokio::select! {
                 () = inbox.closed() => stop.cancel(),
                 () = self.renew(certificate) => {}
@@ -103,6 +170,9 @@ impl Receiver for HttpListener {
     fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>> {
         Box::pin(async {
             self.certificate().await?;
+            if let Some(signature) = &self.settings.options.signature {
+                SigningKey::default().get(signature).await?;
+            }
             match self.bind().await {
                 // The running bridge may have the port.
                 Err(error) if error.kind() != ErrorKind::AddrInUse => Err(cannot_listen(&error)),

@@ -9,6 +9,7 @@ use hyper::http::request::Builder;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode, utf8_percent_encode};
 
 use crate::settings::HttpSettings;
+use crate::signature::SignatureSettings;
 
 /// The characters that are encoded in a query and in the name of a header.
 const IN_WORD: &AsciiSet = &NON_ALPHANUMERIC
@@ -51,7 +52,12 @@ pub(crate) fn is_of_the_connection(name: &HeaderName) -> bool {
         "transfer-encoding",
         "upgrade",
     ];
-    NAMES.contains(&name.as_str())
+    NAMES.contains(&&*folded(name.as_str()))
+}
+
+/// A name as many servers read it: CGI, WSGI and PHP do not tell `-`, `_` and `.` apart.
+fn folded(name: &str) -> String {
+    name.to_ascii_lowercase().replace(['_', '.'], "-")
 }
 
 /// Whether a header belongs to the message. Other headers are neither stored nor sent for a
@@ -72,8 +78,7 @@ pub(crate) fn is_of_the_message(name: &HeaderName) -> bool {
         "x-rewrite-url",
     ];
     const PREFIXES: [&str; 3] = ["proxy-", "x-forwarded-", "x-http-method"];
-    // Many servers read `_` in a name as `-`.
-    let text = &*name.as_str().replace('_', "-");
+    let text = &*folded(name.as_str());
     !is_of_the_connection(name)
         && !NAMES.contains(&text)
         && !PREFIXES.iter().any(|prefix| text.starts_with(prefix))
@@ -98,11 +103,22 @@ pub(crate) fn of(
     let mut request = of_session(settings)
         .method(outgoing.parameter("method").unwrap_or("POST"))
         .uri(target(settings.url.path.expose(), outgoing)?);
-    let fixed = &settings.options.headers;
+    let of_signature = settings
+        .options
+        .signature
+        .iter()
+        .flat_map(SignatureSettings::headers);
+    let fixed = settings
+        .options
+        .headers
+        .iter()
+        .map(|(name, _)| name.as_str());
+    let fixed: Vec<_> = fixed.chain(of_signature).map(folded).collect();
     for (name, value) in headers::of(&outgoing.message.properties) {
-        let is_fixed = fixed
-            .iter()
-            .any(|(fixed, _)| fixed.eq_ignore_ascii_case(name));
+        let read_as = folded(name);
+        // Every request has a content type, and another spelling would add a second one.
+        let is_fixed = fixed.contains(&read_as)
+            || (read_as == CONTENT_TYPE.as_str() && !name.eq_ignore_ascii_case(&read_as));
         let name = HeaderName::try_from(name)
             .or_else(|_| utf8_percent_encode(name, IN_WORD).to_string().try_into());
         // HTTP has no header with an empty name.

@@ -4,16 +4,13 @@ use std::time::Duration;
 
 use bridge_core::{Answer, Outgoing, Reason, Refusal};
 use hyper::Response;
-use hyper::header::{DATE, HeaderValue, LOCATION, RETRY_AFTER};
+use hyper::header::{DATE, LOCATION, RETRY_AFTER};
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
 use serde::Deserialize as _;
 use serde::de::value::StrDeserializer;
 
-use crate::settings::{HttpSettings, StatusMeaning};
-
-/// Shorter texts, such as the path `/v1`, are not treated as secrets.
-const SHORTEST_SECRET: usize = 8;
+use crate::settings::StatusMeaning;
 
 /// The answer for the messages of a request. `outgoing` is one of them.
 pub(crate) fn answer(response: &Response<Vec<u8>>, outgoing: &Outgoing, now: Timestamp) -> Answer {
@@ -63,32 +60,6 @@ pub(crate) fn configured_meaning(outgoing: &Outgoing, status: u16) -> Option<Sta
 /// Cloudflare.
 pub(crate) const fn is_of_a_gateway(status: u16) -> bool {
     matches!(status, 502 | 504 | 520..=530)
-}
-
-/// Removes the secrets of the session from the body of an error: many servers repeat the request.
-pub(crate) fn hide_secrets(
-    response: &mut Response<Vec<u8>>,
-    settings: &HttpSettings,
-    login: Option<&HeaderValue>,
-) {
-    if response.status().is_success() {
-        return;
-    }
-    let of_url = settings.url.path.expose().split(['/', '?', '&', '=']);
-    let of_headers = settings
-        .options
-        .headers
-        .iter()
-        .map(|(_, value)| value.expose());
-    let of_login = login.and_then(|login| login.to_str().ok()?.rsplit(' ').next());
-    let secrets = of_url
-        .chain(of_headers)
-        .chain(of_login)
-        .filter(|secret| secret.len() >= SHORTEST_SECRET);
-    let body = String::from_utf8_lossy(response.body()).into_owned();
-    *response.body_mut() = secrets
-        .fold(body, |body, secret| body.replace(secret, "•••"))
-        .into();
 }
 
 /// An answer that may spend one attempt of the message.

@@ -13,11 +13,13 @@ use tokio::time::Instant;
 use crate::connection::PooledConnection;
 use crate::login::{Authorization, READ_AGAIN};
 use crate::settings::HttpSettings;
-use crate::{body, request, response};
+use crate::signature::SigningKey;
+use crate::{body, request, response, secrets};
 
 pub(crate) struct HttpSender {
     settings: Arc<HttpSettings>,
     authorization: Authorization,
+    signing_key: SigningKey,
     /// When a new token last got a 401. For a while, further ones are no reason to renew it.
     renewed_in_vain: Mutex<Option<Instant>>,
     idle: Mutex<Vec<PooledConnection>>,
@@ -29,11 +31,15 @@ impl HttpSender {
         let sender = Self {
             settings,
             authorization: Authorization::default(),
+            signing_key: SigningKey::default(),
             renewed_in_vain: Mutex::default(),
             idle: Mutex::default(),
         };
         sender.open().await?;
         sender.authorization.get(&sender.settings, None).await?;
+        if let Some(signature) = &sender.settings.options.signature {
+            sender.signing_key.get(signature).await?;
+        }
         Ok(sender)
     }
 
@@ -85,6 +91,9 @@ impl HttpSender {
         request
             .headers_mut()
             .extend(login.clone().map(|login| (AUTHORIZATION, login)));
+        if let Some(signature) = &self.settings.options.signature {
+            self.signing_key.sign(signature, &mut request).await?;
+        }
         let reused = self.idle().pop();
         let mut connection = match reused {
             Some(connection) => connection,
@@ -92,7 +101,7 @@ impl HttpSender {
         };
         let failed = match connection.exchange(&self.settings, request).await {
             Ok(mut response) => {
-                response::hide_secrets(&mut response, &self.settings, login.as_ref());
+                secrets::hide(&mut response, &self.settings, login.as_ref());
                 self.idle().push(connection);
                 let answer = response::answer(&response, outgoing, Timestamp::now());
                 let status = response.status();
@@ -140,6 +149,20 @@ impl HttpSender {
 }
 
 impl Sender for HttpSender {
+    /// Any status shows that the server speaks HTTP. Only a message can test its path.
+    fn probe<'a>(&'a self, _: &'a Outgoing) -> BoxFuture<'a, Result<Option<String>, LinkFault>> {
+        Box::pin(async {
+            let request = hyper::Request::head("/");
+            let request = request.body(Bytes::new()).map_err(LinkFault::unavailable)?;
+            let answer = self.open().await?.exchange(&self.settings, request).await;
+            answer.map(|_| None).map_err(|fault| {
+                LinkFault::Unavailable(format!(
+                    "the server does not answer an HTTP request: {fault}"
+                ))
+            })
+        })
+    }
+
     fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
         Box::pin(async move {
             for slot in &mut *batch {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bridge_config::Cursor;
-use bridge_config::types::{Pairs, SecretFile, at_least_one, duration, size};
+use bridge_config::types::{Pairs, SecretFile, at_least_one, duration, never_sent, size};
 use bridge_core::Envelope;
 use bridge_net::settings::LoginSettings;
 use bridge_net::url::HttpUrl;
@@ -14,6 +14,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::request;
+use crate::signature::SignatureSettings;
 
 pub(crate) type HttpSettings = bridge_transport_kit::SessionSettings<HttpOptions>;
 
@@ -34,6 +35,14 @@ pub struct HttpOptions {
     #[serde(default)]
     #[schemars(transform = at_least_one("header"))]
     pub(crate) headers: Pairs<Secret>,
+    /// An HMAC-SHA256 signature: the bridge signs each request to a destination, or requires the
+    /// signature as a source.
+    #[schemars(transform = never_sent)]
+    pub(crate) signature: Option<SignatureSettings>,
+    /// As a source: the web pages that may send requests, for example `https://app.example.com`; other
+    /// requests of a browser are answered with 403.
+    #[serde(default)]
+    pub(crate) allowed_origins: Vec<String>,
     /// As a source: the largest body; a larger one is answered with 413.
     #[schemars(transform = size("1 KiB", "64 MiB"), extend("default" = "4 MiB"))]
     pub(crate) max_body_size: u64,
@@ -253,9 +262,22 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
             "use a name such as X-Tenant, which HTTP does not need itself, and a value of one line",
         );
     }
+    if let Some(signature) = &options.signature {
+        signature.check(&section.at("signature"));
+    }
     if !roles.source {
         return;
     }
+    let is_origin = |text: &String| {
+        let host = text.split_once("://").map(|(_, host)| host);
+        host.is_some_and(|host| !host.is_empty() && !host.contains(['/', '*']))
+    };
+    rule(
+        !options.allowed_origins.iter().all(is_origin),
+        "allowed_origins",
+        "an origin has a scheme and a host, but no path and no wildcard",
+        "write it like https://app.example.com",
+    );
     let tls = settings.tls.as_ref();
     rule(
         settings.proxy.is_some(),
@@ -300,7 +322,8 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
         );
     }
     let checks_certificates = tls.is_some_and(|tls| matches!(tls.trust, Trust::File(_)));
-    if logins == 0 && !checks_certificates && !settings.url.address.is_loopback() {
+    let is_open = logins == 0 && !checks_certificates && options.signature.is_none();
+    if is_open && !settings.url.address.is_loopback() {
         let message = "everybody who can reach this address can send messages";
         section.key("url").warn(message, "add `token_file`");
     }

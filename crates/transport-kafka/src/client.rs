@@ -11,7 +11,7 @@ use rdkafka::client::Client;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::{ClientConfig, ClientContext};
-use tracing::{debug, error};
+use tracing::debug;
 
 use crate::{KafkaSettings, SaslMechanism};
 
@@ -209,13 +209,8 @@ impl ClientErrors {
 }
 
 impl ClientContext for ClientErrors {
-    fn log(&self, level: RDKafkaLogLevel, facility: &str, words: &str) {
-        let session = &self.settings.name;
-        if facility == "OFFSET" && matches!(level, RDKafkaLogLevel::Warning) {
-            error!(event = "offset_reset", %session, words, "Kafka does not have the next record any more, so records may be lost; raise the retention of the topic");
-        } else {
-            debug!(event = "librdkafka", %session, facility, words);
-        }
+    fn log(&self, _: RDKafkaLogLevel, facility: &str, words: &str) {
+        debug!(event = "librdkafka", session = %self.settings.name, facility, words);
     }
 
     fn error(&self, error: KafkaError, reason: &str) {

@@ -3,6 +3,7 @@
 //! The producer is idempotent and waits for all replicas. The consumer is a member of a group, and
 //! commits the offset of a record when it and all earlier records of its partition have settled.
 
+mod access;
 mod client;
 mod offsets;
 mod receiver;

@@ -1,6 +1,6 @@
 //! Consumes records as a member of a group, on a thread of its own.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -14,9 +14,10 @@ use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _, ConsumerContext
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode as Code};
 use rdkafka::message::{BorrowedMessage, Headers as _};
 use rdkafka::{ClientConfig, ClientContext, Message as _, Offset, TopicPartitionList};
-use tracing::{debug, warn};
+use tracing::{debug, error, warn};
 
 use crate::TOMBSTONE;
+use crate::access::unreadable;
 use crate::client::{self, ClientErrors, blocking, drop_elsewhere, topic_error};
 use crate::offsets::Offsets;
 use crate::{KEY, KafkaSettings, TIMESTAMP};
@@ -42,6 +43,8 @@ pub(crate) struct KafkaReceiver {
 struct GroupContext {
     errors: ClientErrors,
     offsets: Mutex<Offsets>,
+    /// The warnings of librdkafka that it did not find an offset, until the consumer counts them.
+    resets: Mutex<Vec<String>>,
     /// The error of the latest commit, so that it is logged once.
     commit_error: Mutex<Option<KafkaError>>,
 }
@@ -103,6 +106,19 @@ impl KafkaReceiver {
         Ok(refused)
     }
 
+    /// Tries to read the topics that are not `missing`, and returns those that are forbidden.
+    fn forbidden(
+        &self,
+        config: &ClientConfig,
+        missing: &RefusedFilters,
+        before: &RefusedFilters,
+    ) -> Result<RefusedFilters, LinkFault> {
+        let exists = |topic: &&TopicFilter| missing.iter().all(|(known, _)| known != *topic);
+        let topics: Vec<_> = self.topics.iter().filter(exists).collect();
+        let timeout = self.settings.connect_timeout / 3;
+        unreadable(config, &topics, before, timeout).map_err(LinkFault::unavailable)
+    }
+
     /// Like `refused`, before the consumer has subscribed.
     fn first_contact(&self, consumer: &GroupConsumer) -> Result<RefusedFilters, LinkFault> {
         self.refused(consumer).map_err(|error| {
@@ -121,16 +137,20 @@ impl KafkaReceiver {
         &self,
         consumer: &GroupConsumer,
         metadata_client: &GroupConsumer,
+        config: &ClientConfig,
         inbox: &SourceInbox,
     ) -> Result<(), LinkFault> {
         let context = consumer.context();
         inbox.subscribed(&self.first_contact(consumer)?);
+        let mut forbidden = Vec::new();
         let topics: Vec<_> = self.topics.iter().map(TopicFilter::as_str).collect();
         consumer
             .subscribe(&topics)
             .map_err(LinkFault::unavailable)?;
         let [mut stored, mut checked, mut had_room] = [Instant::now(); 3];
-        let (mut paused, mut logged) = (false, None);
+        let (mut paused, mut logged, mut was_denied) = (false, None, false);
+        // The partitions that were reset, each with the first offset that is not counted as lost.
+        let mut gaps = HashMap::new();
         while !inbox.is_closed() {
             let now = Instant::now();
             if now - stored >= ROUND {
@@ -140,13 +160,17 @@ impl KafkaReceiver {
                 stored = now;
             }
             if now - checked >= CHECK.1
-                || (now - checked >= CHECK.0 && context.errors.take_unchecked())
+                || (now - checked >= CHECK.0 && (context.errors.take_unchecked() || was_denied))
             {
                 // The first request may be on a connection that has just broken.
                 let refused = self
                     .refused(metadata_client)
                     .or_else(|_| self.refused(metadata_client));
-                inbox.subscribed(&refused.map_err(|error| context.errors.explain(&error))?);
+                let missing = refused.map_err(|error| context.errors.explain(&error))?;
+                if std::mem::take(&mut was_denied) || !forbidden.is_empty() {
+                    forbidden = self.forbidden(config, &missing, &forbidden)?;
+                }
+                inbox.subscribed(&[missing.as_slice(), &forbidden].concat());
                 checked = Instant::now();
             }
             if inbox.room() > 0 {
@@ -161,8 +185,24 @@ impl KafkaReceiver {
                 std::thread::park_timeout(FULL);
                 continue;
             }
-            match consumer.poll(ROUND) {
+            let polled = consumer.poll(ROUND);
+            for words in context.take_resets() {
+                error!(event = "offset_reset", session = %self.settings.name, words, "Kafka does not have the next record any more, so records may be lost; raise the retention of the topic");
+                inbox.count_deleted(1);
+                gaps.extend(
+                    reset_position(&words).map(|(partition, at)| (partition, at.saturating_add(1))),
+                );
+            }
+            match polled {
                 Some(Ok(record)) => {
+                    if !gaps.is_empty()
+                        && let Some(from) =
+                            gaps.remove(&(record.topic().to_owned(), record.partition()))
+                    {
+                        inbox.count_deleted(
+                            record.offset().saturating_sub(from).try_into().unwrap_or(0),
+                        );
+                    }
                     if had_room != now {
                         consumer
                             .assignment()
@@ -178,6 +218,9 @@ impl KafkaReceiver {
                 }
                 Some(Err(error)) if ends_the_membership(&error) => {
                     return Err(context.errors.explain(&error));
+                }
+                Some(Err(KafkaError::MessageConsumption(Code::TopicAuthorizationFailed))) => {
+                    was_denied = true;
                 }
                 Some(Err(error)) if !is_checked(&error) && logged.as_ref() != Some(&error) => {
                     warn!(event = "consume_failed", session = %self.settings.name, reason = %context.errors.explain(&error), "some records cannot be read; retrying");
@@ -199,14 +242,18 @@ impl Receiver for KafkaReceiver {
                 config.clone().remove("group.id"),
                 consumer.context().errors.clone(),
             )?;
-            let result = receiver.consume(consumer, &metadata_client, &inbox);
+            let result = receiver.consume(consumer, &metadata_client, config, &inbox);
             drop_elsewhere(metadata_client);
             result
         }))
     }
 
     fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>> {
-        Box::pin(self.with_consumer(|receiver, consumer, _| receiver.first_contact(consumer)))
+        Box::pin(self.with_consumer(|receiver, consumer, config| {
+            let missing = receiver.first_contact(consumer)?;
+            let forbidden = receiver.forbidden(config, &missing, &Vec::new())?;
+            Ok([missing, forbidden].concat())
+        }))
     }
 }
 
@@ -214,6 +261,7 @@ fn new_consumer(config: &ClientConfig, errors: ClientErrors) -> Result<GroupCons
     let context = GroupContext {
         errors,
         offsets: Mutex::default(),
+        resets: Mutex::default(),
         commit_error: Mutex::default(),
     };
     config
@@ -224,6 +272,10 @@ fn new_consumer(config: &ClientConfig, errors: ClientErrors) -> Result<GroupCons
 impl GroupContext {
     fn offsets(&self) -> MutexGuard<'_, Offsets> {
         self.offsets.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn take_resets(&self) -> Vec<String> {
+        std::mem::take(&mut self.resets.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// Commits the end of each partition if the group has never read the topic. With
@@ -266,7 +318,12 @@ impl GroupContext {
 
 impl ClientContext for GroupContext {
     fn log(&self, level: RDKafkaLogLevel, facility: &str, words: &str) {
-        self.errors.log(level, facility, words);
+        if facility == "OFFSET" && matches!(level, RDKafkaLogLevel::Warning) {
+            let mut resets = self.resets.lock().unwrap_or_else(PoisonError::into_inner);
+            resets.push(words.to_owned());
+        } else {
+            self.errors.log(level, facility, words);
+        }
     }
 
     fn error(&self, error: KafkaError, reason: &str) {
@@ -317,6 +374,16 @@ impl ConsumerContext for GroupContext {
         }
         *before = error;
     }
+}
+
+/// The partition and the offset in `topic [3]: offset reset (at offset 17 …`. librdkafka reports them
+/// only in its log. With another text, the whole gap counts as one record.
+fn reset_position(words: &str) -> Option<((String, i32), i64)> {
+    let (place, rest) = words.split_once("]: offset reset (at offset ")?;
+    let (topic, partition) = place.rsplit_once(" [")?;
+    let topic = topic.rsplit(' ').next()?.to_owned();
+    let offset = rest.split([' ', ',']).next()?.parse().ok()?;
+    Some(((topic, partition.parse().ok()?), offset))
 }
 
 /// Whether this consumer cannot read any topic.

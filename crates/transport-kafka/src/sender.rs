@@ -8,9 +8,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{Answer, BoxFuture, Outgoing, Refusal, TemplateValue};
-use bridge_transport_kit::{BatchSlot, LinkFault, Sender, headers};
+use bridge_transport_kit::{BatchSlot, LinkFault, ProbeOptions, Sender, headers};
 use rdkafka::error::RDKafkaErrorCode as Code;
 use rdkafka::message::{Header, OwnedHeaders};
+use rdkafka::metadata::Metadata;
 use rdkafka::producer::{FutureProducer, FutureRecord, Producer as _};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -44,7 +45,7 @@ impl KafkaSender {
             errors: ClientErrors::new(settings),
             producer: Mutex::default(),
         };
-        sender.ask_cluster().await?;
+        sender.ask_cluster(|_| ()).await?;
         Ok(sender)
     }
 
@@ -78,11 +79,41 @@ impl KafkaSender {
         }
     }
 
-    /// Succeeds if a broker answers.
-    async fn ask_cluster(&self) -> Result<(), LinkFault> {
+    /// Succeeds if a broker answers. Naming a topic in the request could create it.
+    async fn ask_cluster<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Metadata) -> T + Send + 'static,
+    ) -> Result<T, LinkFault> {
         let (producer, timeout) = (self.producer().await?, self.errors.timeout());
-        let answered = blocking(move || producer.client().fetch_metadata(None, timeout).map(drop));
+        let answered = blocking(move || {
+            producer
+                .client()
+                .fetch_metadata(None, timeout)
+                .map(|all| read(&all))
+        });
         answered.await?.map_err(|error| self.errors.explain(&error))
+    }
+
+    /// Why the cluster would refuse the topic or the partition.
+    async fn why_missing(&self, test: &Outgoing) -> Result<Option<String>, LinkFault> {
+        let (name, partition) = (
+            test.message.topic.to_string(),
+            test.parameter("partition").and_then(partition_number),
+        );
+        if name.contains(ProbeOptions::LEVEL) {
+            return Ok(None);
+        }
+        self.ask_cluster(move |all| {
+            let Some(topic) = all.topics().iter().find(|topic| topic.name() == name) else {
+                return Some(
+                    "the topic does not exist, or the user may not describe it".to_owned(),
+                );
+            };
+            let exists = |number| topic.partitions().iter().any(|known| known.id() == number);
+            let missing = partition.filter(|number| !exists(*number))?;
+            Some(format!("the topic has no partition {missing}"))
+        })
+        .await
     }
 
     /// Kafka refuses all records that were sent together to one partition if one of them is bad.
@@ -170,7 +201,7 @@ impl KafkaSender {
             return Err(LinkFault::Unavailable(words));
         }
         if let Some(topic) = stuck {
-            self.ask_cluster().await?;
+            self.ask_cluster(|_| ()).await?;
             let words = format!(
                 "the cluster has not stored records of `{topic}` within {timeout:?}; check its disks, leaders and in-sync replicas"
             );
@@ -190,14 +221,18 @@ impl Sender for KafkaSender {
         })
     }
 
+    fn probe<'a>(&'a self, test: &'a Outgoing) -> BoxFuture<'a, Result<Option<String>, LinkFault>> {
+        Box::pin(self.why_missing(test))
+    }
+
     fn lost(&self) -> BoxFuture<'_, LinkFault> {
         Box::pin(async {
             loop {
                 sleep(Duration::from_secs(1)).await;
                 // The first request may be on the connection that has just broken.
                 if self.errors.take_unchecked()
-                    && self.ask_cluster().await.is_err()
-                    && let Err(fault) = self.ask_cluster().await
+                    && self.ask_cluster(|_| ()).await.is_err()
+                    && let Err(fault) = self.ask_cluster(|_| ()).await
                 {
                     return fault;
                 }

@@ -16,7 +16,8 @@ use bridge_testkit::transport_conformance::TIMEOUT;
 use bridge_testkit::{ScriptedPermit, wait_until};
 use bridge_transport_kafka::{Kafka, KafkaOptions};
 use bridge_transport_kit::{
-    Address, BatchSink, ReceiverSource, SessionSettings, SessionWriter as _, Transport as _,
+    Address, BatchSink, ReceiverSource, SessionReader as _, SessionSettings, SessionWriter as _,
+    Transport as _,
 };
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::mocking::MockCluster;
@@ -211,5 +212,81 @@ async fn i07_start_latest_is_committed_before_the_first_record_arrives() {
         .user_properties
         .to_vec();
     assert!(headers.contains(&("kafka-offset".to_owned(), "1".to_owned())));
+    source.close().await;
+}
+
+#[tokio::test]
+async fn case_122_a_topic_that_may_be_described_but_not_read_is_refused_until_it_may() {
+    let (cluster, settings) = cluster();
+    let (clock, topics) = (Arc::new(SystemClock::new()), vec!["t".parse().unwrap()]);
+    let sink = BatchSink::start(&Kafka, settings.clone(), clock.clone(), None);
+    assert_eq!(send(&sink, "t").await, Answer::Accepted);
+    let mut receiver = Kafka.receiver(settings.clone(), &topics).unwrap();
+    assert_eq!(receiver.probe().await, Ok(Vec::new()));
+    cluster.request_errors(
+        RDKafkaApiKey::Fetch,
+        &[Error::RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED; 5_000],
+    );
+    let refused = receiver.probe().await.unwrap();
+    assert!(refused[0].1.contains("needs the right Read"), "{refused:?}");
+
+    let source = ReceiverSource::start(&Kafka, settings, topics, clock).unwrap();
+    let (first, ()) = tokio::join!(tokio::time::timeout(TIMEOUT, source.next()), async {
+        wait_until("the topic is refused", TIMEOUT, || {
+            source.refused() == refused
+        })
+        .await;
+        assert_eq!(source.state(), bridge_core::SourceState::Connected);
+        cluster.clear_request_errors(RDKafkaApiKey::Fetch);
+    });
+    assert!(first.unwrap().is_some());
+    wait_until("the topic is granted", TIMEOUT, || {
+        source.refused().is_empty()
+    })
+    .await;
+    source.close().await;
+}
+
+#[tokio::test]
+async fn case_122_records_that_kafka_deletes_unread_are_counted() {
+    let (_cluster, settings) = cluster();
+    let clock = Arc::new(SystemClock::new());
+    let sink = BatchSink::start(&Kafka, settings.clone(), clock.clone(), None);
+    assert_eq!(send(&sink, "t").await, Answer::Accepted);
+    let start = || {
+        let topics = vec!["t".parse().unwrap()];
+        ReceiverSource::start(&Kafka, settings.clone(), topics, clock.clone()).unwrap()
+    };
+    let next = async |source: &ReceiverSource| {
+        tokio::time::timeout(TIMEOUT, source.next())
+            .await
+            .unwrap()
+            .unwrap()
+    };
+    let source = start();
+    next(&source).await.acknowledge.settled();
+    source.close().await;
+    // A partition of this cluster keeps 5 MB.
+    for _ in 0..12 {
+        let large = Message::new("t".parse().unwrap(), vec![0; 900_000]);
+        assert_eq!(
+            sink.publish(large.into()).await.unwrap().await,
+            Answer::Accepted
+        );
+    }
+    let source = start();
+    let headers = next(&source)
+        .await
+        .message
+        .properties
+        .user_properties
+        .to_vec();
+    let (_, offset) = headers
+        .iter()
+        .find(|(name, _)| name == "kafka-offset")
+        .unwrap();
+    let skipped = offset.parse::<u64>().unwrap() - 1;
+    assert!(skipped > 1);
+    assert_eq!(source.stats().deleted_unread, skipped);
     source.close().await;
 }

@@ -48,11 +48,11 @@ impl<T: Transport> Session for BatchSession<T> {
         usage: &SessionUse,
         clock: Arc<dyn Clock>,
         _: Option<Arc<dyn Permit>>,
-        _: SessionState,
+        state: SessionState,
     ) -> Option<Arc<dyn SessionReader>> {
         let (settings, filters) = (self.settings.clone(), usage.wanted.filters());
         let source = ReceiverSource::start(self.transport, settings, filters, clock)?;
-        Some(Arc::new(source))
+        Some(Arc::new(source.with_documents(state.own)))
     }
 
     fn start_writer(
@@ -124,7 +124,7 @@ impl<T: Transport> BatchSession<T> {
             let why = if publish {
                 why_not_accepted(&*sender, test.clone()).await
             } else {
-                None
+                sender.probe(test).await?
             };
             report.topics.push((test.message.topic.to_string(), why));
         }

@@ -68,6 +68,10 @@ impl Health {
         self.history().counts
     }
 
+    pub(crate) fn count(&self, change: impl FnOnce(&mut SessionStats)) {
+        change(&mut self.history().counts);
+    }
+
     pub(crate) fn outage(&self) -> Option<Outage> {
         let mut outage = self.history().outage.clone()?;
         outage.next_attempt.take_if(|at| *at < self.clock.wall());

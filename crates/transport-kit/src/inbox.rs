@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bridge_core::{Acknowledge, Delivery, MemoryBudget, Message, Timestamp, TopicFilter};
+use bridge_core::{
+    Acknowledge, Delivery, MemoryBudget, MemoryState, Message, StateStore, Timestamp, TopicFilter,
+};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -40,6 +42,7 @@ pub(crate) struct InboxState {
     /// The end of the pause after a message was left.
     not_before: Option<Instant>,
     pub(crate) draining: bool,
+    pub(crate) documents: Option<Arc<dyn StateStore>>,
     pub(crate) owned: Vec<TopicFilter>,
     pub(crate) refused: RefusedFilters,
 }
@@ -61,6 +64,14 @@ pub struct SettleState {
 }
 
 impl SettleState {
+    /// The state of a message that has settled before a restart.
+    pub fn already_settled() -> Self {
+        Self {
+            settled: AtomicBool::new(true),
+            ..Self::default()
+        }
+    }
+
     /// Whether every binding has settled the message, so that the server may forget it (I07).
     pub fn is_settled(&self) -> bool {
         self.settled.load(Ordering::SeqCst)
@@ -108,6 +119,26 @@ impl SourceInbox {
         {
             warn!(event = "subscription_refused", session = %health.settings.name, %filter, reason, "the bridge cannot read this filter; it reads the others, and asks again");
         }
+    }
+
+    /// Counts messages that the server has deleted before the receiver took them (I29).
+    pub fn count_deleted(&self, messages: u64) {
+        let health = &self.0.health;
+        health
+            .count(|counts| counts.deleted_unread = counts.deleted_unread.saturating_add(messages));
+    }
+
+    /// Counts that the server has lost the position of the receiver, and perhaps messages (I29).
+    pub fn count_lost_position(&self) {
+        self.0.health.count(|counts| counts.sessions_lost += 1);
+    }
+
+    /// Where the receiver keeps what has to survive a restart. All sessions of the bridge share this
+    /// store, and replicas may share it too.
+    pub fn documents(&self) -> Arc<dyn StateStore> {
+        let documents = &mut self.state().documents;
+        let in_memory = || Arc::new(MemoryState::default()) as _;
+        documents.get_or_insert_with(in_memory).clone()
     }
 
     /// How many bytes the receiver may use for messages that it has not put in yet (I34).

@@ -36,6 +36,11 @@ pub struct ProbeReport {
     pub advice: Vec<String>,
 }
 
+impl ProbeOptions {
+    /// The topic level that stands for a wildcard in a test message.
+    pub const LEVEL: &str = "bridge-check";
+}
+
 impl ProbeReport {
     /// Whether the session can connect, and nothing was refused.
     pub fn is_ok(&self) -> bool {

@@ -113,6 +113,18 @@ impl<O: ?Sized> SessionSettings<O> {
         Ok(self.dialer.dial(self.dial_target()).await?)
     }
 
+    /// Like [`SessionSettings::dial`], for another server of the same system.
+    ///
+    /// # Errors
+    /// The server cannot be reached, or the TLS handshake fails.
+    pub async fn dial_at(&self, address: &Address) -> Result<MaybeTlsStream, LinkFault> {
+        let target = DialTarget {
+            address,
+            ..self.dial_target()
+        };
+        Ok(self.dialer.dial(target).await?)
+    }
+
     /// Whether a connection to `address` leaves this machine, also if only to the proxy.
     pub fn crosses_network(&self, address: &Address) -> bool {
         let proxy = self.proxy.as_ref();

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_core::{
     BoxFuture, Clock, Delivery, MarkOwnedError, Outage, ReconnectOutcome, Source, SourceState,
-    TopicFilter, UnsettledMessages,
+    StateStore, TopicFilter, UnsettledMessages,
 };
 use tokio::sync::Notify;
 use tokio::time::timeout;
@@ -62,6 +62,12 @@ impl ReceiverSource {
             ended,
             task,
         })
+    }
+
+    /// Sets the [documents](SourceInbox::documents) of the receiver. Without this they are in memory.
+    pub fn with_documents(self, documents: Arc<dyn StateStore>) -> Self {
+        self.inbox.state().documents = Some(documents);
+        self
     }
 }
 

@@ -22,6 +22,8 @@ pub struct SessionStats {
     pub suspected_collisions: u64,
     /// Reconnects after which the broker no longer had the session to resume.
     pub sessions_lost: u64,
+    /// Messages that the server deleted before the bridge had taken them, as far as it shows this.
+    pub deleted_unread: u64,
     /// Connections that were ended because a PUBLISH was not answered in time.
     pub answer_timeouts: u64,
     /// Messages with an invalid topic; acknowledged and dropped.

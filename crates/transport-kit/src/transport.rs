@@ -155,6 +155,13 @@ pub trait Sender: Send + Sync {
     /// Every wait needs a limit: see [`SessionSettings::with_timeout`].
     fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>>;
 
+    /// Says why the server would refuse the address of `test`, for `mqtt-bridge check --connect`.
+    /// This must not change the server. `None` if the address is good, or if only a message can tell.
+    fn probe<'a>(&'a self, test: &'a Outgoing) -> BoxFuture<'a, Result<Option<String>, LinkFault>> {
+        let _ = test;
+        Box::pin(async { Ok(None) })
+    }
+
     /// Completes when the connection is lost. With the default, only the next message finds this out.
     fn lost(&self) -> BoxFuture<'_, LinkFault> {
         Box::pin(std::future::pending())

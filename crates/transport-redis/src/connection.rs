@@ -1,9 +1,9 @@
 //! One connection to a Redis server.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use bridge_transport_kit::{Activity, LinkFault};
+use bridge_transport_kit::{Activity, Address, LinkFault, LoginSettings};
 use redis::aio::MultiplexedConnection;
 use redis::{
     AsyncConnectionConfig, Cmd, FromRedisValue, Pipeline, RedisConnectionInfo, ServerError, Value,
@@ -15,6 +15,10 @@ use crate::RedisSettings;
 
 pub(crate) struct RedisConnection {
     pub(crate) settings: Arc<RedisSettings>,
+    pub(crate) address: Address,
+    /// How many replicas have to confirm an entry. The number never falls: a replica that stops to
+    /// confirm may have become the primary.
+    pub(crate) replicas: AtomicUsize,
     commands: MultiplexedConnection,
     pub(crate) activity: Activity,
     /// Whether a pipeline waits for its replies.
@@ -23,9 +27,13 @@ pub(crate) struct RedisConnection {
 }
 
 impl RedisConnection {
-    /// Connects, logs in and selects the database.
-    pub(crate) async fn open(settings: Arc<RedisSettings>) -> Result<Self, LinkFault> {
-        let (activity, stream) = Activity::watch(settings.dial().await?);
+    /// Connects to a server or a Sentinel, and logs in.
+    pub(crate) async fn log_in(
+        settings: Arc<RedisSettings>,
+        address: &Address,
+        login: &LoginSettings,
+    ) -> Result<Self, LinkFault> {
+        let (activity, stream) = Activity::watch(settings.dial_at(address).await?);
         let info = RedisConnectionInfo::default().set_skip_set_lib_name();
         let config = AsyncConnectionConfig::new().set_response_timeout(None);
         let (commands, task) = MultiplexedConnection::new_with_config(&info, stream, config)
@@ -33,25 +41,23 @@ impl RedisConnection {
             .map_err(LinkFault::unavailable)?;
         let connection = Self {
             settings: settings.clone(),
+            address: address.clone(),
+            replicas: AtomicUsize::new(settings.options.min_replicas),
             commands,
             activity,
             is_sending: AtomicBool::new(false),
             _task: AbortOnDropHandle::new(tokio::spawn(task)),
         };
         // The library could log in, but its error would not contain the words of the server.
-        if let Some(password) = settings.secret(settings.options.login.password()).await? {
+        if let Some(password) = settings.secret(login.password()).await? {
             connection
                 .ask::<()>(
                     cmd("AUTH")
-                        .arg(settings.options.login.username.as_deref())
+                        .arg(login.username.as_deref())
                         .arg(password.expose()),
                 )
                 .await?;
         }
-        if let Some(database @ 1..) = database(&settings) {
-            connection.ask::<()>(cmd("SELECT").arg(database)).await?;
-        }
-        connection.ping().await?;
         Ok(connection)
     }
 
@@ -61,7 +67,8 @@ impl RedisConnection {
             Value::ServerError(error) if error.code() != "NOPERM" => {
                 Err(LinkFault::Unavailable(words(&error)))
             }
-            _ => Ok(()),
+            Value::ServerError(_) | Value::SimpleString(_) => Ok(()),
+            _ => Err(unexpected()),
         }
     }
 

@@ -10,8 +10,11 @@
 
 mod connection;
 mod entry;
+mod gaps;
+mod primary;
 mod receiver;
 mod sender;
+mod sentinel;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +29,8 @@ use bridge_transport_kit::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use self::connection::RedisConnection;
+use self::sender::RedisSender;
+use self::sentinel::SentinelSettings;
 
 static DESCRIPTION: Description = Description {
     name: "Redis Streams",
@@ -42,7 +46,7 @@ static DESCRIPTION: Description = Description {
             encrypted: true,
         },
     ],
-    several_urls: false,
+    several_urls: true,
     proxy: true,
     target: "stream",
     batching: Batching::Ordered,
@@ -55,6 +59,12 @@ type RedisSettings = bridge_transport_kit::SessionSettings<RedisOptions>;
 pub struct RedisOptions {
     #[serde(flatten)]
     login: LoginSettings,
+    /// The URLs are those of Sentinels, which know the current primary.
+    sentinel: Option<SentinelSettings>,
+    /// A message is delivered only when at least this many replicas have it; with `sentinel`, the
+    /// bridge also waits for all other replicas that are up.
+    #[schemars(range(min = 0, max = 100), extend("default" = 0))]
+    min_replicas: usize,
     /// The field of an entry that contains the payload; an entry without it becomes a JSON object of
     /// its fields.
     #[schemars(length(min = 1), extend("default" = "payload"))]
@@ -98,12 +108,28 @@ impl Transport for Redis {
                 "write it like redis://localhost:6379/0",
             );
         }
-        let login = &settings.options.login;
-        if login.username.is_some() && login.password().is_none() {
-            section.key("username").error(
-                "a user needs a password",
-                "add `password_file` or `password`",
+        let sentinel = settings.options.sentinel.as_ref();
+        if sentinel.is_none() && !settings.more_urls.is_empty() {
+            section.key("url").error(
+                "only Sentinels can be listed",
+                "keep one URL, or add `sentinel: { master: <name> }`",
             );
+        }
+        if settings.urls().any(|url| url.path != settings.url.path) {
+            section.key("url").error(
+                "the URLs name different databases",
+                "write the same path in each",
+            );
+        }
+        let of_sentinel = sentinel.map(|sentinel| (section.at("sentinel"), &sentinel.login));
+        let own = (section.clone(), &settings.options.login);
+        for (section, login) in of_sentinel.into_iter().chain([own]) {
+            if login.username.is_some() && login.password().is_none() {
+                section.key("username").error(
+                    "a user needs a password",
+                    "add `password_file` or `password`",
+                );
+            }
         }
     }
 
@@ -122,7 +148,7 @@ impl Transport for Redis {
 
     fn advice(&self, _: Roles) -> Option<&'static str> {
         Some(
-            "by default, Redis loses its latest entries in a crash: set `appendonly yes` and `appendfsync always`",
+            "by default, Redis loses its latest entries in a crash: set `appendonly yes` and `appendfsync always`; if it has replicas, use `sentinel` or `min_replicas`",
         )
     }
 
@@ -130,7 +156,7 @@ impl Transport for Redis {
         &self,
         settings: Arc<RedisSettings>,
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
-        Box::pin(async { Ok(Box::new(RedisConnection::open(settings).await?) as _) })
+        Box::pin(async { Ok(Box::new(RedisSender::connect(settings).await?) as _) })
     }
 
     fn receiver(

@@ -12,16 +12,19 @@ use bridge_core::{BoxFuture, Topic, TopicFilter};
 use bridge_transport_kit::{
     LinkFault, Receiver, RefusedFilters, SettleState, SourceInbox, StartPosition,
 };
-use redis::{Cmd, Value, cmd};
+use redis::{Cmd, ServerError, Value, cmd};
 use tokio::time::{Instant, timeout};
 use tracing::{error, warn};
 
 use crate::RedisSettings;
 use crate::connection::{RedisConnection, unexpected, words};
 use crate::entry::StreamEntry;
+use crate::gaps::{GapDetector, InfoReply, field};
 
 /// The longest wait for new entries or for room. Acknowledgements wait as long.
 const WAIT: Duration = Duration::from_millis(50);
+/// The time between two looks for entries that were deleted unread.
+const GAP_INTERVAL: Duration = Duration::from_secs(1);
 /// About this many bytes are read at a time.
 const READ_BYTES: usize = 1 << 20;
 /// Without an owner, an entry is given up after this many deliveries.
@@ -42,6 +45,8 @@ struct StreamState {
     step: ReadStep,
     /// Whether the group has existed while this receiver ran.
     has_joined: bool,
+    /// `None` if the server does not allow the commands for it.
+    gaps: Option<GapDetector>,
     /// The entries that were put into the inbox and are not acknowledged, by their ids.
     open: HashMap<String, Arc<SettleState>>,
 }
@@ -77,6 +82,7 @@ impl RedisReceiver {
                 key: Topic::parse(filter.as_str()).ok()?,
                 step: ReadStep::Join,
                 has_joined: false,
+                gaps: None,
                 open: HashMap::new(),
             })
         };
@@ -99,26 +105,9 @@ impl RedisReceiver {
         for stream in &mut *streams {
             stream.step = ReadStep::Join;
         }
-        let mut next_upkeep = Instant::now();
-        loop {
-            if next_upkeep <= Instant::now() {
-                member.upkeep(streams).await?;
-                next_upkeep =
-                    Instant::now() + (member.claim_after / 3).min(Duration::from_secs(10));
-            }
-            let is_last_round = inbox.is_closed();
-            for stream in streams
-                .iter_mut()
-                .filter(|stream| stream.step != ReadStep::Join)
-            {
-                member.acknowledge(stream).await?;
-            }
-            if is_last_round {
-                return Ok(());
-            }
-            if timeout(WAIT, inbox.wait_for_room()).await.is_ok() {
-                member.read(streams).await?;
-            }
+        tokio::select! {
+            ended = member.work(streams) => ended,
+            fault = member.redis.replaced() => Err(fault),
         }
     }
 }
@@ -147,6 +136,34 @@ impl Receiver for RedisReceiver {
 }
 
 impl Member<'_> {
+    /// Reads and acknowledges until the inbox is closed.
+    async fn work(&self, streams: &mut [StreamState]) -> Result<(), LinkFault> {
+        let [mut next_upkeep, mut next_gap_check] = [Instant::now(); 2];
+        loop {
+            if next_upkeep <= Instant::now() {
+                self.upkeep(streams).await?;
+                next_upkeep = Instant::now() + (self.claim_after / 3).min(Duration::from_secs(10));
+            }
+            if next_gap_check <= Instant::now() {
+                self.report_gaps(streams).await?;
+                next_gap_check = Instant::now() + GAP_INTERVAL;
+            }
+            let is_last_round = self.inbox.is_closed();
+            for stream in streams
+                .iter_mut()
+                .filter(|stream| stream.step != ReadStep::Join)
+            {
+                self.acknowledge(stream).await?;
+            }
+            if is_last_round {
+                return Ok(());
+            }
+            if timeout(WAIT, self.inbox.wait_for_room()).await.is_ok() {
+                self.read(streams).await?;
+            }
+        }
+    }
+
     /// A command that begins with the stream and the group.
     fn command(&self, name: &str, stream: &StreamState) -> Cmd {
         let mut command = cmd(name);
@@ -166,6 +183,7 @@ impl Member<'_> {
                     }
                     stream.step = ReadStep::Pending(BEGINNING.to_owned());
                     stream.has_joined = true;
+                    stream.gaps = Some(GapDetector::default());
                 }
                 ReadStep::New => stream.step = ReadStep::Claim(BEGINNING.to_owned()),
                 ReadStep::Pending(_) | ReadStep::Claim(_) => {}
@@ -194,6 +212,7 @@ impl Member<'_> {
             .await?;
         if matches!(&reply, Value::ServerError(error) if error.code() == "NOGROUP") {
             if stream.has_joined {
+                self.inbox.count_lost_position();
                 error!(event = "group_lost", session = %self.redis.settings.name, stream = %stream.key, "Redis no longer has the consumer group, so entries may be lost; check who deletes the stream, and `appendonly`");
             }
             let start = if !stream.has_joined
@@ -223,6 +242,77 @@ impl Member<'_> {
             "NOPERM" | "WRONGTYPE" | "OOM" => Ok(Some(words(&error))),
             _ => Err(LinkFault::Unavailable(words(&error))),
         }
+    }
+
+    /// Counts and logs the entries that were deleted before the group had read them (I29).
+    async fn report_gaps(&self, streams: &mut [StreamState]) -> Result<(), LinkFault> {
+        let is_watched =
+            |stream: &&mut StreamState| stream.step != ReadStep::Join && stream.gaps.is_some();
+        let (streams, mut pipeline): (Vec<_>, _) = (
+            streams.iter_mut().filter(is_watched).collect(),
+            redis::pipe(),
+        );
+        if streams.is_empty() {
+            return Ok(());
+        }
+        for stream in &streams {
+            pipeline.cmd("XINFO").arg(("GROUPS", stream.key.as_str()));
+        }
+        let replies = self.redis.call_all(&pipeline, 0).await?;
+        for (stream, groups) in streams.into_iter().zip(replies) {
+            // The reply for a stream contains two entries, so an idle stream is not asked.
+            if self.own_group(groups).as_ref() == stream.gaps.as_ref().map(|gaps| &gaps.seen) {
+                continue;
+            }
+            if let Some(error) = self.report_gap(stream).await? {
+                stream.gaps = None;
+                warn!(event = "gaps_not_watched", session = %self.redis.settings.name, stream = %stream.key, reason = words(&error), "the bridge cannot see whether Redis deletes unread entries; allow `+xinfo +xgroup`");
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the error if the server does not allow this.
+    async fn report_gap(&self, stream: &mut StreamState) -> Result<Option<ServerError>, LinkFault> {
+        let key = stream.key.as_str();
+        // In this order, a read of another consumer in between cannot look like a gap.
+        let mut pipeline = redis::pipe();
+        pipeline.cmd("XINFO").arg(("STREAM", key));
+        pipeline.cmd("XINFO").arg(("GROUPS", key));
+        let replies = self.redis.call_all(&pipeline, 0).await?;
+        let [of_stream, groups] = <[Value; 2]>::try_from(replies).map_err(|_| unexpected())?;
+        let forbidden = |reply: &Value| match reply {
+            Value::ServerError(error) if error.code() == "NOPERM" => Some(error.clone()),
+            _ => None,
+        };
+        if let Some(error) = forbidden(&of_stream).or_else(|| forbidden(&groups)) {
+            return Ok(Some(error));
+        }
+        // After any other error, the next read fails too.
+        let (Ok(of_stream), Some(group), Some(gaps)) = (
+            redis::from_redis_value::<InfoReply>(of_stream),
+            self.own_group(groups),
+            &mut stream.gaps,
+        ) else {
+            return Ok(None);
+        };
+        let Some(correction) = gaps.compare(&of_stream, group) else {
+            return Ok(None);
+        };
+        if correction.skipped > 0 {
+            self.inbox.count_deleted(correction.skipped);
+            error!(event = "entries_trimmed", session = %self.redis.settings.name, stream = key, entries = correction.skipped, after = correction.last_delivered, "Redis has deleted entries before the bridge had read them; let the stream keep more entries");
+        }
+        let mut command = cmd("XGROUP");
+        command.arg(("SETID", key, &self.group, correction.last_delivered));
+        command.arg(("ENTRIESREAD", correction.entries_read));
+        Ok(forbidden(&self.redis.call(&command).await?))
+    }
+
+    fn own_group(&self, groups: Value) -> Option<InfoReply> {
+        let groups: Vec<InfoReply> = redis::from_redis_value(groups).ok()?;
+        let is_own = |group: &InfoReply| field(group, "name").as_ref() == Some(&self.group);
+        groups.into_iter().find(is_own)
     }
 
     async fn acknowledge(&self, stream: &mut StreamState) -> Result<(), LinkFault> {
@@ -375,6 +465,7 @@ impl Member<'_> {
             }
         }
         if let Some(first) = deleted.first() {
+            self.inbox.count_deleted(deleted.len() as u64);
             error!(event = "entries_deleted", session = %settings.name, stream = %stream.key, entries = deleted.len(), first, "entries were deleted before they were acknowledged, and may be lost; let the stream keep more entries");
             self.redis
                 .ask::<()>(self.command("XACK", stream).arg(&deleted))

@@ -1,45 +1,203 @@
 //! Adds messages to streams.
 //!
-//! A batch is one transaction. In a plain pipeline, a server that is almost full could refuse one
-//! message and accept the next, which would change their order.
+//! Entries are added in transactions, one at a time. In a plain pipeline, a server that is almost full
+//! could refuse one message and accept the next, which would change their order. While a transaction
+//! runs, further calls prepare their commands and wait. They share the next transaction.
 
+use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{Answer, BoxFuture, Reason, Refusal};
+use bridge_core::{Answer, BoxFuture, Outgoing, Reason, Refusal, Topic};
 use bridge_transport_kit::{BatchSlot, LinkFault, Sender};
-use redis::Value;
+use redis::{Cmd, Value, cmd};
+use tokio::sync::oneshot;
 
 use crate::connection::{RedisConnection, unexpected, words};
-use crate::entry;
+use crate::{RedisSettings, entry};
 
 /// The time between two pings, which find a lost connection while no message is sent.
 const PING: Duration = Duration::from_secs(2);
-
 /// No setting of Redis limits the size of a value below this.
 const SMALLEST_LIMIT: u64 = 1 << 20;
+/// Calls share a transaction up to this size. Redis serves no other client while it runs.
+const TRANSACTION_BYTES: u64 = 2 << 20;
 
-impl RedisConnection {
-    /// Whether the message may be too large, and this connection has ended while a new one works.
-    /// A connection that is only silent says nothing about the message.
-    async fn has_closed_on(&self, slot: &BatchSlot) -> bool {
-        slot.outgoing.message.size() > SMALLEST_LIMIT
-            && self.activity.idle() < self.settings.answer_timeout
-            && self.ping().await.is_err()
-            && Self::open(self.settings.clone()).await.is_ok()
+pub(crate) struct RedisSender {
+    redis: RedisConnection,
+    waiting: Mutex<VecDeque<WaitingCall>>,
+    /// The right to run a transaction; the lock is fair. The value is how many bytes several calls may
+    /// have together. It begins at zero after each fault, for a narrow line or an almost full server.
+    turn: tokio::sync::Mutex<u64>,
+}
+
+struct WaitingCall {
+    entries: Vec<PreparedEntry>,
+    done: oneshot::Sender<(Vec<PreparedEntry>, Result<(), LinkFault>)>,
+}
+
+struct PreparedEntry {
+    command: Cmd,
+    stream: Topic,
+    size: u64,
+    answer: Option<Answer>,
+}
+
+impl RedisSender {
+    pub(crate) async fn connect(settings: Arc<RedisSettings>) -> Result<Self, LinkFault> {
+        let limit = settings.connect_timeout / 4;
+        let redis = RedisConnection::open(settings).await?;
+        // Without enough replicas, each attempt would add its entries once more.
+        if let Some((wait, needed)) = wait_for_replicas(&redis, limit) {
+            confirmed(&redis.call(&wait).await?, needed)?;
+        }
+        Ok(Self {
+            redis,
+            waiting: Mutex::default(),
+            turn: tokio::sync::Mutex::default(),
+        })
     }
 
-    /// Sends the messages in one transaction. If Redis refuses one of them before the transaction
+    fn waiting(&self) -> MutexGuard<'_, VecDeque<WaitingCall>> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn add(&self, batch: &mut [BatchSlot]) -> Result<(), LinkFault> {
+        let prepare = |slot: &BatchSlot| PreparedEntry {
+            command: entry::add(&self.redis.settings, &slot.outgoing),
+            stream: slot.outgoing.message.topic.clone(),
+            size: slot.outgoing.message.size(),
+            answer: None,
+        };
+        let (entries, (done, mut result)) =
+            (batch.iter().map(prepare).collect(), oneshot::channel());
+        self.waiting().push_back(WaitingCall { entries, done });
+        let mut shared_bytes = self.turn.lock().await;
+        let (entries, result) = loop {
+            match result.try_recv() {
+                Ok(result) => break result,
+                Err(oneshot::error::TryRecvError::Empty) => self.run_next(&mut shared_bytes).await,
+                // The sink has ended the call that had these entries in its transaction.
+                Err(oneshot::error::TryRecvError::Closed) => {
+                    break (
+                        Vec::new(),
+                        Err(LinkFault::unavailable("a transaction was given up")),
+                    );
+                }
+            }
+        };
+        // The calls that wait now have begun before the sink knows this result. None of their entries
+        // may overtake one that has to be sent again (I08).
+        if result.is_err() {
+            for call in self.waiting().drain(..) {
+                let _ = call.done.send((call.entries, result.clone()));
+            }
+        } else {
+            let blocked = blocked_streams(&entries);
+            for call in self.waiting().iter_mut().filter(|_| !blocked.is_empty()) {
+                block(&mut call.entries, &blocked);
+            }
+        }
+        for (slot, entry) in batch.iter_mut().zip(entries) {
+            slot.answer = entry.answer;
+        }
+        result
+    }
+
+    /// Sends the first waiting calls, and gives each its result.
+    async fn run_next(&self, shared_bytes: &mut u64) {
+        let mut calls: Vec<_> = {
+            let (mut waiting, mut bytes) = (self.waiting(), 0);
+            let fits = |call: &&WaitingCall| {
+                // A message that may be too large goes alone, so that it can be blamed.
+                bytes += match call.entries.as_slice() {
+                    [entry] if entry.size > SMALLEST_LIMIT => TRANSACTION_BYTES + 1,
+                    entries => entries.iter().map(|entry| entry.size).sum(),
+                };
+                bytes <= *shared_bytes
+            };
+            let count = waiting
+                .iter()
+                .take_while(fits)
+                .count()
+                .max(1)
+                .min(waiting.len());
+            waiting.drain(..count).collect()
+        };
+        let began = tokio::time::Instant::now();
+        let mut entries: Vec<_> = calls
+            .iter_mut()
+            .flat_map(|call| &mut call.entries)
+            .collect();
+        let result = self.add_all(&mut entries).await;
+        if result.is_err() {
+            *shared_bytes = 0;
+        } else if began.elapsed() < self.redis.settings.answer_timeout / 4 {
+            *shared_bytes = TRANSACTION_BYTES.min(*shared_bytes * 2 + 1_024);
+        }
+        for call in calls {
+            // The sink may have ended the call.
+            let _ = call.done.send((call.entries, result.clone()));
+        }
+    }
+
+    async fn add_all(&self, entries: &mut [&mut PreparedEntry]) -> Result<(), LinkFault> {
+        while entries.iter().any(|entry| entry.answer.is_none()) {
+            let open = entries.iter_mut().filter(|entry| entry.answer.is_none());
+            if let Err(fault) = self
+                .transact(open.map(|entry| &mut **entry).collect())
+                .await
+            {
+                if let [entry] = entries
+                    && self.has_closed_on(entry).await
+                {
+                    let detail = format!(
+                        "Redis closes the connection on this message ({fault}); check `proto-max-bulk-len`"
+                    );
+                    entry.answer = Some(Answer::Failed {
+                        reason: Reason::DestinationFailed,
+                        detail: Some(detail),
+                    });
+                }
+                return Err(fault);
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the message may be too large, and this connection has ended while a new one works.
+    /// A connection that is only silent says nothing about the message.
+    async fn has_closed_on(&self, entry: &PreparedEntry) -> bool {
+        let settings = &self.redis.settings;
+        entry.size > SMALLEST_LIMIT
+            && self.redis.activity.idle() < settings.answer_timeout
+            && self.redis.ping().await.is_err()
+            && RedisConnection::open(settings.clone()).await.is_ok()
+    }
+
+    /// Sends the entries in one transaction. If Redis refuses one of them before the transaction
     /// runs, it runs none, and the others get no answer.
-    async fn transact(&self, slots: Vec<&mut BatchSlot>) -> Result<(), LinkFault> {
-        let mut pipeline = redis::pipe();
+    async fn transact(&self, entries: Vec<&mut PreparedEntry>) -> Result<(), LinkFault> {
+        let mut pipeline = redis::Pipeline::with_capacity(entries.len() + 3);
         pipeline.cmd("MULTI");
         let mut largest = 0;
-        for slot in &slots {
-            largest = largest.max(slot.outgoing.message.size());
-            pipeline.add_command(entry::add(&self.settings, &slot.outgoing));
+        for entry in &entries {
+            largest = largest.max(entry.size);
+            pipeline.add_command(entry.command.clone());
         }
-        let replies = self.call_all(pipeline.cmd("EXEC"), largest).await?;
+        pipeline.cmd("EXEC");
+        let wait = wait_for_replicas(
+            &self.redis,
+            self.redis.settings.answer_timeout_for(largest) / 4,
+        );
+        if let Some((wait, _)) = &wait {
+            pipeline.add_command(wait.clone());
+        }
+        let mut replies = self.redis.call_all(&pipeline, largest).await?;
+        if let Some((_, needed)) = wait {
+            confirmed(&replies.pop().ok_or_else(unexpected)?, needed)?;
+        }
         let [_, queued @ .., executed] = replies.as_slice() else {
             return Err(unexpected());
         };
@@ -49,12 +207,12 @@ impl RedisConnection {
             _ => queued,
         };
         let (mut fault, mut answered) = (None, false);
-        for (slot, reply) in slots.into_iter().zip(replies) {
+        for (entry, reply) in entries.into_iter().zip(replies) {
             match answer(reply) {
-                Ok(answer) => slot.answer = answer,
+                Ok(answer) => entry.answer = answer,
                 Err(new) => fault = fault.or(Some(new)),
             }
-            answered |= slot.answer.is_some();
+            answered |= entry.answer.is_some();
         }
         match (fault, executed) {
             (Some(fault), _) => Err(fault),
@@ -64,46 +222,93 @@ impl RedisConnection {
             (None, _) => Err(unexpected()),
         }
     }
+
+    async fn why_refused(&self, stream: &str) -> Result<Option<String>, LinkFault> {
+        // No entry can have this id. Redis checks the permission before the id.
+        if let Value::ServerError(error) = self
+            .redis
+            .call(cmd("XADD").arg((stream, "0-0", "a", "b")))
+            .await?
+            && error.code() == "NOPERM"
+        {
+            return Ok(Some(words(&error)));
+        }
+        Ok(match self.redis.call(cmd("TYPE").arg(stream)).await? {
+            Value::SimpleString(kind) if kind != "stream" && kind != "none" => {
+                Some(format!("the key is a {kind}, not a stream"))
+            }
+            // The user need not have the right to ask.
+            _ => None,
+        })
+    }
 }
 
-impl Sender for RedisConnection {
+impl Sender for RedisSender {
     fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
-        Box::pin(async move {
-            while batch.iter().any(|slot| slot.answer.is_none()) {
-                let open = batch.iter_mut().filter(|slot| slot.answer.is_none());
-                if let Err(fault) = self.transact(open.collect()).await {
-                    if let [slot] = batch
-                        && self.has_closed_on(slot).await
-                    {
-                        let detail = format!(
-                            "Redis closes the connection on this message ({fault}); check `proto-max-bulk-len`"
-                        );
-                        slot.answer = Some(Answer::Failed {
-                            reason: Reason::DestinationFailed,
-                            detail: Some(detail),
-                        });
-                    }
-                    return Err(fault);
-                }
-            }
-            Ok(())
-        })
+        Box::pin(self.add(batch))
+    }
+
+    fn probe<'a>(&'a self, test: &'a Outgoing) -> BoxFuture<'a, Result<Option<String>, LinkFault>> {
+        Box::pin(self.why_refused(test.message.topic.as_str()))
     }
 
     fn lost(&self) -> BoxFuture<'_, LinkFault> {
-        Box::pin(async {
+        let pinging = async {
             loop {
                 tokio::time::sleep(PING).await;
-                // A ping would wait behind the batch, which has a deadline of its own.
-                if self.is_sending.load(Ordering::Relaxed) {
+                // A ping would wait behind the transaction, which has a deadline of its own.
+                if self.redis.is_sending.load(Ordering::Relaxed) {
                     continue;
                 }
                 // An error is an answer too. Only the reply to a message decides what it means.
-                if let Err(fault) = self.call(&redis::cmd("PING")).await {
+                if let Err(fault) = self.redis.call(&cmd("PING")).await {
                     return fault;
                 }
             }
+        };
+        Box::pin(async {
+            tokio::select! {
+                fault = pinging => fault,
+                fault = self.redis.replaced() => fault,
+            }
         })
+    }
+}
+
+/// The streams with an entry that has to be sent again, each with its answer.
+fn blocked_streams(entries: &[PreparedEntry]) -> HashMap<&Topic, &Answer> {
+    let answers = entries
+        .iter()
+        .filter_map(|entry| Some((&entry.stream, entry.answer.as_ref()?)));
+    answers
+        .filter(|(_, answer)| matches!(answer, Answer::Refused(Refusal::Forbidden, _)))
+        .collect()
+}
+
+/// Gives entries the answer of their stream, so that they are not sent.
+fn block(entries: &mut [PreparedEntry], blocked: &HashMap<&Topic, &Answer>) {
+    for entry in entries {
+        if let Some(&answer) = blocked.get(&entry.stream) {
+            entry.answer = Some(answer.clone());
+        }
+    }
+}
+
+/// The command `WAIT` and its number of replicas; `None` if no replica is needed.
+fn wait_for_replicas(redis: &RedisConnection, limit: Duration) -> Option<(Cmd, usize)> {
+    let needed = redis.replicas.load(Ordering::Relaxed);
+    (needed > 0).then(|| (cmd("WAIT").arg((needed, limit.as_millis())).clone(), needed))
+}
+
+/// Checks the reply to `WAIT`.
+fn confirmed(reply: &Value, needed: usize) -> Result<(), LinkFault> {
+    match reply {
+        Value::Int(count) if usize::try_from(*count).is_ok_and(|count| count >= needed) => Ok(()),
+        Value::Int(count) => Err(LinkFault::Unavailable(format!(
+            "only {count} of {needed} replicas confirm the entries; a failover may be running"
+        ))),
+        Value::ServerError(error) => Err(LinkFault::Unavailable(words(error))),
+        _ => Err(unexpected()),
     }
 }
 

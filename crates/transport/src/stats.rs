@@ -102,6 +102,8 @@ macro_rules! counters {
                 SessionStats {
                     connected: self.open_connections.load(Ordering::Relaxed) > 0,
                     certificate_expiry: self.certificate_expiry.get(),
+                    // MQTT does not tell a client which messages its broker has dropped.
+                    deleted_unread: 0,
                     $($name: self.$name.get(),)+
                 }
             }

@@ -108,6 +108,13 @@ pub(crate) const TESTS: &[Requirement] = &[
         only_for: None,
     },
     Requirement {
+        name: "Redis Sentinel",
+        why: "a failover of Redis",
+        origin: Origin::Apt("redis-sentinel"),
+        is_met: || has("redis-sentinel"),
+        only_for: Some("test(sentinel)"),
+    },
+    Requirement {
         name: "ip",
         why: "a test has a network of its own",
         origin: Origin::Apt("iproute2"),

@@ -52,6 +52,26 @@ async fn templates_choose_key_and_partition_and_impossible_records_cost_only_the
 }
 
 #[tokio::test]
+async fn check_connect_fails_for_a_missing_topic_or_partition() {
+    let kafka = Tansu::in_memory().await;
+    kafka.create("t", 2).await;
+    let session = format!("url: 'kafka://{}'", kafka.address());
+    for (binding, words) in [
+        ("topic: t, partition: '1'", None),
+        ("topic: t, partition: '2'", Some("no partition 2")),
+        ("topic: typo", Some("does not exist")),
+    ] {
+        let site = ConformanceSetup::sending(PROGRAM, &session, binding).await;
+        let (succeeded, output) = command(&site, "check --connect").await;
+        assert_eq!(succeeded, words.is_none(), "{output}");
+        assert!(output.contains(words.unwrap_or_default()), "{output}");
+    }
+    let site = crate::receiving(&session, "[t]", "outbox").await;
+    let (succeeded, output) = command(&site, "check --connect").await;
+    assert!(succeeded && output.contains("t  granted"), "{output}");
+}
+
+#[tokio::test]
 async fn case_123_a_record_keeps_key_and_timestamp_and_its_key_can_be_a_topic() {
     let kafka = Tansu::in_memory().await;
     kafka.create("in", 1).await;

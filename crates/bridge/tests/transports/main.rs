@@ -15,6 +15,8 @@ mod http_load;
 mod kafka;
 mod progress;
 mod redis;
+mod redis_failover;
+mod webhooks;
 
 use bridge_testkit::transport_conformance::ConformanceSetup;
 

@@ -36,6 +36,8 @@ pub(crate) struct RemovalSettings {
     batch: Option<(u16, u64, Duration)>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     fixed_address: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    folds_header_names: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,6 +72,7 @@ impl RemovalSettings {
         let Envelope {
             id_header,
             headers,
+            folds_header_names,
             parameters,
             order_by,
             batch,
@@ -107,6 +110,7 @@ impl RemovalSettings {
             id_header: id_header.clone(),
             batch: batch.map(|it| (it.max_messages, it.max_bytes, it.linger)),
             fixed_address: *fixed_address,
+            folds_header_names: *folds_header_names,
         }
     }
 
@@ -145,6 +149,7 @@ impl RemovalSettings {
             envelope: Envelope {
                 id_header: self.id_header.clone(),
                 headers: parsed(headers)?,
+                folds_header_names: self.folds_header_names,
                 parameters: parsed(parameters)?,
                 order_by,
                 batch: self

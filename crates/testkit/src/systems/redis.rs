@@ -1,4 +1,4 @@
-//! A Redis server, and `redis-cli`.
+//! A Redis server, a Sentinel, and `redis-cli`.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -10,6 +10,7 @@ use tokio::process::Command;
 
 use super::{ServerMessage, SystemUnderTest};
 use crate::program::{Server, installed, run_client};
+use crate::transport_conformance::TIMEOUT;
 use crate::{PortLease, Proxy, RawPublish, wait_for};
 
 /// A running Redis with an append-only file. It is killed on drop.
@@ -30,11 +31,21 @@ impl RedisServer {
 
     /// Runs commands, one on each line, and returns the last reply. An error is a text.
     pub async fn call(&self, commands: &str) -> Value {
-        let mut client = installed("redis-cli");
-        client.args(["-2", "--json", "-p", &self.port().to_string()]);
-        let output = run_client(&mut client, format!("{commands}\n").as_bytes()).await;
-        let last = output.lines().last().unwrap_or_default();
-        serde_json::from_str(last).unwrap_or_else(|_| last.into())
+        call(self.port(), commands).await
+    }
+
+    /// Starts another server, and waits until it is a replica of this one.
+    pub async fn replica(&self) -> Self {
+        let replica = Self::start().await;
+        self.call("CONFIG SET repl-diskless-sync-delay 0").await;
+        replica
+            .call(&format!("REPLICAOF 127.0.0.1 {}", self.port()))
+            .await;
+        wait_for("the replica has the data", TIMEOUT, async || {
+            (replica.call("ROLE").await[3] == "connected").then_some(())
+        })
+        .await;
+        replica
     }
 
     async fn loaded(&self) {
@@ -44,6 +55,52 @@ impl RedisServer {
             async || (self.call("PING").await == "PONG").then_some(()),
         )
         .await;
+    }
+}
+
+/// A running Sentinel, which monitors a primary under the name `main`. It is killed on drop.
+#[derive(Debug)]
+pub struct RedisSentinel {
+    _server: Server,
+    port: PortLease,
+    _folder: TempDir,
+}
+
+impl RedisSentinel {
+    /// Starts the Sentinel, and waits until it knows this many `replicas`.
+    pub async fn start(primary: &RedisServer, replicas: usize) -> Self {
+        let (port, folder) = (PortLease::take(), TempDir::new().unwrap());
+        let file = folder.path().join("sentinel.conf");
+        let text = format!(
+            "bind 127.0.0.1\nport {}\nsentinel monitor main 127.0.0.1 {} 1\n",
+            port.port(),
+            primary.port()
+        );
+        std::fs::write(&file, text).unwrap();
+        let mut command = installed("redis-sentinel");
+        command.arg(&file).current_dir(&folder);
+        let sentinel = Self {
+            _server: Server::listening(&mut command, &folder.path().join("log"), port.port()).await,
+            port,
+            _folder: folder,
+        };
+        wait_for("the Sentinel knows the replicas", TIMEOUT, async || {
+            let known = sentinel.call("SENTINEL REPLICAS main").await;
+            let follows = |replica: &&Value| pairs(replica)["master-link-status"] == "ok";
+            (known.as_array()?.iter().filter(follows).count() == replicas).then_some(())
+        })
+        .await;
+        sentinel
+    }
+
+    /// The URL of the Sentinel itself.
+    pub fn url(&self) -> String {
+        format!("redis://127.0.0.1:{}", self.port.port())
+    }
+
+    /// Like [`RedisServer::call`].
+    pub async fn call(&self, commands: &str) -> Value {
+        call(self.port.port(), commands).await
     }
 }
 
@@ -141,6 +198,14 @@ impl SystemUnderTest for RedisServer {
             .collect();
         self.call(&commands.join("\n")).await;
     }
+}
+
+async fn call(port: u16, commands: &str) -> Value {
+    let mut client = installed("redis-cli");
+    client.args(["-2", "--json", "-p", &port.to_string()]);
+    let output = run_client(&mut client, format!("{commands}\n").as_bytes()).await;
+    let last = output.lines().last().unwrap_or_default();
+    serde_json::from_str(last).unwrap_or_else(|_| last.into())
 }
 
 /// A map from a JSON list in which names and values alternate.

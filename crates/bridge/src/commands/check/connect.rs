@@ -25,7 +25,7 @@ use crate::output;
 /// How long the database may take to accept a connection.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Replaces each wildcard in the topic of a test message.
-const LEVEL: &str = "bridge-check";
+const LEVEL: &str = ProbeOptions::LEVEL;
 
 /// The options of `mqtt-bridge check` that connect to the brokers.
 #[derive(Debug, Args)]

@@ -11,7 +11,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
-use tracing::warn;
 
 /// This many wrong tokens of a client are checked at once, and this many are logged at once.
 const BURST: u32 = 10;
@@ -26,10 +25,17 @@ const CLIENTS: usize = 1024;
 
 /// Checks tokens at a limited rate.
 #[derive(Debug, Default)]
-pub(super) struct Throttle {
+pub struct Throttle {
     failures: Mutex<LoginFailures>,
     /// The line of the slowed clients, with the time of its next check. The lock is fair.
     line: tokio::sync::Mutex<Option<Instant>>,
+}
+
+/// A token was wrong.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct WrongLogin {
+    /// Set if the caller should log this token: the number of wrong tokens since the last line.
+    pub not_logged: Option<u64>,
 }
 
 /// The wrong tokens of all clients.
@@ -48,17 +54,20 @@ struct LeakyBucket {
 }
 
 impl Throttle {
-    /// Returns what `look` finds. `None` is a wrong token, which counts against the client.
-    pub(super) async fn check<T>(
+    /// Returns what `look` finds. `now` is the time of a monotonic clock.
+    ///
+    /// # Errors
+    /// `look` finds nothing. This is a wrong token, which counts against the client.
+    pub async fn check<T>(
         &self,
         address: IpAddr,
         now: Duration,
         look: impl Fn() -> Option<T>,
-    ) -> Option<T> {
+    ) -> Result<T, WrongLogin> {
         {
             let mut failures = self.failures();
             if !failures.is_slowed(client(address), now) {
-                return look().or_else(|| failures.count(address, now));
+                return look().ok_or_else(|| failures.count(address, now));
             }
         }
         let mut next_check = self.line.lock().await;
@@ -67,7 +76,7 @@ impl Throttle {
         }
         let found = look();
         *next_check = found.is_none().then(|| Instant::now() + PAUSE);
-        found.or_else(|| self.failures().count(address, now))
+        found.ok_or_else(|| self.failures().count(address, now))
     }
 
     fn failures(&self) -> MutexGuard<'_, LoginFailures> {
@@ -86,8 +95,8 @@ impl LoginFailures {
         self.clients.len() >= CLIENTS
     }
 
-    /// Counts and logs a wrong token. Always returns `None`.
-    fn count<T>(&mut self, address: IpAddr, now: Duration) -> Option<T> {
+    /// Counts a wrong token.
+    fn count(&mut self, address: IpAddr, now: Duration) -> WrongLogin {
         let client = client(address);
         if self.clients.len() < CLIENTS || self.clients.contains_key(&client) {
             let bucket = self.clients.entry(client).or_default();
@@ -95,18 +104,12 @@ impl LoginFailures {
         }
         if self.log.is_full(now, LOG_INTERVAL) {
             self.not_logged += 1;
-        } else {
-            self.log.add(now, LOG_INTERVAL);
-            let not_logged = std::mem::take(&mut self.not_logged);
-            warn!(
-                target: "audit",
-                event = "login_failed",
-                peer = %address,
-                not_logged,
-                "a wrong token"
-            );
+            return WrongLogin { not_logged: None };
         }
-        None
+        self.log.add(now, LOG_INTERVAL);
+        WrongLogin {
+            not_logged: Some(std::mem::take(&mut self.not_logged)),
+        }
     }
 }
 
@@ -170,7 +173,7 @@ mod tests {
         };
         let guesses = guess(&throttle, HERE, BURST + 20, Duration::ZERO);
         let (_, (found, waited)) = join(guesses, right).await;
-        assert!(found.is_some() && waited <= PAUSE * 21, "{waited:?}");
+        assert!(found.is_ok() && waited <= PAUSE * 21, "{waited:?}");
     }
 
     #[tokio::test(start_paused = true)]
@@ -200,7 +203,7 @@ mod tests {
     fn many_addresses_fill_neither_the_memory_nor_the_log() {
         let mut failures = LoginFailures::default();
         for number in 0..20_000_u32 {
-            failures.count::<()>(IpAddr::V4(number.into()), Duration::ZERO);
+            failures.count(IpAddr::V4(number.into()), Duration::ZERO);
         }
         assert_eq!(failures.clients.len(), CLIENTS);
         assert_eq!(failures.not_logged, 20_000 - u64::from(BURST));
@@ -208,7 +211,7 @@ mod tests {
         assert!(failures.is_slowed(another, Duration::ZERO));
         // Forgotten clients make room for others.
         assert!(!failures.is_slowed(another, LOG_INTERVAL));
-        failures.count::<()>(another, LOG_INTERVAL);
+        failures.count(another, LOG_INTERVAL);
         assert_eq!(failures.not_logged, 0, "a minute later, one more is logged");
     }
 }
