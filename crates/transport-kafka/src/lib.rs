@@ -6,8 +6,11 @@
 mod access;
 mod client;
 mod offsets;
+mod producer;
 mod receiver;
+mod record;
 mod sender;
+mod turn;
 
 use std::sync::Arc;
 
@@ -39,7 +42,10 @@ static DESCRIPTION: Description = Description {
     several_urls: true,
     proxy: false,
     target: "topic",
-    batching: Batching::Ordered,
+    batching: Batching::Pipelined {
+        calls: 4,
+        one_address: true,
+    },
 };
 
 type KafkaSettings = bridge_transport_kit::SessionSettings<KafkaOptions>;

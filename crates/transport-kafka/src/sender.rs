@@ -1,81 +1,77 @@
-//! Produces records.
+//! Produces records (decision 46).
+//!
+//! A call has the records of one topic. Healthy topics share one producer, and their calls follow each
+//! other without waiting. A refused batch stops that producer; the other topics go on with a new one.
+//! The topic with the trouble then uses an isolated producer, and sends smaller parts one at a time.
 //!
 //! librdkafka repeats a request after a lost connection or a new leader, and Kafka recognises the
 //! repeat. Only after `answer_timeout` do the messages go back to their lanes.
 
-use std::borrow::Cow;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bridge_core::{Answer, BoxFuture, Outgoing, Refusal, TemplateValue};
-use bridge_transport_kit::{BatchSlot, LinkFault, ProbeOptions, Sender, headers};
+use bridge_core::{Answer, BoxFuture, Outgoing, Refusal, Unanswered};
+use bridge_transport_kit::{BatchSlot, LinkFault, ProbeOptions, Sender};
 use rdkafka::error::RDKafkaErrorCode as Code;
-use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::metadata::Metadata;
-use rdkafka::producer::{FutureProducer, FutureRecord, Producer as _};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep};
 
-use crate::client::{self, ClientErrors, blocking, drop_elsewhere};
-use crate::{KafkaSettings, NAME_RULE, is_topic_name, milliseconds, partition_number};
+use crate::client::{ClientErrors, blocking};
+use crate::producer::{KafkaProducer, KeyState, PendingReports, lock};
+use crate::turn::{TopicTurn, TopicTurns};
+use crate::{KafkaSettings, record};
 
-const PRODUCER: [(&str, &str); 6] = [
-    ("acks", "all"),
-    ("enable.idempotence", "true"),
-    ("message.timeout.ms", "0"),
-    // The same key has the same partition as with the Java client.
-    ("partitioner", "murmur2_random"),
-    // All messages wait for this time when a topic is unknown, because the cluster may be creating it.
-    // The default is 30 s.
-    ("topic.metadata.propagation.max.ms", "2000"),
-    // For this time, a topic stays refused after somebody has created or allowed it. The default is 5 min.
-    ("topic.metadata.refresh.interval.ms", "5000"),
-];
-
-type KafkaProducer = FutureProducer<ClientErrors>;
+/// How many topics with trouble can be served at a time. Each producer has its own threads.
+const ISOLATED: usize = 8;
 
 pub(crate) struct KafkaSender {
     errors: ClientErrors,
-    /// `None` after a fault: the old producer must not send messages that are back in their lanes.
-    producer: Mutex<Option<KafkaProducer>>,
+    shared: tokio::sync::Mutex<Option<Arc<KafkaProducer>>>,
+    /// The isolated producers that no call uses at the moment.
+    idle: Mutex<Vec<Arc<KafkaProducer>>>,
+    isolated: Semaphore,
+    turns: TopicTurns,
+}
+
+/// Records of a call that a producer has.
+struct SentPart {
+    producer: Arc<KafkaProducer>,
+    /// The indexes of their slots.
+    slots: Vec<usize>,
+    reports: Arc<PendingReports>,
+}
+
+/// What a call does after the reports of a part.
+enum AfterPart {
+    /// It sends the records that have no answer.
+    GoOn,
+    /// The producer has stopped for this reason, and no record of the part was refused.
+    Stopped(String),
+    /// The topic takes nothing at present. All other records get this answer.
+    Blocked(Answer),
 }
 
 impl KafkaSender {
     pub(crate) async fn connect(settings: Arc<KafkaSettings>) -> Result<Self, LinkFault> {
         let sender = Self {
             errors: ClientErrors::new(settings),
-            producer: Mutex::default(),
+            shared: tokio::sync::Mutex::default(),
+            idle: Mutex::default(),
+            isolated: Semaphore::new(ISOLATED),
+            turns: TopicTurns::default(),
         };
         sender.ask_cluster(|_| ()).await?;
         Ok(sender)
     }
 
-    fn current(&self) -> MutexGuard<'_, Option<KafkaProducer>> {
-        self.producer.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    async fn producer(&self) -> Result<KafkaProducer, LinkFault> {
-        if let Some(producer) = &*self.current() {
-            return Ok(producer.clone());
-        }
-        let (config, errors) = (
-            client::config(&self.errors.settings, &PRODUCER).await?,
-            self.errors.clone(),
-        );
-        let producer = blocking(move || config.create_with_context(errors))
-            .await?
-            .map_err(LinkFault::unavailable)?;
-        Ok(self.current().get_or_insert(producer).clone())
-    }
-
-    fn end_producer(&self) {
-        if let Some(producer) = self.current().take() {
-            producer.purge(
-                rdkafka::producer::PurgeConfig::default()
-                    .queue()
-                    .inflight()
-                    .non_blocking(),
-            );
-            drop_elsewhere(producer);
+    async fn shared_producer(&self) -> Result<Arc<KafkaProducer>, LinkFault> {
+        let mut shared = self.shared.lock().await;
+        match shared.take().filter(|producer| producer.is_usable()) {
+            Some(producer) => Ok(shared.insert(producer).clone()),
+            None => Ok(shared
+                .insert(KafkaProducer::new(self.errors.clone(), false).await?)
+                .clone()),
         }
     }
 
@@ -84,7 +80,7 @@ impl KafkaSender {
         &self,
         read: impl FnOnce(&Metadata) -> T + Send + 'static,
     ) -> Result<T, LinkFault> {
-        let (producer, timeout) = (self.producer().await?, self.errors.timeout());
+        let (producer, timeout) = (self.shared_producer().await?, self.errors.timeout());
         let answered = blocking(move || {
             producer
                 .client()
@@ -94,12 +90,201 @@ impl KafkaSender {
         answered.await?.map_err(|error| self.errors.explain(&error))
     }
 
+    /// Returns the answer for the later calls of the topic, if these must not send.
+    async fn send_in_turn(
+        &self,
+        batch: &mut [BatchSlot],
+        turn: &mut TopicTurn<'_>,
+    ) -> Result<Option<Answer>, LinkFault> {
+        let mut sent = None;
+        if turn.may_follow().await && turn.limit().is_none() {
+            // A new producer has confirmed no key, so these records cannot pass those in an old one.
+            let (producer, open) = (self.shared_producer().await?, open_slots(batch));
+            let states = producer.admits(messages(batch, &open));
+            if states.iter().all(|state| *state == KeyState::Confirmed) {
+                sent = Some(produce(producer, batch, open, Some(turn)));
+            }
+        }
+        if let Some(answer) = turn.earlier_calls().await {
+            if let Some(part) = sent {
+                let reports = part.producer.wait(&part.reports, Instant::now()).await;
+                for (index, _) in part
+                    .slots
+                    .iter()
+                    .zip(reports)
+                    .filter(|(_, report)| *report == Some(Ok(())))
+                {
+                    set_answer(batch, *index, Answer::Accepted);
+                }
+            }
+            return Ok(Some(answer));
+        }
+        let mut is_isolated = false;
+        if let Some(part) = sent {
+            match self.judge(&part, batch, turn, false).await? {
+                AfterPart::Blocked(answer) => return Ok(Some(answer)),
+                after => is_isolated = matches!(after, AfterPart::Stopped(_)),
+            }
+        }
+        while batch.iter().any(|slot| slot.answer.is_none()) {
+            is_isolated |= turn.limit().is_some();
+            let after = if is_isolated {
+                self.send_isolated(batch, turn).await?
+            } else {
+                self.send_shared(batch, turn).await?
+            };
+            match after {
+                AfterPart::GoOn => {}
+                AfterPart::Stopped(words) if is_isolated => {
+                    return Err(LinkFault::Unavailable(words));
+                }
+                // Probably another topic was to blame.
+                AfterPart::Stopped(_) => is_isolated = true,
+                AfterPart::Blocked(answer) => return Ok(Some(answer)),
+            }
+        }
+        Ok(None)
+    }
+
+    /// Sends the open records that the shared producer admits.
+    async fn send_shared(
+        &self,
+        batch: &mut [BatchSlot],
+        turn: &mut TopicTurn<'_>,
+    ) -> Result<AfterPart, LinkFault> {
+        let (producer, open) = (self.shared_producer().await?, open_slots(batch));
+        let states = producer.admits(messages(batch, &open));
+        let with = |wanted: fn(KeyState) -> bool| -> Vec<usize> {
+            let chosen = open
+                .iter()
+                .zip(&states)
+                .filter(|(_, state)| wanted(**state));
+            chosen.map(|(index, _)| *index).collect()
+        };
+        let (admitted, mut first) = (
+            with(|state| state != KeyState::Waiting),
+            with(|state| state == KeyState::First),
+        );
+        let is_all = admitted.len() == open.len();
+        let part = produce(producer, batch, admitted, is_all.then_some(&mut *turn));
+        let after = self.judge(&part, batch, turn, false).await?;
+        first.retain(|index| {
+            batch
+                .get(*index)
+                .is_some_and(|slot| slot.answer == Some(Answer::Accepted))
+        });
+        part.producer.confirm(messages(batch, &first));
+        Ok(after)
+    }
+
+    /// Sends the first open records, up to the limit of the topic, with a producer of their own.
+    async fn send_isolated(
+        &self,
+        batch: &mut [BatchSlot],
+        turn: &TopicTurn<'_>,
+    ) -> Result<AfterPart, LinkFault> {
+        let _permit = self
+            .isolated
+            .acquire()
+            .await
+            .map_err(LinkFault::unavailable)?;
+        let idle = lock(&self.idle).pop();
+        let producer = match idle {
+            Some(producer) => producer,
+            None => KafkaProducer::new(self.errors.clone(), true).await?,
+        };
+        let (mut open, mut bytes, limit) = (open_slots(batch), 0, turn.limit().unwrap_or(u64::MAX));
+        let fitting = messages(batch, &open).take_while(|outgoing| {
+            bytes += outgoing.message.size();
+            bytes <= limit
+        });
+        let count = fitting.count().max(1);
+        open.truncate(count);
+        let part = produce(producer, batch, open, None);
+        let after = self.judge(&part, batch, turn, true).await?;
+        lock(&self.idle).extend(Some(part.producer).filter(|producer| producer.is_usable()));
+        Ok(after)
+    }
+
+    /// Waits for the reports of a part, and writes the answers. Kafka refuses a whole batch if one of
+    /// its records is bad. So a refusal is a verdict only for a record that was alone in an isolated
+    /// producer (I02).
+    async fn judge(
+        &self,
+        part: &SentPart,
+        batch: &mut [BatchSlot],
+        turn: &TopicTurn<'_>,
+        is_isolated: bool,
+    ) -> Result<AfterPart, LinkFault> {
+        let sizes = || messages(batch, &part.slots).map(|outgoing| outgoing.message.size());
+        let (bytes, largest) = (sizes().sum::<u64>(), sizes().max().unwrap_or(0));
+        // After a timeout the next part is smaller, but a record cannot be divided.
+        let (began, timeout) = (
+            Instant::now(),
+            self.errors.settings.answer_timeout_for(largest),
+        );
+        let reports = part.producer.wait(&part.reports, began + timeout).await;
+        let (mut refusal, mut blocked, mut fault, mut is_stuck) = (None, None, None, false);
+        for (&index, report) in part.slots.iter().zip(reports) {
+            match report {
+                _ if batch.get(index).is_none_or(|slot| slot.answer.is_some()) => {}
+                None => is_stuck = true,
+                Some(Ok(())) => set_answer(batch, index, Answer::Accepted),
+                Some(Err(Code::PurgeQueue | Code::PurgeInflight | Code::Fatal)) => {}
+                Some(Err(code)) => match answer(code) {
+                    Ok(answer) if code == Code::UnknownPartition => {
+                        set_answer(batch, index, answer)
+                    }
+                    Ok(answer) if answer.is_final() => refusal = Some(answer),
+                    Ok(answer) => blocked = Some(answer),
+                    Err(new) => fault = Some(new),
+                },
+            }
+        }
+        let stopped = part.producer.stopped();
+        if is_stuck {
+            part.producer.retire();
+            turn.reduce(bytes / 4, false);
+            self.ask_cluster(|_| ()).await?;
+            return Ok(AfterPart::Blocked(Answer::Unavailable(format!(
+                "the cluster has not stored records of `{}` within {timeout:?}; check its disks, leaders and in-sync replicas",
+                turn.topic
+            ))));
+        }
+        if let Some(answer) = blocked {
+            if stopped.is_some() {
+                turn.reduce(turn.limit().unwrap_or(bytes), false);
+            }
+            return Ok(AfterPart::Blocked(answer));
+        }
+        if let Some(answer) = refusal {
+            let is_alone = is_isolated && part.slots.len() == 1;
+            if let Some(index) = part.slots.first().filter(|_| is_alone) {
+                set_answer(batch, *index, answer);
+                turn.reduce(bytes.max(4 << 10), false);
+            } else {
+                turn.reduce(bytes / 2, true);
+            }
+            return Ok(AfterPart::GoOn);
+        }
+        let is_open = |index: &usize| batch.get(*index).is_some_and(|slot| slot.answer.is_none());
+        if !part.slots.iter().any(is_open) {
+            if began.elapsed() < timeout / 4 {
+                turn.grow();
+            }
+            return Ok(AfterPart::GoOn);
+        }
+        match (stopped, fault) {
+            (Some(words), _) => Ok(AfterPart::Stopped(words)),
+            (None, fault) => {
+                Err(fault.unwrap_or_else(|| LinkFault::unavailable("the records were purged")))
+            }
+        }
+    }
+
     /// Why the cluster would refuse the topic or the partition.
     async fn why_missing(&self, test: &Outgoing) -> Result<Option<String>, LinkFault> {
-        let (name, partition) = (
-            test.message.topic.to_string(),
-            test.parameter("partition").and_then(partition_number),
-        );
+        let (name, partition) = (test.message.topic.to_string(), record::partition(test));
         if name.contains(ProbeOptions::LEVEL) {
             return Ok(None);
         }
@@ -115,109 +300,33 @@ impl KafkaSender {
         })
         .await
     }
-
-    /// Kafka refuses all records that were sent together to one partition if one of them is bad.
-    /// So refused records are sent again in halves, until each bad one is alone (I02).
-    async fn send_all(&self, batch: &mut [BatchSlot]) -> Result<(), LinkFault> {
-        for slot in &mut *batch {
-            slot.answer =
-                impossible(&slot.outgoing).map(|why| Answer::Refused(Refusal::Rejected, why));
-        }
-        let mut groups: Vec<Vec<&mut BatchSlot>> = vec![batch.iter_mut().collect()];
-        while let Some(mut group) = groups.pop() {
-            let mut refusal = self.produce(&mut group).await;
-            if matches!(refusal, Err(LinkFault::Unavailable(_))) {
-                // Some brokers do not accept a producer any more after they have refused a batch.
-                self.end_producer();
-                refusal = self.produce(&mut group).await;
-            }
-            let Some(refusal) = refusal? else { continue };
-            group.retain(|slot| slot.answer.is_none());
-            if !refusal.is_final() {
-                for slot in group {
-                    slot.answer = Some(refusal.clone());
-                }
-                break;
-            }
-            if let [slot] = group.as_mut_slice() {
-                slot.answer = Some(refusal);
-            } else {
-                groups.push(group.split_off(group.len() / 2));
-                groups.push(group);
-            }
-        }
-        Ok(())
-    }
-
-    /// Produces the records that have no answer yet, and waits for their answers. A refusal that may
-    /// be the fault of another record is returned, and its slots stay without an answer.
-    async fn produce(&self, slots: &mut Vec<&mut BatchSlot>) -> Result<Option<Answer>, LinkFault> {
-        let producer = self.producer().await?;
-        slots.retain(|slot| slot.answer.is_none());
-        // After a timeout the next batch is smaller, but a record cannot be divided.
-        let largest = slots.iter().map(|slot| slot.outgoing.message.size()).max();
-        let timeout = self
-            .errors
-            .settings
-            .answer_timeout_for(largest.unwrap_or(0));
-        let deadline = Instant::now() + timeout;
-        // The records are prepared first, so that they all reach librdkafka within `linger.ms`.
-        let keys: Vec<_> = slots.iter().map(|slot| key(&slot.outgoing)).collect();
-        let records: Vec<_> = slots
-            .iter()
-            .zip(&keys)
-            .map(|(slot, key)| record(&slot.outgoing, key.as_deref()))
-            .collect();
-        let reports: Vec<_> = records
-            .into_iter()
-            .map(|record| producer.send_result(record).map_err(|(error, _)| error))
-            .collect();
-        let (mut uncertain, mut fault, mut stuck) = (None, None, None);
-        for (slot, report) in slots.iter_mut().zip(reports) {
-            let (error, was_sent) = match report {
-                Err(error) => (error, false),
-                Ok(report) => match timeout_at(deadline, report).await {
-                    Ok(Ok(Ok(_))) => {
-                        slot.answer = Some(Answer::Accepted);
-                        continue;
-                    }
-                    Ok(Ok(Err((error, _)))) => (error, true),
-                    Ok(Err(_)) | Err(_) => {
-                        stuck.get_or_insert_with(|| slot.outgoing.message.topic.clone());
-                        continue;
-                    }
-                },
-            };
-            match answer(error.rdkafka_error_code().unwrap_or(Code::Fail)) {
-                Ok(answer @ Answer::Refused(Refusal::Forbidden | Refusal::NotFound, _)) => {
-                    slot.answer = Some(answer);
-                }
-                Ok(answer) if was_sent => uncertain = Some(answer),
-                Ok(answer) => slot.answer = Some(answer),
-                Err(new) => fault = fault.or(Some(new)),
-            }
-        }
-        if let Some((_, words)) = producer.client().fatal_error() {
-            return Err(LinkFault::Unavailable(words));
-        }
-        if let Some(topic) = stuck {
-            self.ask_cluster(|_| ()).await?;
-            let words = format!(
-                "the cluster has not stored records of `{topic}` within {timeout:?}; check its disks, leaders and in-sync replicas"
-            );
-            self.end_producer();
-            return Ok(Some(Answer::Unavailable(words)));
-        }
-        fault.map_or(Ok(uncertain), Err)
-    }
 }
 
 impl Sender for KafkaSender {
     fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
         Box::pin(async {
-            self.send_all(batch)
-                .await
-                .inspect_err(|_| self.end_producer())
+            let Some(first) = batch.first() else {
+                return Ok(());
+            };
+            let mut turn = self.turns.join(&first.outgoing.message.topic);
+            for slot in &mut *batch {
+                let why = record::impossible(&slot.outgoing);
+                slot.answer = why.map(|why| Answer::Refused(Refusal::Rejected, why));
+            }
+            let result = self.send_in_turn(batch, &mut turn).await;
+            let interrupted = Some(Answer::Unanswered(Unanswered::Interrupted));
+            let rest = result.clone().unwrap_or(interrupted);
+            for slot in batch.iter_mut().filter(|slot| slot.answer.is_none()) {
+                slot.answer.clone_from(&rest);
+            }
+            if result.is_err()
+                && let Some(producer) = self.shared.lock().await.take()
+            {
+                // The session may keep this sender, but its messages go back to their lanes.
+                producer.retire();
+            }
+            turn.end(rest);
+            result.map(drop)
         })
     }
 
@@ -241,58 +350,50 @@ impl Sender for KafkaSender {
     }
 }
 
-impl Drop for KafkaSender {
-    fn drop(&mut self) {
-        self.end_producer();
+/// Hands records to a producer. `turn` is set if they are the last ones of their call.
+fn produce(
+    producer: Arc<KafkaProducer>,
+    batch: &mut [BatchSlot],
+    slots: Vec<usize>,
+    turn: Option<&mut TopicTurn<'_>>,
+) -> SentPart {
+    let (reports, refused) = producer.produce(&messages(batch, &slots).collect::<Vec<_>>());
+    let mut has_all = true;
+    for (position, code) in refused {
+        // librdkafka has looked at this record alone.
+        match (answer(code), slots.get(position)) {
+            (Ok(answer), Some(index)) if answer.is_final() => set_answer(batch, *index, answer),
+            _ => has_all = false,
+        }
+    }
+    if let Some(turn) = turn.filter(|_| has_all) {
+        turn.handed_over();
+    }
+    SentPart {
+        producer,
+        slots,
+        reports,
     }
 }
 
-/// Why no cluster can accept the message (I05).
-fn impossible(outgoing: &Outgoing) -> Option<String> {
-    if !is_topic_name(outgoing.message.topic.as_str()) {
-        return Some(format!("not sent: {NAME_RULE}"));
-    }
-    let timestamp = outgoing.parameter("timestamp");
-    if timestamp.is_some_and(|text| !text.is_empty() && milliseconds(text).is_none()) {
-        return Some(
-            "not sent: `timestamp` gives neither milliseconds since 1970 nor a time in RFC 3339"
-                .to_owned(),
-        );
-    }
-    let partition = outgoing
-        .parameter("partition")
-        .filter(|text| !text.is_empty())?;
-    partition_number(partition)
-        .is_none()
-        .then(|| format!("not sent: `{partition}` is not the number of a partition"))
+/// The indexes of the slots without an answer.
+fn open_slots(batch: &[BatchSlot]) -> Vec<usize> {
+    let open = batch
+        .iter()
+        .enumerate()
+        .filter(|(_, slot)| slot.answer.is_none());
+    open.map(|(index, _)| index).collect()
 }
 
-/// An empty text means no key. A key of zero bytes arrives here in base64.
-fn key(outgoing: &Outgoing) -> Option<Cow<'_, [u8]>> {
-    match outgoing.value("key")? {
-        value if value.as_bytes().is_empty() => None,
-        TemplateValue::Text(text) => Some(headers::to_bytes(text)),
-        value => Some(value.as_bytes().into()),
-    }
+fn messages<'a>(batch: &'a [BatchSlot], slots: &'a [usize]) -> impl Iterator<Item = &'a Outgoing> {
+    slots
+        .iter()
+        .filter_map(|index| Some(&batch.get(*index)?.outgoing))
 }
 
-fn record<'a>(outgoing: &'a Outgoing, key: Option<&'a [u8]>) -> FutureRecord<'a, [u8], [u8]> {
-    let message = &outgoing.message;
-    let (mut all, mut is_tombstone) = (OwnedHeaders::new(), false);
-    for (key, value) in headers::of(&message.properties) {
-        is_tombstone |= key == crate::TOMBSTONE && message.payload.is_empty();
-        all = all.insert(Header {
-            key,
-            value: Some(&*value),
-        });
-    }
-    FutureRecord {
-        topic: message.topic.as_str(),
-        partition: outgoing.parameter("partition").and_then(partition_number),
-        payload: (!is_tombstone).then_some(&message.payload),
-        key,
-        timestamp: outgoing.parameter("timestamp").and_then(milliseconds),
-        headers: Some(all),
+fn set_answer(batch: &mut [BatchSlot], index: usize, answer: Answer) {
+    if let Some(slot) = batch.get_mut(index) {
+        slot.answer = Some(answer);
     }
 }
 

@@ -23,7 +23,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::mocking::MockCluster;
 use rdkafka::producer::DefaultProducerContext;
 use rdkafka::types::{RDKafkaApiKey, RDKafkaRespErr as Error};
-use rdkafka::{ClientConfig, Offset, TopicPartitionList};
+use rdkafka::{ClientConfig, Message as _, Offset, TopicPartitionList};
 
 fn cluster() -> (
     MockCluster<'static, DefaultProducerContext>,
@@ -289,4 +289,88 @@ async fn case_122_records_that_kafka_deletes_unread_are_counted() {
     assert!(skipped > 1);
     assert_eq!(source.stats().deleted_unread, skipped);
     source.close().await;
+}
+
+/// Admits messages with one key, and returns their answers.
+async fn send_many(sink: &BatchSink, topic: &str, numbers: std::ops::Range<u32>) -> Vec<Answer> {
+    wait_until("the link is up", TIMEOUT, || sink.link().is_up()).await;
+    let mut pending = Vec::new();
+    for number in numbers {
+        let message = Message::new(topic.parse().unwrap(), number.to_string());
+        pending.push(sink.publish(message.into()).await.unwrap());
+    }
+    let mut answers = Vec::new();
+    for answer in pending {
+        answers.push(answer.await);
+    }
+    answers
+}
+
+/// This cluster does not check sequence numbers, like Kafka before the first batch of a producer.
+#[tokio::test]
+async fn case_124_twenty_thousand_records_stay_in_order_when_batches_are_too_large() {
+    let (cluster, settings) = cluster();
+    let sink = BatchSink::start(&Kafka, settings, Arc::new(SystemClock::new()), None);
+    let (fine, large) = (
+        Error::RD_KAFKA_RESP_ERR_NO_ERROR,
+        Error::RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE,
+    );
+    cluster.request_errors(RDKafkaApiKey::Produce, &[large, fine]);
+    assert!(
+        send_many(&sink, "t", 0..10_000)
+            .await
+            .iter()
+            .all(|answer| *answer == Answer::Accepted)
+    );
+    cluster.request_errors(RDKafkaApiKey::Produce, &[large, large, fine, large]);
+    assert!(
+        send_many(&sink, "t", 10_000..20_000)
+            .await
+            .iter()
+            .all(|answer| *answer == Answer::Accepted)
+    );
+    assert_eq!(sink.stats().connects, 1, "I01");
+    let consumer: BaseConsumer = ClientConfig::new()
+        .set("bootstrap.servers", cluster.bootstrap_servers())
+        .set("group.id", "test")
+        .create()
+        .unwrap();
+    let mut start = TopicPartitionList::new();
+    start
+        .add_partition_offset("t", 0, Offset::Beginning)
+        .unwrap();
+    consumer.assign(&start).unwrap();
+    let mut payloads = consumer
+        .iter()
+        .map(|record| record.unwrap().payload().unwrap().to_vec());
+    for number in 0..20_000 {
+        assert_eq!(payloads.next().unwrap(), number.to_string().as_bytes());
+    }
+}
+
+#[tokio::test]
+async fn case_119_a_topic_without_a_leader_does_not_delay_another_one() {
+    let (cluster, settings) = cluster();
+    cluster.create_topic("stuck", 1, 1).unwrap();
+    cluster.partition_leader("stuck", 0, None).unwrap();
+    let sink = BatchSink::start(&Kafka, settings, Arc::new(SystemClock::new()), None);
+    let stuck = send_many(&sink, "stuck", 0..10);
+    tokio::pin!(stuck);
+    let mut rounds = 0;
+    let answers = loop {
+        let healthy = send_many(&sink, "t", 0..10);
+        tokio::select! {
+            biased;
+            answers = &mut stuck => break answers,
+            answers = healthy => assert!(answers.iter().all(|answer| *answer == Answer::Accepted)),
+        }
+        rounds += 1;
+    };
+    assert!(
+        rounds >= 10 && matches!(answers[0], Answer::Unavailable(_)),
+        "{rounds} {answers:?}"
+    );
+    assert_eq!(send(&sink, "t").await, Answer::Accepted);
+    cluster.partition_leader("stuck", 0, Some(1)).unwrap();
+    assert_eq!(send(&sink, "stuck").await, Answer::Accepted);
 }

@@ -49,7 +49,10 @@ static DESCRIPTION: Description = Description {
     several_urls: true,
     proxy: true,
     target: "stream",
-    batching: Batching::Ordered,
+    batching: Batching::Pipelined {
+        calls: 4,
+        one_address: false,
+    },
 };
 
 type RedisSettings = bridge_transport_kit::SessionSettings<RedisOptions>;

@@ -280,9 +280,7 @@ fn blocked_streams(entries: &[PreparedEntry]) -> HashMap<&Topic, &Answer> {
     let answers = entries
         .iter()
         .filter_map(|entry| Some((&entry.stream, entry.answer.as_ref()?)));
-    answers
-        .filter(|(_, answer)| matches!(answer, Answer::Refused(Refusal::Forbidden, _)))
-        .collect()
+    answers.filter(|(_, answer)| !answer.is_final()).collect()
 }
 
 /// Gives entries the answer of their stream, so that they are not sent.

@@ -1,6 +1,6 @@
 //! Kafka: the conformance suite, and what only Kafka has.
 
-use bridge_testkit::systems::Tansu;
+use bridge_testkit::systems::{SystemUnderTest as _, Tansu};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{RawProperty, RawPublish};
 use serde_json::json;
@@ -125,4 +125,40 @@ async fn case_123_levels_become_a_kafka_topic_and_a_publisher_cannot_choose_the_
         record["key"] == "a/b" && record["timestamp"] == 1_700_000_000_000_u64,
         "{record}"
     );
+}
+
+/// With small batches, librdkafka has many behind the refused one, as on a busy machine.
+#[tokio::test]
+async fn case_124_no_record_overtakes_a_batch_that_kafka_refuses() {
+    let kafka = Tansu::start().await;
+    let session = format!(
+        "url: '{}', properties: {{ batch.num.messages: '10' }}",
+        kafka.destination().0
+    );
+    let site = ConformanceSetup::sending(PROGRAM, &session, "topic: numbers").await;
+    // The first batch of a producer is refused, and later one in the middle of the pipeline.
+    let message = |number: u32| match number {
+        0 | 75 => Tansu::bad_message(),
+        number => RawPublish::new("numbers", number.to_string()),
+    };
+    let mut expected = Vec::new();
+    for part in [0..50, 50..150] {
+        site.pause(true).await;
+        site.publish(part.clone().map(message)).await;
+        site.until(|ledger| ledger.received == u64::from(part.end))
+            .await;
+        site.pause(false).await;
+        site.until(|ledger| ledger.delivered + ledger.dead_letters == u64::from(part.end))
+            .await;
+        expected.extend(
+            part.filter(|number| ![0, 75].contains(number))
+                .map(|number| number.to_string()),
+        );
+    }
+    let arrivals = kafka
+        .arrivals()
+        .await
+        .into_iter()
+        .map(|arrival| arrival.payload);
+    assert_eq!(arrivals.collect::<Vec<_>>(), expected);
 }
