@@ -4,19 +4,21 @@
 #   docker run --read-only -v ./bridge.yaml:/etc/bridge/bridge.yaml:ro -v bridge:/var/lib/bridge bridge:0.1.0
 
 FROM rust:1.89-slim-bookworm AS build
+# For librdkafka.
+RUN apt-get update && apt-get install --yes --no-install-recommends g++ libssl-dev make pkg-config
 WORKDIR /src
 COPY . .
 # The caches are no part of a layer, so the binary is moved out of them in the same step. Names stay
 # in it for the sake of a backtrace, lines do not.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
-    cargo build --release --locked --package bridge --no-default-features --features http,kubernetes,otlp,redis \
+    cargo build --release --locked --package bridge --no-default-features --features http,kafka,kubernetes,otlp,redis \
         --config 'profile.release.strip = "debuginfo"' \
     && mkdir -p /out/data \
     && cp target/release/mqtt-bridge /out/mqtt-bridge
 
-# No shell, no package manager. What the binary needs beside libc is in it: libgcc, the certificates
-# of public authorities.
+# No shell, no package manager. What the binary needs beside libc is in it: libgcc, OpenSSL, the
+# certificates of public authorities.
 FROM gcr.io/distroless/cc-debian12:nonroot
 COPY --from=build /out/mqtt-bridge /usr/local/bin/mqtt-bridge
 # A new volume takes owner and mode from the folder that it is put over.

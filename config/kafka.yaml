@@ -1,4 +1,4 @@
-# Sends telemetry to Kafka, and reads commands from it. Build the bridge with `--features kafka`.
+# Sends telemetry to Kafka, and reads commands from it. A build from the sources needs `--features kafka`.
 # The chapter docs/src/kafka.md explains it. Fields in comments show their default, or an example.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge

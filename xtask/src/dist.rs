@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context as _, Result, bail};
+use bridge_testkit::find_program;
 use ring::digest::{SHA256, digest};
 
 use self::deb::Documents;
@@ -19,11 +20,11 @@ use self::tree::{Tree, gzip, read};
 use crate::setup;
 use crate::step::{Report, Step, output, root};
 
-/// Everything except the demo and Kafka, which needs the OpenSSL of the system.
+/// Everything except the demo.
 const FEATURES: [&str; 3] = [
     "--no-default-features",
     "--features",
-    "http,kubernetes,otlp,redis",
+    "http,kafka,kubernetes,otlp,redis",
 ];
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Static programs, which run on every Linux.
@@ -168,27 +169,27 @@ fn build(target: &str, report: &mut Report) -> Result<Build> {
     let features = FEATURES.join(" ");
     let arguments = format!("build --locked --package bridge {features} --profile dist");
     let mut step = Step::cargo("build", &format!("{arguments} --target {target}"));
-    // The C compiler of the machine also builds for musl, because `ring` needs no C library, and
-    // mimalloc only functions that both C libraries have.
-    let (cc, linker) = (
-        format!("CC_{target}"),
-        format!("CARGO_TARGET_{target}_LINKER"),
-    );
-    let linker = linker.replace('-', "_").to_uppercase();
+    setup::provide(setup::BUILD, setup::Consent::Given)?;
     let cpu = target.split('-').next().unwrap_or_default();
+    let mut compiler = "cc".to_owned();
     if cpu != std::env::consts::ARCH {
-        let compiler = format!("{cpu}-linux-gnu-gcc");
-        if bridge_testkit::find_program(&compiler).is_none() {
+        compiler = format!("{cpu}-linux-gnu-gcc");
+        if find_program(&compiler).is_none() {
             setup::install(&format!("gcc-{}-linux-gnu", cpu.replace('_', "-")))?;
             setup::install(&format!("libc6-dev-{}-cross", debian_name(target)))?;
         }
-        step = step.env(&cc, &compiler).env(&linker, &compiler);
-    } else if target != host()? {
-        step = step.env(&cc, "cc");
+        let linker = format!("CARGO_TARGET_{target}_LINKER");
+        step = step.env(&linker.replace('-', "_").to_uppercase(), &compiler);
     }
-    // Otherwise the headers of glibc may replace these functions with variants that musl lacks.
-    let flags = "-U_FORTIFY_SOURCE -std=gnu11";
-    report.run(step.env(&format!("CFLAGS_{target}"), flags))?;
+    if target.ends_with("-musl") {
+        // OpenSSL and librdkafka need the headers of musl.
+        compiler = format!("{cpu}-linux-musl-gcc");
+        if find_program(&compiler).is_none() {
+            setup::install_for("musl-dev", debian_name(target))?;
+        }
+    }
+    // The script `configure` of librdkafka reads only `CC`.
+    report.run(step.env("CC", &compiler).env("HOST_CC", "cc"))?;
     Build::new(
         target,
         root().join(format!("target/{target}/dist/mqtt-bridge")),

@@ -231,6 +231,14 @@ pub(crate) fn install(packages: &str) -> Result<()> {
     })
 }
 
+/// Installs a Debian package of an architecture that need not be that of this machine.
+pub(crate) fn install_for(package: &str, architecture: &str) -> Result<()> {
+    let root = rustix::process::geteuid().is_root();
+    let mut dpkg = apt_get(Path::new("dpkg"), root);
+    succeed(dpkg.args(["--add-architecture", architecture]))?;
+    install(&format!("{package}:{architecture}"))
+}
+
 /// An apt-get command that asks no questions. Root needs no sudo, and containers rarely have it.
 /// sudo removes variables from the environment, so `env` sets the variable after it.
 fn apt_get(apt: &Path, root: bool) -> Command {

@@ -139,6 +139,10 @@ pub(crate) async fn config(
     config.set("security.protocol", protocol);
     if let Some(tls) = &settings.tls {
         match &tls.trust {
+            // The OpenSSL in a static program does not know where this system has its certificates.
+            Trust::System if cfg!(target_env = "musl") && !has_certificate_variable() => {
+                config.set("ssl.ca.location", "probe")
+            }
             Trust::System => &mut config,
             Trust::File(path) | Trust::Pinned(path) => {
                 config.set("ssl.ca.location", path.to_string_lossy())
@@ -164,6 +168,11 @@ pub(crate) async fn config(
         config.set(name, value);
     }
     Ok(config)
+}
+
+fn has_certificate_variable() -> bool {
+    let mut names = ["SSL_CERT_FILE", "SSL_CERT_DIR"].into_iter();
+    names.any(|name| std::env::var_os(name).is_some())
 }
 
 /// Collects the errors that librdkafka reports from its threads.

@@ -16,9 +16,17 @@ type Library = (String, String, String);
 
 /// Asks cargo what the program for `target` contains.
 pub(super) fn libraries(target: &str, features: &[&str]) -> Result<BTreeSet<Library>> {
+    let mut libraries = dependencies(target, features, "--edges=normal")?;
+    // Only a build script uses this crate, but its OpenSSL becomes a part of the program.
+    let of_builds = dependencies(target, features, "--edges=normal,build")?.into_iter();
+    libraries.extend(of_builds.filter(|(name, ..)| name == "openssl-src"));
+    Ok(libraries)
+}
+
+fn dependencies(target: &str, features: &[&str], edges: &str) -> Result<BTreeSet<Library>> {
     let mut command = Command::new(cargo());
     command
-        .args(["tree", "--locked", "--package=bridge", "--edges=normal"])
+        .args(["tree", "--locked", "--package=bridge", edges])
         .args(["--prefix=none", "--format={p}|{l}", "--target", target])
         .args(features)
         .current_dir(root());
@@ -96,6 +104,10 @@ pub(super) fn licences(libraries: &BTreeSet<Library>) -> Result<String> {
                 files.push(path);
             }
         }
+        // The C sources in a crate have their own licences.
+        let bundled =
+            ["librdkafka/LICENSES.txt", "openssl/LICENSE.txt"].map(|path| folder.join(path));
+        files.extend(bundled.into_iter().filter(|path| path.is_file()));
         files.sort();
         for file in files {
             text += &String::from_utf8_lossy(&super::tree::read(&file)?);
