@@ -1,6 +1,6 @@
 # All fields, with an explanation of each. You can leave out every field that is not marked as required. The values are
 # the defaults. Only where a comment says "Required", "Example", "The default is …" or "Without this …", the value is an
-# example. The fields of other systems than MQTT are in http.yaml, kafka.yaml and redis.yaml.
+# example. The fields of other systems than MQTT are in http.yaml, kafka.yaml, redis.yaml and postgres.yaml.
 #
 # Durations need a unit: 250ms, 30s, 15m, 12h, 7d, 1h30m. Sizes too: 500 B, 64 KiB, 8 MiB, 1 GiB.
 # Fractions and longer names also work: 1.5h, 2 weeks, 1.5 GB. 1 MB is 1,000,000 bytes.

@@ -50,7 +50,7 @@ enum Task {
     Kubernetes(kubernetes::KubernetesArgs),
     /// Measure messages per second and CPU per message, and compare with Mosquitto's own bridge
     Bench(bench::BenchArgs),
-    /// Measure HTTP, Kafka and Redis Streams beside a plain client of each
+    /// Measure HTTP, Kafka, Redis Streams and PostgreSQL beside a plain client of each
     Transports(transports::TransportsArgs),
     /// Send many messages through the bridge while a broker is stopped, halted or restarted
     Crossing(crossing::CrossingArgs),

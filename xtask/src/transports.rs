@@ -1,12 +1,14 @@
 //! Measures the transports other than MQTT beside a plain client of each system.
 
+use std::fmt::Write as _;
+use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 use std::time::Instant;
 
 use anyhow::{Context as _, Result};
 use bridge_testkit::systems::{HttpApp, InfluxDb, Nginx, RedisServer, SystemUnderTest as _, Tansu};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
-use bridge_testkit::{BindingLedger, RawPublish, find_program};
+use bridge_testkit::{BindingLedger, Postgres, RawPublish, find_program};
 
 use crate::setup;
 use crate::step::{Report, Step, output, root};
@@ -52,18 +54,18 @@ pub(crate) fn run(args: &TransportsArgs) -> Result<()> {
     let mut rounds = Vec::new();
     for round in 1..=args.rounds {
         eprintln!("round {round} of {}", args.rounds);
-        rounds.push(
+        let mut pairs = [
+            runtime.block_on(http(&program))?,
             [
-                runtime.block_on(http(&program))?,
-                [
-                    runtime.block_on(distant(&program))?,
-                    runtime.block_on(influxdb(&program))?,
-                ],
-                runtime.block_on(kafka(&program))?,
-                runtime.block_on(redis(&program))?,
-            ]
-            .concat(),
-        );
+                runtime.block_on(distant(&program))?,
+                runtime.block_on(influxdb(&program))?,
+            ],
+            runtime.block_on(kafka(&program))?,
+            runtime.block_on(redis(&program))?,
+        ]
+        .concat();
+        pairs.push(runtime.block_on(postgres(&program))?);
+        rounds.push(pairs);
     }
     println!("| | bridge, messages/s | plain client | ratio |\n|---|---|---|---|");
     for (index, name) in [
@@ -75,6 +77,7 @@ pub(crate) fn run(args: &TransportsArgs) -> Result<()> {
         "from Kafka",
         "to Redis",
         "from Redis",
+        "to PostgreSQL",
     ]
     .iter()
     .enumerate()
@@ -230,6 +233,43 @@ async fn redis(program: &str) -> Result<[Pair; 2]> {
         MESSAGES / 1_000
     );
     Ok([to, (fill(program, &url).await, plain(read)?)])
+}
+
+/// The plain client is `psql`. It sends the same statement as the bridge, with 1,000 rows in each.
+async fn postgres(program: &str) -> Result<Pair> {
+    let server = Postgres::start().await;
+    let create = "SET ROLE bridge; DROP TABLE IF EXISTS readings; \
+        CREATE TABLE readings (id uuid PRIMARY KEY, received timestamptz, topic text, payload text); \
+        RESET ROLE; CHECKPOINT";
+    let binding = "table: readings, columns: \
+        { id: '{id}', received: '{received}', topic: '{topic}', payload: '{payload}' }";
+    server.sql(create).await;
+    let url = server.socket_url(Postgres::USER);
+    let bridge = drain(program, &url, binding, MESSAGES).await;
+
+    let payload = PAYLOAD.escape_ascii().to_string();
+    let same = ["2026-01-01T00:00:00.000Z", "out", &payload];
+    let [received, topic, payload] = same.map(|value| vec![value; 1_000].join(","));
+    let mut script = String::new();
+    for first in (0..MESSAGES).step_by(1_000) {
+        let ids: Vec<_> = (first..first + 1_000)
+            .map(|id| format!("{id:032x}"))
+            .collect();
+        writeln!(
+            script,
+            "INSERT INTO readings SELECT * FROM unnest('{{{}}}'::uuid[], '{{{received}}}'::timestamptz[], \
+             '{{{topic}}}'::text[], '{{{payload}}}'::text[]) ON CONFLICT (id) DO NOTHING;",
+            ids.join(",")
+        )?;
+    }
+    let file = tempfile::NamedTempFile::new()?;
+    std::fs::write(&file, script)?;
+    // `psql` may run as another user.
+    std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o644))?;
+    server.sql(create).await;
+    let began = Instant::now();
+    server.sql(&format!("\\i {}", file.path().display())).await;
+    Ok((bridge, f64::from(MESSAGES) / began.elapsed().as_secs_f64()))
 }
 
 fn timed(messages: u32, client: &mut Command) -> Result<f64> {

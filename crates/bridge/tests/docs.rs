@@ -169,6 +169,7 @@ fn events() -> BTreeSet<String> {
         "transport-http",
         "transport-kafka",
         "transport-kit",
+        "transport-postgres",
         "transport-redis",
     ]
     .map(|name| root().join("crates").join(name).join("src"))

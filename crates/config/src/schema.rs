@@ -90,7 +90,11 @@ impl Schema {
     pub fn with_schemes(mut self, schemes: &[&str]) -> Self {
         let schemes = schemes.join("|").replace('+', r"\+");
         let pattern = format!("^({schemes})://|^{VARIABLE}");
-        self.set("/properties/url/items/pattern", json!(pattern));
+        let place = match self.0.pointer("/properties/url/items") {
+            Some(_) => "/properties/url/items/pattern",
+            None => "/properties/url/pattern",
+        };
+        self.set(place, json!(pattern));
         self
     }
 

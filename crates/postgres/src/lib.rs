@@ -1,4 +1,5 @@
-//! Connections to a PostgreSQL database, for the lease and for the queue that replicas share.
+//! Connections to a PostgreSQL database, for the lease, for the queue that replicas share, and for
+//! tables as destinations.
 //!
 //! [`PostgresSettings`] reads the URL, and refuses what would send a password to a server that
 //! nobody has verified. A [`Connector`] finds the host that accepts writes, and refuses a former

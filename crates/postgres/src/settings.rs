@@ -3,6 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use bridge_net::Address;
 use bridge_net::keys::{ClientCertificate, Tls, Trust};
 use tokio_postgres::Config;
 use tokio_postgres::config::{ChannelBinding, Host, SslMode, TargetSessionAttrs};
@@ -162,6 +163,24 @@ impl PostgresSettings {
     /// The certificate that the bridge shows to the database, if there is one.
     pub const fn client_certificate(&self) -> Option<&ClientCertificate> {
         self.tls.client.as_ref()
+    }
+
+    /// The hosts with their ports. The host of a Unix socket is its folder.
+    pub fn addresses(&self) -> Vec<Address> {
+        let ports = self.config.get_ports();
+        let address = |(at, host): (usize, &Host)| Address {
+            host: match host {
+                Host::Tcp(name) => name.clone(),
+                Host::Unix(path) => path.display().to_string(),
+            },
+            port: ports.get(at).or(ports.first()).copied().unwrap_or(5_432),
+        };
+        self.config
+            .get_hosts()
+            .iter()
+            .enumerate()
+            .map(address)
+            .collect()
     }
 
     /// One configuration for each host, so that each host gets its share of the time.

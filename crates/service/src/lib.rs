@@ -39,6 +39,7 @@ pub use bridge_transport_http::Http;
 #[cfg(feature = "kafka")]
 pub use bridge_transport_kafka::Kafka;
 pub use bridge_transport_kit::{Identity, Mode, Suffix};
+pub use bridge_transport_postgres::PostgresTransport;
 #[cfg(feature = "redis")]
 pub use bridge_transport_redis::Redis;
 pub use clock::TrackedClock;

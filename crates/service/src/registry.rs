@@ -21,6 +21,7 @@ const TRANSPORTS: &[&dyn TransportProvider] = &[
     &bridge_transport_http::Http,
     #[cfg(feature = "kafka")]
     &bridge_transport_kafka::Kafka,
+    &bridge_transport_postgres::PostgresTransport,
     #[cfg(feature = "redis")]
     &bridge_transport_redis::Redis,
     &bridge_transport::Mqtt,

@@ -3,6 +3,7 @@
 mod http;
 mod influxdb;
 mod kafka;
+mod postgres;
 mod redis;
 
 use std::collections::BTreeMap;
@@ -11,6 +12,7 @@ use std::ops::Range;
 pub use self::http::{HttpApp, Nginx};
 pub use self::influxdb::InfluxDb;
 pub use self::kafka::{KAFKA_PACKAGES, Tansu, kafka_folder};
+pub use self::postgres::PostgresTable;
 pub use self::redis::{RedisSentinel, RedisServer};
 use crate::{Proxy, RawPublish};
 

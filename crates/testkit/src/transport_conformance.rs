@@ -23,10 +23,19 @@ const TOKEN: &str = "conformance-0123456789";
 const CUTS: [usize; 12] = [0, 1, 3, 17, 60, 131, 190, 223, 301, 420, 777, 1_500];
 
 /// Defines all tests of the suite for a [`SystemUnderTest`](crate::systems::SystemUnderTest) and
-/// the path of a program.
+/// the path of a program. With `destination` as a third argument, the system is not tested as a source.
 #[macro_export]
 macro_rules! transport_conformance {
     ($system:ty, $program:expr) => {
+        $crate::transport_conformance!($system, $program, destination);
+        $crate::transport_conformance!($system, $program, source:
+            i08_messages_are_received_in_order_and_once_across_a_stop
+            i07_a_source_that_is_killed_loses_nothing
+            i07_a_cut_at_any_byte_from_the_source_loses_nothing
+            i07_a_bridge_that_is_killed_while_receiving_loses_nothing
+        );
+    };
+    ($system:ty, $program:expr, destination) => {
         $crate::transport_conformance!($system, $program, destination:
             i08_messages_are_sent_in_order_with_their_headers
             i02_a_refused_message_of_a_batch_costs_one_message
@@ -36,12 +45,6 @@ macro_rules! transport_conformance {
             i35_case_119_a_missing_address_of_a_message_delays_only_its_key
             i07_a_cut_at_any_byte_to_the_destination_loses_nothing
             i07_a_bridge_that_is_killed_while_sending_loses_nothing
-        );
-        $crate::transport_conformance!($system, $program, source:
-            i08_messages_are_received_in_order_and_once_across_a_stop
-            i07_a_source_that_is_killed_loses_nothing
-            i07_a_cut_at_any_byte_from_the_source_loses_nothing
-            i07_a_bridge_that_is_killed_while_receiving_loses_nothing
         );
     };
     ($system:ty, $program:expr, $side:ident: $($test:ident)*) => {$(

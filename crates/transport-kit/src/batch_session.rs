@@ -121,6 +121,12 @@ impl<T: Transport> BatchSession<T> {
         report.steps.push(("connecting", began.elapsed()));
         let sender = sender?;
         for test in tests {
+            if let Some(table) = sender.check_table(test).await? {
+                if !report.tables.contains(&table) {
+                    report.tables.push(table);
+                }
+                continue;
+            }
             let why = if publish {
                 why_not_accepted(&*sender, test.clone()).await
             } else {

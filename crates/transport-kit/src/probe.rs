@@ -32,6 +32,8 @@ pub struct ProbeReport {
     pub filters: Vec<(String, Option<String>)>,
     /// The topic of each test message, and why the server refused it, if it did.
     pub topics: Vec<(String, Option<String>)>,
+    /// The tables of a database. They get no test messages.
+    pub tables: Vec<TableReport>,
     /// What an operator should know about things that cannot be tested.
     pub advice: Vec<String>,
 }
@@ -45,8 +47,23 @@ impl ProbeReport {
     /// Whether the session can connect, and nothing was refused.
     pub fn is_ok(&self) -> bool {
         let mut answers = self.filters.iter().chain(&self.topics);
-        self.failure.is_none() && answers.all(|(_, why)| why.is_none())
+        self.failure.is_none()
+            && answers.all(|(_, why)| why.is_none())
+            && self.tables.iter().all(|table| table.problem.is_none())
     }
+}
+
+/// Whether a table takes the rows of a binding.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TableReport {
+    /// The name of the table.
+    pub name: String,
+    /// Why it takes none of the rows.
+    pub problem: Option<String>,
+    /// A statement that creates a table for the rows, if this one is missing or does not fit.
+    pub definition: Option<String>,
+    /// What an operator should know about a table that takes the rows.
+    pub advice: Option<String>,
 }
 
 /// The limits that a broker announces when a client connects.

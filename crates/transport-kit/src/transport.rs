@@ -13,7 +13,7 @@ use bridge_net::http::HttpError;
 use serde::Serialize;
 
 use crate::keys::KeyError;
-use crate::{Roles, RouteContext, SessionSettings, SourceInbox};
+use crate::{Roles, RouteContext, SessionSettings, SourceInbox, TableReport};
 
 /// One protocol. The checks do no I/O: they run whenever the configuration is read.
 pub trait Transport: Send + Sync + fmt::Debug + 'static {
@@ -158,6 +158,16 @@ pub trait Sender: Send + Sync {
     /// Says why the server would refuse the address of `test`, for `mqtt-bridge check --connect`.
     /// This must not change the server. `None` if the address is good, or if only a message can tell.
     fn probe<'a>(&'a self, test: &'a Outgoing) -> BoxFuture<'a, Result<Option<String>, LinkFault>> {
+        let _ = test;
+        Box::pin(async { Ok(None) })
+    }
+
+    /// For a database: compares the table of a test message with its columns, and changes nothing.
+    /// With a report, the test message is never sent.
+    fn check_table<'a>(
+        &'a self,
+        test: &'a Outgoing,
+    ) -> BoxFuture<'a, Result<Option<TableReport>, LinkFault>> {
         let _ = test;
         Box::pin(async { Ok(None) })
     }

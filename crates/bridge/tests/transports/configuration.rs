@@ -8,7 +8,8 @@ mod yaml;
 use std::process::Command;
 
 use bridge_config::Schema;
-use bridge_transport_kit::Transport;
+use bridge_service::PostgresTransport;
+use bridge_transport_kit::{Transport, TransportProvider as _};
 
 use crate::PROGRAM;
 
@@ -48,6 +49,12 @@ fn every_sample_is_good_matches_the_schema_and_shows_every_field() {
         (
             include_str!("../../../../config/kafka.yaml"),
             own_fields(&bridge_service::Kafka),
+        ),
+        (
+            include_str!("../../../../config/postgres.yaml"),
+            PostgresTransport
+                .session_schema()
+                .and(&PostgresTransport.binding_schema()),
         ),
         (
             include_str!("../../../../config/redis.yaml"),

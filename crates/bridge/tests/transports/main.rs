@@ -13,6 +13,7 @@ mod http;
 mod http_load;
 #[cfg(feature = "kafka")]
 mod kafka;
+mod postgres;
 mod progress;
 mod redis;
 mod redis_failover;

@@ -90,7 +90,7 @@ impl ConnectArgs {
             let probes = session.probe(&usage, &tests, options).await;
             probes.into_iter().map(|probe| SessionReport {
                 session: name.clone(),
-                probe,
+                probe: without_made_up_tables(probe),
                 tried_topics: self.publish,
             })
         });
@@ -121,6 +121,14 @@ impl ConnectArgs {
             lease,
         }))
     }
+}
+
+/// A table whose name comes from the message has a made-up name here, so it need not exist.
+fn without_made_up_tables(mut probe: ProbeReport) -> ProbeReport {
+    for table in probe.tables.iter_mut().filter(|it| it.name.contains(LEVEL)) {
+        table.problem = None;
+    }
+    probe
 }
 
 /// Tries the store of the lease, if that is possible without taking the lease.
@@ -224,6 +232,19 @@ impl SessionReport {
             };
             line("publish", &format!("{topic}  {answer}"));
         }
+        for table in &self.probe.tables {
+            let answer = match (&table.problem, &table.definition) {
+                (Some(why), _) => paint.red(&format!("refused: {}", output::escape(why))),
+                (None, Some(_)) => "not tried: its name comes from the message".to_owned(),
+                (None, None) => paint.green("has the columns, and the user has the rights"),
+            };
+            line("table", &format!("{}  {answer}", table.name));
+            for (name, text) in [("sql", &table.definition), ("advice", &table.advice)] {
+                if let Some(text) = text {
+                    line(name, &output::escape(text));
+                }
+            }
+        }
         if let Some(what) = &self.probe.not_tried {
             line("not tried", &output::escape(what));
         }
@@ -244,6 +265,14 @@ impl SessionReport {
             });
             answers.collect()
         };
+        let tables = self.probe.tables.iter().map(|table| {
+            json!({
+                "table": table.name,
+                "why_not": table.problem,
+                "create_table": table.definition,
+                "advice": table.advice,
+            })
+        });
         json!({
             "session": self.session.as_str(),
             "broker": self.probe.server,
@@ -262,6 +291,7 @@ impl SessionReport {
             })),
             "reads": answers(&self.probe.filters, true),
             "publishes": answers(&self.probe.topics, self.tried_topics),
+            "tables": tables.collect::<Vec<_>>(),
             "advice": self.probe.advice,
         })
     }
@@ -332,7 +362,9 @@ impl ConnectReport {
         if bad > 0 {
             let label = paint.red("not ready:");
             let mut probes = self.sessions.iter().map(|report| &report.probe);
-            let advice = if probes.any(|probe| probe.failure.is_none() && !probe.is_ok()) {
+            let advice = if probes
+                .any(|probe| probe.failure.is_none() && probe.tables.is_empty() && !probe.is_ok())
+            {
                 "; if a topic is not authorized, check the ACL of the broker"
             } else {
                 ""

@@ -1,0 +1,89 @@
+//! What an error of the database means. Only its SQLSTATE and its named fields decide this (I01).
+
+use bridge_core::{Answer, Reason, Refusal};
+use bridge_postgres::cause;
+use bridge_transport_kit::LinkFault;
+use tokio_postgres::Error;
+use tokio_postgres::error::{DbError, Severity, SqlState};
+
+use crate::row::RowLayout;
+
+/// The answer for `rows` rows whose `INSERT` has failed, although the table fits them.
+pub(crate) fn of_rows(error: &Error, layout: &RowLayout, rows: usize) -> Result<Answer, LinkFault> {
+    let error = of_statement(error)?;
+    let (code, words) = (error.code(), words(error));
+    // A missing partition has the code of a check, but no constraint. It may be missing for all rows,
+    // and so may the value of a column that the binding does not write.
+    let is_unwritten = |column| !layout.columns.iter().any(|name| name == column);
+    let may_be_general = (*code == SqlState::CHECK_VIOLATION && error.constraint().is_none())
+        || (*code == SqlState::NOT_NULL_VIOLATION && error.column().is_some_and(is_unwritten));
+    Ok(match class(code) {
+        _ if is_contention(code) => Answer::Unavailable(words),
+        // After this fault, the batches are smaller.
+        _ if *code == SqlState::QUERY_CANCELED && rows > 1 => return Err(overloaded(words)),
+        // Data exception, integrity constraint, the check option of a view, RAISE in a trigger.
+        "22" | "23" | "44" | "P0" if !may_be_general => Answer::Refused(Refusal::Rejected, words),
+        // Program limit exceeded: a value is too large for its index, or is nested too deeply.
+        "54" => Answer::Refused(Refusal::TooLarge, words),
+        // For example a policy for rows, or a trigger with a mistake.
+        _ => Answer::Failed {
+            reason: Reason::DestinationFailed,
+            detail: Some(words),
+        },
+    })
+}
+
+/// The answer for all rows of a table, after a statement without rows has failed.
+pub(crate) fn of_table(error: &Error) -> Result<Answer, LinkFault> {
+    let error = of_statement(error)?;
+    let (code, words) = (error.code(), words(error));
+    Ok(
+        if is_contention(code) || *code == SqlState::QUERY_CANCELED {
+            Answer::Unavailable(words)
+        } else if *code == SqlState::INSUFFICIENT_PRIVILEGE {
+            Answer::Refused(Refusal::Forbidden, words)
+        } else {
+            Answer::Refused(Refusal::NotFound, words)
+        },
+    )
+}
+
+/// The error, unless it is about the whole server or the connection.
+fn of_statement(error: &Error) -> Result<&DbError, LinkFault> {
+    let Some(error) = error.as_db_error() else {
+        return Err(LinkFault::Unavailable(cause(error)));
+    };
+    let code = error.code();
+    // After a failover, a new connection may reach a server that accepts writes.
+    let needs_connection = error.parsed_severity() != Some(Severity::Error)
+        || *code == SqlState::READ_ONLY_SQL_TRANSACTION;
+    match class(code) {
+        _ if needs_connection => Err(LinkFault::Unavailable(words(error))),
+        // Connection exception, system error.
+        "08" | "58" => Err(LinkFault::Unavailable(words(error))),
+        // Insufficient resources: the disk or the memory is full.
+        "53" => Err(overloaded(words(error))),
+        _ => Ok(error),
+    }
+}
+
+/// A lock that another client holds, or a deadlock.
+fn is_contention(code: &SqlState) -> bool {
+    class(code) == "40" || *code == SqlState::LOCK_NOT_AVAILABLE
+}
+
+fn class(code: &SqlState) -> &str {
+    code.code().get(..2).unwrap_or_default()
+}
+
+/// The detail of an error is left out, because it may repeat the whole row.
+fn words(error: &DbError) -> String {
+    format!("{} (SQLSTATE {})", error.message(), error.code().code())
+}
+
+const fn overloaded(words: String) -> LinkFault {
+    LinkFault::Overloaded {
+        words,
+        retry_after: None,
+    }
+}

@@ -1,0 +1,121 @@
+//! A message as a row: the names of its table and its columns, and its values as parameters.
+
+use std::borrow::Cow;
+use std::error::Error;
+
+use bridge_core::{MessageId, Outgoing, TemplateValue, Timestamp};
+use bridge_transport_kit::headers;
+use bytes::BytesMut;
+use tokio_postgres::types::{IsNull, ToSql, Type, to_sql_checked};
+
+/// The parameters of a message: one for each column, and the name of the column with its id.
+pub(crate) const COLUMN_PREFIX: &str = "columns.";
+pub(crate) const ID_COLUMN: &str = "id_column";
+
+pub(crate) const NAME_RULE: &str = "a name in PostgreSQL has 1 to 63 bytes";
+
+/// What all rows of one statement have in common.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) struct RowLayout {
+    /// The name of the table, as the binding gives it.
+    pub(crate) table: String,
+    pub(crate) columns: Vec<String>,
+    pub(crate) id_column: Option<String>,
+}
+
+/// The bytes of a `text` or of a `bytea`. The database checks the encoding of a text.
+#[derive(Debug)]
+pub(crate) struct SqlBytes<'a>(Cow<'a, [u8]>);
+
+impl RowLayout {
+    pub(crate) fn of(outgoing: &Outgoing) -> Self {
+        Self {
+            table: outgoing.message.topic.to_string(),
+            columns: cells(outgoing).map(|(name, _)| name.to_owned()).collect(),
+            id_column: outgoing.parameter(ID_COLUMN).map(str::to_owned),
+        }
+    }
+
+    /// Whether two messages have the same table and columns. A reload may change them.
+    pub(crate) fn is_shared(first: &Outgoing, second: &Outgoing) -> bool {
+        let [one, other] = [first, second].map(|it| it.parameters.iter().map(|(name, _)| name));
+        first.message.topic == second.message.topic && one.eq(other)
+    }
+}
+
+impl ToSql for SqlBytes<'_> {
+    fn to_sql(&self, _: &Type, out: &mut BytesMut) -> Result<IsNull, Box<dyn Error + Sync + Send>> {
+        out.extend_from_slice(&self.0);
+        Ok(IsNull::No)
+    }
+
+    fn accepts(kind: &Type) -> bool {
+        [Type::TEXT, Type::BYTEA].contains(kind)
+    }
+
+    to_sql_checked!();
+}
+
+/// The values of `rows`, column by column. `arrays` has the type of each column's parameter.
+pub(crate) fn by_column<'a>(
+    rows: &[&'a Outgoing],
+    arrays: &[Type],
+) -> Vec<Vec<Option<SqlBytes<'a>>>> {
+    let empty = |_| Vec::with_capacity(rows.len());
+    let mut columns: Vec<_> = arrays.iter().map(empty).collect();
+    for row in rows {
+        for ((column, array), (_, value)) in columns.iter_mut().zip(arrays).zip(cells(row)) {
+            column.push(match value {
+                TemplateValue::Missing => None,
+                // A header with bytes that are not text arrives in base64.
+                TemplateValue::Text(text) if *array == Type::BYTEA_ARRAY => {
+                    Some(SqlBytes(headers::to_bytes(text)))
+                }
+                value => Some(SqlBytes(value.as_bytes().into())),
+            });
+        }
+    }
+    columns
+}
+
+/// A statement that creates a table for a test message. The values of such a message show which
+/// columns are ids and times. The type of a JSON value is not known.
+pub(crate) fn create_table(test: &Outgoing) -> Option<String> {
+    let id = MessageId::from_bytes([0; 16]).to_string();
+    let time = Timestamp::default().to_string();
+    let column = |(name, value): (&str, &TemplateValue)| {
+        let kind = match value {
+            TemplateValue::Text(value) if *value == id => "uuid",
+            TemplateValue::Text(value) if value.get(..19) == time.get(..19) => "timestamptz",
+            _ => "text",
+        };
+        let is_id = test.parameter(ID_COLUMN) == Some(name);
+        let key = if is_id { " PRIMARY KEY" } else { "" };
+        format!("{} {kind}{key}", quoted(name))
+    };
+    let columns: Vec<_> = cells(test).map(column).collect();
+    let table = quoted_table(test.message.topic.as_str())?;
+    Some(format!("CREATE TABLE {table} ({});", columns.join(", ")))
+}
+
+/// The database would cut a longer name without an error, so that two names became one.
+pub(crate) fn is_name(name: &str) -> bool {
+    (1..=63).contains(&name.len()) && !name.contains('\0')
+}
+
+/// A name as an identifier of SQL. No character of it has a meaning there.
+pub(crate) fn quoted(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+/// `table` or `schema.table` in SQL; `None` if no table can have this name.
+pub(crate) fn quoted_table(name: &str) -> Option<String> {
+    let parts = name.splitn(2, '.');
+    let parts = parts.map(|part| is_name(part).then(|| quoted(part)));
+    Some(parts.collect::<Option<Vec<_>>>()?.join("."))
+}
+
+fn cells(outgoing: &Outgoing) -> impl Iterator<Item = (&str, &TemplateValue)> {
+    let parameters = outgoing.parameters.iter();
+    parameters.filter_map(|(name, value)| Some((name.strip_prefix(COLUMN_PREFIX)?, value)))
+}

@@ -1,0 +1,263 @@
+//! Inserts each batch with one statement, in one transaction and one round trip.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{Answer, BoxFuture, Outgoing, Refusal};
+use bridge_postgres::{Connection, Connector, PostgresSettings, SqlParameter};
+use bridge_transport_kit::{
+    BatchParts, BatchSlot, LinkFault, Sender, SessionSettings, TableReport,
+};
+use tokio::sync::Mutex;
+use tokio::time::{Instant, sleep, timeout};
+use tokio_postgres::types::Type;
+use tokio_postgres::{Error, Row};
+
+use crate::answer;
+use crate::row::{self, NAME_RULE, RowLayout};
+use crate::table::{self, InsertStatement, TableColumn};
+
+/// How long the columns of a table are remembered. After an error they are read again at once.
+const TABLE_AGE: Duration = Duration::from_secs(60);
+/// How long it is remembered that a table takes no rows, so that it does not occupy the connection.
+const REFUSAL_AGE: Duration = Duration::from_secs(2);
+/// Publishers may choose the names of tables, so the number that is remembered has a limit.
+const MAX_TABLES: usize = 1_024;
+/// How long a statement waits for a lock. The other bindings of the session wait as long.
+const LOCK_TIMEOUT_MS: u32 = 500;
+/// How long the database may take to say that it has ended a statement that took too long.
+const CANCEL_TIME: Duration = Duration::from_secs(2);
+
+/// The statement for a table, or the answer for all its rows.
+type TableState = Result<Arc<InsertStatement>, Answer>;
+
+/// The bindings of a session take turns at one connection.
+pub(crate) struct RowSender {
+    /// A call takes the connection out, so that it closes if the call fails or is given up.
+    idle: Mutex<Option<RowConnection>>,
+}
+
+struct RowConnection {
+    connection: Connection,
+    settings: Arc<SessionSettings<dyn Send + Sync>>,
+    /// Each state, and when it was read.
+    tables: HashMap<RowLayout, (Instant, TableState)>,
+}
+
+impl RowSender {
+    pub(crate) async fn connect(
+        database: PostgresSettings,
+        settings: Arc<SessionSettings<dyn Send + Sync>>,
+    ) -> Result<Self, LinkFault> {
+        let connector = Connector::new(database);
+        let connection = connector.connect(settings.connect_timeout, &()).await;
+        let idle = Mutex::new(Some(RowConnection {
+            connection: connection.map_err(LinkFault::unavailable)?,
+            settings,
+            tables: HashMap::new(),
+        }));
+        Ok(Self { idle })
+    }
+}
+
+impl Sender for RowSender {
+    fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
+        Box::pin(async move {
+            let mut idle = self.idle.lock().await;
+            let mut connection = idle.take().ok_or_else(closed)?;
+            let sent = connection.send(batch).await;
+            if !matches!(sent, Err(LinkFault::Unavailable(_))) {
+                *idle = Some(connection);
+            }
+            sent
+        })
+    }
+
+    fn check_table<'a>(
+        &'a self,
+        test: &'a Outgoing,
+    ) -> BoxFuture<'a, Result<Option<TableReport>, LinkFault>> {
+        Box::pin(async move {
+            let (idle, layout) = (self.idle.lock().await, RowLayout::of(test));
+            let state = idle
+                .as_ref()
+                .ok_or_else(closed)?
+                .read_table(&layout)
+                .await?;
+            let advice = match (&state, &layout.id_column) {
+                (Ok(insert), Some(id)) if !insert.skips_repeats => Some(format!(
+                    "a repeated send adds a second row, because {} has no unique index",
+                    row::quoted(id)
+                )),
+                (Ok(_), None) => Some(
+                    "a repeated send adds a second row: add a unique column with `{id}`".to_owned(),
+                ),
+                _ => None,
+            };
+            let is_unfit = matches!(state, Err(Answer::Refused(Refusal::NotFound, _)));
+            Ok(Some(TableReport {
+                name: layout.table,
+                problem: state.err().map(|answer| match answer {
+                    Answer::Refused(_, words) | Answer::Unavailable(words) => words,
+                    other => format!("{other:?}"),
+                }),
+                definition: row::create_table(test).filter(|_| is_unfit),
+                advice,
+            }))
+        })
+    }
+
+    fn lost(&self) -> BoxFuture<'_, LinkFault> {
+        let is_lost = |idle: &Option<RowConnection>| {
+            idle.as_ref().is_none_or(|it| !it.connection.is_usable())
+        };
+        Box::pin(async move {
+            // A call that has the connection reports its own fault.
+            while !self.idle.try_lock().is_ok_and(|idle| is_lost(&idle)) {
+                sleep(Duration::from_secs(1)).await;
+            }
+            closed()
+        })
+    }
+}
+
+impl RowConnection {
+    async fn send(&mut self, batch: &mut [BatchSlot]) -> Result<(), LinkFault> {
+        let began = Instant::now();
+        // Only a reload changes the layout within a call. The other messages are offered again.
+        let mut layouts = batch.chunk_by_mut(|a, b| RowLayout::is_shared(&a.outgoing, &b.outgoing));
+        let slots = layouts.next().unwrap_or_default();
+        let Some(layout) = slots.first().map(|slot| RowLayout::of(&slot.outgoing)) else {
+            return Ok(());
+        };
+        let mut parts = BatchParts::new(slots);
+        while let Some(part) = parts.next_part() {
+            let answer = self.insert(&layout, &part, began).await?;
+            parts.answer(answer);
+        }
+        Ok(())
+    }
+
+    /// Inserts all `rows` or none. They are blamed only if the table was read after `began`: a
+    /// migration may have changed it.
+    async fn insert(
+        &mut self,
+        layout: &RowLayout,
+        rows: &[&Outgoing],
+        began: Instant,
+    ) -> Result<Answer, LinkFault> {
+        let mut failed: Option<(Arc<InsertStatement>, Answer)> = None;
+        loop {
+            let (read_at, insert) = match self.table(layout).await? {
+                (read_at, Ok(insert)) => (read_at, insert),
+                (_, Err(answer)) => return Ok(answer),
+            };
+            let is_second = failed.is_some();
+            if let Some((_, answer)) = failed.filter(|(before, _)| *before == insert) {
+                return Ok(answer);
+            }
+            let Err(error) = self.execute("", &insert, rows).await? else {
+                return Ok(Answer::Accepted);
+            };
+            match answer::of_rows(&error, layout, rows.len())? {
+                answer @ Answer::Unavailable(_) => {
+                    self.remember(layout, Err(answer.clone()));
+                    return Ok(answer);
+                }
+                answer @ Answer::Refused(..) if read_at > began => return Ok(answer),
+                answer if is_second => return Ok(answer),
+                answer => failed = Some((insert, answer)),
+            }
+            self.tables.remove(layout);
+        }
+    }
+
+    /// The state of a table, and when it was read.
+    async fn table(&mut self, layout: &RowLayout) -> Result<(Instant, TableState), LinkFault> {
+        let known = self.tables.get(layout).filter(|(read_at, state)| {
+            read_at.elapsed() < state.as_ref().map_or(REFUSAL_AGE, |_| TABLE_AGE)
+        });
+        if let Some(known) = known {
+            return Ok(known.clone());
+        }
+        let state = self.read_table(layout).await?;
+        self.remember(layout, state.clone());
+        Ok((Instant::now(), state))
+    }
+
+    fn remember(&mut self, layout: &RowLayout, state: TableState) {
+        if self.tables.len() >= MAX_TABLES {
+            self.tables.clear();
+        }
+        self.tables.insert(layout.clone(), (Instant::now(), state));
+    }
+
+    /// Asks the database whether the table takes these rows. This changes nothing.
+    async fn read_table(&self, layout: &RowLayout) -> Result<TableState, LinkFault> {
+        let Some(name) = row::quoted_table(&layout.table) else {
+            let words = format!("not sent: this is not the name of a table: {NAME_RULE}");
+            return Ok(Err(Answer::Refused(Refusal::Rejected, words)));
+        };
+        let parameters: [SqlParameter<'_>; 2] =
+            [(&name, Type::TEXT), (&layout.id_column, Type::TEXT)];
+        let rows = self.run(table::COLUMNS, &parameters, 0).await?;
+        let columns: Vec<_> = match rows.and_then(|it| it.iter().map(TableColumn::of).collect()) {
+            Ok(columns) => columns,
+            Err(error) => return answer::of_table(&error).map(Err),
+        };
+        let insert = match InsertStatement::new(layout, &name, &columns) {
+            Ok(insert) => insert,
+            Err((refusal, words)) => return Ok(Err(Answer::Refused(refusal, words))),
+        };
+        // The planner finds all other reasons, for example a view that takes no rows.
+        match self.execute("EXPLAIN ", &insert, &[]).await? {
+            Ok(()) => Ok(Ok(Arc::new(insert))),
+            Err(error) => answer::of_table(&error).map(Err),
+        }
+    }
+
+    async fn execute(
+        &self,
+        prefix: &str,
+        insert: &InsertStatement,
+        rows: &[&Outgoing],
+    ) -> Result<Result<(), Error>, LinkFault> {
+        let columns = row::by_column(rows, &insert.arrays);
+        let parameters = columns.iter().zip(&insert.arrays);
+        let parameters: Vec<SqlParameter<'_>> = parameters
+            .map(|(values, array)| (values as _, array.clone()))
+            .collect();
+        let bytes = rows.iter().map(|row| row.message.size()).sum();
+        let sql = format!("{prefix}{}", insert.sql);
+        Ok(self.run(&sql, &parameters, bytes).await?.map(drop))
+    }
+
+    /// Runs one statement in a transaction of its own.
+    async fn run(
+        &self,
+        sql: &str,
+        parameters: &[SqlParameter<'_>],
+        bytes: u64,
+    ) -> Result<Result<Vec<Row>, Error>, LinkFault> {
+        // The database ends the statement itself. Otherwise it would go on after a new connection.
+        let limit = self.settings.answer_timeout_for(bytes);
+        let begin = format!(
+            "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = {LOCK_TIMEOUT_MS}; \
+             SET LOCAL statement_timeout = {}",
+            limit.as_millis()
+        );
+        let running = self.connection.run(&begin, sql, parameters);
+        let result = timeout(limit + CANCEL_TIME, running).await.map_err(|_| {
+            LinkFault::Unavailable(format!("no answer within {limit:?} (answer_timeout)"))
+        })?;
+        // A former primary would lose these rows.
+        let timeline = self.connection.check_timeline();
+        timeline.map_err(LinkFault::unavailable)?;
+        Ok(result)
+    }
+}
+
+fn closed() -> LinkFault {
+    LinkFault::unavailable("the connection to the database has ended")
+}

@@ -1,0 +1,188 @@
+//! Compares a table with the rows of a binding, and makes the statement that inserts them.
+
+use bridge_core::Refusal;
+use tokio_postgres::types::Type;
+use tokio_postgres::{Error, Row};
+
+use crate::row::{RowLayout, quoted};
+
+/// The columns of the table `$1`, as [`TableColumn`]s. `$2` is the name of the column with the id.
+pub(crate) const COLUMNS: &str = "\
+    SELECT attname::text, \
+        (WITH RECURSIVE chain AS (SELECT oid, typbasetype FROM pg_type WHERE oid = atttypid \
+            UNION ALL SELECT base.oid, base.typbasetype FROM pg_type base, chain \
+                       WHERE base.oid = chain.typbasetype) \
+         SELECT format_type(oid, -1) FROM chain WHERE typbasetype = 0), \
+        attgenerated <> '' OR attidentity = 'a', \
+        attnotnull AND NOT atthasdef AND attidentity = '' \
+            AND (SELECT typdefault IS NULL FROM pg_type WHERE oid = atttypid) \
+            AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = attrelid AND NOT tgisinternal), \
+        coalesce(attnum = ANY (( \
+            SELECT (indkey::int2[])[0:indnkeyatts - 1] FROM pg_index, pg_attribute id \
+             WHERE indrelid = own.attrelid AND id.attrelid = indrelid AND id.attname = $2 \
+               AND id.attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1]) \
+               AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND indexprs IS NULL \
+             ORDER BY indnkeyatts, indexrelid LIMIT 1)::int2[]), false), \
+        has_column_privilege(attrelid, attnum, 'INSERT'), \
+        has_column_privilege(attrelid, attnum, 'SELECT'), \
+        (SELECT name FROM pg_get_serial_sequence($1, attname) AS name \
+          WHERE attidentity = '' AND NOT has_sequence_privilege(name, 'USAGE, UPDATE')), \
+        quote_ident(current_user) \
+      FROM pg_attribute own WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped \
+     ORDER BY attnum";
+
+/// What the catalog says about a column, for the user of the session.
+#[derive(Debug)]
+pub(crate) struct TableColumn {
+    name: String,
+    /// The type without its length and its domain. A cast to `varchar(5)` would cut a longer text in
+    /// silence; the assignment to the column refuses it.
+    base_type: String,
+    is_generated: bool,
+    /// It needs a value, and neither a default nor a trigger can give one.
+    is_required: bool,
+    /// It is a part of the smallest unique index that has the column with the id.
+    is_in_key: bool,
+    may_insert: bool,
+    may_select: bool,
+    /// The sequence of a `serial` column, if the user may not use it.
+    forbidden_sequence: Option<String>,
+    user: String,
+}
+
+/// The statement for any number of rows. It has one parameter for each column: an array of its values.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct InsertStatement {
+    pub(crate) sql: String,
+    pub(crate) arrays: Vec<Type>,
+    /// Whether a row is skipped if the table has its id.
+    pub(crate) skips_repeats: bool,
+}
+
+impl TableColumn {
+    pub(crate) fn of(row: &Row) -> Result<Self, Error> {
+        Ok(Self {
+            name: row.try_get(0)?,
+            base_type: row.try_get(1)?,
+            is_generated: row.try_get(2)?,
+            is_required: row.try_get(3)?,
+            is_in_key: row.try_get(4)?,
+            may_insert: row.try_get(5)?,
+            may_select: row.try_get(6)?,
+            forbidden_sequence: row.try_get(7)?,
+            user: row.try_get(8)?,
+        })
+    }
+}
+
+impl InsertStatement {
+    /// The statement for `table`, which is quoted and has `columns`; or why it takes none of these rows.
+    pub(crate) fn new(
+        layout: &RowLayout,
+        table: &str,
+        columns: &[TableColumn],
+    ) -> Result<Self, (Refusal, String)> {
+        let written = compare(layout, table, columns)?;
+        check_rights(layout, table, columns)?;
+        let (mut values, mut parameters, mut arrays) = (Vec::new(), Vec::new(), Vec::new());
+        for (column, number) in written.iter().zip(1..) {
+            values.push(format!("{}::{}", quoted(&column.name), column.base_type));
+            parameters.push(format!("${number}"));
+            arrays.push(match column.base_type.as_str() {
+                "bytea" => Type::BYTEA_ARRAY,
+                _ => Type::TEXT_ARRAY,
+            });
+        }
+        let (values, parameters) = (values.join(", "), parameters.join(", "));
+        let names = list(written.into_iter());
+        // Without a target, this would also skip a new message that breaks another unique index.
+        let key = list(columns.iter().filter(|column| column.is_in_key));
+        let on_conflict = match key.as_str() {
+            "" => String::new(),
+            key => format!(" ON CONFLICT ({key}) DO NOTHING"),
+        };
+        Ok(Self {
+            sql: format!(
+                "INSERT INTO {table} ({names}) SELECT {values} \
+                 FROM unnest({parameters}) AS batch ({names}){on_conflict}"
+            ),
+            arrays,
+            skips_repeats: !key.is_empty(),
+        })
+    }
+}
+
+/// The columns of the table that the binding writes, in the order of the binding.
+fn compare<'a>(
+    layout: &RowLayout,
+    table: &str,
+    columns: &'a [TableColumn],
+) -> Result<Vec<&'a TableColumn>, (Refusal, String)> {
+    let unfit = |words| Err((Refusal::NotFound, words));
+    if columns.is_empty() {
+        return unfit(format!(
+            "the table {table} does not exist; `mqtt-bridge check --connect` prints a CREATE TABLE"
+        ));
+    }
+    let (mut written, mut missing) = (Vec::new(), Vec::new());
+    for name in &layout.columns {
+        match columns.iter().find(|column| column.name == *name) {
+            Some(column) => written.push(column),
+            None => missing.push(quoted(name)),
+        }
+    }
+    if !missing.is_empty() {
+        let (missing, all) = (missing.join(", "), list(columns.iter()));
+        return unfit(format!(
+            "the table {table} has no column {missing}; it has {all}"
+        ));
+    }
+    let generated = list(written.iter().copied().filter(|it| it.is_generated));
+    if !generated.is_empty() {
+        return unfit(format!(
+            "the table {table} generates {generated} itself; remove this from `columns`"
+        ));
+    }
+    let others = columns
+        .iter()
+        .filter(|it| !layout.columns.contains(&it.name));
+    let required = list(others.filter(|column| column.is_required));
+    if !required.is_empty() {
+        return unfit(format!(
+            "the table {table} needs a value for {required}; add this to `columns`, or give it a default"
+        ));
+    }
+    Ok(written)
+}
+
+fn check_rights(
+    layout: &RowLayout,
+    table: &str,
+    columns: &[TableColumn],
+) -> Result<(), (Refusal, String)> {
+    let is_written = |column: &&TableColumn| layout.columns.contains(&column.name);
+    let mut grants = Vec::new();
+    if columns.iter().filter(is_written).any(|it| !it.may_insert) {
+        grants.push(format!("INSERT ON {table}"));
+    }
+    // ON CONFLICT reads the columns of its index.
+    let unreadable = list(columns.iter().filter(|it| it.is_in_key && !it.may_select));
+    if !unreadable.is_empty() {
+        grants.push(format!("SELECT ({unreadable}) ON {table}"));
+    }
+    let others = columns.iter().filter(|column| !is_written(column));
+    let sequences = others.filter_map(|column| column.forbidden_sequence.as_ref());
+    grants.extend(sequences.map(|name| format!("USAGE ON SEQUENCE {name}")));
+    let Some(TableColumn { user, .. }) = columns.first().filter(|_| !grants.is_empty()) else {
+        return Ok(());
+    };
+    let grants = grants.iter().map(|it| format!("GRANT {it} TO {user};"));
+    let grants = grants.collect::<Vec<_>>().join(" ");
+    let words = format!("the user {user} lacks a right: {grants}");
+    Err((Refusal::Forbidden, words))
+}
+
+fn list<'a>(columns: impl Iterator<Item = &'a TableColumn>) -> String {
+    let names: Vec<_> = columns.map(|column| quoted(&column.name)).collect();
+    names.join(", ")
+}
