@@ -52,7 +52,7 @@ elif action == "write-keys":
 elif action == "show":
     for record in read():
         if record.headers():
-            headers = {name: value.decode() for name, value in record.headers()}
+            headers = {name: value.decode(errors="replace") for name, value in record.headers()}
             key = None if record.key() is None else record.key().decode("latin-1")
             fields = {"partition": record.partition(), "key": key, "timestamp": record.timestamp()[1]}
             print(json.dumps({**fields, "payload": record.value().decode(), "headers": headers}))
