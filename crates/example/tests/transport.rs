@@ -10,16 +10,13 @@ use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{JoinHandle, JoinSet};
 
-bridge_testkit::transport_conformance!(Server, env!("CARGO_BIN_EXE_json-lines-bridge"), destination:
-    i08_messages_are_sent_in_order_with_their_headers
-    i02_a_refused_message_of_a_batch_costs_one_message
-    i07_a_destination_that_is_killed_loses_nothing
-    i19_a_full_destination_spends_no_attempt
-    i07_a_cut_at_any_byte_to_the_destination_loses_nothing
-    i07_a_bridge_that_is_killed_while_sending_loses_nothing
+bridge_testkit::transport_conformance!(
+    Server,
+    env!("CARGO_BIN_EXE_json-lines-bridge"),
+    destination
 );
 
-/// The server of the protocol. It has one list, `numbers`.
+/// The server of the protocol. The list `letters` takes no message.
 struct Server {
     port: PortLease,
     proxy: Proxy,
@@ -31,6 +28,7 @@ struct Server {
 struct List {
     arrivals: Mutex<Vec<ServerMessage>>,
     is_full: AtomicBool,
+    missing: Mutex<Option<&'static str>>,
 }
 
 async fn listen(port: u16, list: Arc<List>) -> JoinHandle<()> {
@@ -51,8 +49,10 @@ async fn serve(stream: TcpStream, list: Arc<List>) -> Option<()> {
         stream.read_line(&mut line).await.ok()?;
         let (name, headers, payload): (String, _, _) =
             serde_json::from_str(line.strip_suffix('\n')?).ok()?;
-        let answer = if name != "numbers" {
-            "NO such list\n"
+        let answer = if name == "letters" {
+            "NO letters\n"
+        } else if *list.missing.lock().unwrap() == Some(&name) {
+            "MISSING\n"
         } else if list.is_full.load(Ordering::SeqCst) {
             "FULL\n"
         } else {
@@ -68,7 +68,7 @@ async fn serve(stream: TcpStream, list: Arc<List>) -> Option<()> {
 
 impl SystemUnderTest for Server {
     const BINDING: &str = "list: '{topic}'";
-    const REFUSAL: (&str, &str) = ("rejected", "NO such list");
+    const REFUSAL: (&str, &str) = ("rejected", "NO letters");
     const UNACKNOWLEDGED: u64 = 0;
 
     async fn start() -> Self {
@@ -103,6 +103,10 @@ impl SystemUnderTest for Server {
 
     async fn set_full(&self, full: bool) {
         self.list.is_full.store(full, Ordering::SeqCst);
+    }
+
+    async fn set_missing(&self, topic: &'static str, missing: bool) {
+        *self.list.missing.lock().unwrap() = missing.then_some(topic);
     }
 
     async fn arrivals(&self) -> Vec<ServerMessage> {

@@ -1,5 +1,5 @@
 //! The bridge with a transport that sends each message as one line of JSON, with its headers. The
-//! server answers each line with `OK`, `FULL`, or `NO` and a reason.
+//! server answers each line with `OK`, `FULL`, `MISSING`, or `NO` and a reason.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -81,6 +81,7 @@ impl Connection {
                 words: "FULL".into(),
                 retry_after: None,
             }),
+            Some("MISSING") => Ok(Answer::Refused(Refusal::NotFound, "MISSING".into())),
             Some(words) if words.starts_with("NO") => {
                 Ok(Answer::Refused(Refusal::Rejected, words.into()))
             }
@@ -96,7 +97,11 @@ impl Sender for Connection {
         Box::pin(async move {
             for slot in batch {
                 let answer = self.exchange(&slot.outgoing.message);
-                slot.answer = Some(self.settings.with_timeout(answer).await??);
+                let answer = self.settings.with_timeout(answer).await??;
+                if !slot.answer.insert(answer).is_final() {
+                    // A later message of its key must not overtake this one.
+                    break;
+                }
             }
             Ok(())
         })
