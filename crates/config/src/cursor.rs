@@ -162,6 +162,42 @@ impl<'a> Cursor<'a> {
         }
     }
 
+    /// Like [`Self::part`], also for a text with escapes or several lines. An empty range marks the
+    /// character at its place, or the last one.
+    pub fn within(&self, range: Range<usize>) -> Self {
+        let (text, in_file) = (self.written().trim_end(), self.in_file());
+        let Some(node) = self.node.filter(|_| !self.has_variable()) else {
+            return self.clone();
+        };
+        let skipped = match in_file.chars().next() {
+            _ if in_file == text => 0,
+            Some('\'' | '"') => 1,
+            Some('|' | '>') => in_file.find('\n').unwrap_or_default(),
+            _ => 0,
+        };
+        // The file has the visible characters of the text in their order, with others between them.
+        let mut letters = in_file.char_indices().skip_while(|(at, _)| *at < skipped);
+        let mut span = 0..0;
+        for (at, letter) in text.char_indices().filter(|(_, it)| !it.is_whitespace()) {
+            if at >= range.end.max(range.start + 1) {
+                break;
+            }
+            let Some((found, _)) = letters.find(|(_, other)| *other == letter) else {
+                return self.clone();
+            };
+            let found = node.span.start + found;
+            if at <= range.start || span.is_empty() {
+                span.start = found;
+            }
+            span.end = found + letter.len_utf8();
+        }
+        let span = if span.is_empty() { &self.span } else { &span };
+        Self {
+            span: span.clone(),
+            ..self.clone()
+        }
+    }
+
     /// The whole file.
     pub fn root(&self) -> Self {
         self.document.root()

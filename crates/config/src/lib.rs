@@ -9,7 +9,7 @@
 //!                                   └──────────────► Report ◄── Cursor ────────┘
 //! ```
 //!
-//! The file can have text, whole numbers from 0, flags, enums without fields, lists, structs, and
+//! The file can have text, numbers, flags, enums without fields, lists, structs, and
 //! the types in [`types`]. The first error does not end the walk, so one run shows all of them.
 //!
 //! ```

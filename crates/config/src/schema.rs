@@ -106,6 +106,15 @@ impl Schema {
         self
     }
 
+    /// Says that each item of the list `field` has one of the named values of `one_of`.
+    pub fn with_list_of(mut self, field: &str, one_of: &Self) -> Self {
+        let mut item = one_of.clone();
+        item.set("/minProperties", json!(1));
+        item.set("/maxProperties", json!(1));
+        self.set(&format!("/properties/{field}/items"), item.0);
+        self
+    }
+
     /// Says that `field` contains one of the named sections of `one_of`.
     pub fn with_choice(mut self, field: &str, one_of: &Self) -> Self {
         let sections = keyword(&one_of.0, "properties").clone();
@@ -234,7 +243,9 @@ fn publish(value: &mut Value) {
         words.extend(numbers);
         schema.remove("type");
     }
-    if kind == "boolean" || kind == "integer" || schema.contains_key("enum") {
+    if matches!(kind.as_str(), Some("boolean" | "integer" | "number"))
+        || schema.contains_key("enum")
+    {
         other = Some(json!({ "type": "string", "pattern": VARIABLE }));
     }
     if let Some(range) = schema.remove("x-range") {

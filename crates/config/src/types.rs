@@ -8,6 +8,7 @@
 //! | `30s`, `8 MiB`, `500/s` | `#[schemars(transform = duration("1s", "1h"))]`, [`size`], [`rate`], [`bandwidth`] |
 //! | a list, or names with values | `Vec` with [`at_least_one`], [`Pairs`] |
 //! | a path | [`FilePath`], [`SecretFile`] |
+//! | a text that may have several lines | [`Expression`] |
 //!
 //! A `bool` that is left out is `false`. A struct that is left out has its defaults.
 
@@ -42,6 +43,11 @@ pub struct FilePath(pub PathBuf);
 #[schemars(with = "String", extend("format" = "secret-file"))]
 pub struct SecretFile(pub FilePath);
 
+/// A program text, such as a jq expression. Unlike other texts, it may have several lines.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+#[schemars(with = "String", extend("format" = "expression"))]
+pub struct Expression(pub String);
+
 /// Names with their values, in the order of the file.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
 pub struct Pairs<T>(pub Vec<(String, T)>);
@@ -50,6 +56,11 @@ pub struct Pairs<T>(pub Vec<(String, T)>);
 /// [`Cursor::sections`](crate::Cursor::sections).
 #[derive(Debug, Clone, Copy, Deserialize)]
 pub struct Sections;
+
+/// A list whose items are read one by one: see [`Cursor::items`](crate::Cursor::items).
+#[derive(Debug, Clone, Copy, Deserialize, JsonSchema)]
+#[schemars(with = "Vec<String>", extend("format" = "sections"))]
+pub struct Items;
 
 impl FilePath {
     pub(crate) fn withheld(text: &str) -> Self {

@@ -15,7 +15,7 @@ use serde_json::{Map, Value as Json, json};
 use crate::cursor::{Cursor, excerpt};
 use crate::report::{Diagnostic, DiagnosticLevel};
 use crate::scalar::describe;
-use crate::schema::{Schema, Settings, as_clause, keyword, properties, texts};
+use crate::schema::{Schema, Settings, as_clause, has_only_defaults, keyword, properties, texts};
 use crate::secrets::is_credential_header;
 use crate::suggest::{did_you_mean, listed, nearest};
 use crate::yaml::{MERGE, Value};
@@ -43,6 +43,28 @@ impl Cursor<'_> {
                 "",
             ),
             Err(_) => None,
+        }
+    }
+
+    /// Reads this value, which may also be a single one, and returns it with the defaults filled in.
+    /// A section with only optional fields may be empty.
+    pub fn value_of(&self, schema: &Schema) -> Option<Json> {
+        if self.node?.is_null() && has_only_defaults(&schema.0) {
+            return Some(self.fields(&schema.0).into());
+        }
+        self.value(&schema.0).filter(|_| self.is_valid())
+    }
+
+    /// The items of this list; none if the file does not have it.
+    pub fn items(&self) -> Vec<Self> {
+        match self.node.map(|node| (node, &node.value)) {
+            None => Vec::new(),
+            Some((_, Value::List(items))) => (0..items.len()).map(|at| self.item(at)).collect(),
+            Some((node, _)) => {
+                let remedy = "begin each item with `- `";
+                let items = self.wrong_type("a list", &describe(node), remedy);
+                items.unwrap_or_default()
+            }
         }
     }
 

@@ -34,6 +34,7 @@ mod seq_map;
 mod sink;
 mod source;
 mod state;
+mod step;
 mod store;
 mod template;
 mod topic;
@@ -41,6 +42,7 @@ mod user_properties;
 mod verdict;
 
 pub use backoff::{Backoff, InvalidBackoff};
+pub use bytes::Bytes;
 pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};
 pub use dead_letter_selector::DeadLetterSelector;
 pub use id::{BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, Seq};
@@ -62,6 +64,9 @@ pub use source::{
     Subscription, UnsettledMessages,
 };
 pub use state::{MemoryState, StateStore};
+pub use step::{
+    InvalidStep, Payload, Remembered, Step, StepError, StepId, StepInput, StepOutput, StepState,
+};
 pub use store::{
     BoxFuture, DeadLetterInfo, DeferInfo, Durability, Move, MoveResult, Placement, PutTarget,
     Quantity, ReadFrom, ReadLimit, RedriveOrigin, Store, StoreError, StoreFuture, StoreRoom,

@@ -72,6 +72,11 @@ impl MemoryBudget {
         self.share(4).min(self.cache_limit / 100)
     }
 
+    /// For what all steps remember.
+    pub const fn step_state(self) -> u64 {
+        self.share(4)
+    }
+
     /// How many entries the index of the store may have: one for each message at each binding.
     pub const fn index_entries(self) -> u64 {
         self.share(42) / INDEX_ENTRY_BYTES
@@ -98,7 +103,7 @@ mod tests {
     fn i34_the_shares_fit_into_every_budget_and_the_buffers_do_not_grow_with_a_large_one() {
         for budget in [0, 128 * MIB, 1 << 30, 1 << 40].map(MemoryBudget::new) {
             let buffers = budget.sources() + budget.bindings();
-            let tables = budget.waiting_topics() + budget.retained_topics();
+            let tables = budget.waiting_topics() + budget.retained_topics() + budget.step_state();
             let index = budget.index_entries() * INDEX_ENTRY_BYTES;
             let reserves = budget.source_reserve() + budget.trail();
             assert!(buffers + reserves + tables + index < budget.bytes());

@@ -143,8 +143,8 @@ pub enum Reason {
     SuspectedRefusal,
     /// The message expired while it waited.
     Expired,
-    /// A processor of the route failed to process the message.
-    ProcessorFailed,
+    /// A step of the route or the binding failed on the message.
+    StepFailed,
     /// The destination failed on the message without a verdict, as often as the binding allows.
     RetriesExhausted,
     /// The binding was removed from the configuration, which says that its messages become dead
@@ -169,7 +169,7 @@ const LOCAL: [(Reason, &str); 16] = [
     (Reason::QosUnavailable, "qos_unavailable"),
     (Reason::SuspectedRefusal, "suspected_refusal"),
     (Reason::Expired, "expired"),
-    (Reason::ProcessorFailed, "processor_failed"),
+    (Reason::StepFailed, "step_failed"),
     (Reason::RetriesExhausted, "retries_exhausted"),
     (Reason::BindingRemoved, "binding_removed"),
     (Reason::TooManyHops, "too_many_hops"),

@@ -249,8 +249,8 @@ pub enum Answer {
     },
     /// No answer will arrive.
     Unanswered(Unanswered),
-    /// The destination failed on this message without a verdict: an HTTP 500, a timeout, an error
-    /// of a processor. The connection is up, and the message may be sent again; the caller counts
+    /// The destination failed on this message without a verdict: an HTTP 500, or a timeout.
+    /// The connection is up, and the message may be sent again; the caller counts
     /// the attempts (I19). MQTT brokers never cause this answer.
     Failed {
         /// The kind of failure.

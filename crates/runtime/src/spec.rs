@@ -99,7 +99,7 @@ pub struct BindingSpec {
     /// How many dead letters are kept.
     pub dead_letters: DeadLetterBounds,
     /// How often a message may fail without a verdict before it is given up (I19). MQTT brokers
-    /// always give a verdict, but processors and other destinations may fail without one.
+    /// always give a verdict, but other destinations may fail without one.
     pub max_attempts: NonZeroU32,
     /// What happens to a message whose expiry interval ends while it waits.
     pub on_expired: OnExpired,

@@ -39,7 +39,7 @@ impl SteadySink {
     /// From now on, fails without a verdict.
     pub fn fail(&self) {
         self.state().answer = Answer::Failed {
-            reason: Reason::ProcessorFailed,
+            reason: Reason::DestinationFailed,
             detail: None,
         };
     }

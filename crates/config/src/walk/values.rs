@@ -91,6 +91,13 @@ impl Cursor<'_> {
             state.secrets.push(self.node?.span.clone());
         }
         let text = self.text()?;
+        if keyword(schema, "format") == "expression" {
+            // YAML reads `true` and `.5` as other values, but they are expressions too.
+            return match text.class {
+                Plain::Null => self.wrong_type("text", "nothing", "put it in quotes"),
+                _ => Some(text.value.into()),
+            };
+        }
         if !is_secret {
             self.expect_one_line(&text)?;
         }
@@ -108,6 +115,7 @@ impl Cursor<'_> {
                 ),
             },
             Some("integer") => self.count(&text, schema),
+            Some("number") => self.number(&text, schema),
             _ => {
                 self.expect_text(&text, is_secret)?;
                 self.string(text.value, schema)
@@ -251,6 +259,16 @@ impl Cursor<'_> {
             ""
         };
         self.wrong_type("a whole number", &text.described(), remedy)
+    }
+
+    fn number(&self, text: &ScalarText, schema: &Json) -> Option<Json> {
+        let bound = |name, default| keyword(schema, name).as_f64().unwrap_or(default);
+        let (min, max) = (bound("minimum", f64::MIN), bound("maximum", f64::MAX));
+        match text.value.parse::<f64>().ok().filter(|_| text.is_literal()) {
+            Some(number) if (min..=max).contains(&number) => Some(number.into()),
+            Some(_) => self.out_of_range(text, &json!(min).to_string(), &json!(max).to_string()),
+            None => self.wrong_type("a number", &text.described(), "write it like 0.5"),
+        }
     }
 
     fn quantity(&self, text: &ScalarText, unit: Unit, schema: &Json) -> Option<Json> {

@@ -260,7 +260,7 @@ impl BindingFacts<'_> {
             (.., Some(refusals))
                 if matches!(
                     refusals.reason,
-                    Reason::TopicInvalid | Reason::TooManyHops | Reason::ProcessorFailed
+                    Reason::TopicInvalid | Reason::TooManyHops | Reason::StepFailed
                 ) =>
             {
                 Symptom::new(

@@ -299,7 +299,7 @@ fn happens(lane: &mut Lane, handle: EntryHandle, event: &str) {
         "failed" => lane.answered(
             handle,
             Ok(Answer::Failed {
-                reason: Reason::ProcessorFailed,
+                reason: Reason::DestinationFailed,
                 detail: None,
             }),
         ),

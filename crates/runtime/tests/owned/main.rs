@@ -194,7 +194,7 @@ async fn without_a_runtime_the_broker_gives_up_the_message_in_the_same_outage() 
             message: delivery.message,
         };
         let info = DeadLetterInfo {
-            reason: Reason::ProcessorFailed,
+            reason: Reason::DestinationFailed,
             reason_string: None,
             first_refusal: delivery.received,
             last_refusal: delivery.received,

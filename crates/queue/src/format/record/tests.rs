@@ -72,7 +72,7 @@ fn any_reason() -> impl Strategy<Value = Reason> {
             Reason::QosUnavailable,
             Reason::SuspectedRefusal,
             Reason::Expired,
-            Reason::ProcessorFailed,
+            Reason::StepFailed,
             Reason::RetriesExhausted,
         ]),
     ]
