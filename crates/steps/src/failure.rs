@@ -1,0 +1,48 @@
+//! Why a step fails on a message, and the limits that a message can reach.
+
+/// The largest payload that an expression reads, and the most that it writes, in bytes.
+pub(crate) const MAX_BYTES: usize = 1 << 20;
+/// How many arrays and objects may be nested.
+pub(crate) const MAX_DEPTH: usize = 128;
+/// The most characters of a number.
+pub(crate) const MAX_DIGITS: usize = 300;
+/// The most messages that `split` makes of one.
+pub(crate) const MAX_PARTS: usize = 1000;
+
+/// The error in a dead letter. It is also logged, so it names the type of a value, not the value.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Failure {
+    #[error("the payload is not JSON: {error} at byte {offset}")]
+    NotJson {
+        error: hifijson::Error,
+        offset: usize,
+    },
+    #[error("the payload has {0} bytes, and an expression reads at most 1 MiB")]
+    PayloadTooLarge(usize),
+    #[error("the output is larger than 1 MiB")]
+    OutputTooLarge,
+    #[error("a value is nested more than {MAX_DEPTH} levels deep")]
+    TooDeep,
+    #[error("a number has more than {MAX_DIGITS} digits")]
+    TooManyDigits,
+    #[error("the steps need too much work for this message")]
+    OutOfFuel,
+    #[error("the expression needs too much stack for this message")]
+    OutOfStack,
+    #[error("the output has a number that is infinite or NaN; look for a division by zero")]
+    NotFinite,
+    #[error("the output has a string that is not UTF-8")]
+    NotUtf8,
+    #[error("{0}")]
+    Expression(String),
+    #[error("the expression gave no output; to drop a message, use a `filter` before this step")]
+    NoOutput,
+    #[error("the expression gave more than one output; collect them with `[…]`, or use `split`")]
+    SeveralOutputs,
+    #[error("the expression gave more than {MAX_PARTS} outputs")]
+    TooManyParts,
+    #[error("the filter gave {0}, not true or false; use a comparison such as `!= null`")]
+    NotBoolean(&'static str),
+    #[error("`{0}` gave null; a field is probably missing")]
+    NullKey(&'static str),
+}

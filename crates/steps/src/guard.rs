@@ -1,0 +1,98 @@
+//! Bounds the time, the memory and the stack that one message can take.
+//!
+//! Work is paid with fuel before it is done. One unit pays for about 10 ns, or for about 10 bytes of
+//! new memory. Fuel is counted, not measured, so a busy machine does not change a result.
+//!
+//! jaq cannot be interrupted, and an expression could catch an error with `try`. So [`stop`] unwinds
+//! the stack up to [`run`]. It does not call the panic hook.
+
+use std::cell::Cell;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+
+use bridge_core::{StepError, StepInput};
+
+use crate::failure::Failure;
+
+#[cfg(not(panic = "unwind"))]
+compile_error!("the steps stop an expression by unwinding: build with `panic = \"unwind\"`");
+
+/// The fuel for all steps of one message.
+const FUEL: u64 = 2_000_000;
+/// The stack that an expression may take. Threads of Rust and of tokio have 2 MiB.
+const MAX_STACK: usize = 512 * 1024;
+/// The stack that the usual expressions stay within. Frames are larger without optimization.
+const SHALLOW_STACK: usize = if cfg!(debug_assertions) {
+    64 * 1024
+} else {
+    8 * 1024
+};
+
+thread_local! {
+    // The operators of a value have no argument that could carry these.
+    static FUEL_LEFT: Cell<u64> = const { Cell::new(0) };
+    static STACK_START: Cell<usize> = const { Cell::new(0) };
+}
+
+/// Does `work` with the fuel that the message has left. The other functions of this module may only be
+/// called inside of `work`.
+pub(crate) fn run<T>(
+    input: &StepInput<'_>,
+    work: impl FnOnce() -> Result<T, Failure>,
+) -> Result<T, StepError> {
+    FUEL_LEFT.set(FUEL.saturating_sub(input.work.get()));
+    STACK_START.set(stack_address());
+    let result = catch_unwind(AssertUnwindSafe(work));
+    input.work.set(FUEL - FUEL_LEFT.get());
+    result
+        .unwrap_or_else(|cause| match cause.downcast() {
+            Ok(failure) => Err(*failure),
+            Err(panic) => resume_unwind(panic),
+        })
+        .map_err(StepError::new)
+}
+
+/// Ends [`run`] with this failure.
+#[cold]
+pub(crate) fn stop(failure: Failure) -> ! {
+    resume_unwind(Box::new(failure))
+}
+
+/// Takes fuel, or stops.
+#[inline]
+pub(crate) fn charge(units: usize) {
+    match FUEL_LEFT.get().checked_sub(units as u64) {
+        Some(left) => FUEL_LEFT.set(left),
+        None => stop(Failure::OutOfFuel),
+    }
+}
+
+/// Pays for reading or copying `bytes` bytes once.
+#[inline]
+pub(crate) fn charge_bytes(bytes: usize) {
+    charge(1 + bytes / 4);
+}
+
+/// Takes fuel at a place that jaq can reach by recursion.
+#[inline]
+pub(crate) fn charge_nested(units: usize) {
+    if stack_used() > MAX_STACK {
+        stop(Failure::OutOfStack);
+    }
+    charge(units);
+}
+
+/// Pays for an item of `.[]` or `..`, which returns through each iterator on the stack.
+pub(crate) fn charge_item() {
+    charge_nested(3 + stack_used().saturating_sub(SHALLOW_STACK / 4) / (SHALLOW_STACK / 128));
+}
+
+#[inline]
+fn stack_used() -> usize {
+    STACK_START.get().abs_diff(stack_address())
+}
+
+#[inline]
+fn stack_address() -> usize {
+    let marker = 0_u8;
+    std::ptr::from_ref(&marker).addr()
+}

@@ -1,0 +1,11 @@
+//! jq expressions, run by jaq on values that pay for each operation.
+
+mod builtins;
+mod order;
+mod program;
+mod regex;
+mod value;
+
+pub(crate) use self::order::{MAX_EXACT, number_cost, sorted_fields};
+pub(crate) use self::program::{Program, payload_value};
+pub(crate) use self::value::type_name;

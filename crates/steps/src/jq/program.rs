@@ -1,0 +1,266 @@
+//! Compiles an expression, and runs it on a message.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::rc::Rc;
+
+use bridge_core::{InvalidStep, StepInput};
+use jaq_core::compile::Undefined;
+use jaq_core::load::lex::{StrPart, Tok, Token};
+use jaq_core::load::{self, Arena, File, Lexer, Loader};
+use jaq_core::{Compiler, Ctx, Exn, ValR, ValT as _, Vars};
+use jaq_json::Val;
+
+use super::builtins::{DEFINITIONS, functions};
+use super::value::{Metered, MeteredJq, MeteredTerms};
+use crate::failure::{Failure, MAX_DEPTH};
+use crate::{guard, json};
+
+/// The longest expression, in bytes.
+const MAX_SOURCE_BYTES: usize = 8 * 1024;
+/// The parser and the compiler of jaq may recurse once for each byte. Only the part of this stack that
+/// they use becomes memory.
+const COMPILER_STACK: usize = MAX_SOURCE_BYTES * 16 * 1024;
+
+type Variable = (&'static str, fn(&StepInput<'_>) -> ValR<Metered>);
+
+#[allow(clippy::cast_precision_loss)]
+const VARIABLES: [Variable; 4] = [
+    ("$topic", |input| Ok(Metered::text(input.topic.as_str()))),
+    ("$levels", |input| {
+        Ok(input.topic.levels().map(Metered::text).collect())
+    }),
+    ("$headers", |input| {
+        // Of two headers with one name the first one counts, as in a template.
+        let mut seen = BTreeSet::new();
+        let headers = input.headers.iter().filter(|(name, _)| {
+            guard::charge(20);
+            seen.insert(*name)
+        });
+        Metered::from_map(headers.map(|(name, value)| (Metered::text(name), Metered::text(value))))
+    }),
+    ("$received", |input| {
+        Ok((input.received.as_millis() as f64 / 1000.0).into())
+    }),
+];
+
+/// A compiled expression. It may only run inside of [`guard::run`](crate::guard::run).
+pub(crate) struct Program {
+    source: String,
+    filter: jaq_core::Filter<MeteredJq>,
+    /// Only those that the expression names are made for a message.
+    variables: Vec<Variable>,
+}
+
+/// The payload as a value. It is parsed once for all steps.
+pub(crate) fn payload_value(input: &StepInput<'_>) -> Result<Val, Failure> {
+    let value = input.payload.parsed(json::read_payload);
+    value.map(Rc::unwrap_or_clone)
+}
+
+// === impl Program ===
+
+impl Program {
+    pub(crate) fn compile(source: &str) -> Result<Self, InvalidStep> {
+        if source.len() > MAX_SOURCE_BYTES {
+            return Err(InvalidStep::new(
+                "the expression is longer than 8 KiB",
+                "divide it into several steps",
+            ));
+        }
+        let mut variables = VARIABLES.to_vec();
+        variables.retain(|(name, _)| source.contains(name));
+        let filter = stacker::grow(COMPILER_STACK, || compile(source, &variables))?;
+        Ok(Self {
+            source: source.to_owned(),
+            filter,
+            variables,
+        })
+    }
+
+    /// The outputs for the message, each computed when it is asked for.
+    pub(crate) fn outputs(
+        &self,
+        input: &StepInput<'_>,
+    ) -> Result<impl Iterator<Item = Result<Val, Failure>>, Failure> {
+        let variables = self.variables.iter().map(|(_, make)| make(input));
+        let variables = variables.collect::<ValR<Vec<_>, _>>();
+        let variables = Vars::new(variables.map_err(|error| failure(error.into()))?);
+        let context = Ctx::<MeteredJq>::new(MeteredTerms(&self.filter.lut), variables);
+        let payload = Metered(payload_value(input)?);
+        let outputs = self.filter.id.run((context, payload));
+        Ok(outputs.map(|output| output.map(|value| value.0).map_err(failure)))
+    }
+
+    /// The only output. No output is a failure too, because jq gives none for many mistakes.
+    pub(crate) fn output(&self, input: &StepInput<'_>) -> Result<Val, Failure> {
+        let mut outputs = self.outputs(input)?;
+        let output = outputs.next().ok_or(Failure::NoOutput)??;
+        match outputs.next().transpose()? {
+            None => Ok(output),
+            Some(_) => Err(Failure::SeveralOutputs),
+        }
+    }
+}
+
+impl fmt::Debug for Program {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Program").field(&self.source).finish()
+    }
+}
+
+fn failure(exception: Exn<'_, Metered>) -> Failure {
+    let message = exception.get_err().ok();
+    let message = message.map(|error| error.into_val().into_string());
+    let message = message.as_ref().and_then(|text| text.as_str().ok());
+    let message = message.unwrap_or("the expression failed");
+    Failure::Expression(message.chars().take(200).collect())
+}
+
+/// Compiles with only the definitions that the expression needs: all of them would take much more
+/// memory for each step. Each round adds those that the compiler has missed.
+fn compile(
+    source: &str,
+    variables: &[Variable],
+) -> Result<jaq_core::Filter<MeteredJq>, InvalidStep> {
+    check_tokens(source, &Lexer::new(source).lex().unwrap_or_default())?;
+    let arena = Arena::default();
+    let mut needed = BTreeSet::new();
+    loop {
+        let definitions = DEFINITIONS.iter().filter(|d| needed.contains(d.name));
+        // The path tells the expression from the definitions.
+        let file = File {
+            code: source,
+            path: true,
+        };
+        let modules = Loader::new(definitions.cloned())
+            .load(&arena, file)
+            .map_err(|errors| syntax_error(source, errors.first().map(|(_, error)| error)))?;
+        let compiled = Compiler::<_, MeteredJq>::default()
+            .with_funs(functions())
+            .with_global_vars(variables.iter().map(|(name, _)| *name))
+            .compile(modules);
+        let files = match compiled {
+            Ok(filter) => return Ok(filter),
+            Err(files) => files,
+        };
+        let known = needed.len();
+        needed.extend(files.iter().flat_map(|(_, errors)| errors).map(|e| e.0));
+        if needed.len() == known {
+            let errors = files.iter().filter(|(file, _)| file.path);
+            let errors = errors.flat_map(|(_, errors)| errors);
+            return Err(undefined(source, errors.min_by_key(|e| e.0.as_ptr())));
+        }
+    }
+}
+
+/// Refuses what the guard cannot see while it runs:
+/// - a recursive `def` can build a chain of closures whose drop overflows the stack,
+/// - jaq panics on the variable of an `import`,
+/// - jaq recurses for each part of a path such as `.a[0].b`, and calls none of our code meanwhile.
+fn check_tokens(source: &str, tokens: &[Token<&str>]) -> Result<(), InvalidStep> {
+    let mut path_parts = 0;
+    for (index, Token(text, kind)) in tokens.iter().enumerate() {
+        let refuse = |message: String, remedy| {
+            Err(InvalidStep::new(message, remedy).at(load::span(source, text)))
+        };
+        // As the name of a field, these words are followed by a symbol.
+        let next = tokens.get(index + 1).map(|next| &next.1);
+        if matches!(*text, "def" | "import" | "include")
+            && matches!(next, Some(Tok::Word | Tok::Fmt | Tok::Str(_)))
+        {
+            let remedy = "write the expression without definitions and modules";
+            return refuse(format!("`{text}` is not available"), remedy);
+        }
+        if text.starts_with(['.', '[']) {
+            path_parts += 1;
+        } else if matches!(kind, Tok::Sym) && *text != "?" {
+            path_parts = 0;
+        }
+        if path_parts > MAX_DEPTH {
+            return refuse("the path has too many parts".into(), "divide it with `|`");
+        }
+        match kind {
+            Tok::Block(inner) => check_tokens(source, inner)?,
+            Tok::Str(parts) => parts.iter().try_for_each(|part| match part {
+                StrPart::Term(inner) => check_tokens(source, std::slice::from_ref(inner)),
+                _ => Ok(()),
+            })?,
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+fn syntax_error(source: &str, error: Option<&load::Error<&str>>) -> InvalidStep {
+    let remedy = "correct the jq expression";
+    let first = match error {
+        // The lexer gives the whole rest of the text.
+        Some(load::Error::Lex(errors)) => errors.first().map(|(expected, rest)| {
+            let length = rest.chars().next().map_or(0, char::len_utf8);
+            (expected.as_str(), rest.split_at(length).0)
+        }),
+        Some(load::Error::Parse(errors)) => errors.first().map(|(e, found)| (e.as_str(), *found)),
+        _ => None,
+    };
+    let Some((expected, found)) = first else {
+        return InvalidStep::new("this is not a jq expression", remedy);
+    };
+    let message = match (expected, found) {
+        (_, "") => format!("the expression ends too early: expected {expected}"),
+        ("nothing" | "token", _) => format!("unexpected `{found}`"),
+        _ => format!("expected {expected}, found `{found}`"),
+    };
+    let range = match found {
+        "" => source.len()..source.len(),
+        _ => load::span(source, found),
+    };
+    InvalidStep::new(message, remedy).at(range)
+}
+
+fn undefined(source: &str, error: Option<&(&str, Undefined)>) -> InvalidStep {
+    let functions = "the chapter \"Steps\" of the book lists the functions";
+    let Some((name, kind)) = error else {
+        return InvalidStep::new("a built-in function is incomplete", functions);
+    };
+    let invalid = match kind {
+        Undefined::Filter(0) if *name == "now" => InvalidStep::new(
+            "`now` is not available",
+            "use `$received`, the time at which the bridge received the message",
+        ),
+        Undefined::Filter(0) => InvalidStep::new(
+            format!("there is no function `{name}` without arguments"),
+            format!("a field is `.{name}`, and a string is `\"{name}\"`; {functions}"),
+        ),
+        Undefined::Filter(count) => InvalidStep::new(
+            format!("there is no function `{name}` with {count} argument(s)"),
+            format!("arguments are separated by `;`; {functions}"),
+        ),
+        _ => InvalidStep::new(
+            format!("there is no {} `{name}`", kind.as_str()),
+            "the variables are `$topic`, `$levels`, `$headers` and `$received`",
+        ),
+    };
+    invalid.at(load::span(source, name))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_definition_finds_the_functions_that_it_calls() {
+        assert!(DEFINITIONS.iter().any(|d| d.name == "@csv"));
+        for definition in DEFINITIONS.iter() {
+            let call = match definition.args.len() {
+                0 => definition.name.to_owned(),
+                count => format!("{}({})", definition.name, vec!["."; count].join(";")),
+            };
+            assert_eq!(
+                Program::compile(&call).err().map(|e| e.message),
+                None,
+                "{call}"
+            );
+        }
+    }
+}

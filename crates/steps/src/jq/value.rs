@@ -1,0 +1,516 @@
+//! The value that jaq computes with: its own [`Val`], behind operators that pay first.
+//!
+//! jaq reaches a value only through these traits. So each built-in that is written in jq, and each
+//! generic one, is bounded by what is charged here. No value is deeper than [`MAX_DEPTH`], because
+//! dropping a value is recursive. The names in an object are always strings.
+
+use std::cell::Cell;
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
+use std::{fmt, ops};
+
+use bytes::Bytes;
+use jaq_core::box_iter::{BoxIter, box_once};
+use jaq_core::data::HasLut;
+use jaq_core::ops::Math;
+use jaq_core::path::Opt;
+use jaq_core::val::Range;
+use jaq_core::{DataT, Error, Exn, Lut, ValR, ValT, ValX};
+use jaq_json::{Num, Rc, Val};
+
+use super::order::{MAX_EXACT, compare, number_cost};
+use crate::failure::{Failure, MAX_DEPTH, MAX_DIGITS};
+use crate::guard::{charge, charge_bytes, charge_item, charge_nested, stop};
+use crate::json;
+
+/// A value inside of [`guard::run`](crate::guard::run).
+#[derive(Debug)]
+pub(super) struct Metered(pub(super) Val);
+
+/// Tells jaq to use [`Metered`] and [`MeteredTerms`].
+pub(super) struct MeteredJq;
+
+/// The terms of a compiled expression.
+#[derive(Clone)]
+pub(super) struct MeteredTerms<'a>(pub(super) &'a Lut<MeteredJq>);
+
+impl DataT for MeteredJq {
+    type V<'a> = Metered;
+    type Data<'a> = MeteredTerms<'a>;
+}
+
+impl<'a> HasLut<'a, MeteredJq> for MeteredTerms<'a> {
+    /// jaq calls this for each term that it evaluates. It does not promise that, so its version is pinned.
+    fn lut(&self) -> &'a Lut<MeteredJq> {
+        charge_nested(7);
+        self.0
+    }
+}
+
+/// The type of a value, for an error.
+pub(crate) fn type_name(value: &Val) -> &'static str {
+    match value {
+        Val::Null => "null",
+        Val::Bool(_) => "a boolean",
+        Val::Num(_) => "a number",
+        Val::TStr(_) | Val::BStr(_) => "a string",
+        Val::Arr(_) => "an array",
+        Val::Obj(_) => "an object",
+    }
+}
+
+/// An error that `try` can catch.
+pub(super) fn error(message: impl fmt::Display) -> Error<Metered> {
+    charge(30);
+    Error::str(message)
+}
+
+// === impl Metered ===
+
+impl Metered {
+    pub(super) fn text(text: &str) -> Self {
+        text.to_owned().into()
+    }
+
+    /// The string, paid for one pass over it.
+    pub(super) fn as_str(&self) -> ValR<&str, Self> {
+        str::from_utf8(jaq_std::ValT::try_as_bytes(self)?).map_err(error)
+    }
+
+    pub(super) fn as_float(&self) -> ValR<f64, Self> {
+        jaq_std::ValT::as_f64(self).ok_or_else(|| Error::typ(self.clone(), "number"))
+    }
+
+    /// A computed number. A whole one is an integer, as in jq: `4 / 2` is `2`, not `2.0`.
+    #[allow(clippy::cast_possible_truncation)]
+    fn number(number: Num) -> Self {
+        Self(Val::Num(match number {
+            Num::Float(float) if float.fract() == 0.0 && float.abs() < MAX_EXACT => {
+                Num::from_integral(float as i64)
+            }
+            // A digit has about 10/3 bits.
+            Num::BigInt(big) if big.bits() > MAX_DIGITS as u64 * 10 / 3 => {
+                stop(Failure::TooManyDigits)
+            }
+            number => number,
+        }))
+    }
+
+    /// The value, to be put into an array or an object.
+    fn into_child(self) -> Val {
+        charge(3);
+        check_depth(&self.0, 1);
+        self.0
+    }
+
+    fn calculate(self, op: Math, right: Self) -> ValR<Self> {
+        match (op, &self.0, &right.0) {
+            (Math::Rem, Val::Num(Num::Int(_)), Val::Num(Num::Int(_)))
+            | (Math::Add, Val::Null, _)
+            | (Math::Add, _, Val::Null) => charge(1),
+            (Math::Rem, Val::Num(x), Val::Num(y)) => charge(500 + number_cost(x) + number_cost(y)),
+            (_, Val::Num(x), Val::Num(y)) => charge(number_cost(x) + number_cost(y)),
+            (Math::Add, Val::TStr(x), Val::TStr(y)) => {
+                charge_bytes(32 + y.len() + if x.is_unique() { 0 } else { x.len() });
+            }
+            (Math::Add, Val::Arr(_), Val::Arr(_)) | (Math::Add, Val::Obj(_), Val::Obj(_)) => {
+                charge_copy_if_shared(&self.0);
+                charge_copy(&right.0);
+            }
+            (Math::Sub, Val::Arr(items), Val::Arr(unwanted)) => {
+                let copy = |item: &Val| Self(item.clone());
+                charge_copy(&self.0);
+                charge_copy(&right.0);
+                // Only the count of references in a value can change, and the order does not read it.
+                #[allow(clippy::mutable_key_type)]
+                let unwanted: BTreeSet<_> = unwanted.iter().map(copy).collect();
+                let items = items.iter().map(copy);
+                return Ok(items.filter(|item| !unwanted.contains(item)).collect());
+            }
+            (Math::Mul, Val::Obj(_), Val::Obj(_)) => {
+                charge_merge(&self.0);
+                charge_merge(&right.0);
+            }
+            (Math::Div, Val::TStr(text), Val::TStr(separator)) => {
+                charge_bytes(text.len() + separator.len());
+                let may_split = |byte: &&u8| separator.first().is_none_or(|first| first == *byte);
+                charge(8 * text.iter().filter(may_split).count());
+            }
+            // Also a string times a number. jq would repeat the string, and `"21" * 10` is a mistake.
+            _ => return Err(Error::math(self, op, right)),
+        }
+        match op.run(self.0, right.0) {
+            Ok(Val::Num(number)) if !matches!(number, Num::Dec(_)) => Ok(Self::number(number)),
+            Ok(value) => Ok(Self(value)),
+            Err(_) => Err(error(
+                "cannot calculate the remainder of a division by zero",
+            )),
+        }
+    }
+}
+
+/// `left` is the name of the type of the value that has no such index.
+fn index_error(left: &str, index: &Val) -> Error<Metered> {
+    match index {
+        Val::TStr(name) if name.len() <= 40 => {
+            error(format_args!("cannot index {left} with {index}"))
+        }
+        _ => error(format_args!(
+            "cannot index {left} with {}",
+            type_name(index)
+        )),
+    }
+}
+
+fn check_depth(value: &Val, depth: usize) {
+    let check = |child| check_depth(child, depth + 1);
+    match value {
+        Val::Arr(_) | Val::Obj(_) if depth == MAX_DEPTH => stop(Failure::TooDeep),
+        Val::Arr(items) => {
+            charge(2 + items.len() / 2);
+            items.iter().for_each(check);
+        }
+        Val::Obj(fields) => {
+            charge(2 + fields.len() / 2);
+            fields.values().for_each(check);
+        }
+        _ => {}
+    }
+}
+
+/// Pays for a copy of an array or an object that shares the children.
+fn charge_copy(value: &Val) {
+    match value {
+        Val::Arr(items) => charge(8 + 5 * items.len()),
+        Val::Obj(fields) => {
+            charge(12 + 12 * fields.len());
+            let names = fields.keys().filter_map(jaq_std::ValT::as_bytes);
+            charge_bytes(names.map(<[u8]>::len).fold(0, usize::saturating_add) / 8);
+        }
+        _ => {}
+    }
+}
+
+/// jaq changes a value in place if nothing else refers to it.
+fn charge_copy_if_shared(value: &Val) {
+    match value {
+        Val::Arr(items) if Rc::strong_count(items) == 1 => {}
+        Val::Obj(fields) if Rc::strong_count(fields) == 1 => {}
+        _ => charge_copy(value),
+    }
+}
+
+fn charge_merge(value: &Val) {
+    if let Val::Obj(fields) = value {
+        charge_copy(value);
+        fields.values().for_each(charge_merge);
+    }
+}
+
+/// Pays for a slice, which finds its characters or copies its items.
+fn charge_slice(value: &Val) {
+    match value {
+        Val::TStr(text) => charge_bytes(32 + 4 * text.len()),
+        _ => charge_copy(value),
+    }
+}
+
+fn unmetered<'a>(range: &Range<&'a Metered>) -> Range<&'a Val> {
+    range.start.map(|start| &start.0)..range.end.map(|end| &end.0)
+}
+
+/// Carries an exception of the right side of `|=` past [`Val`], which knows only its own exceptions.
+#[derive(Default)]
+struct UpdateException<'a>(Cell<Option<Exn<'a, Metered>>>);
+
+impl<'a> UpdateException<'a> {
+    fn catch(
+        &self,
+        outputs: impl Iterator<Item = ValX<'a, Metered>>,
+    ) -> impl Iterator<Item = ValX<'a, Val>> {
+        outputs.map(|output| {
+            output.map(Metered::into_child).map_err(|exception| {
+                self.0.set(Some(exception));
+                Error::new(Val::Null).into()
+            })
+        })
+    }
+
+    fn rethrow(&self, result: ValX<'a, Val>, otherwise: &str) -> ValX<'a, Metered> {
+        result
+            .map(Metered)
+            .map_err(|_| self.0.take().unwrap_or_else(|| error(otherwise).into()))
+    }
+}
+
+impl ValT for Metered {
+    fn from_num(digits: &str) -> ValR<Self> {
+        charge(if digits.len() > 18 { 3000 } else { 8 });
+        let number = Num::from_str_radix(digits, 10).unwrap_or_else(|| Num::from_dec_str(digits));
+        Ok(Self::number(number))
+    }
+
+    fn from_map<I: IntoIterator<Item = (Self, Self)>>(fields: I) -> ValR<Self> {
+        charge(20);
+        let fields = fields.into_iter().map(|(name, value)| match &name.0 {
+            Val::TStr(text) => {
+                charge_bytes(16 + text.len());
+                Ok((name.0, value.into_child()))
+            }
+            _ => Err(Error::typ(name, "the name of a field")),
+        });
+        Ok(Self(Val::obj(fields.collect::<Result<_, _>>()?)))
+    }
+
+    fn key_values(self) -> BoxIter<'static, ValR<(Self, Self), Self>> {
+        if !matches!(self.0, Val::Arr(_) | Val::Obj(_)) {
+            return box_once(Err(Error::typ(self, "array or object")));
+        }
+        charge_copy_if_shared(&self.0);
+        Box::new(self.0.key_values().map(|pair| {
+            charge_item();
+            let (key, value) = pair.map_err(error)?;
+            Ok((Self(key), Self(value)))
+        }))
+    }
+
+    fn values(self) -> Box<dyn Iterator<Item = ValR<Self>>> {
+        charge(8);
+        Box::new(self.key_values().map(|pair| Ok(pair?.1)))
+    }
+
+    fn index(self, index: &Self) -> ValR<Self> {
+        charge_nested(6);
+        match (&self.0, &index.0) {
+            (Val::Null, _) | (Val::Arr(_), Val::Num(_)) => {}
+            (Val::Obj(_), Val::TStr(name)) => charge_bytes(name.len()),
+            (value, index) => return Err(index_error(type_name(value), index)),
+        }
+        let child = self.0.index(&index.0);
+        child.map(Self).map_err(|_| error("an index is no integer"))
+    }
+
+    fn range(self, range: Range<&Self>) -> ValR<Self> {
+        charge_slice(&self.0);
+        let name = type_name(&self.0);
+        let slice = self.0.range(unmetered(&range)).map(Self);
+        slice.map_err(|_| error(format_args!("cannot slice {name} with these bounds")))
+    }
+
+    fn map_values<'a, I: Iterator<Item = ValX<'a, Self>>>(
+        self,
+        opt: Opt,
+        update: impl Fn(Self) -> I,
+    ) -> ValX<'a, Self> {
+        charge_nested(3);
+        charge_copy(&self.0);
+        let thrown = UpdateException::default();
+        let result = self
+            .0
+            .map_values(opt, |old| thrown.catch(update(Self(old))));
+        thrown.rethrow(result, "only an array or an object has items to update")
+    }
+
+    fn map_index<'a, I: Iterator<Item = ValX<'a, Self>>>(
+        self,
+        index: &Self,
+        opt: Opt,
+        update: impl Fn(Self) -> I,
+    ) -> ValX<'a, Self> {
+        charge_nested(12);
+        match (&self.0, &index.0) {
+            // To delete an item moves those behind it.
+            (Val::Arr(items), Val::Num(number)) => charge(number_cost(number) + items.len() / 8),
+            (Val::Obj(_), Val::TStr(name)) => charge_bytes(name.len()),
+            _ => {
+                return opt.fail(self, |value| {
+                    index_error(type_name(&value.0), &index.0).into()
+                });
+            }
+        }
+        charge_copy_if_shared(&self.0);
+        let thrown = UpdateException::default();
+        let update = |old| thrown.catch(update(Self(old)));
+        let result = self.0.map_index(&index.0, opt, update);
+        thrown.rethrow(result, "the array has no such index")
+    }
+
+    fn map_range<'a, I: Iterator<Item = ValX<'a, Self>>>(
+        self,
+        range: Range<&Self>,
+        opt: Opt,
+        update: impl Fn(Self) -> I,
+    ) -> ValX<'a, Self> {
+        charge_nested(12);
+        charge_slice(&self.0);
+        charge_copy_if_shared(&self.0);
+        let thrown = UpdateException::default();
+        let result = self.0.map_range(unmetered(&range), opt, |old| {
+            let outputs = thrown.catch(update(Self(old)));
+            outputs.inspect(|new| new.iter().for_each(charge_slice))
+        });
+        thrown.rethrow(result, "cannot update this slice")
+    }
+
+    fn as_bool(&self) -> bool {
+        self.0.as_bool()
+    }
+
+    fn into_string(self) -> Self {
+        match self.0 {
+            Val::TStr(_) => self,
+            value => Self(Val::utf8_str(json::to_vec(&value))),
+        }
+    }
+}
+
+impl jaq_std::ValT for Metered {
+    fn into_seq<S: FromIterator<Self>>(self) -> Result<S, Self> {
+        charge_copy(&self.0);
+        match self.0 {
+            Val::Arr(items) => Ok(Rc::unwrap_or_clone(items).into_iter().map(Self).collect()),
+            _ => Err(self),
+        }
+    }
+
+    fn is_int(&self) -> bool {
+        self.0.is_int()
+    }
+
+    fn as_isize(&self) -> Option<isize> {
+        // `implode` negates this number.
+        self.0.as_isize().filter(|number| *number != isize::MIN)
+    }
+
+    fn as_f64(&self) -> Option<f64> {
+        if let Val::Num(number) = &self.0 {
+            charge(number_cost(number));
+        }
+        self.0.as_f64()
+    }
+
+    fn is_utf8_str(&self) -> bool {
+        self.0.is_utf8_str()
+    }
+
+    fn as_bytes(&self) -> Option<&[u8]> {
+        let bytes = self.0.as_bytes();
+        bytes.inspect(|bytes| charge_bytes(bytes.len()))
+    }
+
+    fn as_sub_str(&self, part: &[u8]) -> Self {
+        Self(self.0.as_sub_str(part))
+    }
+
+    fn from_utf8_bytes(bytes: impl AsRef<[u8]> + Send + 'static) -> Self {
+        charge_bytes(32 + bytes.as_ref().len());
+        Self(Val::utf8_str(Bytes::from_owner(bytes)))
+    }
+}
+
+impl Clone for Metered {
+    /// Each loop in jaq that evaluates no term clones a value, so it pays here.
+    fn clone(&self) -> Self {
+        charge_nested(2);
+        Self(self.0.clone())
+    }
+}
+
+impl fmt::Display for Metered {
+    /// jaq uses this only for errors. They are logged, so they must not have the payload.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        charge(10);
+        f.write_str(type_name(&self.0))
+    }
+}
+
+impl From<bool> for Metered {
+    fn from(value: bool) -> Self {
+        Self(value.into())
+    }
+}
+
+impl From<isize> for Metered {
+    fn from(value: isize) -> Self {
+        Self(value.into())
+    }
+}
+
+impl From<usize> for Metered {
+    fn from(value: usize) -> Self {
+        Self(value.into())
+    }
+}
+
+impl From<f64> for Metered {
+    fn from(value: f64) -> Self {
+        Self::number(Num::Float(value))
+    }
+}
+
+impl From<String> for Metered {
+    fn from(text: String) -> Self {
+        charge_bytes(16 + text.len());
+        Self(Val::utf8_str(text))
+    }
+}
+
+impl From<Range<Self>> for Metered {
+    fn from(range: Range<Self>) -> Self {
+        Self((range.start.map(Self::into_child)..range.end.map(Self::into_child)).into())
+    }
+}
+
+impl FromIterator<Self> for Metered {
+    fn from_iter<I: IntoIterator<Item = Self>>(items: I) -> Self {
+        charge(8);
+        // Not `collect`: it would reserve memory for all items before the first one is paid.
+        let mut array = Vec::new();
+        for item in items {
+            array.push(item.into_child());
+        }
+        Self(Val::Arr(Rc::new(array)))
+    }
+}
+
+impl Ord for Metered {
+    fn cmp(&self, other: &Self) -> Ordering {
+        compare(&self.0, &other.0)
+    }
+}
+
+impl PartialOrd for Metered {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Metered {
+    fn eq(&self, other: &Self) -> bool {
+        self.cmp(other).is_eq()
+    }
+}
+
+impl Eq for Metered {}
+
+macro_rules! operators {
+    ($($name:ident $method:ident),*) => {$(
+        impl ops::$name for Metered {
+            type Output = ValR<Self>;
+
+            fn $method(self, right: Self) -> ValR<Self> {
+                self.calculate(Math::$name, right)
+            }
+        }
+    )*};
+}
+
+operators!(Add add, Sub sub, Mul mul, Div div, Rem rem);
+
+impl ops::Neg for Metered {
+    type Output = ValR<Self>;
+
+    fn neg(self) -> ValR<Self> {
+        Self::from(0_isize).calculate(Math::Sub, self)
+    }
+}

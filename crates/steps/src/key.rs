@@ -1,0 +1,124 @@
+//! What the steps with state compare: the key of a message, and the fingerprint of a value.
+
+use std::borrow::Cow;
+
+use bridge_config::types::Expression;
+use bridge_core::{InvalidStep, StepError, StepInput};
+use jaq_json::Val;
+use jaq_std::ValT as _;
+
+use crate::failure::Failure;
+use crate::guard::{self, charge, charge_bytes};
+use crate::jq::{MAX_EXACT, Program, number_cost, sorted_fields};
+use crate::json;
+
+/// The key under which a step remembers a message: the topic, or the output of an expression.
+#[derive(Debug)]
+pub(crate) struct StateKey {
+    field: &'static str,
+    program: Option<Program>,
+}
+
+/// A value in a form that is equal for equal values, whatever their spelling and their order of fields.
+#[derive(Default)]
+pub(crate) struct ValueFingerprint {
+    /// Everything but what is in `numbers`.
+    pub(crate) shape: Vec<u8>,
+    /// If this is `Some`, it takes the numbers, so that they can be compared with a deadband.
+    pub(crate) numbers: Option<Vec<f64>>,
+}
+
+/// Compiles the expression in the setting `field`, if it is set.
+pub(crate) fn compile_field(
+    field: &'static str,
+    expression: Option<Expression>,
+) -> Result<Option<Program>, InvalidStep> {
+    let program = expression.map(|expression| Program::compile(&expression.0));
+    program.transpose().map_err(|error| error.in_field(field))
+}
+
+// === impl StateKey ===
+
+impl StateKey {
+    pub(crate) fn new(field: &'static str, key: Option<Expression>) -> Result<Self, InvalidStep> {
+        let program = compile_field(field, key)?;
+        Ok(Self { field, program })
+    }
+
+    pub(crate) const fn is_topic(&self) -> bool {
+        self.program.is_none()
+    }
+
+    pub(crate) fn of<'a>(&self, input: &StepInput<'a>) -> Result<Cow<'a, [u8]>, StepError> {
+        let Some(program) = &self.program else {
+            return Ok(input.topic.as_str().as_bytes().into());
+        };
+        guard::run(input, || {
+            let key = match program.output(input)? {
+                // All messages without the field would be repeats of each other.
+                Val::Null => return Err(Failure::NullKey(self.field)),
+                // So `$topic` gives the same key as no expression.
+                Val::TStr(text) => text.to_vec(),
+                value => {
+                    // No text begins with this byte.
+                    let mut fingerprint = ValueFingerprint::default();
+                    fingerprint.shape.push(0xff);
+                    fingerprint.add(&value, &[]);
+                    fingerprint.shape
+                }
+            };
+            charge_bytes(key.len());
+            Ok(key.into())
+        })
+    }
+}
+
+// === impl ValueFingerprint ===
+
+impl ValueFingerprint {
+    /// Adds `value` without the fields in `ignored`, such as `ts` or `meta.seq`. In an array they are
+    /// left out of each item.
+    pub(crate) fn add(&mut self, value: &Val, ignored: &[&[u8]]) {
+        charge(2);
+        match value {
+            Val::Arr(items) => {
+                self.shape.push(b'[');
+                for item in items.iter() {
+                    self.add(item, ignored);
+                }
+                self.shape.push(b']');
+            }
+            Val::Obj(fields) => {
+                self.shape.push(b'{');
+                for (name, field) in sorted_fields(fields) {
+                    charge(ignored.len());
+                    let bytes = name.as_bytes().unwrap_or_default();
+                    if !ignored.contains(&bytes) {
+                        let inner = ignored.iter();
+                        let inner =
+                            inner.filter_map(|path| path.strip_prefix(bytes)?.strip_prefix(b"."));
+                        self.add(name, &[]);
+                        self.add(field, &inner.collect::<Vec<_>>());
+                    }
+                }
+                self.shape.push(b'}');
+            }
+            Val::Num(number) => {
+                charge(number_cost(number));
+                // A large integer, such as an id, is compared by its digits.
+                let float = value.as_f64().filter(|float| float.abs() < MAX_EXACT);
+                match (float, &mut self.numbers) {
+                    (Some(float), Some(numbers)) => numbers.push(float),
+                    (Some(float), None) => {
+                        // The sum makes 0 of -0.
+                        self.shape.push(b'#');
+                        self.shape.extend((float + 0.0).to_le_bytes());
+                    }
+                    _ => json::write(value, &mut self.shape),
+                }
+                self.shape.push(b',');
+            }
+            _ => json::write(value, &mut self.shape),
+        }
+    }
+}

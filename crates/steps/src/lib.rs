@@ -1,0 +1,31 @@
+//! The steps that come with the bridge. For their use see `docs/src/steps.md`, and for the design
+//! `docs/adr/0047-expressions-are-metered-jq.md`.
+//!
+//! [`Filter`], [`Transform`] and [`Split`] run a jq expression. [`OnChange`], [`Sampler`] and [`Dedupe`]
+//! drop repeats; the runtime keeps their state. No step does I/O or reads a clock, and no payload can
+//! make one take more than a bounded amount of time, memory and stack.
+//!
+//! ```
+//! use bridge_config::types::Expression;
+//! use bridge_steps::Filter;
+//!
+//! assert!(Filter::new(Expression(".temp > 80".into())).is_ok());
+//! let invalid = Filter::new(Expression(".temp > $limit".into())).unwrap_err();
+//! assert_eq!(invalid.range, Some(8..14));
+//! ```
+
+// The constructors are entries of the registry, which passes settings by value.
+#![allow(clippy::needless_pass_by_value)]
+
+mod expressions;
+mod failure;
+mod guard;
+mod jq;
+mod json;
+mod key;
+mod on_change;
+mod repeats;
+
+pub use self::expressions::{Filter, Split, Transform};
+pub use self::on_change::{OnChange, OnChangeSettings};
+pub use self::repeats::{Dedupe, DedupeSettings, SampleSettings, Sampler};

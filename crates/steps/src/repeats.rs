@@ -1,0 +1,105 @@
+//! The steps that pass one message of a key in a span of time: `sample` and `dedupe`.
+
+use std::time::Duration;
+
+use bridge_config::types::{Expression, duration};
+use bridge_core::{InvalidStep, Step, StepError, StepInput, StepOutput, StepState};
+use bytes::Bytes;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::key::StateKey;
+
+/// Passes at most one message of each key in an interval.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+pub struct SampleSettings {
+    /// After a message has passed, those with its key are dropped for this time.
+    #[schemars(transform = duration("1ms", "365d"))]
+    pub every: Duration,
+    /// A jq expression for what is sampled on its own, such as `.device`. The default is the topic.
+    pub key: Option<Expression>,
+}
+
+/// Drops further copies of a message.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+pub struct DedupeSettings {
+    /// A jq expression for what all copies have in common, such as `.id` or `[$topic, .seq]`. The
+    /// default is the topic with the payload.
+    pub id: Option<Expression>,
+    /// How long after the first copy a further one is dropped.
+    #[schemars(transform = duration("1ms", "365d"), extend("default" = "10m"))]
+    pub within: Duration,
+}
+
+/// The step `sample`: passes at most one message of each key in an interval.
+#[derive(Debug)]
+pub struct Sampler {
+    key: StateKey,
+    every: Duration,
+}
+
+/// Drops further copies of a message.
+#[derive(Debug)]
+pub struct Dedupe {
+    id: StateKey,
+    within: Duration,
+}
+
+// === impl Sampler ===
+
+impl Sampler {
+    /// # Errors
+    /// `key` does not compile.
+    pub fn new(settings: SampleSettings) -> Result<Self, InvalidStep> {
+        Ok(Self {
+            key: StateKey::new("key", settings.key)?,
+            every: settings.every,
+        })
+    }
+}
+
+impl Step for Sampler {
+    fn apply(
+        &self,
+        input: &StepInput<'_>,
+        state: &mut dyn StepState,
+    ) -> Result<StepOutput, StepError> {
+        Ok(pass_first(&self.key.of(input)?, self.every, state))
+    }
+}
+
+// === impl Dedupe ===
+
+impl Dedupe {
+    /// # Errors
+    /// `id` does not compile.
+    pub fn new(settings: DedupeSettings) -> Result<Self, InvalidStep> {
+        Ok(Self {
+            id: StateKey::new("id", settings.id)?,
+            within: settings.within,
+        })
+    }
+}
+
+impl Step for Dedupe {
+    fn apply(
+        &self,
+        input: &StepInput<'_>,
+        state: &mut dyn StepState,
+    ) -> Result<StepOutput, StepError> {
+        let mut id = self.id.of(input)?;
+        if self.id.is_topic() {
+            let digest = blake3::hash(input.payload.bytes());
+            id.to_mut().extend(digest.as_bytes());
+        }
+        Ok(pass_first(&id, self.within, state))
+    }
+}
+
+fn pass_first(key: &[u8], interval: Duration, state: &mut dyn StepState) -> StepOutput {
+    if state.recall(key).is_some_and(|last| last.age < interval) {
+        return StepOutput::Drop;
+    }
+    state.remember(key, Bytes::new());
+    StepOutput::Pass
+}
