@@ -405,11 +405,20 @@ routes:
     # if the bridge cannot recognise the rename. Example; by default there is none.
     renamed_from: readings
 
+    # What is done to each message before it is stored, in this order: filter, transform, split, on_change, sample and
+    # dedupe; see docs/src/steps.md. A message on which a step fails becomes a dead letter. Example; by default there are none.
+    steps:
+      - filter: '.temp != null'
+
     # Required. Where the messages go. Each binding has its own queue and its own order.
     bindings:
       cloud:
         # Required. The session to publish to.
         session: cloud
+
+        # Like the steps of the route, but only for this binding. They run after those of the route. Example.
+        steps:
+          - on_change: { deadband: 2, heartbeat: 10m }
 
         # The topic to publish to. Levels count from 0. For the topic sensors/boiler/1:
         #   {topic}        is sensors/boiler/1
@@ -529,3 +538,18 @@ routes:
         # route must begin with strip_prefix.
         strip_prefix: "alarms/"
         add_prefix: "plants/7/alarms/"
+
+# Tests of the steps, each with a name. `mqtt-bridge check` runs them. Example; by default there are none.
+# tests:
+#   small-changes:
+#     # Required. The messages, in the order of their arrival.
+#     messages:
+#       - topic: sensors/boiler
+#         payload: '{"temp": 20}'
+#         headers: { unit: celsius }
+#         retain: false
+#         # The time since the message before.
+#         after: 0s
+#       - { topic: sensors/boiler, payload: '{"temp": 20.1}' }
+#     # Required. The payloads that a binding gets, in their order. The word step_failed stands for a dead letter.
+#     expect: { telemetry/cloud: ['{"temp": 20}'] }

@@ -17,7 +17,7 @@ const OUTCOMES = {
   delivered: ['good', 'delivered', 'the broker has accepted it'],
   refused: ['bad', 'refused again', 'it is a dead letter again'],
   deferred: ['warn', 'deferred', 'refused as not authorized; the bridge retries it for some minutes'],
-  dropped: ['bad', 'dropped', 'a policy of the configuration has dropped it'],
+  dropped: ['bad', 'dropped', 'a step or a policy of the configuration has dropped it'],
   queued: ['busy', 'queued', 'at the end of its queue; it is sent in its turn'],
   moved: ['busy', 'queued', 'at the end of its queue; it is sent in its turn'],
   deleted: ['calm', 'deleted', 'it cannot be restored'],

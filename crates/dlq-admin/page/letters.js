@@ -133,7 +133,7 @@ export function letters(hash) {
 
   function nothing(page, narrowed) {
     if (page.next) return h('p', { class: 'empty' }, 'Nothing found so far, but the search is not finished. ', h('button', { type: 'button', click: () => step(1) }, 'Continue the search'));
-    if (!narrowed) return h('p', { class: 'empty' }, h('b', {}, 'There are no dead letters.'), ' Every received message was delivered, still waits, or was dropped by a policy of the configuration.');
+    if (!narrowed) return h('p', { class: 'empty' }, h('b', {}, 'There are no dead letters.'), ' Every received message was delivered, still waits, or was dropped by a step or a policy of the configuration.');
     return h('p', { class: 'empty' }, h('b', {}, 'No dead letter matches.'), ' ', h('a', { href: '#/dead-letters' }, 'Show all of them'));
   }
 

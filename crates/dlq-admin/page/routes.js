@@ -173,7 +173,7 @@ function makeBinding(binding, said) {
   const cells = numberCells();
   cells.at(-1).append(h('a', { href: `#/dead-letters${query({ route: binding.route, binding: binding.binding })}` }));
   return h('tr', { class: 'inner' },
-    h('th', { scope: 'row' }, binding.binding, ' ', h('span', { class: 'ends' }, `→ ${binding.session} `, h('code', {}, visible(binding.topic)))),
+    h('th', { scope: 'row' }, binding.binding, ' ', h('span', { class: 'ends' }, `→ ${binding.session} `, h('code', {}, visible(binding.topic))), h('span', { class: 'steps muted' })),
     h('td', { class: 'state' }), cells, h('td', { class: 'acts' }, button));
 }
 
@@ -182,11 +182,18 @@ function showBinding(row, binding, route, model) {
   const condition = worse(binding.condition, route.sourceCondition);
   showState(row, condition, condition?.type ?? binding.state, model);
   showNumbers(row, sums([binding]));
+  say(row.querySelector('.steps'), (binding.steps ?? []).map(stepText).join('\n'));
   row.querySelector('a').setAttribute('aria-label', `${many(binding.dead_letters.entries, 'dead letter')} of ${name}`);
   const button = row.querySelector('button');
   button.dataset.verb = binding.paused ? 'resume' : 'pause';
   say(button, binding.paused ? 'Resume' : 'Pause');
   button.setAttribute('aria-label', `${button.textContent} ${name}`);
+}
+
+/** What a step has done since the start. */
+function stepText(step) {
+  const counts = ['dropped', 'added', 'failed'].filter((name) => step[name] > 0).map((name) => `${number(step[name])} ${name}`);
+  return [step.step, counts.join(', ')].filter(Boolean).join(': ');
 }
 
 /** Only a condition gives a row the colour of a problem. */

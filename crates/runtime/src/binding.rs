@@ -11,8 +11,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 use bridge_core::{
-    BindingKey, Clock, Name, Placement, PutTarget, Seq, Sink, Store, StoreFuture, StoreUsage,
-    StoredMessage, Timestamp,
+    BindingKey, Clock, Name, Placement, PutTarget, Reason, Seq, Sink, Store, StoreFuture,
+    StoreUsage, StoredMessage, Timestamp,
 };
 use futures_util::future::FutureExt;
 use tokio::sync::Notify;
@@ -25,6 +25,7 @@ use crate::lane::{EntryHandle, Lane, LaneConfig, LaneStatus};
 use crate::queues::BindingQueues;
 use crate::session::SessionShare;
 use crate::settlement::SettlementToken;
+use crate::steps::BindingSteps;
 
 /// A binding: one destination of a route.
 pub(crate) struct RunningBinding {
@@ -40,6 +41,8 @@ pub(crate) struct RunningBinding {
     /// The destination session takes over two-way topics from another one, which would receive what it
     /// publishes meanwhile.
     pub(crate) awaits_handover: AtomicBool,
+    /// The steps of the latest configuration. The lane may still wait for its new settings.
+    steps: RwLock<Option<BindingSteps>>,
     /// Puts that the worker does not know of yet.
     puts: Mutex<Vec<(EntryHandle, StoreFuture<Seq>)>>,
     lane: Mutex<Lane>,
@@ -82,6 +85,7 @@ impl RunningBinding {
         Self {
             key: RwLock::new(config.key.clone()),
             first_key: config.key.clone(),
+            steps: RwLock::new(config.steps.clone()),
             ended: CancellationToken::new(),
             lane: Mutex::new(Lane::new(config, share, time, &usage)),
             sink_slots: Mutex::new(SinkSlots {
@@ -101,6 +105,24 @@ impl RunningBinding {
             .read()
             .unwrap_or_else(PoisonError::into_inner)
             .clone()
+    }
+
+    /// The steps for a message that arrives; `None` if the route has none at all.
+    pub(crate) fn steps(&self) -> Option<BindingSteps> {
+        let steps = self.steps.read();
+        steps.unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Adds a message that becomes a dead letter at once.
+    pub(crate) fn arrive_failed(
+        &self,
+        message: &Arc<StoredMessage>,
+        token: SettlementToken,
+        reason: Reason,
+        why: String,
+    ) {
+        self.lane().arrive_failed(message, token, reason, why);
+        self.wake.notify_one();
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Lane> {

@@ -4,6 +4,7 @@
 pub(crate) mod handover;
 mod retained_order;
 mod route_table;
+mod steps;
 mod sync_pacer;
 
 use std::pin::{Pin, pin};
@@ -24,6 +25,7 @@ use tracing::warn;
 use self::handover::{HandoverPlan, SourceHandovers};
 use self::retained_order::RetainedOrder;
 use self::route_table::RouteTable;
+use self::steps::StepDebt;
 use self::sync_pacer::{PacedMessage, SyncPacer};
 use crate::RouteSpec;
 use crate::binding::{self, RunningBinding};
@@ -229,8 +231,16 @@ impl Intake {
         let (mut order, mut syncs) = (RetainedOrder::default(), SyncPacer::default());
         // The most bindings that a message has had. Those of the next one are known only with the routes.
         let mut fan_out = 1;
+        let mut debt = StepDebt::default();
         let mut replaced = pin!(self.router.replaced.notified());
         loop {
+            if debt.is_due() {
+                tokio::select! {
+                    biased;
+                    () = &mut over => return,
+                    () = self.pay(&mut debt) => {}
+                }
+            }
             let delivery = tokio::select! {
                 biased;
                 () = &mut over => return,
@@ -251,8 +261,9 @@ impl Intake {
                     let routes = self.router.routes();
                     // A source that is being emptied would lose the message.
                     if !routes.holds_back(&delivery.message.topic) || stop.begun.is_cancelled() {
-                        fan_out = fan_out
-                            .max(self.take(&routes, delivery, share, &mut order, &mut syncs));
+                        fan_out = fan_out.max(
+                            self.take(&routes, delivery, share, &mut order, &mut syncs, &mut debt),
+                        );
                         break;
                     }
                 }
@@ -380,6 +391,7 @@ impl Intake {
         mut share: tokio::sync::OwnedSemaphorePermit,
         order: &mut RetainedOrder,
         syncs: &mut SyncPacer,
+        debt: &mut StepDebt,
     ) -> usize {
         self.metrics.received.inc();
         if delivery.redelivered {
@@ -412,7 +424,6 @@ impl Intake {
         if !bindings.is_empty() && (delivery.message.retain || routes.retains_always) {
             delivery.received = order.stamp(&delivery.message.topic, delivery.received);
         }
-        let tokens = settlement::tokens(delivery.acknowledge, share, bindings.len(), &urgency);
         let stored = Arc::new(StoredMessage {
             id,
             cause: None,
@@ -420,7 +431,14 @@ impl Intake {
             received: delivery.received,
             message: delivery.message,
         });
-        binding::dispatch(&stored, &bindings, tokens);
+        if routes.has_steps && bindings.iter().any(|binding| binding.steps().is_some()) {
+            let is_requested = delivery.replay.is_some_and(|it| it.bindings.is_some());
+            let (message, source) = ((&stored, is_requested), (delivery.acknowledge, share));
+            self.dispatch_through_steps(message, &bindings, source, &urgency, debt);
+        } else {
+            let tokens = settlement::tokens(delivery.acknowledge, share, bindings.len(), &urgency);
+            binding::dispatch(&stored, &bindings, tokens);
+        }
         bindings.len()
     }
 }
@@ -445,6 +463,7 @@ mod tests {
             retained_replays: ReplayPolicy::Forward,
             expect_every: None,
             trail_key: None,
+            steps: Vec::new(),
             mode: DeliveryMode::StoreAndForward,
             bindings: Vec::new(),
         }

@@ -12,7 +12,7 @@
 //! [worker](crate::worker) carries it out. So a missed event cannot leave a message waiting.
 //!
 //! Each field of [`Lane`] is a part with private fields. The modules `offering`, `verdict`, `faults`,
-//! `storing`, `reading`, `buffering`, `operator` and `status` are the steps, which connect the parts. For the design see
+//! `storing`, `reading`, `buffering`, `operator`, `steps` and `status` connect the parts. For the design see
 //! `docs/adr/0023-the-queue-is-a-write-behind-buffer.md`.
 
 mod breaker;
@@ -33,6 +33,7 @@ mod reading;
 mod reporter;
 mod scheduler;
 mod status;
+mod steps;
 mod store_writer;
 mod storing;
 mod verdict;
@@ -45,7 +46,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, LinkState, Outgoing, Placement, ReadLimit, Seq, StoreUsage,
+    DeadLetterInfo, DeferInfo, LinkState, Outgoing, Placement, ReadLimit, Reason, Seq, StoreUsage,
     StoredMessage, Timestamp, Topic, View,
 };
 use bridge_trail::DropPolicy;
@@ -105,6 +106,8 @@ pub(crate) enum LaneEffect {
     Leave(SettlementToken),
     /// Read from the store. The answer goes to [`Lane::read`].
     Read(View, Option<Seq>, ReadLimit),
+    /// Steps have run, which takes time. The worker may have to let other tasks run.
+    StepsRan,
 }
 
 /// The messages of one binding that have not settled.
@@ -175,7 +178,7 @@ impl Lane {
             self.memory.forget_wanted();
             self.review_excess(usage);
             self.leave_held_messages();
-            self.offer_next(offers);
+            self.offer_next(offers, usage);
         }
         // The usage of the store is right only after the earlier effects.
         if self.effects.is_empty() {
@@ -256,6 +259,23 @@ impl Lane {
             self.writer.requested();
         }
         (self.entries.insert(entry), writes)
+    }
+
+    /// Adds a message that has arrived, and gives it up.
+    pub(crate) fn arrive_failed(
+        &mut self,
+        message: &Arc<StoredMessage>,
+        mut token: SettlementToken,
+        reason: Reason,
+        why: String,
+    ) {
+        self.reporter.arrived(&self.time, message.message.size());
+        token.release_window();
+        let number = self.entries.next_number();
+        let mut entry = self.new_entry(message.clone(), StorageState::Memory(number));
+        (entry.origin, entry.token) = (EntryOrigin::Source, Some(token));
+        let handle = self.entries.insert(entry);
+        self.give_up(handle, reason, Some(why));
     }
 
     /// Updates the state of the link.
@@ -367,7 +387,7 @@ impl Lane {
 
     // === what the steps share ===
 
-    fn now(&self) -> Duration {
+    pub(crate) fn now(&self) -> Duration {
         self.time.now().monotonic
     }
 

@@ -34,6 +34,7 @@ mod settings;
 mod settlement;
 mod spec;
 mod status;
+mod steps;
 mod tap;
 mod topology;
 mod worker;
@@ -67,4 +68,5 @@ pub use spec::{
 pub use status::{
     BindingStatus, Budgets, RemovedStatus, RuntimeStatus, ServiceFacts, StatusReader,
 };
+pub use steps::{StepCounts, StepRun, StepSpec, StepTrial};
 pub use tap::{TapEventKind, TapFilter, TapReceiver, TapRecord};

@@ -199,6 +199,7 @@ mod tests {
             max_hops: None,
             envelope: bridge_core::Envelope::default(),
             response_topics: [].into(),
+            steps: Vec::new(),
         }
     }
 

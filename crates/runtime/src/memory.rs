@@ -12,6 +12,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bridge_core::{BoxFuture, MemoryBudget, Quantity, Source, StoreRoom, StoreUsage};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use crate::steps::StepMemory;
+
 /// The memory that a binding needs for a message, in addition to the size of the message.
 pub(crate) const ENTRY_OVERHEAD: u64 = 1_024;
 /// The size of a message is known only after it is read, so each read may exceed the budget by one.
@@ -30,6 +32,8 @@ pub(crate) struct RuntimeMemory {
     pub(crate) buffers: Arc<MemoryPool>,
     /// For the keys that wait, and for their parked and deferred messages.
     pub(crate) keys: Arc<MemoryPool>,
+    /// What the steps remember.
+    pub(crate) steps: StepMemory,
     /// One permit for each read from the store, until its binding has counted the result.
     pub(crate) reads: Arc<Semaphore>,
     /// One permit for each byte.
@@ -96,6 +100,7 @@ impl RuntimeMemory {
             budget,
             buffers: MemoryPool::new(budget.bindings()),
             keys: MemoryPool::new(budget.waiting_topics()),
+            steps: StepMemory::new(budget.step_state()),
             reads: Arc::new(Semaphore::new(MAX_READS)),
             overdrafts: Arc::new(Semaphore::new(ALL_OVERDRAFTS)),
             unsettled: AtomicU64::new(budget.sources()),

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{BindingKey, Name, Reason, StoreUsage, Timestamp};
+use bridge_core::{BindingKey, Name, Reason, StepId, StoreUsage, Timestamp};
 use bridge_trail::DropPolicy;
 use prometheus::core::Collector;
 use prometheus::{
@@ -44,6 +44,10 @@ pub(crate) struct RuntimeMetrics {
     purged: IntCounterVec,
     injected: IntCounterVec,
     imported: IntCounterVec,
+    /// What steps have dropped, added and failed on.
+    steps: [IntCounterVec; 3],
+    step_keys_evicted: IntCounterVec,
+    step_keys: IntGaugeVec,
     queue_depth: IntGaugeVec,
     queue_bytes: IntGaugeVec,
     queue_blocked: IntGaugeVec,
@@ -90,6 +94,7 @@ impl RuntimeMetrics {
     /// Creates all metrics and registers them.
     pub(crate) fn register(registry: &Registry) -> prometheus::Result<Self> {
         let with_policy = ["route", "binding", "policy"];
+        let with_step = ["route", "binding", "step"];
         let metrics = Self {
             source_received: counter(
                 "source_received_total",
@@ -206,6 +211,29 @@ impl RuntimeMetrics {
                 "Imported dead letters.",
                 &BINDING,
             )?,
+            steps: [
+                counter(
+                    "step_dropped_total",
+                    "Messages that a step has dropped. They do not count as received.",
+                    &with_step,
+                )?,
+                counter(
+                    "step_added_total",
+                    "How many more messages a step has made than it got. They count as received.",
+                    &with_step,
+                )?,
+                counter(
+                    "step_failed_total",
+                    "Messages that a step has failed on. They become dead letters.",
+                    &with_step,
+                )?,
+            ],
+            step_keys_evicted: counter(
+                "step_keys_evicted_total",
+                "Keys that the steps have forgotten for lack of memory. Their next message passes.",
+                &[],
+            )?,
+            step_keys: gauge("step_keys", "Keys that the steps remember.", &[])?,
             queue_depth: gauge("queue_depth", "Messages in the queue.", &BINDING)?,
             queue_bytes: gauge(
                 "queue_bytes",
@@ -294,7 +322,8 @@ impl RuntimeMetrics {
         counters.chain(gauges).chain(histograms).collect()
     }
 
-    fn by_kind(&self) -> ([&IntCounterVec; 21], [&IntGaugeVec; 15], [&HistogramVec; 2]) {
+    fn by_kind(&self) -> ([&IntCounterVec; 25], [&IntGaugeVec; 16], [&HistogramVec; 2]) {
+        let [step_dropped, step_added, step_failed] = &self.steps;
         let counters = [
             &self.source_received,
             &self.source_redelivered,
@@ -317,6 +346,10 @@ impl RuntimeMetrics {
             &self.deleted,
             &self.injected,
             &self.imported,
+            step_dropped,
+            step_added,
+            step_failed,
+            &self.step_keys_evicted,
         ];
         let gauges = [
             &self.source_unsettled_bytes,
@@ -334,6 +367,7 @@ impl RuntimeMetrics {
             &self.paused,
             &self.carried_over,
             &self.unbound,
+            &self.step_keys,
         ];
         let histograms = [&self.delivery_duration, &self.queue_wait];
         (counters, gauges, histograms)
@@ -388,6 +422,15 @@ impl RuntimeMetrics {
         self.source_unsettled_bytes
             .with_label_values(&[session.as_str()])
             .set(signed(bytes));
+    }
+
+    /// Sets how many keys the steps remember, and how many they have forgotten so far.
+    pub(crate) fn set_step_state(&self, (keys, evicted): (u64, u64)) {
+        self.step_keys
+            .with_label_values::<&str>(&[])
+            .set(signed(keys));
+        let counter = self.step_keys_evicted.with_label_values::<&str>(&[]);
+        counter.inc_by(evicted.saturating_sub(counter.get()));
     }
 
     /// Updates the gauges of all queues that have no binding.
@@ -535,6 +578,12 @@ impl BindingMetrics {
     /// Counts a message of the queue that was dropped because of a policy.
     pub(crate) fn dropped_queued(&self, policy: DropPolicy) {
         self.by_cause(&self.all.dropped, policy.as_str()).inc();
+    }
+
+    /// The counters of the messages that a step has dropped, added and failed on.
+    pub(crate) fn step(&self, step: StepId) -> [IntCounter; 3] {
+        let step = step.to_string();
+        (self.all.steps.each_ref()).map(|family| self.by_cause(family, &step))
     }
 
     /// Counts a waiting message that an operator has purged.

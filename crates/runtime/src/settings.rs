@@ -4,7 +4,7 @@ use std::num::{NonZeroU8, NonZeroU16, NonZeroU32};
 use std::time::Duration;
 
 use bridge_config::Cursor;
-use bridge_config::types::{Pairs, Sections, at_least_one, duration, size};
+use bridge_config::types::{Items, Pairs, Sections, at_least_one, duration, size};
 use bridge_core::{QoS, TopicFilter};
 use bridge_trail::TrailKey;
 use schemars::JsonSchema;
@@ -46,6 +46,10 @@ pub struct RouteSection {
     /// The former name of this route; its bindings take over the waiting messages and the dead
     /// letters; only needed if the bridge cannot recognise the rename.
     pub renamed_from: Option<String>,
+    /// What is done to each message before it is stored, in this order; each item has the name of one
+    /// step; a message on which a step fails becomes a dead letter.
+    #[serde(rename = "steps")]
+    _steps: Option<Items>,
     /// Where the messages go.
     pub bindings: Sections,
 }
@@ -119,6 +123,9 @@ enum SubscribeQos {
 pub struct BindingSection {
     /// The session to publish to.
     pub session: String,
+    /// Like `steps` of the route, but only for this binding; they run after those of the route.
+    #[serde(rename = "steps")]
+    _steps: Option<Items>,
     /// How many messages of this binding may be unanswered at a time; after a lost connection, the
     /// bridge sends the unanswered messages again, so with 1 at most the last message arrives twice;
     /// the default is that of an MQTT session, and otherwise at least 1000, or two batches.

@@ -13,6 +13,7 @@ use bridge_trail::TrailKey;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::StepSpec;
 use crate::response_topic::ResponseTopic;
 
 /// One route: what it reads from its source, and where it sends it.
@@ -34,6 +35,8 @@ pub struct RouteSpec {
     pub expect_every: Option<Duration>,
     /// Where its messages have the key by which the trail finds them.
     pub trail_key: Option<TrailKey>,
+    /// What is done to each message, before the steps of the bindings.
+    pub steps: Vec<StepSpec>,
     /// The destinations; at least one.
     pub bindings: Vec<BindingSpec>,
 }
@@ -43,6 +46,16 @@ impl RouteSpec {
     pub fn keys(&self) -> impl Iterator<Item = BindingKey> {
         let bindings = self.bindings.iter();
         bindings.map(|binding| BindingKey::new(self.name.clone(), binding.name.clone()))
+    }
+
+    /// The steps that a message for `binding` of this route goes through, in their order.
+    pub fn steps_of<'a>(&'a self, binding: &'a BindingSpec) -> impl Iterator<Item = &'a StepSpec> {
+        self.steps.iter().chain(&binding.steps)
+    }
+
+    /// Whether the route or one of its bindings has a step.
+    pub fn has_steps(&self) -> bool {
+        (self.bindings.iter()).any(|binding| self.steps_of(binding).next().is_some())
     }
 
     /// The response topics that `binding` of this route carries, for requests that go the other way.
@@ -83,6 +96,8 @@ pub struct BindingSpec {
     pub name: Name,
     /// The session that the binding publishes to.
     pub sink: Name,
+    /// What is done to each message, after the steps of the route.
+    pub steps: Vec<StepSpec>,
     /// The template for the topic at the destination.
     pub topic: Template,
     /// The QoS to publish with; `None` keeps the message's own.

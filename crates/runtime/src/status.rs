@@ -12,6 +12,7 @@ use bridge_core::{
 use bridge_trail::Trail;
 use tracing::{error, info, warn};
 
+use crate::StepCounts;
 use crate::ages::ClockReading;
 use crate::condition::diagnosis::{self, BindingFacts, SourceFacts};
 use crate::condition::{
@@ -111,6 +112,8 @@ pub struct BindingStatus {
     pub paused: bool,
     /// When the latest message came from the source, since the start.
     pub last_received: Option<Timestamp>,
+    /// What each step has done since the start, in the order of the steps.
+    pub steps: Vec<StepCounts>,
 }
 
 /// What one check remembers for the next one.
@@ -313,6 +316,7 @@ impl StatusReader {
                 held_dead_letters: lane.held_dead_letters,
                 paused: lane.paused.is_some(),
                 last_received: lane.activity.last_arrival,
+                steps: lane.steps.clone(),
             });
         }
         symptoms.extend(sources.into_values().flat_map(SourceFacts::symptoms));
@@ -366,6 +370,7 @@ impl StatusReader {
             (key, usage.unwrap_or_default())
         });
         self.metrics.set_unbound(unbound, now);
+        self.metrics.set_step_state(self.store.memory.steps.keys());
         drop(memory);
         for (session, (_, unsettled)) in &topology.sources {
             let held =

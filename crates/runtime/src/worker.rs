@@ -31,6 +31,7 @@ use crate::binding::RunningBinding;
 use crate::lane::{DeferralId, EntryHandle, Lane, LaneEffect};
 use crate::memory::Overdraft;
 use crate::settlement::SettlementToken;
+use crate::steps::TIME_SLICE;
 
 /// How often a binding checks whether it still has to wait for the older messages of another one.
 const BEHIND_CHECK: Duration = Duration::from_millis(50);
@@ -218,6 +219,7 @@ impl BindingWorker<'_> {
         let barrier = binding.barrier();
         lane.lifecycle().set_barrier(barrier);
         let mut is_connected = true;
+        let (steps_end, mut yields) = (lane.now() + TIME_SLICE, false);
         let waits_for_trail = lane.config().trail.is_behind();
         loop {
             if is_connected {
@@ -227,6 +229,7 @@ impl BindingWorker<'_> {
                 lane.set_link(self.link);
             }
             let offers = is_connected
+                && !yields
                 && !waits_for_trail
                 && self.admission.is_none()
                 && (owns_store || !lane.has_stored_messages());
@@ -273,6 +276,9 @@ impl BindingWorker<'_> {
                     self.retained(&mut lane, value, token);
                 }
                 Some(LaneEffect::Leave(token)) => token.leave(),
+                Some(LaneEffect::StepsRan) => {
+                    yields = binding.clock.monotonic() >= steps_end;
+                }
             }
         }
         if lane.take_recall() {
@@ -281,7 +287,9 @@ impl BindingWorker<'_> {
         self.store.puts.extend(binding.take_puts());
         self.adjust_memory(&lane);
         lane.log_phase();
-        let longest = if waits_for_trail {
+        let longest = if yields {
+            TIME_SLICE
+        } else if waits_for_trail {
             Trail::BEHIND_CHECK
         } else if barrier.is_some() {
             BEHIND_CHECK

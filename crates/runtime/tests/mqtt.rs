@@ -83,6 +83,7 @@ fn binding() -> BindingSpec {
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
         response_topics: [].into(),
+        steps: Vec::new(),
     }
 }
 
@@ -123,6 +124,7 @@ impl Line {
                 retained_replays: bridge_runtime::ReplayPolicy::Forward,
                 expect_every: None,
                 trail_key: None,
+                steps: Vec::new(),
                 mode: DeliveryMode::StoreAndForward,
                 bindings: vec![binding()],
             }],

@@ -6,6 +6,7 @@ pub(crate) mod limits;
 mod loops;
 mod routes;
 mod sessions;
+pub(crate) mod steps;
 pub(crate) mod store;
 mod two_way;
 
@@ -27,6 +28,7 @@ use serde::Deserialize;
 
 use self::limits::LimitSettings;
 use self::sessions::{SessionTable, TransportSchemas};
+use self::steps::{StepKind, TestSection};
 use self::store::{JournalSettings, SharedQueue, StoreConfig};
 use crate::storage::StoreProvider;
 
@@ -71,6 +73,8 @@ pub struct Config {
     pub threads: usize,
     /// What is logged, unless the command line sets another level.
     pub log_level: LogLevel,
+    /// The number of tests in the file.
+    pub tests: usize,
     /// The fields of the file that contain a variable or name a file.
     pub references: References,
 }
@@ -137,6 +141,9 @@ struct RootSection {
     /// Which messages go where.
     #[serde(rename = "routes")]
     _routes: Sections,
+    /// Named tests of the steps; `mqtt-bridge check` runs them.
+    #[serde(rename = "tests")]
+    _tests: Option<Sections>,
     /// The admin API and the operator's page, which show the state of the bridge and manage dead
     /// letters; without this section, both are off.
     admin: Option<AdminSection>,
@@ -231,14 +238,16 @@ pub(crate) fn lease_owner(section: &Cursor<'_>) -> Option<String> {
 pub(crate) fn schema(
     transports: &[&'static dyn TransportProvider],
     stores: &[Arc<dyn StoreProvider>],
+    steps: &[StepKind],
 ) -> Schema {
+    let step = steps::schema(steps);
     let (sessions, bindings): (Vec<_>, Vec<_>) = transports
         .iter()
         .map(|transport| {
             let schemas = TransportSchemas::of(*transport);
             (
                 schemas.session.with_schemes(&transport.schemes()),
-                schemas.binding,
+                schemas.binding.with_list_of("steps", &step),
             )
         })
         .unzip();
@@ -247,8 +256,11 @@ pub(crate) fn schema(
         .with_sections("sessions", sessions)
         .with_sections(
             "routes",
-            [Schema::of::<RouteSection>().with_sections("bindings", bindings)],
+            [Schema::of::<RouteSection>()
+                .with_list_of("steps", &step)
+                .with_sections("bindings", bindings)],
         )
+        .with_sections("tests", [Schema::of::<TestSection>()])
 }
 
 /// Reads the whole file. The last of `transports` gets the sessions whose scheme is unknown.
@@ -256,6 +268,7 @@ pub(crate) fn read(
     root: &Cursor<'_>,
     transports: &[&'static dyn TransportProvider],
     stores: &[Arc<dyn StoreProvider>],
+    steps: &[StepKind],
 ) -> Option<Config> {
     let fields: RootSection = root.parse()?;
     let bridge_id = fields
@@ -296,7 +309,7 @@ pub(crate) fn read(
         .map(|transport| TransportSchemas::of(*transport))
         .collect();
     let mut table = SessionTable::open(&root.at("sessions"), &schemas)?;
-    let routes = routes::read(&root.at("routes"), &mut table);
+    let routes = routes::read(&root.at("routes"), &mut table, steps);
     let instance = Some(root.at("bridge").at("instance_id").peek()).filter(|id| !id.is_empty());
     let instance = instance.or_else(|| root.host().hostname().ok());
     let sessions = table.read(&BridgeContext {
@@ -357,6 +370,7 @@ pub(crate) fn read(
         reload: fields.reload,
         threads: fields.threads,
         log_level: fields.log_level,
+        tests: root.at("tests").keys().count(),
         references: References::default(),
     })
 }

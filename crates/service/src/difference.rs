@@ -448,6 +448,7 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         mode,
         expect_every,
         trail_key,
+        steps: route_steps,
         bindings: _,
     } = old_route;
     let BindingSpec {
@@ -467,6 +468,7 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         max_hops,
         envelope,
         response_topics,
+        steps,
     } = old;
     changed(&[
         ("from.session", *source != new_route.source),
@@ -479,6 +481,10 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         ("delivery", *mode != new_route.mode),
         ("expect_every", *expect_every != new_route.expect_every),
         ("trail_key", *trail_key != new_route.trail_key),
+        (
+            "steps",
+            *route_steps != new_route.steps || *steps != new.steps,
+        ),
         ("session", *sink != new.sink),
         ("topic", *topic != new.topic),
         ("qos", *qos != new.qos),

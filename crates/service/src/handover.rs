@@ -499,7 +499,7 @@ impl Handovers {
             self.add(config, loaded);
             self.needs_start = true;
         }
-        has_changed |= self.follow_lease();
+        has_changed |= self.follow_lease(runtime);
         let elapsed = std::mem::replace(&mut self.last_step, Instant::now()).elapsed();
         // In the first stage, the new sessions have not subscribed, and get nothing to hold back.
         let subscribed = self.sources.iter();
@@ -535,7 +535,7 @@ impl Handovers {
 
     /// Reads the records at the beginning of a term, and drops them at its end. Returns whether it has
     /// dropped them.
-    fn follow_lease(&mut self) -> bool {
+    fn follow_lease(&mut self, runtime: &Runtime) -> bool {
         let Some(lease) = &mut self.lease else {
             return false;
         };
@@ -543,6 +543,7 @@ impl Handovers {
         if std::mem::replace(&mut lease.token, token) == token {
             return false;
         }
+        runtime.forget_step_state();
         lease.permit.admit(None);
         lease.document.close();
         if token.is_some() {

@@ -1,14 +1,17 @@
-//! The transports and the stores that a program has. The registry reads configuration files.
+//! The transports, the stores and the steps that a program has. The registry reads configuration files.
 
 use std::path::Path;
 use std::sync::Arc;
 
 use bridge_config::{
-    ConfigErrors, Host, References, Report, RestrictedHost, SourceFile, SystemHost, Warning,
+    ConfigErrors, Host, References, Report, RestrictedHost, Settings, SourceFile, SystemHost,
+    Warning,
 };
 use bridge_core::escape::escape;
+use bridge_core::{InvalidStep, Step};
 use bridge_transport_kit::TransportProvider;
 
+use crate::config::steps::{self, StepKind};
 use crate::config::{self, Config};
 use crate::error::ServiceError;
 use crate::storage::StoreProvider;
@@ -27,7 +30,7 @@ const TRANSPORTS: &[&dyn TransportProvider] = &[
     &bridge_transport::Mqtt,
 ];
 
-/// The transports and the stores of a program.
+/// The transports, the stores and the steps of a program.
 ///
 /// All files that a registry and its clones read get the same hostname and the same nonce in their
 /// client ids, so a reload has to use the registry of the start.
@@ -35,18 +38,27 @@ const TRANSPORTS: &[&dyn TransportProvider] = &[
 pub struct Registry {
     transports: Vec<&'static dyn TransportProvider>,
     stores: Vec<Arc<dyn StoreProvider>>,
+    steps: Vec<StepKind>,
     machine: Arc<SystemHost>,
 }
 
 impl Registry {
-    /// The built-in transports and stores, and `transports`. These replace built-in ones that have
+    /// The built-in transports, stores and steps, and `transports`. These replace built-in ones that have
     /// the same scheme.
     pub fn new(transports: &[&'static dyn TransportProvider]) -> Self {
-        Self {
+        let registry = Self {
             transports: [transports, TRANSPORTS].concat(),
             stores: vec![Arc::new(PostgresProvider), Arc::new(JournalProvider)],
+            steps: Vec::new(),
             machine: Arc::default(),
-        }
+        };
+        registry
+            .with_step("filter", bridge_steps::Filter::new)
+            .with_step("transform", bridge_steps::Transform::new)
+            .with_step("split", bridge_steps::Split::new)
+            .with_step("on_change", bridge_steps::OnChange::new)
+            .with_step("sample", bridge_steps::Sampler::new)
+            .with_step("dedupe", bridge_steps::Dedupe::new)
     }
 
     /// Adds a store, which a file chooses by its name under `store`. It replaces a store that has
@@ -56,9 +68,21 @@ impl Registry {
         self
     }
 
+    /// Adds a kind of step, which a file chooses by `name` under `steps`. `build` gets the settings
+    /// below that name whenever a file is read. It replaces a step that has the same name. Metrics
+    /// and the trail show the first 20 letters of the name.
+    pub fn with_step<T: Settings, S: Step + 'static>(
+        mut self,
+        name: &'static str,
+        build: fn(T) -> Result<S, InvalidStep>,
+    ) -> Self {
+        self.steps.push(StepKind::new(name, build));
+        self
+    }
+
     /// The JSON Schema (draft 2020-12) of the file, for editors.
     pub fn json_schema(&self) -> serde_json::Value {
-        config::schema(&self.transports, &self.stores).publish("bridge")
+        config::schema(&self.transports, &self.stores, &self.steps).publish("bridge")
     }
 
     /// Reads and checks the file at `path`.
@@ -117,9 +141,10 @@ impl Registry {
         })
     }
 
-    /// Like [`Self::load`], but always returns the whole report.
+    /// Like [`Self::load`], but also runs the `tests` of the file, and always returns the whole
+    /// report.
     pub fn validate(&self, path: &Path) -> (Option<Config>, Report) {
-        self.validate_source(SourceFile::read(path), path, &*self.machine)
+        self.read(SourceFile::read(path), path, &*self.machine, true)
     }
 
     /// Checks a text as if it were the file at `path`.
@@ -129,10 +154,23 @@ impl Registry {
         path: &Path,
         host: &dyn Host,
     ) -> (Option<Config>, Report) {
+        self.read(source, path, host, false)
+    }
+
+    fn read(
+        &self,
+        source: Result<SourceFile, ConfigErrors>,
+        path: &Path,
+        host: &dyn Host,
+        runs_tests: bool,
+    ) -> (Option<Config>, Report) {
         let folder = path.parent().unwrap_or(Path::new(""));
         let (mut config, report) = match source {
             Ok(source) => bridge_config::validate(source, folder, host, |root| {
-                config::read(root, &self.transports, &self.stores)
+                let config = config::read(root, &self.transports, &self.stores, &self.steps);
+                let tested = config.as_ref().filter(|_| runs_tests);
+                steps::read_tests(root, tested.map(|config| &config.routes[..]));
+                config
             }),
             Err(ConfigErrors(report)) => (None, report),
         };

@@ -200,6 +200,7 @@ fn spec(binding: &Binding) -> BindingSpec {
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
         response_topics: [].into(),
+        steps: Vec::new(),
     }
 }
 
@@ -217,6 +218,7 @@ fn route(
         retained_replays: bridge_runtime::ReplayPolicy::Forward,
         expect_every: None,
         trail_key: None,
+        steps: Vec::new(),
         mode: plan.mode,
         bindings,
     }
@@ -489,6 +491,7 @@ impl Bridge {
             },
             threads: 1,
             log_level: LogLevel::Info,
+            tests: 0,
             references: bridge_service::References::default(),
         }
     }

@@ -1,10 +1,13 @@
 //! One record: what became of one message at one binding.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, DiscardReason, MessageId, Name, Reason, Seq, Timestamp, Topic};
+use bridge_core::{
+    BindingKey, DiscardReason, MessageId, Name, Reason, Seq, StepId, Timestamp, Topic,
+};
 
 /// What became of one message at one binding.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -105,6 +108,8 @@ pub enum DropPolicy {
     Qos0,
     /// An operator has purged a queue that had no binding.
     Purged,
+    /// This step has dropped the message.
+    Step(StepId),
 }
 
 impl DropPolicy {
@@ -118,7 +123,7 @@ impl DropPolicy {
         Self::Purged,
     ];
 
-    /// The name that metrics, the API and the trail use.
+    /// The name in metrics. The API and the trail use `Display`, which also says which step it was.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Oldest => "drop_oldest",
@@ -128,12 +133,14 @@ impl DropPolicy {
             Self::DeadLettersFull => "dead_letters_full",
             Self::Qos0 => "drop_qos0",
             Self::Purged => "purged",
+            Self::Step(_) => "step",
         }
     }
 
     /// The reason in words.
-    pub const fn why(self) -> &'static str {
-        match self {
+    pub fn why(self) -> Cow<'static, str> {
+        Cow::Borrowed(match self {
+            Self::Step(step) => return format!("the step {step} did not let it pass").into(),
             Self::Oldest => "the queue was full, and on_full is drop_oldest",
             Self::Newest => "the queue was full, and on_full is drop_newest",
             Self::Expired => "the message had expired",
@@ -141,6 +148,15 @@ impl DropPolicy {
             Self::DeadLettersFull => "there was no room for more dead letters",
             Self::Qos0 => "the destination was not connected, and queue.qos0 is drop",
             Self::Purged => "an operator has purged the queue of a removed binding",
+        })
+    }
+}
+
+impl fmt::Display for DropPolicy {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Step(step) => step.fmt(f),
+            other => f.write_str(other.as_str()),
         }
     }
 }
@@ -156,7 +172,7 @@ impl fmt::Display for MessageOutcome {
             Self::Delivered => f.write_str("delivered"),
             Self::Sent => f.write_str("sent"),
             Self::DeadLetter(reason) => write!(f, "{DEAD_LETTER}{reason}"),
-            Self::Dropped(limit) => write!(f, "{DROPPED}{}", limit.as_str()),
+            Self::Dropped(policy) => write!(f, "{DROPPED}{policy}"),
             Self::Discarded(reason) => write!(f, "{DROPPED}{}", reason.as_str()),
         }
     }
@@ -175,6 +191,7 @@ impl FromStr for MessageOutcome {
             reason.parse().ok().map(Self::DeadLetter)
         } else if let Some(limit) = text.strip_prefix(DROPPED) {
             let policy = DropPolicy::ALL.into_iter().find(|l| l.as_str() == limit);
+            let policy = policy.or_else(|| StepId::parse(limit).map(DropPolicy::Step));
             let reason = DiscardReason::ALL.into_iter().find(|r| r.as_str() == limit);
             policy.map(Self::Dropped).or(reason.map(Self::Discarded))
         } else {
@@ -247,6 +264,9 @@ mod tests {
         for outcome in dropped
             .into_iter()
             .chain(others)
+            .chain([MessageOutcome::Dropped(DropPolicy::Step(StepId::new(
+                false, 1, "filter",
+            )))])
             .chain(DiscardReason::ALL.map(MessageOutcome::Discarded))
             .chain([MessageOutcome::Delivered, MessageOutcome::Sent])
         {

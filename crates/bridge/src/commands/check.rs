@@ -70,8 +70,12 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         let (sessions, routes) = (config.sessions.len(), config.routes.len());
         let bindings: usize = config.routes.iter().map(|route| route.bindings.len()).sum();
         let ok = paint.green("ok");
+        let tests = match config.tests {
+            0 => String::new(),
+            passed => format!(", tests {passed}"),
+        };
         output::print(format!(
-            "{ok}: {}: sessions {sessions}, routes {routes}, bindings {bindings}\n{}{}{}",
+            "{ok}: {}: sessions {sessions}, routes {routes}, bindings {bindings}{tests}\n{}{}{}",
             report.file(),
             identities::render(&config.identities),
             limits::render(&config),

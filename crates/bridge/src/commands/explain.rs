@@ -1,12 +1,17 @@
 //! `mqtt-bridge explain`: shows which routes take a topic, and where they send it.
 
+mod steps;
+
 use std::fmt::Write as _;
 use std::process::ExitCode;
 
 use anyhow::Context as _;
 use bridge_config::ColorMode;
 use bridge_core::quantity::{show_duration, show_size};
-use bridge_core::{Name, Template, TemplateContext, Topic, TopicFilter};
+use bridge_core::{
+    Clock as _, Message, Name, SystemClock, Template, TemplateContext, Timestamp, Topic,
+    TopicFilter,
+};
 use bridge_runtime::{
     BindingSpec, CatchUpOrder, DeliveryMode, OnDeadLettersFull, OnExpired, OnFull, RetainPolicy,
     RouteSpec,
@@ -16,6 +21,7 @@ use bridge_transport_kit::SessionInfo;
 use clap::Args;
 use serde_json::{Value, json};
 
+use self::steps::StepResult;
 use crate::args::ConfigArgs;
 use crate::{exit, output};
 
@@ -29,9 +35,20 @@ pub(super) struct ExplainArgs {
     /// Only routes that read from this session
     #[arg(long, value_name = "NAME")]
     session: Option<Name>,
+    /// The payload of the message: shows what each step makes of it
+    #[arg(long, value_name = "TEXT", allow_hyphen_values = true)]
+    payload: Option<String>,
+    /// A header of the message, for the steps; may be repeated
+    #[arg(long, value_name = "NAME=VALUE", requires = "payload", value_parser = parse_header)]
+    header: Vec<(String, String)>,
     /// Answer in JSON
     #[arg(long)]
     json: bool,
+}
+
+fn parse_header(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) = text.split_once('=').ok_or("write it like unit=celsius")?;
+    Ok((name.to_owned(), value.to_owned()))
 }
 
 /// Explains the topic. The exit status is 1 if no route takes it.
@@ -48,7 +65,12 @@ pub(super) fn run(args: &ExplainArgs) -> anyhow::Result<ExitCode> {
     }
     let topic = Topic::parse(&args.topic)
         .with_context(|| format!("`{}` is not the topic of one message", args.topic))?;
-    let explanation = Explanation::of(&config, &topic, session);
+    let message = args.payload.clone().map(|payload| {
+        let mut message = Message::new(topic.clone(), payload);
+        message.properties.user_properties = args.header.clone().into();
+        (message, SystemClock::new().wall())
+    });
+    let explanation = Explanation::of(&config, &topic, session, message.as_ref());
     if args.json {
         output::print_json(&explanation.to_json())?;
     } else {
@@ -84,16 +106,22 @@ struct BindingMatch<'a> {
     /// The parameters and the headers, for a message that has no headers of its own.
     parameters: Vec<(String, String)>,
     headers: Vec<(String, String)>,
+    steps: Vec<StepResult>,
 }
 
 impl<'a> Explanation<'a> {
     /// Explains `topic`. With `session`, only routes that read from this session count.
-    fn of(config: &'a Config, topic: &'a Topic, session: Option<&'a Name>) -> Self {
+    fn of(
+        config: &'a Config,
+        topic: &'a Topic,
+        session: Option<&'a Name>,
+        message: Option<&(Message, Timestamp)>,
+    ) -> Self {
         let taken = config
             .routes
             .iter()
             .filter(|route| session.is_none_or(|session| route.source == *session))
-            .filter_map(|route| RouteMatch::of(route, topic))
+            .filter_map(|route| RouteMatch::of(route, topic, message))
             .collect();
         Self {
             config,
@@ -173,6 +201,7 @@ impl<'a> Explanation<'a> {
                 topic,
                 parameters,
                 headers,
+                steps,
             } in &taken.bindings
             {
                 let sink = self.info(&binding.sink);
@@ -185,6 +214,9 @@ impl<'a> Explanation<'a> {
                     "  {} {published}",
                     paint.bold(&format!("{} →", binding.name)),
                 );
+                for line in steps.iter().flat_map(|step| step.render(paint)) {
+                    let _ = writeln!(out, "      {line}");
+                }
                 let _ = writeln!(
                     out,
                     "      to {} ({}), {}, {}",
@@ -281,6 +313,7 @@ impl<'a> Explanation<'a> {
                      topic,
                      parameters,
                      headers,
+                     steps,
                  }| {
                     json!({
                         "binding": binding.name.as_str(),
@@ -319,6 +352,7 @@ impl<'a> Explanation<'a> {
                                 CatchUpOrder::LiveFirst => "live_first",
                             },
                         },
+                        "steps": steps.iter().map(StepResult::to_json).collect::<Value>(),
                         "max_hops": binding.max_hops,
                         "response_topics": response_topics(binding)
                             .map(|(from, to, back)| json!({ "from": from, "to": to, "route": back.as_str() }))
@@ -380,7 +414,11 @@ fn catch_up(binding: &BindingSpec) -> Option<String> {
 }
 
 impl<'a> RouteMatch<'a> {
-    fn of(route: &'a RouteSpec, topic: &Topic) -> Option<Self> {
+    fn of(
+        route: &'a RouteSpec,
+        topic: &Topic,
+        message: Option<&(Message, Timestamp)>,
+    ) -> Option<Self> {
         if !route.matches(topic) {
             return None;
         }
@@ -407,6 +445,7 @@ impl<'a> RouteMatch<'a> {
             .iter()
             .map(|binding| BindingMatch {
                 binding,
+                steps: StepResult::all((route, binding), message),
                 topic: binding
                     .topic
                     .render_topic(&context)

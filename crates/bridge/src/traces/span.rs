@@ -42,7 +42,7 @@ pub(super) fn of(passed: &TapRecord) -> Option<SpanData> {
         MessageOutcome::Delivered => ("delivered", None),
         MessageOutcome::Sent => ("sent", None),
         MessageOutcome::DeadLetter(reason) => ("dead_letter", Some(reason.as_str().to_string())),
-        MessageOutcome::Dropped(policy) => ("dropped", Some(policy.as_str().to_owned())),
+        MessageOutcome::Dropped(policy) => ("dropped", Some(policy.to_string())),
         MessageOutcome::Discarded(reason) => ("dropped", Some(reason.as_str().to_owned())),
     };
     attributes.push(text("bridge.outcome", end_as));

@@ -7,6 +7,7 @@ use axum::extract::State;
 use bridge_core::{BindingKey, LinkState, Name, QoS, Quantity, SourceState};
 use bridge_runtime::{
     BindingSpec, BindingStatus, Condition, ConditionType, DeliveryMode, RuntimeStatus, Severity,
+    StepCounts,
 };
 
 use crate::app::AppState;
@@ -16,7 +17,7 @@ use crate::rates::{BindingCounts, PerSecond};
 use crate::request::{Json, Query};
 use crate::types::{
     BindingView, BridgeView, BudgetsView, ConditionView, ConnectionView, List, MessageRates,
-    MessageTotals, QueueSize, RemovedBinding, RouteView, SessionView,
+    MessageTotals, QueueSize, RemovedBinding, RouteView, SessionView, StepView,
 };
 
 impl From<&Condition> for ConditionView {
@@ -313,6 +314,18 @@ fn view(
         held_dead_letters: binding.held_dead_letters,
         rates: rate.map(Into::into),
         totals: totals.map(Into::into),
+        steps: binding.steps.iter().map(Into::into).collect(),
+    }
+}
+
+impl From<&StepCounts> for StepView {
+    fn from(counts: &StepCounts) -> Self {
+        Self {
+            step: counts.step.to_string(),
+            dropped: counts.dropped,
+            added: counts.added,
+            failed: counts.failed,
+        }
     }
 }
 

@@ -232,6 +232,22 @@ pub struct BindingView {
     /// Messages since the start; absent in the first seconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub totals: Option<MessageTotals>,
+    /// The steps of the route and of the binding, in their order; absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<StepView>,
+}
+
+/// What one step has done with the messages for a binding, since the start.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct StepView {
+    /// Its list, its position and its name, as in `route.1.filter`.
+    pub step: String,
+    /// The messages that it has dropped.
+    pub dropped: u64,
+    /// How many more messages it has made than it got.
+    pub added: u64,
+    /// The messages that it has failed on; they became dead letters.
+    pub failed: u64,
 }
 
 /// A number of messages, and their size.

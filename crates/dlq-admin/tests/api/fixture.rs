@@ -204,6 +204,7 @@ fn binding(name_of: &str) -> BindingSpec {
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
         response_topics: [].into(),
+        steps: Vec::new(),
     }
 }
 

@@ -162,6 +162,7 @@ impl RemovalSettings {
                 fixed_address: self.fixed_address,
             },
             response_topics: [].into(),
+            steps: Vec::new(),
         })
     }
 }

@@ -57,6 +57,7 @@ impl RunningBinding {
             && lane.config().spec.topic == config.spec.topic
             && lane.config().spec.envelope.order_by == config.spec.envelope.order_by;
         *self.key.write().unwrap_or_else(PoisonError::into_inner) = config.key.clone();
+        (self.steps.write().unwrap_or_else(PoisonError::into_inner)).clone_from(&config.steps);
         let was_removed = lane.lifecycle().mark_configured();
         if same && !was_removed {
             lane.reconfigure(config.clone());

@@ -13,6 +13,7 @@ use crate::intake::in_one_order;
 use crate::lane::WatchReceiver;
 use crate::mapping;
 use crate::settlement::{self, SettlementToken};
+use crate::steps;
 
 /// How long to wait until the store has a test message.
 const STORE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -23,7 +24,7 @@ pub enum InjectTarget {
     /// To all bindings of the route, as if the source had delivered it. The route has to take the
     /// topic.
     Pipeline,
-    /// Only to this binding of the route, with any topic.
+    /// Only to this binding of the route, with any topic and without steps.
     Binding(Name),
 }
 
@@ -74,12 +75,15 @@ impl Control {
     pub async fn inject(
         &self,
         route: &Name,
-        message: Message,
+        mut message: Message,
         target: InjectTarget,
         wait: Option<Duration>,
     ) -> Result<InjectReport, ControlError> {
         let shared = self.running()?;
         let (source, bindings) = shared.bindings_of(route, &message, &target)?;
+        if target == InjectTarget::Pipeline && bindings.iter().any(|it| it.steps().is_some()) {
+            steps::mark_pending(&mut message);
+        }
         let now = shared.clock.wall();
         let stored = Arc::new(StoredMessage {
             id: shared.new_id(),
@@ -91,7 +95,8 @@ impl Control {
         let fits = |binding: &Arc<RunningBinding>| {
             mapping::topic(&stored, route, &binding.config().spec).is_some()
         };
-        if !bindings.iter().any(fits) {
+        // The topic may come from the payload that the steps will make.
+        if !steps::is_pending(&stored.message) && !bindings.iter().any(fits) {
             return Err(ControlError::TopicInvalid);
         }
         let work = shared.clone();

@@ -88,6 +88,7 @@ impl OfflineRuntime {
             for spec in &route.bindings {
                 let key = BindingKey::new(route.name.clone(), spec.name.clone());
                 let config = LaneConfig {
+                    steps: None,
                     metrics: metrics.binding(&key),
                     key,
                     spec: spec.clone(),

@@ -23,6 +23,8 @@ pub(super) struct RouteTable {
     skip_replays: BTreeSet<Name>,
     /// Whether a binding retains messages that were not published as retained ones.
     pub(super) retains_always: bool,
+    /// Whether a route or a binding has steps.
+    pub(super) has_steps: bool,
     /// A message without a route probably has its key where the other messages of its session have
     /// theirs.
     pub(super) trail_key: Option<TrailKey>,
@@ -54,6 +56,7 @@ impl RouteTable {
         let retains_always = all()
             .flat_map(|route| &route.bindings)
             .any(|binding| binding.retain == RetainPolicy::Always);
+        let has_steps = all().any(RouteSpec::has_steps);
         let trail_key = all().find_map(|route| route.trail_key.clone());
         Self {
             routes,
@@ -62,6 +65,7 @@ impl RouteTable {
             handovers,
             skip_replays,
             retains_always,
+            has_steps,
             trail_key,
         }
     }

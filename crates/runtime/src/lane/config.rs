@@ -8,6 +8,7 @@ use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecor
 
 use crate::memory::RuntimeMemory;
 use crate::metrics::BindingMetrics;
+use crate::steps::BindingSteps;
 use crate::tap::{TapEventKind, TapRecord, Taps};
 use crate::{Annotate, BindingSpec, DeliveryMode, Qos0Policy};
 
@@ -20,6 +21,8 @@ pub(crate) struct LaneConfig {
     pub(crate) key: BindingKey,
     pub(crate) spec: BindingSpec,
     pub(crate) mode: DeliveryMode,
+    /// `None` if the route has no steps at all, or is not known.
+    pub(crate) steps: Option<BindingSteps>,
     pub(crate) metrics: BindingMetrics,
     /// The delays between retries.
     pub(crate) backoff: Backoff,

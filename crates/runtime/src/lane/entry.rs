@@ -43,6 +43,7 @@ pub(super) enum DeliveryState {
     /// that after a crash they are sent again in their order (I08).
     Retained,
     /// It was delivered or dropped during its write. It leaves the queue when the write has ended.
+    /// Or the results of the steps replace it, as soon as they are stored.
     Done,
     /// It becomes a dead letter. `requested` says whether the store is writing the dead letter.
     GivenUp {
@@ -146,6 +147,8 @@ pub(super) struct LaneEntry {
     pub(super) failures: Option<FailedAttempts>,
     /// The evidence against its key, while it is in flight as a probe.
     pub(super) evidence: Option<Box<PoisonEvidence>>,
+    /// The message of the queue from which the steps have made this one, as their last result.
+    pub(super) replaces: Option<Seq>,
 }
 
 // === impl OfferKind ===
@@ -204,6 +207,7 @@ impl LaneEntry {
             retain: RetainState::default(),
             failures: None,
             evidence: None,
+            replaces: None,
         }
     }
 

@@ -14,7 +14,7 @@ use super::entries::{EntryGroup, EntryHandle};
 use super::entry::{DeliveryState, EntryOrigin, LaneEntry, Offer, OfferKind};
 use super::prefetcher::{PARKED_PAGE, READ_AHEAD, is_below};
 use super::scheduler::{KeyClass, KeyGate, Scheduled};
-use super::{Lane, LaneEffect};
+use super::{Lane, LaneEffect, UsageFn};
 use crate::mapping::{self, MappingError};
 use crate::poison::PoisonDetector;
 use crate::{CatchUpOrder, DeliveryMode};
@@ -38,7 +38,7 @@ enum Candidate {
 impl Lane {
     /// Offers the next message, if there is one. Messages before it may be parked, deferred or
     /// dropped instead.
-    pub(super) fn offer_next(&mut self, offers: bool) {
+    pub(super) fn offer_next(&mut self, offers: bool, usage: UsageFn<'_>) {
         self.end_isolation();
         if self.isolated().is_some() {
             return;
@@ -59,6 +59,9 @@ impl Lane {
             let Some(handle) = handle.filter(|_| has_memory) else {
                 return;
             };
+            if self.awaits_steps(handle) {
+                return self.run_steps(handle, usage);
+            }
             if let Some(outgoing) = self.map(handle)
                 && !self.hold_back(handle, &outgoing.message, scheduled.as_ref())
             {

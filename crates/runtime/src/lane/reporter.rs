@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{DeadLetterInfo, Reason, Seq, StoreError, StoredMessage, Timestamp};
+use bridge_core::{DeadLetterInfo, Reason, Seq, StepId, StoreError, StoredMessage, Timestamp};
 use bridge_trail::{DropPolicy, MessageOutcome};
+use prometheus::IntCounter;
 use tracing::{debug, error, info, warn};
 
 use super::config::LaneConfig;
@@ -13,6 +14,7 @@ use super::watch::{WatchResult, Watchers};
 use crate::ages::AgeTracker;
 use crate::refusal_log::RefusalLog;
 use crate::refusals::Refusals;
+use crate::steps::{StepCounts, StepRun};
 use crate::tap::TapEventKind;
 
 /// A fault of an address is logged again only after this time without one.
@@ -64,6 +66,8 @@ pub(crate) struct LaneActivity {
     pub(crate) arrivals: u64,
     pub(crate) arrived_bytes: u64,
     pub(crate) last_arrival: Option<Timestamp>,
+    /// How many messages the steps have dropped before their arrival.
+    pub(crate) filtered: u64,
     /// How many messages were delivered, deferred or given up.
     pub(crate) verdicts: u64,
     /// The messages that were deferred or given up since the latest delivered one.
@@ -99,6 +103,8 @@ pub(super) struct Reporter {
     overflow: Option<u64>,
     /// The latest fault of an address, with the monotonic time.
     unavailable: Option<(Reason, Duration)>,
+    /// The counters of each step: dropped, added and failed.
+    steps: Vec<(StepId, [IntCounter; 3])>,
 }
 
 /// Logs a warning about a message, once for each topic and reason (I26).
@@ -122,6 +128,7 @@ impl Reporter {
     pub(super) fn new(config: Arc<LaneConfig>) -> Self {
         Self {
             refusal_log: RefusalLog::new(config.memory.keys.guaranteed()),
+            steps: step_counters(&config),
             config,
             watchers: Watchers::default(),
             phase: LanePhase::LinkDown,
@@ -137,6 +144,7 @@ impl Reporter {
         self.activity
             .refusals
             .take_if(|_| self.config.spec != config.spec);
+        self.steps = step_counters(&config);
         self.config = config;
     }
 
@@ -199,7 +207,9 @@ impl Reporter {
     }
 
     pub(super) fn dropped(&mut self, entry: &LaneEntry, policy: DropPolicy, time: &AgeTracker) {
-        self.activity.last_drop = Some((policy, time.now().monotonic));
+        if !matches!(policy, DropPolicy::Step(_)) {
+            self.activity.last_drop = Some((policy, time.now().monotonic));
+        }
         if entry.origin == EntryOrigin::Source && entry.is_unsent() {
             self.config.metrics.dropped_live(policy);
         } else {
@@ -223,6 +233,60 @@ impl Reporter {
         );
         self.watchers
             .notify(entry.message.id, WatchResult::Dropped(policy));
+    }
+
+    /// A message from the source has been through the steps.
+    pub(super) fn passed_steps(&mut self, run: &StepRun, time: &AgeTracker) {
+        if run.payloads.is_empty() && run.failure.is_none() {
+            // The route is not silent, and its steps do not fail on all messages.
+            self.activity.filtered += 1;
+            self.activity.last_arrival = Some(time.now().wall);
+            (self.activity.refusals).take_if(|refusals| refusals.reason == Reason::StepFailed);
+        }
+    }
+
+    pub(super) fn count_steps(&self, all: &[StepCounts]) {
+        for counts in all {
+            let add = |[dropped, added, failed]: &[IntCounter; 3]| {
+                dropped.inc_by(counts.dropped);
+                added.inc_by(counts.added);
+                failed.inc_by(counts.failed);
+            };
+            match self.steps.iter().find(|(step, _)| *step == counts.step) {
+                Some((_, counters)) => add(counters),
+                // The lane still waits for the settings that have this step.
+                None => add(&self.config.metrics.step(counts.step)),
+            }
+        }
+    }
+
+    pub(super) fn step_counts(&self) -> Vec<StepCounts> {
+        let counts = |(step, [dropped, added, failed]): &(StepId, [IntCounter; 3])| StepCounts {
+            step: *step,
+            dropped: dropped.get(),
+            added: added.get(),
+            failed: failed.get(),
+        };
+        self.steps.iter().map(counts).collect()
+    }
+
+    pub(super) fn dropped_by_step(
+        &self,
+        message: &Arc<StoredMessage>,
+        step: StepId,
+        time: &AgeTracker,
+    ) {
+        let (outcome, now) = (
+            MessageOutcome::Dropped(DropPolicy::Step(step)),
+            time.now().wall,
+        );
+        if self.config.taps.are_open() {
+            let event = TapEventKind::Ended(outcome);
+            self.config
+                .show(message, now, (Duration::ZERO, None), event);
+        }
+        self.config
+            .record(message, None, (outcome, None, now), Duration::ZERO);
     }
 
     /// A message that came at the monotonic time `since` is left with its source.
@@ -504,6 +568,13 @@ impl Reporter {
             debug!(event = "binding_state", binding = %self.config.key, state = phase.as_str());
         }
     }
+}
+
+/// Creates the counters of all steps, so that a rate has a first value.
+fn step_counters(config: &LaneConfig) -> Vec<(StepId, [IntCounter; 3])> {
+    let routes = config.steps.iter().map(|steps| &steps.route.spec);
+    let steps = routes.flat_map(|route| route.steps_of(&config.spec));
+    (steps.map(|step| (step.id, config.metrics.step(step.id)))).collect()
 }
 
 /// How long the binding has had a message, and how long the message waited in the queue before its

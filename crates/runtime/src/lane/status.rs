@@ -9,8 +9,8 @@ use super::entries::EntryGroup;
 use super::entry::{DeliveryState, EntryOrigin, LaneEntry};
 use super::reporter::LaneActivity;
 use super::{BindingHold, FaultKind, Lane, LanePhase, UsageFn};
-use crate::DeliveryMode;
 use crate::refusals::Refusals;
+use crate::{DeliveryMode, StepCounts};
 
 /// If the store has not answered after this time, the disk hangs and is not only slow.
 const STORE_HANG_TIMEOUT: Duration = Duration::from_secs(60);
@@ -41,6 +41,7 @@ pub(crate) struct LaneStatus {
     /// Since when an operator has paused the binding.
     pub(crate) paused: Option<Timestamp>,
     pub(crate) activity: LaneActivity,
+    pub(crate) steps: Vec<StepCounts>,
     /// Whether messages that are not deferred wait for a verdict.
     pub(crate) has_waiting: bool,
     /// How many messages are offered, and have no answer yet.
@@ -153,6 +154,7 @@ impl Lane {
                 + (self.deferrals.failed() + self.scheduler.failed()) as u64,
             paused: self.lifecycle.paused(),
             activity: self.reporter.activity().clone(),
+            steps: self.reporter.step_counts(),
             has_waiting: self.has_queue() || entries.clone().any(waits),
             in_flight: self.entries.quantity(EntryGroup::InFlight).entries,
             is_slow: self.is_slow(),

@@ -430,6 +430,7 @@ impl Lane {
 
     /// A message is in the queue now. Its delivery state does not change.
     fn queued(&mut self, handle: EntryHandle, seq: Seq, usage: UsageFn<'_>) {
+        self.end_original(handle);
         let page = self.page(READ_AHEAD);
         let has_room = if self.prefetcher.is_behind() {
             // The end of a short queue stays in memory. Otherwise the reads would never reach it.
@@ -576,6 +577,7 @@ impl Lane {
             // reach `max_attempts`.
             let stays = entry.token.as_ref().is_some_and(SettlementToken::is_shared)
                 || entry.failures.is_some()
+                || entry.origin == EntryOrigin::Operator
                 || self.scheduler.evidence(entry.key()).is_some();
             if !is_over || stays {
                 return;

@@ -82,6 +82,7 @@ fn spec() -> BindingSpec {
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
         response_topics: [].into(),
+        steps: Vec::new(),
     }
 }
 
@@ -99,6 +100,7 @@ impl LaneHarness {
         let metrics = RuntimeMetrics::register(&Registry::new()).unwrap();
         let key = BindingKey::new(Name::parse("r").unwrap(), Name::parse("b").unwrap());
         let config = LaneConfig {
+            steps: None,
             metrics: metrics.binding(&key),
             key,
             spec: spec(),
@@ -150,7 +152,10 @@ impl LaneHarness {
                 LaneEffect::Retained(_, token) => {
                     token.into_iter().for_each(SettlementToken::settled);
                 }
-                LaneEffect::Leave(_) | LaneEffect::Resume | LaneEffect::Settle { .. } => {}
+                LaneEffect::Leave(_)
+                | LaneEffect::StepsRan
+                | LaneEffect::Resume
+                | LaneEffect::Settle { .. } => {}
             }
         }
         panic!("the lane never comes to rest: {:?}", self.lane.entries);

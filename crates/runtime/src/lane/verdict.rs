@@ -618,6 +618,7 @@ impl Lane {
 
     /// Drops a message because of a policy.
     pub(super) fn drop_message(&mut self, handle: EntryHandle, policy: DropPolicy) {
+        self.end_original(handle);
         self.withdraw(handle);
         if let Some(entry) = self.entries.get(handle) {
             self.reporter.dropped(entry, policy, &self.time);

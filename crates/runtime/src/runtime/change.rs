@@ -16,6 +16,7 @@ use crate::control::DisconnectedSink;
 use crate::lane::LaneConfig;
 use crate::restore::Restorer;
 use crate::session::SinkSession;
+use crate::steps::{BindingSteps, RouteSteps};
 use crate::topology::Topology;
 use crate::{AppliedConfig, BindingSpec, DeliveryMode, OnRemoved, RouteSpec, worker};
 
@@ -64,11 +65,17 @@ impl Runtime {
         let bindings = routes.iter().map(|route| route.bindings.len());
         self.store.memory.set_bindings(bindings.sum());
         for route in &routes {
-            for (key, spec) in route.keys().zip(&route.bindings) {
+            let first = route
+                .keys()
+                .next()
+                .and_then(|key| before.bindings.get(&key));
+            let steps = RouteSteps::new(route, first.and_then(|binding| binding.steps()));
+            for (index, (key, spec)) in route.keys().zip(&route.bindings).enumerate() {
                 if let Some(sink) = sinks.get(&spec.sink) {
                     let source = sources.get(&route.source);
                     let config = LaneConfig {
                         mode: route.mode,
+                        steps: steps.clone().map(|route| BindingSteps { route, index }),
                         redelivers: source.is_none_or(|source| source.redelivers()),
                         trail: self.control.trail.with_key(route.trail_key.clone()),
                         ..self.config(key, spec)
@@ -114,6 +121,11 @@ impl Runtime {
         for binding in topology.bindings.values().chain(draining) {
             binding.read_again();
         }
+    }
+
+    /// Lets the steps forget all messages, because another replica may have sent newer ones.
+    pub fn forget_step_state(&self) {
+        self.store.memory.steps.forget_all();
     }
 
     /// Another replica may have read the sources of these routes. Their messages that are only in
@@ -234,6 +246,7 @@ impl Runtime {
             key,
             spec: spec.clone(),
             mode: DeliveryMode::StoreAndForward,
+            steps: None,
             backoff: self.backoff,
             redelivers: true,
             random: rand::random,

@@ -152,6 +152,7 @@ impl Setup {
                 max_hops: None,
                 envelope: bridge_core::Envelope::default(),
                 response_topics: [].into(),
+                steps: Vec::new(),
             };
             (self.adjust)(&mut spec);
             spec
@@ -168,6 +169,7 @@ impl Setup {
             retained_replays: bridge_runtime::ReplayPolicy::Forward,
             expect_every: None,
             trail_key: None,
+            steps: Vec::new(),
             mode: self.mode,
             bindings: bindings.collect(),
         }
@@ -375,7 +377,10 @@ impl Fixture {
         let of = |metric| self.metric(metric, binding, None);
         for (end, counted) in [
             (OutcomeKind::Delivered, of("delivered_total")),
-            (OutcomeKind::Dropped, of("dropped_total")),
+            (
+                OutcomeKind::Dropped,
+                of("dropped_total") + of("step_dropped_total"),
+            ),
             (
                 OutcomeKind::DeadLetter,
                 of("queue_dead_lettered_total") + of("dead_letters_imported_total"),

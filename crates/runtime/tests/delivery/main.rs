@@ -27,5 +27,6 @@ mod redrive;
 mod replay;
 mod retained;
 mod schedule;
+mod steps;
 mod transfer;
 mod write_behind;

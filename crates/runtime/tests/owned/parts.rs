@@ -184,6 +184,7 @@ impl Running {
             max_hops: None,
             envelope: bridge_core::Envelope::default(),
             response_topics: [].into(),
+            steps: Vec::new(),
         };
         adjust(&mut binding);
         let runtime = Runtime::start(RuntimeParts {
@@ -196,6 +197,7 @@ impl Running {
                 retained_replays: bridge_runtime::ReplayPolicy::Forward,
                 expect_every: None,
                 trail_key: None,
+                steps: Vec::new(),
                 mode,
                 bindings: vec![binding],
             }],

@@ -14,6 +14,7 @@ use bridge_transport_kit::{
 
 use super::loops::{self, Loop};
 use super::sessions::SessionTable;
+use super::steps::{self, StepKind};
 use super::two_way::{self, OwnMessages, TopicMatch};
 
 /// The name of the binding of a way back, and the end of the name of its route. Stored messages
@@ -49,10 +50,14 @@ struct PendingRoute<'a> {
 }
 
 /// Reads the routes, and notes in `sessions` how the valid ones use each session.
-pub(super) fn read<'a>(section: &Cursor<'a>, sessions: &mut SessionTable<'a>) -> PendingRoutes<'a> {
+pub(super) fn read<'a>(
+    section: &Cursor<'a>,
+    sessions: &mut SessionTable<'a>,
+    kinds: &[StepKind],
+) -> PendingRoutes<'a> {
     let (mut routes, mut valid) = (Vec::new(), 0);
     for (name, route) in section.sections("route", &Schema::of::<RouteSection>()) {
-        let Some(forward) = read_route(name, &route, sessions) else {
+        let Some(forward) = read_route(name, &route, sessions, kinds) else {
             continue;
         };
         let back = match forward.direction {
@@ -305,6 +310,12 @@ fn way_back<'a>(
             "write one route for each destination",
         );
     };
+    if route.has_steps() {
+        return field.reject(
+            "`direction: both` cannot have `steps`, because they would also run on the way back",
+            "write one route for each direction, each with its own steps",
+        );
+    }
     for session in [&route.source, &binding.sink] {
         if !sessions
             .transport(session.as_str())?
@@ -396,8 +407,10 @@ fn read_route<'a>(
     name: Name,
     section: &Cursor<'a>,
     sessions: &mut SessionTable<'a>,
+    kinds: &[StepKind],
 ) -> Option<PendingRoute<'a>> {
     let fields: RouteSection = section.parse()?;
+    let steps = steps::read(section, false, kinds);
     let mode = fields.mode(section);
     let trail_key = fields.trail_key(section);
     let mut usage = SourceUse {
@@ -433,7 +446,7 @@ fn read_route<'a>(
         .sections("binding", &sessions.fallback.binding)
     {
         BindingSection::check_mode(&binding, mode);
-        specs.push(read_binding(name, &binding, &context, sessions));
+        specs.push(read_binding(name, &binding, &context, sessions, kinds));
         bindings.push(binding);
     }
     let specs: Vec<BindingSpec> = specs.into_iter().collect::<Option<_>>()?;
@@ -460,6 +473,7 @@ fn read_route<'a>(
         mode,
         expect_every: fields.expect_every,
         trail_key,
+        steps,
         bindings: specs,
     };
     Some(PendingRoute {
@@ -481,7 +495,9 @@ fn read_binding(
     section: &Cursor<'_>,
     route: &RouteContext<'_>,
     sessions: &SessionTable<'_>,
+    kinds: &[StepKind],
 ) -> Option<BindingSpec> {
+    let steps = steps::read(section, true, kinds);
     let known = sessions.transport_of(section)?;
     section.check_keys(&known.binding).then_some(())?;
     let fields: BindingSection = section.parse_part()?;
@@ -493,6 +509,7 @@ fn read_binding(
     Some(BindingSpec {
         name,
         sink: sink?,
+        steps,
         topic: target.topic,
         qos: target.qos,
         retain: match target.retain {

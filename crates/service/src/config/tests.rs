@@ -311,7 +311,7 @@ fn all_fields() -> Vec<(String, String, Value)> {
     );
     walk(
         "",
-        &super::schema(&[&crate::Mqtt], &stores).publish(""),
+        &super::schema(&[&crate::Mqtt], &stores, &[]).publish(""),
         &mut all,
     );
     assert!(all.len() > 100, "{}", all.len());

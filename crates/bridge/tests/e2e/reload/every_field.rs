@@ -111,6 +111,8 @@ const CHANGES: &[(&str, &str)] = &[
     ("retained_replays: forward", "retained_replays: skip"),
     ("delivery: store_and_forward", "delivery: outbox"),
     ("trail_key: /order/id", "trail_key: order-id"),
+    (".temp != null", ".temp > 0"),
+    ("deadband: 2", "deadband: 0.25"),
     ("delivery: direct_hold\n", "delivery: outbox\n"),
     ("send_retry_budget: 60s", "send_retry_budget: 50s"),
     ("expect_every: 15m", "expect_every: 20m"),

@@ -46,6 +46,7 @@ fn binding(number: usize, sink: &str, topic: &str) -> BindingSpec {
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
         response_topics: [].into(),
+        steps: Vec::new(),
     }
 }
 
@@ -65,6 +66,7 @@ fn route(number: usize, source: &str, filters: &[&str], bindings: &[(&str, &str)
         retained_replays: bridge_runtime::ReplayPolicy::Forward,
         expect_every: None,
         trail_key: None,
+        steps: Vec::new(),
         mode: DeliveryMode::StoreAndForward,
         bindings: bindings
             .iter()

@@ -83,11 +83,12 @@ pub(super) fn against(
                 "string" => value.is_string(),
                 "boolean" => value.is_boolean(),
                 "integer" => value.is_u64(),
+                "number" => value.is_number(),
                 other => panic!("type {other}"),
             },
             "enum" => rule.as_array().unwrap().contains(value),
-            "minimum" => value.as_u64().is_some_and(|v| v >= rule.as_u64().unwrap()),
-            "maximum" => value.as_u64().is_some_and(|v| v <= rule.as_u64().unwrap()),
+            "minimum" => value.as_f64().is_some_and(|v| v >= rule.as_f64().unwrap()),
+            "maximum" => value.as_f64().is_some_and(|v| v <= rule.as_f64().unwrap()),
             "pattern" => {
                 let pattern = regex_lite::Regex::new(rule.as_str().unwrap()).unwrap();
                 value.as_str().is_none_or(|text| pattern.is_match(text))

@@ -1,0 +1,298 @@
+//! What all steps remember, within one share of the memory budget (I34).
+//!
+//! A message is remembered at once, so that a repeat right behind it is dropped. But it counts only
+//! when it has settled: until then, the repeat is not acknowledged, and if the message is left with
+//! its source, it is forgotten.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bridge_core::{Bytes, Remembered, StepState, Topic};
+use foldhash::fast::RandomState;
+
+use crate::settlement::SettlementToken;
+
+/// The memory of one key beside its value, with the free places of its table.
+const KEY_OVERHEAD: u64 = 200;
+
+/// The beginning of the BLAKE3 digest of a step and a key.
+type StateKey = [u8; 16];
+
+/// The state of all steps.
+#[derive(Debug)]
+pub(crate) struct StepMemory {
+    max_bytes: u64,
+    tables: Mutex<StateTables>,
+}
+
+/// When the young table has half of the memory, it replaces the old one. A key that is used moves to
+/// the young table, so the keys that were not used for the longest time are forgotten.
+#[derive(Debug, Default)]
+struct StateTables {
+    young: HashMap<StateKey, StateEntry, RandomState>,
+    young_bytes: u64,
+    old: HashMap<StateKey, StateEntry, RandomState>,
+    /// Counts the entries that were written.
+    writes: u64,
+    /// The keys that were forgotten for lack of memory.
+    evicted: u64,
+}
+
+#[derive(Debug)]
+struct StateEntry {
+    /// A copy, because a slice could keep a large buffer alive.
+    value: Box<[u8]>,
+    at: Duration,
+    /// The value of [`StateTables::writes`].
+    number: u64,
+    message: Option<Arc<PendingMessage>>,
+}
+
+/// Whether a remembered message has settled.
+#[derive(Debug)]
+pub(crate) struct PendingMessage(Mutex<PendingState>);
+
+#[derive(Debug)]
+enum PendingState {
+    /// With the repeats that wait for it.
+    Unsettled(Vec<SettlementToken>),
+    Settled,
+    Left,
+}
+
+/// The state, as the steps see it for one message.
+pub(crate) struct StateAccess<'a> {
+    memory: &'a StepMemory,
+    topic: &'a Topic,
+    now: Duration,
+    /// The generation of the route, the binding, and the position of the step.
+    step: [u64; 3],
+    /// Nothing is recalled, and a key is forgotten instead of remembered.
+    bypass: bool,
+    /// The unsettled messages that the running step has recalled.
+    recalled: Vec<Arc<PendingMessage>>,
+    /// Set if a step has remembered this message.
+    pub(crate) own: Option<Arc<PendingMessage>>,
+    /// The unsettled messages because of which a step has dropped this one.
+    pub(crate) followed: Vec<Arc<PendingMessage>>,
+}
+
+// === impl StepMemory ===
+
+impl StepMemory {
+    pub(crate) fn new(max_bytes: u64) -> Self {
+        let tables = Mutex::default();
+        Self { max_bytes, tables }
+    }
+
+    pub(crate) fn forget_all(&self) {
+        let mut tables = self.tables();
+        *tables = StateTables {
+            evicted: tables.evicted,
+            ..StateTables::default()
+        };
+    }
+
+    /// How many keys are remembered, and how many were forgotten for lack of memory.
+    pub(crate) fn keys(&self) -> (u64, u64) {
+        let tables = self.tables();
+        let kept = tables.young.len() + tables.old.len();
+        (kept as u64, tables.evicted)
+    }
+
+    fn tables(&self) -> MutexGuard<'_, StateTables> {
+        self.tables.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+// === impl StateTables ===
+
+impl StateTables {
+    fn remove(&mut self, key: &StateKey) -> Option<StateEntry> {
+        let young = self.young.remove(key);
+        let young = young.inspect(|entry| self.young_bytes -= entry.size());
+        young.or_else(|| self.old.remove(key))
+    }
+
+    /// Adds a key that is in neither table.
+    fn insert(&mut self, key: StateKey, entry: StateEntry, max_bytes: u64) {
+        if entry.size() > max_bytes / 8 {
+            self.evicted += 1;
+            return;
+        }
+        if self.young_bytes + entry.size() > max_bytes / 2 {
+            self.evicted += self.old.len() as u64;
+            (self.old, self.young_bytes) = (std::mem::take(&mut self.young), 0);
+        }
+        self.young_bytes += entry.size();
+        self.young.insert(key, entry);
+    }
+}
+
+impl StateEntry {
+    fn size(&self) -> u64 {
+        KEY_OVERHEAD + self.value.len() as u64
+    }
+}
+
+// === impl PendingMessage ===
+
+impl PendingMessage {
+    /// Lets the repeat with this token share the fate of the message.
+    pub(crate) fn follow(&self, token: SettlementToken) {
+        match &mut *self.state() {
+            PendingState::Unsettled(repeats) => repeats.push(token),
+            PendingState::Settled => token.settled(),
+            PendingState::Left => token.leave(),
+        }
+    }
+
+    /// The message has settled, or is left with its source.
+    pub(crate) fn end(&self, is_settled: bool) {
+        let end = if is_settled {
+            PendingState::Settled
+        } else {
+            PendingState::Left
+        };
+        let before = std::mem::replace(&mut *self.state(), end);
+        if let PendingState::Unsettled(repeats) = before {
+            repeats.into_iter().for_each(|token| self.follow(token));
+        }
+    }
+
+    fn state(&self) -> MutexGuard<'_, PendingState> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+// === impl StateAccess ===
+
+impl<'a> StateAccess<'a> {
+    pub(super) const fn new(memory: &'a StepMemory, topic: &'a Topic, now: Duration) -> Self {
+        Self {
+            memory,
+            topic,
+            now,
+            step: [0; 3],
+            bypass: false,
+            recalled: Vec::new(),
+            own: None,
+            followed: Vec::new(),
+        }
+    }
+
+    pub(super) const fn set_bypass(&mut self, bypass: bool) {
+        self.bypass = bypass;
+    }
+
+    /// Says which step runs next.
+    pub(super) fn select(&mut self, (generation, binding): (u64, usize), position: usize) {
+        self.step = [generation, binding as u64, position as u64];
+        self.recalled.clear();
+    }
+
+    /// The step has decided about one message.
+    pub(super) fn decided(&mut self, is_dropped: bool) {
+        for other in self.recalled.drain(..).filter(|_| is_dropped) {
+            let mut known = self.followed.iter().chain(&self.own);
+            if !known.any(|known| Arc::ptr_eq(known, &other)) {
+                self.followed.push(other);
+            }
+        }
+    }
+
+    /// From now on, messages of this topic recall nothing that the route has remembered so far.
+    pub(super) fn clear_topic(&self, generation: u64) {
+        self.write(self.clearing_key(generation), &[], None);
+    }
+
+    fn clearing_key(&self, generation: u64) -> StateKey {
+        digest([generation, u64::MAX, 0], self.topic.as_str().as_bytes())
+    }
+
+    fn write(&self, key: StateKey, value: &[u8], message: Option<Arc<PendingMessage>>) {
+        let mut tables = self.memory.tables();
+        tables.remove(&key);
+        tables.writes += 1;
+        let entry = StateEntry {
+            value: value.into(),
+            at: self.now,
+            number: tables.writes,
+            message,
+        };
+        tables.insert(key, entry, self.memory.max_bytes);
+    }
+}
+
+impl StepState for StateAccess<'_> {
+    fn recall(&mut self, key: &[u8]) -> Option<Remembered> {
+        if self.bypass {
+            return None;
+        }
+        let (key, [generation, ..]) = (digest(self.step, key), self.step);
+        let mut tables = self.memory.tables();
+        let mut entry = tables.remove(&key)?;
+        let clearing = self.clearing_key(generation);
+        let clearing = (tables.young.get(&clearing)).or_else(|| tables.old.get(&clearing));
+        if clearing.is_some_and(|clearing| clearing.number > entry.number) {
+            return None;
+        }
+        if let Some(message) = entry.message.take() {
+            match &*message.state() {
+                PendingState::Left => return None,
+                PendingState::Settled => {}
+                PendingState::Unsettled(_) => entry.message = Some(message.clone()),
+            }
+        }
+        self.recalled.extend(entry.message.clone());
+        let remembered = Remembered {
+            value: Bytes::copy_from_slice(&entry.value),
+            age: self.now.saturating_sub(entry.at),
+        };
+        tables.insert(key, entry, self.memory.max_bytes);
+        Some(remembered)
+    }
+
+    fn remember(&mut self, key: &[u8], value: Bytes) {
+        let key = digest(self.step, key);
+        if self.bypass {
+            self.memory.tables().remove(&key);
+            return;
+        }
+        let unsettled = || PendingMessage(Mutex::new(PendingState::Unsettled(Vec::new())));
+        let own = self
+            .own
+            .get_or_insert_with(|| Arc::new(unsettled()))
+            .clone();
+        self.write(key, &value, Some(own));
+    }
+}
+
+fn digest(step: [u64; 3], key: &[u8]) -> StateKey {
+    let mut hasher = blake3::Hasher::new();
+    hasher.update(step.map(u64::to_le_bytes).as_flattened());
+    let whole = hasher.update(key).finalize();
+    whole.as_bytes().first_chunk().copied().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn i34_the_state_stays_within_its_memory_and_keeps_the_keys_that_are_used() {
+        let (memory, topic) = (StepMemory::new(100_000), Topic::parse("t").unwrap());
+        let mut state = StateAccess::new(&memory, &topic, Duration::ZERO);
+        state.remember(b"used", "value".into());
+        for number in 0..10_000_u32 {
+            state.remember(&number.to_le_bytes(), Bytes::new());
+            assert!(state.recall(b"used").is_some(), "after {number} keys");
+            assert!(memory.keys().0 * KEY_OVERHEAD <= 100_000);
+        }
+        assert_eq!(state.recall(&0_u32.to_le_bytes()), None);
+        assert_eq!(memory.keys().0 + memory.keys().1, 10_001);
+        state.remember(b"used", vec![0; 50_000].into());
+        assert_eq!(state.recall(b"used"), None, "not the older value either");
+    }
+}

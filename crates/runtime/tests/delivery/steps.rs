@@ -1,0 +1,325 @@
+//! Steps: what the runtime does with their results, their failures and their state.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use bridge_core::{
+    Message, Payload, Reason, Sink, Source, Step, StepError, StepId, StepInput, StepOutput,
+    StepState, Topic, View,
+};
+use bridge_runtime::{
+    DeadLetterFilter, DeliveryMode, EntryOutcome, InjectTarget, OnFull, RedriveOptions,
+    RedriveVerdict, RouteSpec, Selection, StepSpec, TapFilter, TrailQuery,
+};
+
+use crate::fixture::{Fixture, Setup, SinkReply, name, wait_until};
+
+/// Steps that take the payload as text.
+#[derive(Debug)]
+enum TextStep {
+    /// Drops the payloads that begin with `-`, and counts its calls.
+    Positive(Arc<AtomicU64>),
+    /// Fails on the payloads that begin with `x`, and panics on `!`.
+    Fussy,
+    Split,
+    /// Drops a payload that equals the last one of its topic.
+    Changed,
+}
+
+impl Step for TextStep {
+    fn apply(
+        &self,
+        input: &StepInput<'_>,
+        state: &mut dyn StepState,
+    ) -> Result<StepOutput, StepError> {
+        let (bytes, key) = (input.payload.bytes(), input.topic.as_str().as_bytes());
+        let text = str::from_utf8(bytes).unwrap();
+        Ok(match self {
+            Self::Positive(calls) => {
+                calls.fetch_add(1, Ordering::Relaxed);
+                if text.starts_with('-') {
+                    return Ok(StepOutput::Drop);
+                }
+                StepOutput::Pass
+            }
+            Self::Fussy if text.starts_with('x') => return Err(StepError::new("not a number")),
+            Self::Fussy if text == "!" => panic!("a defect of the step"),
+            Self::Fussy => StepOutput::Pass,
+            Self::Split => {
+                let parts = text.split(',').map(|part| Payload::new(part.to_owned()));
+                StepOutput::Replace(parts.collect())
+            }
+            Self::Changed if state.recall(key).is_some_and(|last| last.value == bytes) => {
+                StepOutput::Drop
+            }
+            Self::Changed => {
+                state.remember(key, bytes.clone());
+                StepOutput::Pass
+            }
+        })
+    }
+}
+
+fn specs(of_binding: bool, steps: impl IntoIterator<Item = TextStep>) -> Vec<StepSpec> {
+    let spec = |(position, step): (u8, TextStep)| {
+        let kind = format!("{step:?}").to_lowercase();
+        StepSpec {
+            id: StepId::new(of_binding, position, kind.split('(').next().unwrap()),
+            settings: serde_json::Value::Null,
+            step: Arc::new(step),
+        }
+    };
+    (1..).zip(steps).map(spec).collect()
+}
+
+fn positive() -> TextStep {
+    TextStep::Positive(Arc::default())
+}
+
+/// Starts a route with these steps, and with `own` at its last binding.
+fn start(setup: Setup, route: Vec<TextStep>, own: Vec<TextStep>) -> (Fixture, RouteSpec) {
+    let mut spec = setup.route();
+    spec.steps = specs(false, route);
+    spec.bindings.last_mut().unwrap().steps = specs(true, own);
+    let mut fixture = setup.start();
+    reload(&mut fixture, &spec);
+    (fixture, spec)
+}
+
+fn reload(fixture: &mut Fixture, route: &RouteSpec) {
+    let sources = BTreeMap::from([(name("source"), fixture.source.clone() as Arc<dyn Source>)]);
+    let sinks = (route.bindings.iter().zip(&fixture.sinks))
+        .map(|(binding, sink)| (binding.sink.clone(), sink.clone() as Arc<dyn Sink>));
+    let (routes, sinks) = (vec![route.clone()], sinks.collect());
+    fixture.runtime.change(routes, &sources, sinks).unwrap();
+}
+
+fn stores() -> Setup {
+    Setup::new(DeliveryMode::StoreAndForward)
+}
+
+fn arrive(fixture: &Fixture, payloads: &[&str]) {
+    for payload in payloads {
+        fixture.source.arrive_with("t", |message| {
+            message.payload = (*payload).to_owned().into();
+            message.retain = payload.is_empty();
+        });
+    }
+}
+
+/// Waits until a destination has as many messages, and compares them.
+async fn gets(fixture: &Fixture, n: usize, expected: &[&str]) {
+    let sink = &fixture.sinks[n];
+    wait_until("the messages", || sink.messages().len() >= expected.len()).await;
+    let messages = sink.messages();
+    let payloads = messages
+        .iter()
+        .map(|it| str::from_utf8(&it.payload).unwrap());
+    assert_eq!(payloads.collect::<Vec<_>>(), expected, "binding {n}");
+    let has_headers = |it: &Message| !it.properties.user_properties.is_empty();
+    assert!(!messages.iter().any(has_headers), "{messages:?}");
+}
+
+async fn redrive(fixture: &Fixture, wait: Option<Duration>) -> Vec<Option<RedriveVerdict>> {
+    let all = Selection::Matching {
+        filter: DeadLetterFilter::default(),
+        limit: 100,
+    };
+    let options = RedriveOptions {
+        dry_run: false,
+        wait,
+    };
+    let results = fixture.runtime.control().redrive(all, options).await;
+    let verdicts = results.unwrap().into_iter().map(|it| match it.outcome {
+        EntryOutcome::Moved { verdict, .. } => verdict,
+        other => panic!("{other:?}"),
+    });
+    verdicts.collect()
+}
+
+const WAIT: Option<Duration> = Some(Duration::from_secs(20));
+
+#[tokio::test]
+async fn i24_the_counters_the_trail_and_a_tap_say_which_step_has_dropped_a_message() {
+    let calls = Arc::<AtomicU64>::default();
+    let route = vec![TextStep::Split, TextStep::Positive(calls.clone())];
+    let (fixture, _) = start(stores().bindings(2), route, vec![TextStep::Changed]);
+    fixture.go_live().await;
+    let mut tap = (fixture.runtime.control().tap(TapFilter::default(), 100)).unwrap();
+    arrive(&fixture, &["-1", "1,-2,2", "2", "3"]);
+    fixture.acknowledges(4).await;
+    gets(&fixture, 0, &["1", "2", "2", "3"]).await;
+    gets(&fixture, 1, &["1", "2", "3"]).await;
+    assert_eq!(calls.load(Ordering::Relaxed), 6, "once for both bindings");
+    let shown = tap.next().await.unwrap().event.to_string();
+    assert_eq!(shown, "dropped:route.2.positive");
+    let counts = fixture.binding(1).steps.into_iter();
+    let counts: Vec<_> = counts.map(|it| (it.dropped, it.added)).collect();
+    assert_eq!(counts, [(0, 2), (2, 0), (1, 0)]);
+    for n in 0..2 {
+        fixture.ledger_balances(n).await;
+    }
+    let found = fixture.trail.search(&TrailQuery::default(), 100).unwrap();
+    let outcomes = found.records.iter().map(|(_, it)| it.outcome.to_string());
+    assert_eq!(
+        outcomes
+            .filter(|it| it == "dropped:binding.1.changed")
+            .count(),
+        1
+    );
+    assert!(fixture.runtime.overview().status().conditions.is_empty());
+}
+
+#[tokio::test]
+async fn i21_a_redrive_runs_the_present_steps_on_the_original_for_its_binding_only() {
+    let setup = stores().bindings(2);
+    let (mut fixture, mut route) = start(setup, vec![TextStep::Split], vec![TextStep::Fussy]);
+    fixture.go_live().await;
+    arrive(&fixture, &["1,x,-1,2", "!", "3"]);
+    fixture.acknowledges(3).await;
+    gets(&fixture, 1, &["3"]).await;
+    let letters = fixture.view(1, View::DeadLetters).await;
+    let info = letters[0].dead_letter.as_ref().unwrap();
+    assert_eq!(
+        letters[0].message.as_ref().unwrap().message.payload,
+        "1,x,-1,2"
+    );
+    assert_eq!(
+        (info.reason, info.reason_string.as_deref()),
+        (Reason::StepFailed, Some("binding.1.fussy: not a number"))
+    );
+    let fails_again = |verdict: &Option<_>| matches!(verdict, Some(RedriveVerdict::Refused { .. }));
+    assert!(redrive(&fixture, WAIT).await.iter().all(fails_again));
+    fixture.waits(1, (0, 0, 2)).await;
+
+    route.bindings[1].steps = specs(true, [positive()]);
+    reload(&mut fixture, &route);
+    let verdicts = redrive(&fixture, WAIT).await;
+    assert_eq!(verdicts, vec![Some(RedriveVerdict::Delivered); 2]);
+    gets(&fixture, 1, &["3", "1", "x", "2", "!"]).await;
+    gets(&fixture, 0, &["1", "x", "-1", "2", "!", "3"]).await;
+    fixture.waits(1, (0, 0, 0)).await;
+    fixture.ledger_balances(1).await;
+}
+
+#[tokio::test]
+async fn i21_a_redriven_failure_waits_in_the_queue_for_the_steps_of_the_next_start() {
+    let (fixture, _) = start(stores(), vec![TextStep::Fussy], Vec::new());
+    arrive(&fixture, &["x1,2"]);
+    fixture.acknowledges(1).await;
+    redrive(&fixture, None).await;
+    fixture.waits(0, (1, 0, 0)).await;
+    let (_, data, _) = fixture.stop().await;
+    let (fixture, _) = start(stores().data(data), vec![TextStep::Split], Vec::new());
+    fixture.go_live().await;
+    gets(&fixture, 0, &["x1", "2"]).await;
+    fixture.waits(0, (0, 0, 0)).await;
+    fixture.ledger_balances(0).await;
+}
+
+#[tokio::test]
+async fn i13_results_of_a_redrive_that_do_not_fit_into_the_queue_stay_a_dead_letter() {
+    let setup = stores().queue(2, OnFull::DropOldest);
+    let (mut fixture, mut route) = start(setup, vec![TextStep::Fussy], Vec::new());
+    fixture.go_live().await;
+    arrive(&fixture, &["x,1,2"]);
+    fixture.acknowledges(1).await;
+    route.steps = specs(false, [TextStep::Split]);
+    reload(&mut fixture, &route);
+    redrive(&fixture, WAIT).await;
+    let letters = fixture.view(0, View::DeadLetters).await;
+    let why = letters[0]
+        .dead_letter
+        .clone()
+        .unwrap()
+        .reason_string
+        .unwrap();
+    assert!(why.contains("no room for the 3 results"), "{why}");
+    assert_eq!(fixture.sink().offered(), 0);
+    fixture.ledger_balances(0).await;
+}
+
+#[tokio::test]
+async fn a_test_message_for_the_route_goes_through_the_steps() {
+    let (fixture, _) = start(stores(), vec![positive()], Vec::new());
+    fixture.go_live().await;
+    let (control, route) = (fixture.runtime.control(), name("route"));
+    let dropped = RedriveVerdict::Dropped { policy: "step" };
+    for (payload, verdict) in [("-1", dropped), ("1", RedriveVerdict::Delivered)] {
+        let message = Message::new(Topic::parse("t").unwrap(), payload);
+        let report = control.inject(&route, message, InjectTarget::Pipeline, WAIT);
+        assert_eq!(report.await.unwrap().bindings[0].1, Some(verdict));
+    }
+    gets(&fixture, 0, &["1"]).await;
+    fixture.ledger_balances(0).await;
+}
+
+#[tokio::test]
+async fn i07_a_repeat_is_acknowledged_only_when_its_first_copy_has_settled() {
+    let (fixture, _) = start(
+        stores().stopped_clock(),
+        vec![TextStep::Changed],
+        Vec::new(),
+    );
+    fixture.go_live().await;
+    fixture.sink().policy(|_| SinkReply::Hold);
+    arrive(&fixture, &["1", "1", "2", "1"]);
+    wait_until("the offers", || fixture.sink().held() == 3).await;
+    assert_eq!(fixture.source.acknowledged(), [0_u64; 0]);
+    fixture.sink().release();
+    fixture.acknowledges(4).await;
+    gets(&fixture, 0, &["1", "2", "1"]).await;
+}
+
+#[tokio::test]
+async fn i07_a_message_that_is_left_with_its_source_is_forgotten_and_its_repeat_is_left_too() {
+    let setup = Setup::new(DeliveryMode::DirectHold {
+        send_retry_budget: Duration::from_millis(200),
+    });
+    let (fixture, _) = start(setup, vec![TextStep::Changed], Vec::new());
+    arrive(&fixture, &["1", "1"]);
+    wait_until("both to be left", || fixture.source.left().len() == 2).await;
+    fixture.go_live().await;
+    arrive(&fixture, &["1", "1"]);
+    fixture.acknowledges(2).await;
+    assert_eq!(fixture.source.acknowledged(), [2, 3]);
+    gets(&fixture, 0, &["1"]).await;
+}
+
+#[tokio::test]
+async fn the_clearing_of_a_retained_value_passes_and_the_old_value_is_new_after_it() {
+    let (fixture, _) = start(stores(), vec![TextStep::Changed], vec![TextStep::Changed]);
+    fixture.go_live().await;
+    arrive(&fixture, &["1", "", "", "1", "1", "2"]);
+    gets(&fixture, 0, &["1", "", "", "1", "2"]).await;
+}
+
+#[tokio::test]
+async fn the_state_outlasts_a_reload_only_if_the_route_is_unchanged() {
+    let (mut fixture, mut route) = start(stores(), vec![TextStep::Changed], Vec::new());
+    fixture.go_live().await;
+    for round in 0..3 {
+        arrive(&fixture, &["1"]);
+        fixture.acknowledges(round + 1).await;
+        route.bindings[0].queue.max_entries += round as u64;
+        reload(&mut fixture, &route);
+    }
+    arrive(&fixture, &["2"]);
+    gets(&fixture, 0, &["1", "1", "2"]).await;
+}
+
+#[tokio::test]
+async fn i34_a_message_of_which_the_steps_make_too_many_is_one_dead_letter() {
+    let (fixture, _) = start(stores(), vec![TextStep::Split], Vec::new());
+    fixture.go_live().await;
+    arrive(
+        &fixture,
+        &[&["1"; 1_001].join(","), &["2"; 1_000].join(",")],
+    );
+    fixture.acknowledges(2).await;
+    gets(&fixture, 0, &["2"; 1_000]).await;
+    fixture.waits(0, (0, 0, 1)).await;
+    fixture.ledger_balances(0).await;
+}
