@@ -15,11 +15,11 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
-/// The README and every chapter of the book, as (name, text).
+/// The README, the comparison with the tests of Mosquitto, and every chapter of the book, as (name, text).
 fn pages() -> Vec<(String, String)> {
     let chapters = std::fs::read_dir(root().join("docs/src")).unwrap();
     let mut pages: Vec<PathBuf> = chapters.map(|entry| entry.unwrap().path()).collect();
-    pages.push(root().join("README.md"));
+    pages.extend(["README.md", "docs/mosquitto-tests.md"].map(|page| root().join(page)));
     pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
     pages
         .into_iter()
@@ -109,7 +109,7 @@ fn every_chapter_is_in_the_summary_and_every_link_leads_somewhere() {
     for (page, text) in pages() {
         let path = PathBuf::from(&page);
         let file = path.file_name().unwrap().to_str().unwrap().to_owned();
-        if !["SUMMARY.md", "README.md"].contains(&file.as_str()) {
+        if !["SUMMARY.md", "README.md", "mosquitto-tests.md"].contains(&file.as_str()) {
             assert!(
                 summary.contains(&format!("({file})")),
                 "{file} is not in SUMMARY.md"
@@ -263,7 +263,7 @@ fn rust_below(folder: &Path) -> String {
 
 #[test]
 fn every_test_that_the_book_names_exists() {
-    let page = std::fs::read_to_string(root().join("docs/src/mosquitto-tests.md")).unwrap();
+    let page = std::fs::read_to_string(root().join("docs/mosquitto-tests.md")).unwrap();
     let quoted = page.split('`').skip(1).step_by(2);
     let is_test = |name: &&str| name.starts_with("case_") || name.matches('_').count() >= 4;
     let named: BTreeSet<_> = quoted.filter(is_test).collect();
