@@ -52,7 +52,7 @@ fn read_value(
     Ok(match next {
         b'[' | b'{' if depth == MAX_DEPTH => stop(Failure::TooDeep),
         b'[' => {
-            charge(8);
+            charge(16);
             let mut items = Vec::new();
             lexer.discarded().seq(b']', Lex::ws_peek, |next, lexer| {
                 read_value(json, next, lexer, depth + 1).map(|item| items.push(item))
@@ -60,7 +60,7 @@ fn read_value(
             Val::Arr(Rc::new(items))
         }
         b'{' => {
-            charge(20);
+            charge(45);
             let mut fields = Map::default();
             lexer.discarded().seq(b'}', Lex::ws_peek, |next, lexer| {
                 if next != b'"' {
@@ -84,7 +84,10 @@ fn read_value(
                 stop(Failure::TooManyDigits);
             }
             let integer = parts.is_int().then(|| Num::from_str_radix(digits, 10));
-            let decimal = || Num::Dec(Rc::new(digits.to_owned()));
+            let decimal = || {
+                charge(10);
+                Num::Dec(Rc::new(digits.to_owned()))
+            };
             Val::Num(integer.flatten().unwrap_or_else(decimal))
         }
         _ => lexer
@@ -137,7 +140,7 @@ pub(crate) fn write(value: &Val, out: &mut Vec<u8>) {
 pub(crate) fn to_vec(value: &Val) -> Vec<u8> {
     let mut out = Vec::with_capacity(128);
     write(value, &mut out);
-    charge_bytes(out.capacity());
+    charge_bytes(64 + out.capacity());
     out
 }
 

@@ -79,7 +79,7 @@ fn compile(pattern: &str, flags: &str) -> ValR<(Regex, usize), Metered> {
             .build();
         match regex {
             Ok(regex) => {
-                let cost = states * (1 + regex.captures_len() / 8);
+                let cost = states * (1 + regex.captures_len() / 4);
                 return Ok((regex, cost));
             }
             Err(_) if states < MAX_STATES => states *= 2,

@@ -42,7 +42,7 @@ impl DataT for MeteredJq {
 impl<'a> HasLut<'a, MeteredJq> for MeteredTerms<'a> {
     /// jaq calls this for each term that it evaluates. It does not promise that, so its version is pinned.
     fn lut(&self) -> &'a Lut<MeteredJq> {
-        charge_nested(7);
+        charge_nested(10);
         self.0
     }
 }
@@ -251,7 +251,7 @@ impl ValT for Metered {
     }
 
     fn from_map<I: IntoIterator<Item = (Self, Self)>>(fields: I) -> ValR<Self> {
-        charge(20);
+        charge(35);
         let fields = fields.into_iter().map(|(name, value)| match &name.0 {
             Val::TStr(text) => {
                 charge_bytes(16 + text.len());

@@ -20,7 +20,11 @@ fn assert_stopped(name: &str, mut chain: TestChain, payload: &str, words: &str) 
     let start = cpu();
     let result = chain.run(payload).map(|outputs| outputs.len());
     let taken = cpu().saturating_sub(start);
-    println!("{:6.1} ms  {name}", taken.as_secs_f64() * 1e3);
+    let start: String = payload.chars().take(12).collect();
+    println!(
+        "{:6.1} ms  {name}  on  {start:?}",
+        taken.as_secs_f64() * 1e3
+    );
     assert!(
         result.as_ref().is_err_and(|e| e.contains(words)),
         "{name}: {result:?}"
@@ -58,6 +62,11 @@ fn i25_a_payload_that_is_too_deep_or_too_large_is_a_failure() {
             "try fromjson catch 0",
             &format!("\"{brackets}\""),
             "levels deep",
+        ),
+        (
+            ".",
+            &format!("[{}]", list(50_000, |_| nested(8, "0"))),
+            FUEL,
         ),
         (". + 1", &"9".repeat(2_000_000), "at most 1 MiB"),
         (". + 1", &"9".repeat(1_000_000), "digits"),
@@ -226,6 +235,12 @@ fn i25_a_regular_expression_is_paid_for_its_worst_case() {
         ("test(.)", "((a{999}){999}){999}", "invalid regex"),
         ("test(.)", &"(".repeat(2000), "invalid regex"),
         ("test(.)", &"()".repeat(500), FUEL),
+        (
+            ". as $p | \"\" | until(false; match($p).string)",
+            &"()".repeat(150),
+            FUEL,
+        ),
+        ("test(.)", &format!("a{}", "*".repeat(20_000)), FUEL),
         ("until(test(\"b\"); .)", "a", FUEL),
     ]);
 }
@@ -276,6 +291,53 @@ fn i25_no_expression_overflows_the_stack() {
             assert_stopped(&source[..8], TestChain::of(step), "null", "too much");
         }
     }
+}
+
+/// The stand-in for the fuzz target: each `.` in a line of `expressions.txt` may become another line.
+#[test]
+fn i25_mixed_expressions_end_in_time_and_write_only_json() {
+    let lines: Vec<_> = include_str!("expressions.txt").lines().collect();
+    let payloads = [
+        r#"{"a":[1,2.5,{"b":null}],"b":"x y"}"#,
+        r#"[3,"2",[-9223372036854775808],1e999,null]"#,
+        "[-9223372036854775808,1114112,-200]",
+        "ä,b (",
+        "-9223372036854775808",
+        "70000",
+    ];
+    let mut random = 1_u64;
+    let mut pick = |count: usize| {
+        random = random
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1);
+        usize::try_from(random >> 33).unwrap() % count
+    };
+    let mut outputs = 0;
+    for line in lines
+        .iter()
+        .cycle()
+        .take(if cfg!(debug_assertions) { 200 } else { 10_000 })
+    {
+        let mut source = (*line).to_owned();
+        for _ in 0..pick(3) {
+            source = source.replace(" . ", &format!(" ({}) ", lines[pick(lines.len())]));
+        }
+        let mut chain = transform(&format!("[{source}]"));
+        for payload in payloads {
+            let start = cpu();
+            let result = chain.run(payload);
+            assert!(
+                cpu().saturating_sub(start) < MAX_CPU,
+                "{source} on {payload}"
+            );
+            for json in result.unwrap_or_default() {
+                let parsed = serde_json::from_str::<serde::de::IgnoredAny>(&json);
+                assert!(parsed.is_ok(), "{source} on {payload}: {json}");
+                outputs += 1;
+            }
+        }
+    }
+    assert!(outputs > 100, "only {outputs} runs had an output");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The steps through the contract `Step`, as the runtime calls them.
 
-#![allow(clippy::unwrap_used, clippy::panic)]
+#![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing)]
 
 mod chain;
 mod expressions;
