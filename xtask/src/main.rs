@@ -80,7 +80,7 @@ enum Task {
     Record,
     /// Check and tag a release
     Release(release::ReleaseArgs),
-    /// Update the descriptions of the admin API and of the configuration file in `spec`
+    /// Update the descriptions of the admin API and of the configuration file, in `spec` and in the book
     Spec,
     /// Install the programs that the tests and the checks need
     Setup,

@@ -86,6 +86,12 @@ impl Schema {
         self
     }
 
+    /// Names this kind of section, for editors and for the book.
+    pub fn with_title(mut self, title: &str) -> Self {
+        self.set("/title", json!(title));
+        self
+    }
+
     /// Says that the field `url` has one of these schemes.
     pub fn with_schemes(mut self, schemes: &[&str]) -> Self {
         let schemes = schemes.join("|").replace('+', r"\+");

@@ -30,10 +30,12 @@ pub(super) struct SessionTable<'a> {
 
 impl TransportSchemas {
     pub(super) fn of(transport: &'static dyn TransportProvider) -> Self {
+        let scheme = transport.schemes().first().copied().unwrap_or_default();
+        let binding = Schema::of::<BindingSection>().and(&transport.binding_schema());
         Self {
             transport,
-            session: transport.session_schema(),
-            binding: Schema::of::<BindingSection>().and(&transport.binding_schema()),
+            session: transport.session_schema().with_title(scheme),
+            binding: binding.with_title(scheme),
         }
     }
 }
