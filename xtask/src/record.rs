@@ -13,7 +13,7 @@ use vt100::{Cell, Color, Parser};
 use crate::step::{Report, Step, root};
 
 const ROWS: u16 = 30;
-const COLUMNS: u16 = 92;
+const COLUMNS: u16 = 104;
 /// A frame is shown for at least so long.
 const FRAME: Duration = Duration::from_millis(500);
 /// The last one is shown longer, before it begins anew.

@@ -66,7 +66,7 @@ impl Drop for Running {
 }
 
 #[test]
-fn i24_the_demo_ends_with_a_ledger_that_balances_and_leaves_nothing_behind() {
+fn i24_the_demo_redrives_and_finds_the_refused_messages_and_leaves_nothing_behind() {
     let tmp = tempfile::tempdir().unwrap();
     let output = demo(tmp.path(), &["--fast"]).output().unwrap();
     let text = text(&output);
@@ -79,8 +79,25 @@ fn i24_the_demo_ends_with_a_ledger_that_balances_and_leaves_nothing_behind() {
     };
     assert_eq!(received, places.iter().sum::<u64>(), "{text}");
     assert!(delivered > 100, "{text}");
-    assert_eq!((queued, dropped), (0, 0), "{text}");
-    assert_eq!(dead + deferred, 5, "as many as are refused: {text}");
+    assert_eq!((queued, deferred, dead, dropped), (0, 0, 0, 0), "{text}");
+    assert!(
+        text.contains("ACL corrected; 5 refused messages arrived"),
+        "{text}"
+    );
+    let (_, answer) = text.split_once("mqtt-bridge find --id ").unwrap();
+    let answer: Vec<&str> = answer.lines().skip(1).map(str::trim).collect();
+    assert!(
+        answer.first().unwrap().starts_with("delivered 20"),
+        "{text}"
+    );
+    // On a busy machine, all five may be deferred instead.
+    if !text.contains("Refused: 0 dead letters") {
+        let before = answer.get(1).unwrap();
+        assert!(
+            before.starts_with("became a dead letter") && before.contains("not_authorized"),
+            "{text}"
+        );
+    }
     assert!(!text.contains('\u{1b}'), "no escape codes in a log: {text}");
     assert!(text.trim_end().ends_with("the real thing"), "{text}");
     assert_eq!(left_behind(tmp.path()), Vec::<PathBuf>::new());

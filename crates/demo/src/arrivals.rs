@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use serde::Deserialize;
 
 use super::client::DemoClient;
-use super::traffic::{Kind, Sample};
+use super::traffic::{AUDIT, Kind, Sample};
 
 /// The messages that a subscriber at the destination has received.
 #[derive(Debug, Default)]
@@ -21,9 +21,11 @@ pub(crate) struct Arrivals {
 pub(crate) struct Counts {
     /// Different messages.
     pub(crate) distinct: u64,
+    /// How many of them are audit messages.
+    pub(crate) audits: u64,
     /// Messages that arrived again.
     pub(crate) duplicates: u64,
-    /// Messages that arrived for the first time after one with a higher number.
+    /// Readings that arrived for the first time after one with a higher number.
     pub(crate) overtaken: u64,
     /// Messages whose topic or payload differs from the published one.
     pub(crate) altered: u64,
@@ -41,12 +43,14 @@ impl Arrivals {
             self.tally.altered += 1;
             return;
         };
-        // Audit messages must not arrive here. They differ from a reading, so they count as
-        // altered.
-        let expected = Sample::new(seq, Kind::Reading);
-        if topic.strip_prefix(prefix) != Some(expected.topic)
-            || payload != expected.payload.as_bytes()
-        {
+        let topic = topic.strip_prefix(prefix);
+        let kind = if topic == Some(AUDIT) {
+            Kind::Audit
+        } else {
+            Kind::Reading
+        };
+        let expected = Sample::new(seq, kind);
+        if topic != Some(expected.topic) || payload != expected.payload.as_bytes() {
             self.tally.altered += 1;
         }
         if !self.seen.insert(seq) {
@@ -54,6 +58,11 @@ impl Arrivals {
             return;
         }
         self.tally.distinct += 1;
+        if kind == Kind::Audit {
+            // A redriven message arrives after newer ones.
+            self.tally.audits += 1;
+            return;
+        }
         if self.latest.is_some_and(|latest| latest > seq) {
             self.tally.overtaken += 1;
         }
@@ -65,11 +74,10 @@ impl Arrivals {
         self.tally
     }
 
-    /// How many of the published readings have not arrived.
-    pub(crate) fn missing(&self, published: &[Kind]) -> u64 {
-        (0..)
-            .zip(published)
-            .filter(|(seq, kind)| **kind == Kind::Reading && !self.seen.contains(seq))
+    /// How many of the `published` messages have not arrived.
+    pub(crate) fn missing(&self, published: u64) -> u64 {
+        (0..published)
+            .filter(|seq| !self.seen.contains(seq))
             .count() as u64
     }
 }
@@ -107,8 +115,8 @@ impl Subscriber {
             .tally()
     }
 
-    /// How many of the published readings have not arrived.
-    pub(crate) fn missing(&self, published: &[Kind]) -> u64 {
+    /// How many of the `published` messages have not arrived.
+    pub(crate) fn missing(&self, published: u64) -> u64 {
         self.arrivals
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -155,10 +163,22 @@ mod tests {
     }
 
     #[test]
-    fn a_message_that_has_not_arrived_is_missing_unless_it_was_refused() {
-        let published = [Kind::Reading, Kind::Audit, Kind::Reading, Kind::Reading];
-        assert_eq!(after(&[0, 3]).missing(&published), 1);
-        assert_eq!(after(&[0, 2, 3]).missing(&published), 0);
+    fn a_message_that_has_not_arrived_is_missing() {
+        assert_eq!(after(&[0, 3]).missing(4), 2);
+        assert_eq!(after(&[0, 1, 2, 3]).missing(4), 0);
+    }
+
+    #[test]
+    fn a_redriven_audit_message_is_not_out_of_order() {
+        let mut arrivals = after(&[0, 2]);
+        let audit = Sample::new(1, Kind::Audit);
+        arrivals.arrived(PREFIX, "plants/7/audit/login", audit.payload.as_bytes());
+        let expected = Counts {
+            distinct: 3,
+            audits: 1,
+            ..Counts::default()
+        };
+        assert_eq!(arrivals.tally(), expected);
     }
 
     #[test]
@@ -167,8 +187,8 @@ mod tests {
         let sample = Sample::new(1, Kind::Reading);
         arrivals.arrived(PREFIX, sample.topic, sample.payload.as_bytes());
         arrivals.arrived(PREFIX, "plants/7/x", b"\xff");
-        let audit = Sample::new(2, Kind::Audit);
-        arrivals.arrived(PREFIX, "plants/7/audit/login", audit.payload.as_bytes());
+        let reading = Sample::new(2, Kind::Reading);
+        arrivals.arrived(PREFIX, "plants/7/audit/login", reading.payload.as_bytes());
         assert_eq!(arrivals.tally().altered, 3);
     }
 }

@@ -27,6 +27,7 @@ const WAITING: usize = 100_000;
 /// A running broker on a free port of 127.0.0.1.
 pub(crate) struct DemoBroker {
     port: u16,
+    denied: DeniedTopic,
     running: JoinHandle<()>,
 }
 
@@ -39,8 +40,18 @@ impl DemoBroker {
             .context("cannot open a port for an embedded broker")?;
         let port = listener.local_addr()?.port();
         let subscriptions = Arc::default();
-        let running = tokio::spawn(accept(listener, denied, subscriptions));
-        Ok(Self { port, running })
+        let denied = Arc::new(Mutex::new(denied));
+        let running = tokio::spawn(accept(listener, denied.clone(), subscriptions));
+        Ok(Self {
+            port,
+            denied,
+            running,
+        })
+    }
+
+    /// Allows the denied topic from now on, also on open connections.
+    pub(crate) fn allow_all(&self) {
+        *self.denied.lock().unwrap_or_else(PoisonError::into_inner) = None;
     }
 
     /// The port it listens on.
@@ -62,15 +73,17 @@ struct ClientSubscription {
     messages: mpsc::Sender<Publish>,
 }
 
+/// The access rule of the broker.
+type DeniedTopic = Arc<Mutex<Option<&'static str>>>;
 type Subscriptions = Arc<Mutex<Vec<ClientSubscription>>>;
 
 /// Serves every connection, until the task is aborted.
-async fn accept(listener: TcpListener, denied: Option<&'static str>, all: Subscriptions) {
+async fn accept(listener: TcpListener, denied: DeniedTopic, all: Subscriptions) {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
             accepted = listener.accept() => if let Ok((stream, _)) = accepted {
-                connections.spawn(serve(stream, denied, all.clone()));
+                connections.spawn(serve(stream, denied.clone(), all.clone()));
             },
             // A client that makes an error loses its connection, and notices that itself.
             Some(_) = connections.join_next() => (),
@@ -81,7 +94,7 @@ async fn accept(listener: TcpListener, denied: Option<&'static str>, all: Subscr
 /// Serves one connection to its end.
 async fn serve(
     mut stream: TcpStream,
-    denied: Option<&'static str>,
+    denied: DeniedTopic,
     subscriptions: Subscriptions,
 ) -> anyhow::Result<()> {
     stream.set_nodelay(true)?;
@@ -121,7 +134,7 @@ async fn serve(
 
 /// What the broker knows of a connected client.
 struct ConnectedClient {
-    denied: Option<&'static str>,
+    denied: DeniedTopic,
     subscriptions: Subscriptions,
     to_here: mpsc::Sender<Publish>,
     receive_maximum: u16,
@@ -180,7 +193,8 @@ impl ConnectedClient {
     fn publish(&self, publish: &Publish) -> anyhow::Result<Option<Packet>> {
         let topic = Topic::parse(std::str::from_utf8(&publish.topic)?)?;
         let (id, qos) = (publish.pkid, publish.qos);
-        let allowed = self.denied != Some(topic.as_str());
+        let denied = *self.denied.lock().unwrap_or_else(PoisonError::into_inner);
+        let allowed = denied != Some(topic.as_str());
         if allowed {
             // A subscription ends with its connection, or when the client is far too slow.
             self.subscriptions().retain(|one| {
@@ -264,6 +278,8 @@ mod tests {
             "{refused:#}"
         );
         client.publish("secret/not", "2").await.unwrap();
+        broker.allow_all();
+        client.publish("secret", "3").await.unwrap();
         client.stop().await.unwrap();
         broker.stop().await;
     }

@@ -2,8 +2,9 @@
 //!
 //! Two brokers run inside this process, and between them the same bridge as with `mqtt-bridge run`, with
 //! the same YAML. The demo cuts the connection to the destination and restores it, restarts the
-//! bridge, and sends messages that the destination refuses. At the end, every message must be
-//! accounted for. Both the metrics of the bridge and an independent subscriber are checked.
+//! bridge, and sends messages that the destination refuses. Then it corrects the access rule, and
+//! redrives the dead letters. At the end, every message must have arrived. The metrics of the
+//! bridge, the answer of `find` and an independent subscriber are checked.
 //!
 //! ```text
 //!  sensors ──► plant broker ──► bridge ──► cable ──► cloud broker ──► observer
@@ -17,6 +18,7 @@ mod broker;
 mod cable;
 mod client;
 mod ledger;
+mod operator;
 mod reconciliation;
 mod screen;
 mod stage;

@@ -3,17 +3,18 @@
 
 use super::arrivals::Counts;
 use super::ledger::Ledger;
+use super::operator::FindAnswer;
 use super::text::{counted, grouped};
 use super::traffic::Count;
 
 /// The numbers of the sensors, the observer and the bridge, after everything has stopped.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Reconciliation {
     /// The messages that the source broker has acknowledged to the sensors.
     pub(crate) published: Count,
     /// The messages that the observer at the destination has received.
     pub(crate) arrived: Counts,
-    /// How many readings the observer has not received.
+    /// How many messages the observer has not received.
     pub(crate) missing: u64,
     /// The numbers of the bridge.
     pub(crate) ledger: Ledger,
@@ -21,6 +22,10 @@ pub(crate) struct Reconciliation {
     pub(crate) unsettled: u64,
     /// The greatest length of the queue.
     pub(crate) waited: u64,
+    /// How many refused messages the bridge had before the redrive.
+    pub(crate) refused: u64,
+    /// What `find` says about these messages at the end.
+    pub(crate) found: FindAnswer,
 }
 
 impl Reconciliation {
@@ -96,12 +101,12 @@ impl Reconciliation {
             ),
         );
         expect(
-            ledger.refused() == published.audits,
+            self.refused == published.audits && self.found.delivered == published.audits,
             format!(
-                "the destination refuses {}, but there are {} and {} deferred",
+                "the destination refused {}; the bridge kept {}, and `find` shows {} as delivered",
                 counted(published.audits, "message"),
-                counted(ledger.dead_lettered, "dead letter"),
-                grouped(ledger.deferred)
+                self.refused,
+                self.found.delivered
             ),
         );
         expect(
@@ -126,20 +131,25 @@ mod tests {
                 audits: 5,
             },
             arrived: Counts {
-                distinct: 100,
+                distinct: 105,
+                audits: 5,
                 duplicates: 2,
                 ..Counts::default()
             },
             missing: 0,
             ledger: Ledger {
                 received: 105,
-                delivered: 100,
-                dead_lettered: 5,
+                delivered: 105,
                 unanswered: 3,
                 ..Ledger::default()
             },
             unsettled: 0,
             waited: 40,
+            refused: 5,
+            found: FindAnswer {
+                delivered: 5,
+                ..FindAnswer::default()
+            },
         }
     }
 
@@ -151,7 +161,7 @@ mod tests {
     #[test]
     fn each_number_that_disagrees_is_found() {
         type Spoil = fn(&mut Reconciliation);
-        let spoilt: [(Spoil, &str); 10] = [
+        let spoilt: [(Spoil, &str); 11] = [
             (|sums| sums.waited = 0, "the demo did not happen"),
             (
                 |sums| sums.published.readings += 1,
@@ -175,10 +185,8 @@ mod tests {
                 |sums| sums.arrived.distinct = 99,
                 "delivered, the destination 99",
             ),
-            (
-                |sums| sums.ledger.dead_lettered = 1,
-                "but there are 1 dead letter",
-            ),
+            (|sums| sums.refused = 1, "the bridge kept 1"),
+            (|sums| sums.found.delivered = 4, "shows 4 as delivered"),
             (|sums| sums.unsettled = 1, "1 message had not settled"),
         ];
         for (spoil, expected) in spoilt {

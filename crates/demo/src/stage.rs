@@ -15,6 +15,7 @@ use super::arrivals::Subscriber;
 use super::broker::DemoBroker;
 use super::cable::{BytesPerSecond, Cable};
 use super::ledger::Ledger;
+use super::operator;
 use super::reconciliation::Reconciliation;
 use super::story::{Cue, REFUSED_MESSAGES, Snapshot};
 use super::traffic::{self, FILTERS, Published};
@@ -44,6 +45,8 @@ pub(crate) struct Stage {
     service: Option<Service>,
     /// The numbers of the bridge before its last restart.
     before: Ledger,
+    /// How many refused messages the bridge had when the access rule was corrected.
+    refused: u64,
     began: Instant,
 }
 
@@ -117,6 +120,7 @@ routes:
             config,
             service: Some(service),
             before: Ledger::default(),
+            refused: 0,
             began: Instant::now(),
         })
     }
@@ -148,20 +152,21 @@ async fn ready(service: &Service, destination: Destination) -> anyhow::Result<()
     }
 }
 
-/// Waits until the bridge has received all published messages, and has settled them.
-async fn wait_until_settled(service: &Service, published: u64) -> anyhow::Result<()> {
+/// Waits until the ledger of the running bridge says that it has settled the messages in question.
+async fn wait_until_settled(
+    service: &Service,
+    has_settled: impl Fn(&Ledger) -> bool,
+) -> anyhow::Result<Ledger> {
     let deadline = Instant::now() + READY_WITHIN;
     let mut looks = tokio::time::interval(LOOK_EVERY);
     loop {
         looks.tick().await;
         let ledger = Ledger::read(&service.observer().metrics());
-        if ledger.received >= published && ledger.in_flight == 0 {
-            return Ok(());
+        if has_settled(&ledger) {
+            return Ok(ledger);
         }
         if Instant::now() >= deadline {
-            bail!(
-                "the bridge has not settled the {published} published messages in time: {ledger:?}"
-            );
+            bail!("the bridge has not settled the published messages in time: {ledger:?}");
         }
     }
 }
@@ -205,10 +210,22 @@ impl Stage {
             Cue::Restart => self.restart().await.context("cannot restart the bridge")?,
             Cue::GiveBack => self.cable.mend().context("cannot mend the cable")?,
             Cue::PublishRefused => self.published.want_audits(REFUSED_MESSAGES),
+            Cue::Redrive => self.redrive().await.context("cannot redrive")?,
             Cue::StopPublishing => self.stop_sensors.cancel(),
             Cue::End => (),
         }
         Ok(())
+    }
+
+    /// Corrects the access rule of the destination, and sends the refused messages again.
+    async fn redrive(&mut self) -> anyhow::Result<()> {
+        let service = self.service.as_ref().ok_or_else(no_bridge)?;
+        // On a busy machine, the chapter before may have ended early.
+        let audits = self.published.end_audits().await;
+        let ledger = wait_until_settled(service, |now| now.refused() >= audits).await?;
+        self.refused = ledger.refused();
+        self.cloud.allow_all();
+        operator::redrive(&service.control()).await
     }
 
     /// Stops the bridge, and starts it again with the same data folder. The sensors pause during
@@ -218,8 +235,9 @@ impl Stage {
         let service = self.service.take().ok_or_else(no_bridge)?;
         let published = self.published.clone();
         let _silence = published.silence().await;
-        wait_until_settled(&service, published.count().all()).await?;
-        let ledger = Ledger::read(&service.observer().metrics());
+        let all = published.count().all();
+        let has_settled = |now: &Ledger| now.received >= all && now.in_flight == 0;
+        let ledger = wait_until_settled(&service, has_settled).await?;
         let stopped = service.shutdown().await?;
         if stopped.unsettled > 0 {
             bail!(
@@ -243,14 +261,17 @@ impl Stage {
         let ledger = self
             .before
             .continued_by(&Ledger::read(&service.observer().metrics()));
+        let found = operator::find(&service.control()).await;
         let stopped = service.shutdown().await?;
         let sums = Reconciliation {
             published: self.published.count(),
             arrived: self.observer.tally(),
-            missing: self.observer.missing(&self.published.kinds()),
+            missing: self.observer.missing(self.published.count().all()),
             ledger,
             unsettled: stopped.unsettled,
             waited,
+            refused: self.refused,
+            found: found.context("cannot search for the audit messages")?,
         };
         self.observer.stop().await?;
         self.cable.cut().await?;

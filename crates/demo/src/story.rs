@@ -37,18 +37,20 @@ pub(crate) enum Chapter {
     Restart,
     Back,
     Refused,
+    Redrive,
     Balance,
     End,
 }
 
 impl Chapter {
     /// All chapters except the end.
-    pub(crate) const ALL: [Self; 6] = [
+    pub(crate) const ALL: [Self; 7] = [
         Self::Live,
         Self::Away,
         Self::Restart,
         Self::Back,
         Self::Refused,
+        Self::Redrive,
         Self::Balance,
     ];
 
@@ -60,6 +62,7 @@ impl Chapter {
             Self::Restart => "Restart",
             Self::Back => "Back",
             Self::Refused => "Refused",
+            Self::Redrive => "Redrive",
             Self::Balance | Self::End => "Balance",
         }
     }
@@ -72,6 +75,7 @@ impl Chapter {
             Self::Restart => "the bridge has restarted with its queue",
             Self::Back => "the cloud is back: the queue drains in order",
             Self::Refused => "audit/login is refused, the others are sent",
+            Self::Redrive => "the ACL is corrected: redrive dead letters",
             Self::Balance | Self::End => "the sensors stop: where is every message?",
         }
     }
@@ -82,7 +86,8 @@ impl Chapter {
             Self::Away => Self::Restart,
             Self::Restart => Self::Back,
             Self::Back => Self::Refused,
-            Self::Refused => Self::Balance,
+            Self::Refused => Self::Redrive,
+            Self::Redrive => Self::Balance,
             Self::Balance | Self::End => Self::End,
         }
     }
@@ -99,6 +104,8 @@ pub(crate) enum Cue {
     GiveBack,
     /// Publish messages that the destination refuses.
     PublishRefused,
+    /// Correct the access rule of the destination, and redrive the dead letters.
+    Redrive,
     /// Stop the sensors.
     StopPublishing,
     /// End the demo.
@@ -118,7 +125,9 @@ pub(crate) struct Pace {
     pub(crate) back: Duration,
     /// At least this long. The chapter ends when every refused message is a dead letter.
     pub(crate) refused: Duration,
-    /// At least this long. The chapter ends when every message has arrived or is a dead letter.
+    /// At least this long. The chapter ends when the refused messages have arrived.
+    pub(crate) redrive: Duration,
+    /// At least this long. The chapter ends when every message has arrived.
     pub(crate) balance: Duration,
     /// How much longer a chapter may take while it waits for something.
     pub(crate) timeout: Duration,
@@ -132,6 +141,7 @@ impl Pace {
         restart: Duration::from_secs(3),
         back: Duration::from_secs(4),
         refused: Duration::from_secs(5),
+        redrive: Duration::from_secs(3),
         balance: Duration::from_secs(2),
         timeout: Duration::from_secs(12),
     };
@@ -142,13 +152,20 @@ impl Pace {
         restart: Duration::from_millis(500),
         back: Duration::from_millis(300),
         refused: Duration::from_millis(900),
+        redrive: Duration::from_millis(200),
         balance: Duration::from_millis(200),
         timeout: Duration::from_secs(12),
     };
 
     /// About how long the whole demo takes.
     pub(crate) fn total(&self) -> Duration {
-        self.live + self.away + self.restart + self.back + self.refused + self.balance
+        self.live
+            + self.away
+            + self.restart
+            + self.back
+            + self.refused
+            + self.redrive
+            + self.balance
     }
 
     const fn of(&self, chapter: Chapter) -> Duration {
@@ -158,6 +175,7 @@ impl Pace {
             Chapter::Restart => self.restart,
             Chapter::Back => self.back,
             Chapter::Refused => self.refused,
+            Chapter::Redrive => self.redrive,
             Chapter::Balance | Chapter::End => self.balance,
         }
     }
@@ -226,7 +244,8 @@ impl Story {
             Chapter::Away => Cue::Restart,
             Chapter::Restart => Cue::GiveBack,
             Chapter::Back => Cue::PublishRefused,
-            Chapter::Refused => Cue::StopPublishing,
+            Chapter::Refused => Cue::Redrive,
+            Chapter::Redrive => Cue::StopPublishing,
             Chapter::Balance => Cue::End,
             Chapter::End => return None,
         };
@@ -251,12 +270,13 @@ impl Story {
                 now.published.audits >= u64::from(REFUSED_MESSAGES)
                     && ledger.refused() >= now.published.audits
             }
+            Chapter::Redrive => ledger.refused() == 0 && now.arrived.audits >= now.published.audits,
             Chapter::Balance => {
                 !now.publishing
                     && ledger.received >= now.published.all()
                     && ledger.in_flight == 0
                     && ledger.queued == 0
-                    && now.arrived.distinct >= now.published.readings
+                    && now.arrived.distinct >= now.published.all()
             }
             Chapter::End => true,
         }
@@ -294,6 +314,10 @@ impl Story {
                         .saturating_sub(opening.ledger.delivered)
                 )
             ),
+            Chapter::Redrive => format!(
+                "ACL corrected; {} arrived",
+                counted(now.arrived.audits, "refused message")
+            ),
             Chapter::Balance | Chapter::End => {
                 format!(
                     "{} accounted for",
@@ -314,6 +338,7 @@ mod tests {
         restart: Duration::from_secs(1),
         back: Duration::from_secs(1),
         refused: Duration::from_secs(1),
+        redrive: Duration::from_secs(1),
         balance: Duration::from_secs(1),
         timeout: Duration::from_secs(10),
     };
@@ -372,9 +397,17 @@ mod tests {
             now.published.audits = 5;
             now.ledger.dead_lettered = 5;
         });
-        assert_eq!(story.on_snapshot(&refused), Some(Cue::StopPublishing));
+        assert_eq!(story.on_snapshot(&refused), Some(Cue::Redrive));
 
-        assert_eq!(story.on_snapshot(&at(9, |_| ())), None, "still publishing");
+        let on_their_way = at(9, |now| now.published.audits = 5);
+        assert_eq!(story.on_snapshot(&on_their_way), None, "none has arrived");
+        let arrived = at(9, |now| {
+            now.published.audits = 5;
+            now.arrived.audits = 5;
+        });
+        assert_eq!(story.on_snapshot(&arrived), Some(Cue::StopPublishing));
+
+        assert_eq!(story.on_snapshot(&at(10, |_| ())), None, "still publishing");
         let quiet = at(10, |now| now.publishing = false);
         assert_eq!(story.on_snapshot(&quiet), Some(Cue::End));
         assert_eq!(story.on_snapshot(&at(11, |_| ())), None);
@@ -388,6 +421,7 @@ mod tests {
                 "200 read from disk, 50 new ones added",
                 "250 sent in 2.0 s, then the new ones",
                 "5 dead letters; 200 others delivered",
+                "ACL corrected; 5 refused messages arrived",
                 "1,000 messages accounted for",
             ]
         );

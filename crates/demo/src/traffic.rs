@@ -25,7 +25,7 @@ const BETWEEN_AUDITS: u32 = 40;
 pub(crate) enum Kind {
     /// The value of a sensor. The destination accepts it.
     Reading,
-    /// A message about a login. The destination refuses it.
+    /// A message about a login. The destination refuses it, until its access rule is corrected.
     Audit,
 }
 
@@ -97,18 +97,17 @@ impl Published {
         self.audits_wanted.fetch_add(wanted, Ordering::Relaxed);
     }
 
+    /// Publishes no further audit messages, and returns how many there are.
+    pub(crate) async fn end_audits(&self) -> u64 {
+        let _silence = self.silence().await;
+        self.audits_wanted.store(0, Ordering::Relaxed);
+        self.count().audits
+    }
+
     /// Waits until the current publishes are acknowledged, and then stops the sensors until the
     /// guard is dropped.
     pub(crate) async fn silence(&self) -> tokio::sync::MutexGuard<'_, ()> {
         self.publishing.lock().await
-    }
-
-    /// The kind of each published message, in the order of their numbers.
-    pub(crate) fn kinds(&self) -> Vec<Kind> {
-        self.kinds
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
     }
 
     /// How many messages have been published.

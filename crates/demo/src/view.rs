@@ -1,5 +1,6 @@
 //! The text of the demo: pure functions that turn the state into lines.
 
+use super::operator::FindAnswer;
 use super::reconciliation::Reconciliation;
 use super::story::{Chapter, Snapshot, Story};
 use super::text::{Style, TextLine, bytes, grouped, sparkline, stopwatch};
@@ -263,6 +264,8 @@ pub(crate) fn summary(sums: &Reconciliation, kept: Option<&str>) -> Vec<TextLine
         ));
         lines.push(TextLine::new());
         lines.extend(numbers(sums));
+        lines.push(TextLine::new());
+        lines.extend(find_answer(&sums.found));
     } else {
         lines.push(
             TextLine::new()
@@ -292,8 +295,8 @@ fn numbers(sums: &Reconciliation) -> Vec<TextLine> {
     let Reconciliation {
         published,
         arrived,
-        ledger,
         waited,
+        refused,
         ..
     } = sums;
     let row = |number: u64, word: &str, note: String| {
@@ -311,7 +314,7 @@ fn numbers(sums: &Reconciliation) -> Vec<TextLine> {
         row(
             arrived.distinct,
             "arrived",
-            "counted at the cloud: none missing, in order, unchanged".to_owned(),
+            "counted at the cloud: none missing, readings in order".to_owned(),
         ),
         row(
             *waited,
@@ -319,9 +322,9 @@ fn numbers(sums: &Reconciliation) -> Vec<TextLine> {
             "on disk while the cloud was away, across a restart".to_owned(),
         ),
         row(
-            ledger.dead_lettered,
-            "dead letters",
-            "refused (not_authorized), kept with the reason".to_owned(),
+            *refused,
+            "refused",
+            "kept with the reason, and sent again with the new ACL".to_owned(),
         ),
     ];
     lines.push(row(
@@ -334,6 +337,16 @@ fn numbers(sums: &Reconciliation) -> Vec<TextLine> {
         },
     ));
     lines
+}
+
+/// What `find` says about one of the refused messages.
+fn find_answer(found: &FindAnswer) -> Vec<TextLine> {
+    let question = TextLine::new()
+        .with(Style::Plain, "  Where is my message?  ")
+        .with(Style::Accent, format!("mqtt-bridge find --id {}", found.id));
+    let answers = found.lines.iter();
+    let answers = answers.map(|line| TextLine::new().with(Style::Plain, format!("    {line}")));
+    std::iter::once(question).chain(answers).collect()
 }
 
 fn balance(sums: &Reconciliation) -> TextLine {
@@ -362,7 +375,10 @@ pub(crate) fn next_steps() -> Vec<TextLine> {
     vec![
         TextLine::new().with(Style::Plain, "  Next:"),
         step("README.md", "your own bridge, in ten lines of YAML"),
-        step("config/reference.yaml", "every field, explained"),
+        step(
+            "docs/src/SUMMARY.md",
+            "the book: recipes, on call, reference",
+        ),
         step(
             "mqtt-bridge check bridge.yaml",
             "all mistakes of a configuration at once",

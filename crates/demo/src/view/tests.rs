@@ -20,12 +20,15 @@ fn played(tenths: u64) -> (Snapshot, Story, Trend) {
             now.published.audits += 1;
             now.ledger.dead_lettered += 1;
         }
+        if chapter == Chapter::Redrive {
+            now.arrived.audits += std::mem::take(&mut now.ledger.dead_lettered);
+        }
         now.link_up = !matches!(chapter, Chapter::Away | Chapter::Restart);
         if chapter == Chapter::Restart && now.ledger.carried_over == 0 {
             now.ledger.carried_over = ledger.queued;
         }
         let capacity = if now.link_up { 65 } else { 0 };
-        let wanting = now.published.readings - ledger.delivered;
+        let wanting = now.published.readings + now.arrived.audits - ledger.delivered;
         now.ledger.received = now.published.all();
         now.ledger.delivered += wanting.min(capacity);
         now.ledger.queued = wanting - wanting.min(capacity);
@@ -62,20 +65,29 @@ fn sums() -> Reconciliation {
             audits: 5,
         },
         arrived: Counts {
-            distinct: 4_780,
+            distinct: 4_785,
+            audits: 5,
             duplicates: 3,
             ..Counts::default()
         },
         missing: 0,
         ledger: Ledger {
             received: 4_785,
-            delivered: 4_780,
-            dead_lettered: 5,
+            delivered: 4_785,
             unanswered: 4,
             ..Ledger::default()
         },
         unsettled: 0,
         waited: 1_420,
+        refused: 5,
+        found: FindAnswer {
+            delivered: 5,
+            id: "01a2943b-0374-74c4-9cff-02fa7993fc0c".to_owned(),
+            lines: vec![
+                "delivered 2026-12-20T14:03:12.124Z after 1.4 ms".to_owned(),
+                "became a dead letter 2026-12-20T14:03:07.120Z (not_authorized)".to_owned(),
+            ],
+        },
     }
 }
 
@@ -101,12 +113,17 @@ fn the_panel_while_the_queue_drains() {
 
 #[test]
 fn the_panel_after_the_refusals() {
-    insta::assert_snapshot!(panel_at(235, 80));
+    insta::assert_snapshot!(panel_at(225, 80));
+}
+
+#[test]
+fn the_panel_after_the_redrive() {
+    insta::assert_snapshot!(panel_at(270, 80));
 }
 
 #[test]
 fn the_panel_fits_the_narrowest_terminal() {
-    for tenths in (0..270).step_by(5) {
+    for tenths in (0..300).step_by(5) {
         let (now, story, trend) = played(tenths);
         for line in panel(&now, &story, &trend, MIN_WIDTH) {
             assert!(line.width() < MIN_WIDTH, "{line:?} is cut");
@@ -124,7 +141,7 @@ fn the_panel_with_colours() {
 
 #[test]
 fn the_panel_has_the_same_height_throughout() {
-    let heights = (0..260).map(|tenths| panel_at(tenths, 80).lines().count());
+    let heights = (0..290).map(|tenths| panel_at(tenths, 80).lines().count());
     assert_eq!(heights.collect::<std::collections::BTreeSet<_>>().len(), 1);
 }
 
@@ -138,7 +155,7 @@ fn the_opening_shows_the_configuration() {
 fn the_log_of_a_run_without_a_terminal() {
     let mut lines = Vec::new();
     let mut outcomes = usize::MAX;
-    for tenths in (0..270).step_by(10) {
+    for tenths in (0..300).step_by(10) {
         let (now, story, _) = played(tenths);
         if story.outcomes().len() != outcomes {
             outcomes = story.outcomes().len();
