@@ -5,7 +5,7 @@
 //! runs, further calls prepare their commands and wait. They share the next transaction.
 
 use std::collections::{HashMap, VecDeque};
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -30,6 +30,7 @@ pub(crate) struct RedisSender {
     /// The right to run a transaction; the lock is fair. The value is how many bytes several calls may
     /// have together. It begins at zero after each fault, for a narrow line or an almost full server.
     turn: tokio::sync::Mutex<u64>,
+    has_written: AtomicBool,
 }
 
 struct WaitingCall {
@@ -56,7 +57,25 @@ impl RedisSender {
             redis,
             waiting: Mutex::default(),
             turn: tokio::sync::Mutex::default(),
+            has_written: AtomicBool::new(false),
         })
+    }
+
+    /// A command that says at once how many replicas have the latest entry of this connection. The
+    /// Sentinels learn of a new replica up to ten seconds late, and meanwhile it could confirm entries
+    /// in the place of a promoted one. Before the first entry, a replica that hangs would count too.
+    fn count_replicas(&self) -> Option<Cmd> {
+        let has_sentinel = self.redis.settings.options.sentinel.is_some();
+        (has_sentinel && self.has_written.load(Ordering::Relaxed))
+            .then(|| cmd("WAIT").arg((0_u8, 1_u8)).clone())
+    }
+
+    /// Takes the reply to [`Self::count_replicas`].
+    fn note_replicas(&self, reply: &Value) {
+        if let Value::Int(count) = reply {
+            let count = usize::try_from(*count).unwrap_or_default();
+            self.redis.replicas.fetch_max(count, Ordering::Relaxed);
+        }
     }
 
     fn waiting(&self) -> MutexGuard<'_, VecDeque<WaitingCall>> {
@@ -179,7 +198,11 @@ impl RedisSender {
     /// Sends the entries in one transaction. If Redis refuses one of them before the transaction
     /// runs, it runs none, and the others get no answer.
     async fn transact(&self, entries: Vec<&mut PreparedEntry>) -> Result<(), LinkFault> {
-        let mut pipeline = redis::Pipeline::with_capacity(entries.len() + 3);
+        let mut pipeline = redis::Pipeline::with_capacity(entries.len() + 4);
+        let count = self.count_replicas();
+        if let Some(count) = &count {
+            pipeline.add_command(count.clone());
+        }
         pipeline.cmd("MULTI");
         let mut largest = 0;
         for entry in &entries {
@@ -195,6 +218,9 @@ impl RedisSender {
             pipeline.add_command(wait.clone());
         }
         let mut replies = self.redis.call_all(&pipeline, largest).await?;
+        if count.is_some() && !replies.is_empty() {
+            self.note_replicas(&replies.remove(0));
+        }
         if let Some((_, needed)) = wait {
             confirmed(&replies.pop().ok_or_else(unexpected)?, needed)?;
         }
@@ -213,6 +239,9 @@ impl RedisSender {
                 Err(new) => fault = fault.or(Some(new)),
             }
             answered |= entry.answer.is_some();
+            if matches!(entry.answer, Some(Answer::Accepted)) {
+                self.has_written.store(true, Ordering::Relaxed);
+            }
         }
         match (fault, executed) {
             (Some(fault), _) => Err(fault),
@@ -261,8 +290,10 @@ impl Sender for RedisSender {
                     continue;
                 }
                 // An error is an answer too. Only the reply to a message decides what it means.
-                if let Err(fault) = self.redis.call(&cmd("PING")).await {
-                    return fault;
+                let ping = self.count_replicas().unwrap_or_else(|| cmd("PING"));
+                match self.redis.call(&ping).await {
+                    Ok(reply) => self.note_replicas(&reply),
+                    Err(fault) => return fault,
                 }
             }
         };
