@@ -16,14 +16,14 @@ use crate::client::drop_elsewhere;
 
 const ROUND: Duration = Duration::from_millis(10);
 
-/// The topics whose fetch is refused. A topic without an answer within `timeout` stays as it was
-/// `before`. Fails if the user may not use the group. This blocks.
+/// The topics whose fetch is refused, and whether a topic has no answer within `timeout`. Such a topic
+/// stays as it was `before`. Fails if the user may not use the group. This blocks.
 pub(crate) fn unreadable(
     config: &ClientConfig,
     topics: &[&TopicFilter],
     before: &RefusedFilters,
     timeout: Duration,
-) -> KafkaResult<RefusedFilters> {
+) -> KafkaResult<(RefusedFilters, bool)> {
     let mut config = config.clone();
     config
         .set("enable.auto.commit", "false")
@@ -42,7 +42,7 @@ fn fetch_ends(
     topics: &[&TopicFilter],
     before: &RefusedFilters,
     deadline: Instant,
-) -> KafkaResult<RefusedFilters> {
+) -> KafkaResult<(RefusedFilters, bool)> {
     let (mut ends, mut open, mut refused) = (TopicPartitionList::new(), Vec::new(), Vec::new());
     for &topic in topics {
         ends.add_partition_offset(topic.as_str(), 0, Offset::OffsetTail(1))?;
@@ -70,5 +70,5 @@ fn fetch_ends(
     }
     let is_open = |known: &TopicFilter| open.iter().any(|(topic, _)| *topic == known);
     refused.extend(before.iter().filter(|(known, _)| is_open(known)).cloned());
-    Ok(refused)
+    Ok((refused, !open.is_empty()))
 }

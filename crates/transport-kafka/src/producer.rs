@@ -39,6 +39,9 @@ const PRODUCER: [(&str, &str); 7] = [
 ];
 /// How many confirmed keys a producer remembers.
 const MAX_KEYS: usize = 100_000;
+/// A producer is replaced after this many topics (I34). librdkafka forgets no topic, not even a missing
+/// one, and asks for all of them at each refresh. A publisher may choose their names.
+const MAX_TOPICS: usize = 5_000;
 /// How often a waiting call looks whether the producer has stopped.
 const STOP_CHECK: Duration = Duration::from_millis(20);
 
@@ -49,10 +52,12 @@ pub(crate) struct KafkaProducer {
     client: ThreadedProducer<ReportContext>,
     /// Dropped after `client`. Then a thread of its own waits for the end of librdkafka.
     _last_handle: DroppedElsewhere,
-    /// Records of a topic are stuck in this producer. They are purged when its last call has ended.
+    /// No further call may use this producer. Its records are purged when its last call has ended.
     is_retired: AtomicBool,
     /// The digests of the keys of which Kafka has stored a record of this producer.
     confirmed: Mutex<HashSet<u64>>,
+    /// The digests of all topics that librdkafka knows.
+    topics: Mutex<HashSet<u64>>,
     hasher: RandomState,
 }
 
@@ -86,6 +91,7 @@ impl KafkaProducer {
             client,
             is_retired: AtomicBool::new(false),
             confirmed: Mutex::default(),
+            topics: Mutex::default(),
             hasher: RandomState::new(),
         }))
     }
@@ -137,7 +143,7 @@ impl KafkaProducer {
             .hash_one((&outgoing.message.topic, partition, key))
     }
 
-    /// Hands the messages to librdkafka. Also returns those that it refuses at once, by their index.
+    /// Hands messages of one topic to librdkafka. Also returns those that it refuses at once, by their index.
     pub(crate) fn produce(
         &self,
         messages: &[&Outgoing],
@@ -146,11 +152,19 @@ impl KafkaProducer {
             state: Mutex::new((vec![None; messages.len()], messages.len())),
             complete: Notify::new(),
         });
+        if let Some(first) = messages.first() {
+            let mut topics = lock(&self.topics);
+            topics.insert(self.hasher.hash_one(&first.message.topic));
+            if topics.len() >= MAX_TOPICS {
+                self.retire();
+            }
+        }
         let mut refused: Vec<(usize, Code)> = Vec::new();
         for (index, outgoing) in messages.iter().enumerate() {
-            // Room may return in the middle of the call, and later records must not use it.
-            let code = if matches!(refused.last(), Some((_, Code::QueueFull))) {
-                Code::QueueFull
+            // Room or the topic may return in the middle of the call, and later records must not pass.
+            let before = refused.last().map(|(_, code)| *code);
+            let code = if let Some(code) = before.filter(|code| stops_the_topic(*code)) {
+                code
             } else {
                 let key = record::key(outgoing);
                 let record =
@@ -248,6 +262,17 @@ impl ProducerContext for ReportContext {
             .map_err(|(error, _)| code_of(error));
         record.0.set(record.1, result);
     }
+}
+
+/// Whether librdkafka would refuse any record of the topic with this code.
+const fn stops_the_topic(code: Code) -> bool {
+    matches!(
+        code,
+        Code::QueueFull
+            | Code::TopicAuthorizationFailed
+            | Code::UnknownTopic
+            | Code::UnknownTopicOrPartition
+    )
 }
 
 fn code_of(error: &KafkaError) -> Code {

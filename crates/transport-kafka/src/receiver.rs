@@ -106,13 +106,13 @@ impl KafkaReceiver {
         Ok(refused)
     }
 
-    /// Tries to read the topics that are not `missing`, and returns those that are forbidden.
+    /// Tries to read the topics that are not `missing`. See [`unreadable`] for the result.
     fn forbidden(
         &self,
         config: &ClientConfig,
         missing: &RefusedFilters,
         before: &RefusedFilters,
-    ) -> Result<RefusedFilters, LinkFault> {
+    ) -> Result<(RefusedFilters, bool), LinkFault> {
         let exists = |topic: &&TopicFilter| missing.iter().all(|(known, _)| known != *topic);
         let topics: Vec<_> = self.topics.iter().filter(exists).collect();
         let timeout = self.settings.connect_timeout / 3;
@@ -142,7 +142,7 @@ impl KafkaReceiver {
     ) -> Result<(), LinkFault> {
         let context = consumer.context();
         inbox.subscribed(&self.first_contact(consumer)?);
-        let mut forbidden = Vec::new();
+        let (mut forbidden, mut is_unanswered) = (Vec::new(), false);
         let topics: Vec<_> = self.topics.iter().map(TopicFilter::as_str).collect();
         consumer
             .subscribe(&topics)
@@ -167,8 +167,9 @@ impl KafkaReceiver {
                     .refused(metadata_client)
                     .or_else(|_| self.refused(metadata_client));
                 let missing = refused.map_err(|error| context.errors.explain(&error))?;
-                if std::mem::take(&mut was_denied) || !forbidden.is_empty() {
-                    forbidden = self.forbidden(config, &missing, &forbidden)?;
+                // librdkafka reports a denied fetch only once.
+                if std::mem::take(&mut was_denied) || is_unanswered || !forbidden.is_empty() {
+                    (forbidden, is_unanswered) = self.forbidden(config, &missing, &forbidden)?;
                 }
                 inbox.subscribed(&[missing.as_slice(), &forbidden].concat());
                 checked = Instant::now();
@@ -251,7 +252,7 @@ impl Receiver for KafkaReceiver {
     fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>> {
         Box::pin(self.with_consumer(|receiver, consumer, config| {
             let missing = receiver.first_contact(consumer)?;
-            let forbidden = receiver.forbidden(config, &missing, &Vec::new())?;
+            let (forbidden, _) = receiver.forbidden(config, &missing, &Vec::new())?;
             Ok([missing, forbidden].concat())
         }))
     }

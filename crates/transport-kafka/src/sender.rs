@@ -402,17 +402,18 @@ fn answer(code: Code) -> Result<Answer, LinkFault> {
     let words = code.to_string();
     let refusal = match code {
         Code::TopicAuthorizationFailed => Refusal::Forbidden,
-        Code::UnknownTopic | Code::UnknownPartition | Code::UnknownTopicOrPartition => {
-            Refusal::NotFound
-        }
+        // With the last two codes, the topic takes no record at all (I35).
+        Code::UnknownTopic
+        | Code::UnknownPartition
+        | Code::UnknownTopicOrPartition
+        | Code::InvalidTopic
+        | Code::UnsupportedForMessageFormat => Refusal::NotFound,
         Code::MessageSizeTooLarge | Code::MessageBatchTooLarge => Refusal::TooLarge,
         Code::InvalidRecord
         | Code::InvalidMessage
         | Code::InvalidMessageSize
         | Code::InvalidTimestamp
-        | Code::InvalidTopic
-        | Code::PolicyViolation
-        | Code::UnsupportedForMessageFormat => Refusal::Rejected,
+        | Code::PolicyViolation => Refusal::Rejected,
         // These are about one partition, so the other topics go on (I35).
         Code::KafkaStorageError | Code::NotEnoughReplicas | Code::NotEnoughReplicasAfterAppend => {
             return Ok(Answer::Unavailable(words));

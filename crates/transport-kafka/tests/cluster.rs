@@ -122,6 +122,22 @@ async fn i01_an_error_of_a_topic_is_a_verdict_and_a_lack_of_replicas_is_an_overl
 }
 
 #[tokio::test]
+async fn i35_a_topic_that_takes_no_record_makes_no_dead_letter() {
+    let (cluster, settings) = cluster();
+    let sink = BatchSink::start(&Kafka, settings, Arc::new(SystemClock::new()), None);
+    cluster.request_errors(
+        RDKafkaApiKey::Produce,
+        &[Error::RD_KAFKA_RESP_ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT],
+    );
+    let answer = send(&sink, "t").await;
+    assert!(
+        matches!(answer, Answer::Refused(Refusal::NotFound, _)),
+        "{answer:?}"
+    );
+    assert_eq!(send(&sink, "t").await, Answer::Accepted);
+}
+
+#[tokio::test]
 async fn i18_nothing_is_sent_without_the_permit() {
     let (_cluster, settings) = cluster();
     let permit = Arc::new(ScriptedPermit::new(Permission::Withheld));
