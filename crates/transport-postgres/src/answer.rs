@@ -7,24 +7,36 @@ use tokio_postgres::Error;
 use tokio_postgres::error::{DbError, Severity, SqlState};
 
 use crate::row::RowLayout;
+use crate::table::InsertStatement;
 
 /// The answer for `rows` rows whose `INSERT` has failed, although the table fits them.
-pub(crate) fn of_rows(error: &Error, layout: &RowLayout, rows: usize) -> Result<Answer, LinkFault> {
+pub(crate) fn of_rows(
+    error: &Error,
+    layout: &RowLayout,
+    insert: &InsertStatement,
+    rows: usize,
+) -> Result<Answer, LinkFault> {
     let error = of_statement(error)?;
     let (code, words) = (error.code(), words(error));
     // A missing partition has the code of a check, but no constraint. It may be missing for all rows,
     // and so may the value of a column that the binding does not write.
     let is_unwritten = |column| !layout.columns.iter().any(|name| name == column);
     let may_be_general = (*code == SqlState::CHECK_VIOLATION && error.constraint().is_none())
-        || (*code == SqlState::NOT_NULL_VIOLATION && error.column().is_some_and(is_unwritten));
+        || (*code == SqlState::NOT_NULL_VIOLATION && error.column().is_some_and(is_unwritten))
+        // A server that stops writes before a wraparound of its transaction ids has this code too.
+        || (*code == SqlState::PROGRAM_LIMIT_EXCEEDED && error.constraint().is_none());
+    // A sequence is at its end, or gives numbers that the table already has, as after an import.
+    let is_of_sequence = |index: &str| insert.sequence_indexes.iter().any(|name| name == index);
+    let sequence_has_failed = *code == SqlState::SEQUENCE_GENERATOR_LIMIT_EXCEEDED
+        || (*code == SqlState::UNIQUE_VIOLATION && error.constraint().is_some_and(is_of_sequence));
     Ok(match class(code) {
-        _ if is_contention(code) => Answer::Unavailable(words),
+        _ if is_contention(code) || sequence_has_failed => Answer::Unavailable(words),
         // After this fault, the batches are smaller.
         _ if *code == SqlState::QUERY_CANCELED && rows > 1 => return Err(overloaded(words)),
         // Data exception, integrity constraint, the check option of a view, RAISE in a trigger.
         "22" | "23" | "44" | "P0" if !may_be_general => Answer::Refused(Refusal::Rejected, words),
         // Program limit exceeded: a value is too large for its index, or is nested too deeply.
-        "54" => Answer::Refused(Refusal::TooLarge, words),
+        "54" if !may_be_general => Answer::Refused(Refusal::TooLarge, words),
         // For example a policy for rows, or a trigger with a mistake.
         _ => Answer::Failed {
             reason: Reason::DestinationFailed,

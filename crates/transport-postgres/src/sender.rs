@@ -87,7 +87,8 @@ impl Sender for RowSender {
                 .await?;
             let advice = match (&state, &layout.id_column) {
                 (Ok(insert), Some(id)) if !insert.skips_repeats => Some(format!(
-                    "a repeated send adds a second row, because {} has no unique index",
+                    "a repeated send adds a second row, because {} has no unique index, \
+                     or the index also has a column that is not in `columns`",
                     row::quoted(id)
                 )),
                 (Ok(_), None) => Some(
@@ -160,7 +161,7 @@ impl RowConnection {
             let Err(error) = self.execute("", &insert, rows).await? else {
                 return Ok(Answer::Accepted);
             };
-            match answer::of_rows(&error, layout, rows.len())? {
+            match answer::of_rows(&error, layout, &insert, rows.len())? {
                 answer @ Answer::Unavailable(_) => {
                     self.remember(layout, Err(answer.clone()));
                     return Ok(answer);

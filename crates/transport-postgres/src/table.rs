@@ -27,7 +27,10 @@ pub(crate) const COLUMNS: &str = "\
         has_column_privilege(attrelid, attnum, 'SELECT'), \
         (SELECT name FROM pg_get_serial_sequence($1, attname) AS name \
           WHERE attidentity = '' AND NOT has_sequence_privilege(name, 'USAGE, UPDATE')), \
-        quote_ident(current_user) \
+        quote_ident(current_user), \
+        (SELECT relname::text FROM pg_index JOIN pg_class ON pg_class.oid = indexrelid \
+          WHERE indrelid = attrelid AND indisunique AND indnkeyatts = 1 AND indkey[0] = attnum \
+            AND pg_get_serial_sequence($1, attname) IS NOT NULL ORDER BY indexrelid LIMIT 1) \
       FROM pg_attribute own WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped \
      ORDER BY attnum";
 
@@ -48,6 +51,8 @@ pub(crate) struct TableColumn {
     /// The sequence of a `serial` column, if the user may not use it.
     forbidden_sequence: Option<String>,
     user: String,
+    /// The unique index of this column alone, if the column has a sequence.
+    sequence_index: Option<String>,
 }
 
 /// The statement for any number of rows. It has one parameter for each column: an array of its values.
@@ -57,6 +62,8 @@ pub(crate) struct InsertStatement {
     pub(crate) arrays: Vec<Type>,
     /// Whether a row is skipped if the table has its id.
     pub(crate) skips_repeats: bool,
+    /// The unique indexes whose values come from a sequence, and not from the message.
+    pub(crate) sequence_indexes: Vec<String>,
 }
 
 impl TableColumn {
@@ -71,6 +78,7 @@ impl TableColumn {
             may_select: row.try_get(6)?,
             forbidden_sequence: row.try_get(7)?,
             user: row.try_get(8)?,
+            sequence_index: row.try_get(9)?,
         })
     }
 }
@@ -101,13 +109,19 @@ impl InsertStatement {
             "" => String::new(),
             key => format!(" ON CONFLICT ({key}) DO NOTHING"),
         };
+        let others = columns
+            .iter()
+            .filter(|it| !layout.columns.contains(&it.name));
+        // A default such as `now()` gives a repeated row another key.
+        let key_has_default = others.clone().any(|column| column.is_in_key);
         Ok(Self {
             sql: format!(
                 "INSERT INTO {table} ({names}) SELECT {values} \
                  FROM unnest({parameters}) AS batch ({names}){on_conflict}"
             ),
             arrays,
-            skips_repeats: !key.is_empty(),
+            skips_repeats: !key.is_empty() && !key_has_default,
+            sequence_indexes: others.filter_map(|it| it.sequence_index.clone()).collect(),
         })
     }
 }

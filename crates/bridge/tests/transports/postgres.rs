@@ -224,6 +224,45 @@ async fn i35_a_table_from_the_message_is_only_a_name_and_delays_only_its_key() {
     assert_eq!(rows, "\\x\n\\x00ff");
 }
 
+#[tokio::test]
+async fn i35_a_sequence_that_is_behind_or_at_its_end_makes_no_dead_letter() {
+    let server = Postgres::start().await;
+    let create = "SET ROLE bridge; CREATE TABLE t (n smallserial PRIMARY KEY, v text); \
+        INSERT INTO t (n) SELECT generate_series(1, 30000)";
+    server.sql(create).await;
+    let binding = "table: t, max_attempts: 1, columns: { v: '{payload}' }";
+    let site = inserting(&server, &server.url(), binding).await;
+    site.publish((0..20).map(|_| RawPublish::new("a", "1")))
+        .await;
+    for (words, next) in [("duplicate key", 32_767), ("reached maximum", 30_000)] {
+        wait_for(words, TIMEOUT, async || {
+            server.log().contains(words).then_some(())
+        })
+        .await;
+        let set = format!("SELECT setval('t_n_seq', {next})");
+        server.sql(&set).await;
+    }
+    let ledger = site.until(|it| it.delivered + it.dead_letters == 20).await;
+    assert_eq!(ledger.dead_letters, 0);
+}
+
+#[tokio::test]
+async fn the_check_finds_a_key_with_a_default_and_a_forbidden_schema() {
+    let server = Postgres::start().await;
+    let create = "CREATE SCHEMA closed; SET ROLE bridge; \
+        CREATE TABLE t (id uuid, at timestamptz DEFAULT now(), PRIMARY KEY (id, at))";
+    server.sql(create).await;
+    for (table, is_good, words) in [
+        ("t", true, "a repeated send adds a second row"),
+        ("closed.{topic}", false, "permission denied for schema"),
+    ] {
+        let binding = format!("table: '{table}', columns: {{ id: '{{id}}' }}");
+        let site = inserting(&server, &server.url(), &binding).await;
+        let (succeeded, output) = command(&site, "check --connect").await;
+        assert!(succeeded == is_good && output.contains(words), "{output}");
+    }
+}
+
 #[test]
 fn i25_mistakes_in_a_session_or_a_binding_are_named() {
     let folder = tempfile::tempdir().unwrap();

@@ -124,9 +124,12 @@ impl ConnectArgs {
 }
 
 /// A table whose name comes from the message has a made-up name here, so it need not exist.
+/// Other problems stay, such as a missing right on its schema.
 fn without_made_up_tables(mut probe: ProbeReport) -> ProbeReport {
     for table in probe.tables.iter_mut().filter(|it| it.name.contains(LEVEL)) {
-        table.problem = None;
+        if table.definition.is_some() {
+            table.problem = None;
+        }
     }
     probe
 }
