@@ -14,7 +14,8 @@ fn is_json_array(outgoing: &Outgoing) -> bool {
 
 /// Why a payload cannot be a part of the body. In an array, `1,2` would become two messages.
 pub(crate) fn unfit(outgoing: &Outgoing) -> Option<String> {
-    is_json_array(outgoing).then_some(())?;
+    // Only the test message of `check --connect` has no dispatch. It becomes an empty array.
+    (is_json_array(outgoing) && outgoing.dispatch.is_some()).then_some(())?;
     let parsed = str::from_utf8(&outgoing.message.payload)
         .map_err(|error| error.to_string())
         .and_then(|text| serde_json::from_str::<IgnoredAny>(text).map_err(|e| e.to_string()));
@@ -27,7 +28,8 @@ pub(crate) fn unfit(outgoing: &Outgoing) -> Option<String> {
 /// One message that stands for a whole request: it has the body as its payload, and the headers that
 /// all messages have in common. `None` if `first` is sent as it is.
 pub(crate) fn merged(first: &Outgoing, others: &[&Outgoing]) -> io::Result<Option<Outgoing>> {
-    let has_batch = first.dispatch.as_ref().is_some_and(|it| it.batch.is_some());
+    let dispatch = first.dispatch.as_ref();
+    let has_batch = dispatch.map_or_else(|| is_json_array(first), |it| it.batch.is_some());
     let is_compressed = first.parameter("compression").is_some();
     if !has_batch && !is_compressed {
         return Ok(None);

@@ -234,13 +234,19 @@ impl HttpEndpoint {
             .await
             .map_err(|_| NO_SECRET)?;
         let verified = signature.verify(&key, &head.headers, body, Timestamp::now());
-        let (wrong, detail) = if verified == Err(SignatureError::Expired) {
-            (
+        let (wrong, detail) = match verified {
+            Err(SignatureError::Missing) => (
+                signature.header(),
+                "the header with the signature is missing, or has another format",
+            ),
+            Err(SignatureError::Expired) => (
                 "time",
                 "the signed time is more than five minutes from the clock of the bridge",
-            )
-        } else {
-            ("signature", "the signature is missing or wrong")
+            ),
+            Err(SignatureError::Wrong) | Ok(()) => (
+                "signature",
+                "the signature does not match: the secret or the body differs",
+            ),
         };
         let is_right = self.slow_guesses(peer, verified.is_ok(), wrong).await;
         is_right
@@ -274,10 +280,12 @@ impl HttpEndpoint {
     fn topic(&self, path: &str) -> Result<Topic, Declined> {
         const NO_ROUTE: Declined = (StatusCode::NOT_FOUND, "no route takes this path as a topic");
         let below = path.strip_prefix(self.settings.url.path.expose().trim_end_matches('/'));
-        let below = below
-            .and_then(|below| below.strip_prefix('/'))
-            .filter(|below| !below.is_empty())
-            .ok_or(NO_ROUTE)?;
+        if matches!(below, Some("" | "/")) {
+            let detail = "the path has no topic: add at least one level, as in …/events";
+            return Err((StatusCode::NOT_FOUND, detail));
+        }
+        let below = below.and_then(|below| below.strip_prefix('/'));
+        let below = below.ok_or(NO_ROUTE)?;
         let bytes: Vec<u8> = percent_decode_str(below).collect();
         let topic = Topic::from_bytes(&bytes)
             .ok()

@@ -120,7 +120,7 @@ impl Transport for Http {
         if filter.as_str().starts_with('/') {
             item.error(
                 "the topic of a request is its path below the URL, without the first `/`",
-                "remove this `/`",
+                "remove this `/`, and the path of the URL if the filter repeats it",
             );
         }
     }

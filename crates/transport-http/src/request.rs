@@ -55,9 +55,11 @@ pub(crate) fn is_of_the_connection(name: &HeaderName) -> bool {
     NAMES.contains(&&*folded(name.as_str()))
 }
 
-/// A name as many servers read it: CGI, WSGI and PHP do not tell `-`, `_` and `.` apart.
+/// A name as many servers read it: CGI, WSGI and PHP do not tell `-`, `_` and `.` apart, and
+/// lighttpd reads all punctuation alike.
 fn folded(name: &str) -> String {
-    name.to_ascii_lowercase().replace(['_', '.'], "-")
+    name.to_ascii_lowercase()
+        .replace(|c: char| c.is_ascii_punctuation(), "-")
 }
 
 /// Whether a header belongs to the message. Other headers are neither stored nor sent for a

@@ -16,9 +16,6 @@ pub(crate) fn hide(
     settings: &HttpSettings,
     login: Option<&HeaderValue>,
 ) {
-    if response.status().is_success() {
-        return;
-    }
     let login = login.and_then(|login| login.to_str().ok());
     let basic = login.and_then(|login| login.strip_prefix("Basic "));
     let basic = basic.and_then(|text| String::from_utf8(BASE64.decode(text.as_bytes()).ok()?).ok());

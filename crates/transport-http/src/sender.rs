@@ -23,6 +23,8 @@ pub(crate) struct HttpSender {
     /// When a new token last got a 401. For a while, further ones are no reason to renew it.
     renewed_in_vain: Mutex<Option<Instant>>,
     idle: Mutex<Vec<PooledConnection>>,
+    /// Each request with a message has a clone while it waits for its response.
+    running: Arc<()>,
 }
 
 impl HttpSender {
@@ -34,6 +36,7 @@ impl HttpSender {
             signing_key: SigningKey::default(),
             renewed_in_vain: Mutex::default(),
             idle: Mutex::default(),
+            running: Arc::default(),
         };
         sender.open().await?;
         sender.authorization.get(&sender.settings, None).await?;
@@ -97,17 +100,26 @@ impl HttpSender {
         let reused = self.idle().pop();
         let mut connection = match reused {
             Some(connection) => connection,
-            None => self.open().await?,
+            None => match self.open().await {
+                Ok(connection) => connection,
+                Err(fault) => return self.without_connection(fault),
+            },
         };
-        let failed = match connection.exchange(&self.settings, request).await {
+        let running = Arc::clone(&self.running);
+        let exchanged = connection.exchange(&self.settings, request).await;
+        drop(running);
+        let failed = match exchanged {
             Ok(mut response) => {
-                secrets::hide(&mut response, &self.settings, login.as_ref());
+                let status = response.status();
+                let configured = response::configured_meaning(outgoing, status.as_u16());
+                if !status.is_success() || configured.is_some() {
+                    secrets::hide(&mut response, &self.settings, login.as_ref());
+                }
                 self.idle().push(connection);
                 let answer = response::answer(&response, outgoing, Timestamp::now());
-                let status = response.status();
                 if !response::is_of_a_gateway(status.as_u16())
                     || !matches!(answer, Answer::Failed { .. })
-                    || response::configured_meaning(outgoing, status.as_u16()).is_some()
+                    || configured.is_some()
                 {
                     return Ok((answer, status == StatusCode::UNAUTHORIZED));
                 }
@@ -123,11 +135,27 @@ impl HttpSender {
             }
         };
         // Either the server is unavailable, or it fails on this message.
-        let status = self.ask_without_message(login).await?;
+        let status = match self.ask_without_message(login).await {
+            Ok(status) => status,
+            Err(fault) => return self.without_connection(fault),
+        };
         if response::is_of_a_gateway(status.as_u16()) || status == StatusCode::SERVICE_UNAVAILABLE {
             return Ok((Answer::Unavailable(format!("HTTP {status}")), false));
         }
         Ok((failed, false))
+    }
+
+    /// A new connection has failed. While others carry requests, the server may only limit their
+    /// number. If it is away, the last of them reports that.
+    fn without_connection(&self, fault: LinkFault) -> Result<(Answer, bool), LinkFault> {
+        if Arc::strong_count(&self.running) == 1 {
+            return Err(fault);
+        }
+        let answer = Answer::Overloaded {
+            words: format!("the server takes no further connection: {fault}"),
+            retry_after: None,
+        };
+        Ok((answer, false))
     }
 
     /// The status of a request that carries no message.

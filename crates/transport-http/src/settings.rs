@@ -176,7 +176,7 @@ pub(crate) fn check_binding(section: &Cursor<'_>, envelope: &Envelope) {
     if envelope.batch.is_none() {
         section.no_effect(
             "body",
-            "without `batch`, the body is the payload of one message",
+            "without `batch: {}`, the body is the payload of one message",
         );
     }
     let statuses = section.at("on_status");

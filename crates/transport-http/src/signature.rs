@@ -57,6 +57,8 @@ enum SignatureFormat {
 /// Why a request does not count as signed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SignatureError {
+    /// The header is not there, or its value has another format.
+    Missing,
     Wrong,
     /// The signature is right, but somebody may have recorded the request.
     Expired,
@@ -197,7 +199,7 @@ impl SignatureSettings {
             let parts = value.split(separator);
             parts.filter_map(move |part| part.trim().strip_prefix(prefix))
         };
-        let (mut given, encoding, time) = match self.format {
+        let (given, encoding, time) = match self.format {
             SignatureFormat::Github => (parts(',', "sha256="), HEXLOWER_PERMISSIVE, None),
             SignatureFormat::Hex => (parts(',', ""), HEXLOWER_PERMISSIVE, None),
             SignatureFormat::Base64 => (parts(',', ""), BASE64, None),
@@ -210,6 +212,8 @@ impl SignatureSettings {
                 (parts(' ', "v1,"), BASE64, Some(time))
             }
         };
+        let mut given = given.filter(|given| !given.is_empty()).peekable();
+        given.peek().ok_or(SignatureError::Missing)?;
         let id = text(WEBHOOK_ID).unwrap_or_default();
         let expected = self.tag(key, id, time.unwrap_or_default(), body);
         let is_right = |given: &str| {
@@ -306,7 +310,7 @@ mod tests {
             };
             assert_eq!(
                 verify(request.headers(), "on", 1_000),
-                Err(SignatureError::Wrong)
+                Err(SignatureError::Missing)
             );
             settings.sign(&key, &mut request, "id", at(1_000)).unwrap();
             let headers = request.headers();
