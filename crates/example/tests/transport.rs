@@ -69,6 +69,8 @@ async fn serve(stream: TcpStream, list: Arc<List>) -> Option<()> {
 impl SystemUnderTest for Server {
     const BINDING: &str = "list: '{topic}'";
     const REFUSAL: (&str, &str) = ("rejected", "NO letters");
+    // The protocol has only one message in flight.
+    const BACKLOG: u64 = 500;
     const UNACKNOWLEDGED: u64 = 0;
 
     async fn start() -> Self {
@@ -109,7 +111,7 @@ impl SystemUnderTest for Server {
         *self.list.missing.lock().unwrap() = missing.then_some(topic);
     }
 
-    async fn arrivals(&self) -> Vec<ServerMessage> {
+    async fn arrivals_at(&self, _: &str) -> Vec<ServerMessage> {
         self.list.arrivals.lock().unwrap().clone()
     }
 

@@ -35,6 +35,8 @@ pub trait SystemUnderTest {
     /// server.
     const REFUSAL: (&str, &str);
 
+    /// How many messages the tests with a backlog send; a multiple of 100.
+    const BACKLOG: u64 = 10_000;
     /// The fields of a session for which the server creates no missing address.
     const CREATES_NOTHING: &str = "";
     /// The states that a binding may have while the server is full.
@@ -60,8 +62,12 @@ pub trait SystemUnderTest {
     async fn set_full(&self, full: bool);
     /// Makes the place for the messages with this topic missing, or creates it.
     async fn set_missing(&self, topic: &'static str, missing: bool);
-    /// All stored messages, in their order.
-    async fn arrivals(&self) -> Vec<ServerMessage>;
+    /// The messages in the place for this topic, in their order.
+    async fn arrivals_at(&self, topic: &str) -> Vec<ServerMessage>;
+    /// The messages with the topic `numbers`.
+    async fn arrivals(&self) -> Vec<ServerMessage> {
+        self.arrivals_at("numbers").await
+    }
     /// A number that grows when the server stores messages. This must work while the proxy stalls.
     async fn stored(&self) -> usize {
         self.arrivals().await.len()

@@ -250,9 +250,10 @@ impl SystemUnderTest for Nginx {
         });
     }
 
-    async fn arrivals(&self) -> Vec<ServerMessage> {
+    async fn arrivals_at(&self, topic: &str) -> Vec<ServerMessage> {
         let accepted = self.app.accepted().into_iter();
         accepted
+            .filter(|(head, _)| head.target.ends_with(topic))
             .map(|(head, payload)| ServerMessage {
                 payload,
                 headers: head.headers.into_iter().collect(),

@@ -221,12 +221,12 @@ impl SystemUnderTest for Tansu {
         }
     }
 
-    async fn arrivals(&self) -> Vec<ServerMessage> {
+    async fn arrivals_at(&self, topic: &str) -> Vec<ServerMessage> {
         let arrival = |record: &Value| ServerMessage {
             payload: record["payload"].as_str().unwrap().to_owned(),
             headers: serde_json::from_value(record["headers"].clone()).unwrap(),
         };
-        self.records("numbers").await.iter().map(arrival).collect()
+        self.records(topic).await.iter().map(arrival).collect()
     }
 
     /// The number of batches in the storage.

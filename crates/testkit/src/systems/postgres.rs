@@ -73,8 +73,8 @@ impl SystemUnderTest for PostgresTable {
         self.server.sql(&statement).await;
     }
 
-    async fn arrivals(&self) -> Vec<ServerMessage> {
-        let query = "SELECT payload, id, unit, origin, key FROM numbers ORDER BY n";
+    async fn arrivals_at(&self, topic: &str) -> Vec<ServerMessage> {
+        let query = format!("SELECT payload, id, unit, origin, key FROM {topic} ORDER BY n");
         let arrival = |row: &str| {
             let mut values = row.split('|').map(str::to_owned);
             let names = ["bridge-message-id", "unit", "origin", "key"].map(str::to_owned);
@@ -83,7 +83,7 @@ impl SystemUnderTest for PostgresTable {
                 headers: names.into_iter().zip(values).collect(),
             }
         };
-        self.server.sql(query).await.lines().map(arrival).collect()
+        self.server.sql(&query).await.lines().map(arrival).collect()
     }
 
     async fn feed(&mut self, _: Range<u64>) {

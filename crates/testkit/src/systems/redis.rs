@@ -180,8 +180,8 @@ impl SystemUnderTest for RedisServer {
         self.call(&format!("{command} {topic} {value}")).await;
     }
 
-    async fn arrivals(&self) -> Vec<ServerMessage> {
-        let entries = self.call("XRANGE numbers - +").await;
+    async fn arrivals_at(&self, topic: &str) -> Vec<ServerMessage> {
+        let entries = self.call(&format!("XRANGE {topic} - +")).await;
         let arrival = |entry: &Value| {
             let mut headers = pairs(&entry[1]);
             ServerMessage {

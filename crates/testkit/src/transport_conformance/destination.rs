@@ -10,7 +10,6 @@ use crate::{RawProperty, RawPublish, wait_for};
 
 /// The number of messages around each fault.
 const ROUND: u64 = 100;
-const BACKLOG: u64 = 10_000;
 /// A message without this header has its topic as its key.
 const BY_KEY: &str = "order_by: '{header[key]}'";
 
@@ -83,18 +82,16 @@ pub async fn i08_messages_are_sent_in_order_with_their_headers<S: SystemUnderTes
 
 pub async fn i02_a_refused_message_of_a_batch_costs_one_message<S: SystemUnderTest>(program: &str) {
     let deferred = "deferred: { window: 1s, retry_interval: 1s }";
-    let (system, site) = start::<S>(program, "", deferred).await;
+    let (system, site) = start::<S>(program, "", &format!("{BY_KEY}, {deferred}")).await;
     site.pause(true).await;
-    site.publish(
-        numbers(0..7)
-            .chain([S::bad_message()])
-            .chain(numbers(7..20)),
-    )
-    .await;
-    site.until(|ledger| ledger.queued == 21).await;
+    let mut messages: Vec<_> = backlog::<S>().collect();
+    messages.insert(7, S::bad_message());
+    site.publish(messages).await;
+    site.until(|ledger| ledger.queued == S::BACKLOG + 1).await;
     site.pause(false).await;
-    finish(&system, &site, 20, 0).await;
-    site.until(|ledger| ledger.dead_letters == 1).await;
+    site.until(|ledger| ledger.delivered == S::BACKLOG && ledger.dead_letters == 1)
+        .await;
+    judge_backlog::<S>(&system.arrivals().await);
     let letter = site.api("GET", "dead-letters").await["items"][0].take();
     assert_eq!(letter["reason"], S::REFUSAL.0);
     assert!(letter.to_string().contains(S::REFUSAL.1), "{letter}");
@@ -136,11 +133,11 @@ pub async fn i19_a_full_destination_spends_no_attempt<S: SystemUnderTest>(progra
 }
 
 /// The numbers of a backlog, with a hundred values in the header `key`.
-fn backlog() -> impl Iterator<Item = RawPublish> {
+fn backlog<S: SystemUnderTest>() -> impl Iterator<Item = RawPublish> {
     let keys = (0..100)
         .cycle()
         .map(|key| RawProperty::user("key", &key.to_string()));
-    numbers(0..BACKLOG)
+    numbers(0..S::BACKLOG)
         .zip(keys)
         .map(|(message, key)| message.with(key))
 }
@@ -158,8 +155,8 @@ pub async fn i35_case_118_a_missing_address_holds_the_binding_and_makes_no_dead_
     );
     let session = format!("url: '{}', {}", system.destination().0, S::CREATES_NOTHING);
     let site = ConformanceSetup::sending(program, &session, &binding).await;
-    site.publish(backlog()).await;
-    site.until(|ledger| ledger.queued == BACKLOG).await;
+    site.publish(backlog::<S>()).await;
+    site.until(|ledger| ledger.queued == S::BACKLOG).await;
     wait_for("a condition says why", TIMEOUT, async || {
         let conditions = site.api("GET", "conditions").await.to_string();
         (conditions.contains("destination_refusing") && conditions.contains("not_found"))
@@ -168,9 +165,10 @@ pub async fn i35_case_118_a_missing_address_holds_the_binding_and_makes_no_dead_
     .await;
     system.set_missing("late", false).await;
     let ledger = site
-        .until(|ledger| ledger.delivered + ledger.dead_letters == BACKLOG)
+        .until(|ledger| ledger.delivered + ledger.dead_letters == S::BACKLOG)
         .await;
     assert_eq!(ledger.dead_letters, 0);
+    judge_backlog::<S>(&system.arrivals_at("late").await);
 }
 
 pub async fn i35_case_119_a_missing_address_of_a_message_delays_only_its_key<S: SystemUnderTest>(
@@ -179,21 +177,25 @@ pub async fn i35_case_119_a_missing_address_of_a_message_delays_only_its_key<S: 
     let binding = format!("{BY_KEY}, max_attempts: 1");
     let (system, site) = start::<S>(program, S::CREATES_NOTHING, &binding).await;
     system.set_missing("missing", true).await;
-    let messages = backlog().enumerate().flat_map(|(index, message)| {
+    let messages = backlog::<S>().enumerate().flat_map(|(index, message)| {
         let missing = (index % 100 == 0).then(|| RawPublish::new("missing", "0"));
         missing.into_iter().chain([message])
     });
     site.publish(messages).await;
-    site.until(|ledger| ledger.delivered == BACKLOG && ledger.deferred == BACKLOG / 100)
+    site.until(|ledger| ledger.delivered == S::BACKLOG && ledger.deferred == S::BACKLOG / 100)
         .await;
+    judge_backlog::<S>(&system.arrivals().await);
+}
+
+/// Each message of the backlog has to be there once, in the order of its key.
+fn judge_backlog<S: SystemUnderTest>(arrivals: &[ServerMessage]) {
     let mut next: BTreeMap<_, _> = (0..100).map(|key: u64| (key.to_string(), key)).collect();
-    let arrivals = system.arrivals().await;
-    for arrival in &arrivals {
+    for arrival in arrivals {
         let expected = next.get_mut(&arrival.headers["key"]).unwrap();
         assert_eq!(arrival.payload, expected.to_string(), "the order of a key");
         *expected += 100;
     }
-    assert_eq!(arrivals.len() as u64, BACKLOG);
+    assert_eq!(arrivals.len() as u64, S::BACKLOG);
 }
 
 pub async fn i07_a_cut_at_any_byte_to_the_destination_loses_nothing<S: SystemUnderTest>(
