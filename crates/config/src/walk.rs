@@ -147,7 +147,11 @@ impl Cursor<'_> {
             .node
             .filter(|node| !matches!(node.value, Value::Map(_)))
         {
-            self.wrong_type::<()>("fields with values", &describe(node), "");
+            self.wrong_type::<()>(
+                "fields with values",
+                &describe(node),
+                "write them in braces, as in `{ name: value }`, or on the lines below",
+            );
             return false;
         }
         let mut seen = HashMap::new();

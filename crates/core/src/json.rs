@@ -33,7 +33,7 @@ pub enum InvalidJsonPointer {
 
 /// A payload is not a JSON object or array. The error does not repeat the payload, which may be secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the payload is not a JSON object or array")]
+#[error("the payload is not a valid JSON object or array")]
 pub struct NotJson;
 
 /// A value as it is written in a payload.

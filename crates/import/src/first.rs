@@ -52,13 +52,24 @@ pub fn first_configuration(settings: &FirstSettings<'_>) -> String {
             yaml.section("bindings", |yaml| {
                 yaml.section("destination", |yaml| {
                     yaml.field("session", "destination");
-                    if settings
-                        .destination
-                        .to_ascii_lowercase()
-                        .starts_with("kafka")
-                    {
+                    let scheme = settings.destination.to_ascii_lowercase();
+                    if scheme.starts_with("kafka") {
                         yaml.comment("The Kafka topic.");
                         yaml.text("topic", Some("messages"));
+                    } else if scheme.starts_with("postgres") {
+                        yaml.comment("`mqtt-bridge check --connect` prints a CREATE TABLE.");
+                        yaml.text("table", Some("messages"));
+                        yaml.section("columns", |yaml| {
+                            for name in ["id", "received", "topic", "payload"] {
+                                yaml.text(name, Some(&format!("{{{name}}}")));
+                            }
+                        });
+                    } else if scheme.starts_with("http") {
+                        yaml.comment("To send each topic to a path of its own:");
+                        yaml.comment(r#"path: "{topic}""#);
+                    } else if scheme.starts_with("redis") {
+                        yaml.comment("To use one stream, and not one for each topic:");
+                        yaml.comment("stream: messages");
                     } else {
                         yaml.comment("To publish below another topic:");
                         yaml.comment(r#"add_prefix: "plants/7/""#);

@@ -22,7 +22,7 @@ const MAX_TOKEN_FILE_BYTES: u64 = 4096;
 
 /// The configuration file has no `admin` section, so the bridge has no admin API.
 #[derive(Debug, thiserror::Error)]
-#[error("{} has no `admin`, so the bridge cannot be asked: add it, or use --url", .0.display())]
+#[error("{} has no `admin`, so the bridge cannot be asked: add `admin: {{ token_file: FILE }}` and restart the bridge, or use --url", .0.display())]
 pub(crate) struct AdminNotConfigured(PathBuf);
 
 /// Calls `command` with a client for the bridge that the options choose.

@@ -36,7 +36,7 @@ pub enum TemplateProblem {
     /// The text after `|` is not a filter with its arguments.
     #[error(
         "this is not a filter; the filters are replace('/', '.'), default('text'), tojson, and \
-         unix_time with 's', 'ms', 'us' or 'ns'"
+         unix_time('ms') with 's', 'ms', 'us' or 'ns'"
     )]
     Filter,
     /// The text between `json[` and `]` is wrong.
