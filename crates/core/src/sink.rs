@@ -105,6 +105,9 @@ pub struct Dispatch {
     pub headers: Vec<String>,
     /// The message tests whether its key works again, so it is sent alone.
     pub is_retry: bool,
+    /// The binding may have no room for further messages until it gets answers, so a batch should
+    /// not wait for them.
+    pub fills_window: bool,
 }
 
 /// When a batch is complete.
@@ -196,7 +199,7 @@ pub struct Envelope {
     /// Further headers. They replace user properties of the same name; an empty value only removes
     /// these.
     pub headers: Vec<(String, Template)>,
-    /// Whether the destination may read `_` and `.` in the name of a header as `-`. Then the headers
+    /// Whether the destination may read punctuation in the name of a header as `-`. Then the headers
     /// of the binding also replace these spellings.
     pub folds_header_names: bool,
     /// The templates of [`Outgoing::parameters`].
@@ -211,6 +214,11 @@ pub struct Envelope {
 }
 
 impl Envelope {
+    /// How long a message may wait on purpose for the rest of its batch.
+    pub fn linger(&self) -> Duration {
+        self.batch.map_or(Duration::ZERO, |batch| batch.linger)
+    }
+
     /// The template of a parameter, if the binding has it.
     pub fn parameter(&self, name: &str) -> Option<&Template> {
         let found = self.parameters.iter().find(|(known, _)| known == name);

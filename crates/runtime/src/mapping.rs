@@ -62,7 +62,11 @@ pub(crate) fn outgoing(
     let context = TemplateContext::of(stored, route);
     let topic = topic.map_or_else(|| binding.topic.render_topic(&context), Ok);
     let topic = topic.map_err(|error| {
-        MappingError::Template(Reason::TopicInvalid, format!("not sent: {error}"))
+        let words = match error {
+            RenderError::MissingValue => format!("not sent: {error}: {}", binding.topic),
+            _ => format!("not sent: {error}"),
+        };
+        MappingError::Template(Reason::TopicInvalid, words)
     })?;
     let qos = binding.qos.unwrap_or(stored.message.qos);
     let envelope = &binding.envelope;
@@ -104,7 +108,7 @@ pub(crate) fn outgoing(
 /// Replaces the user properties with this name. An empty value only removes them.
 fn set_header(pairs: &mut UserProperties, envelope: &Envelope, name: &str, value: &str) {
     let fold = |byte: u8| match byte {
-        b'_' | b'.' if envelope.folds_header_names => b'-',
+        byte if envelope.folds_header_names && byte.is_ascii_punctuation() => b'-',
         byte => byte.to_ascii_lowercase(),
     };
     pairs.remove(|known| known.bytes().map(fold).eq(name.bytes().map(fold)));
@@ -305,7 +309,8 @@ mod tests {
         let mut spec = binding();
         let column = Template::parse("{json[/t]}").unwrap();
         spec.envelope.parameters = vec![("columns.t".to_owned(), column)];
-        let why = "not sent: `columns.t` has no value: the payload is not a JSON object or array";
+        let why =
+            "not sent: `columns.t` has no value: the payload is not a valid JSON object or array";
         let refused = MappingError::Template(Reason::Refused(Refusal::Rejected), why.to_owned());
         assert_eq!(map(&stored(None), &spec, 0), Err(refused));
         spec.topic = Template::parse_topic("keys/{header[kafka-key]}").unwrap();

@@ -10,8 +10,10 @@ use bridge_core::{
     AdmissionError, Answer, AnswerFuture, BindingKey, BoxFuture, Clock, ConnectionLimits,
     LinkState, Outage, Outgoing, Permit, QoS, ReconnectOutcome, Sink, Unanswered,
 };
+use futures_util::FutureExt as _;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use tokio::sync::{Notify, watch};
+use tokio::task::coop::unconstrained;
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
@@ -231,6 +233,7 @@ impl SinkDriver {
         let (mut calls, mut lost) = (FuturesUnordered::new(), sender.lost());
         let mut next_attempt = loop {
             let next = self.dispatcher().next_call(Instant::now());
+            let mut ended = None;
             let due = match next {
                 Ok(batch) if token.is_none() || self.token() != token => {
                     let fault =
@@ -240,14 +243,27 @@ impl SinkDriver {
                     break next_attempt;
                 }
                 Ok(batch) => {
-                    calls.push(self.send(batch, sender));
-                    continue;
+                    // The call begins at once. If an earlier call failed before that, the sender could
+                    // not know that these messages have to stay behind the failed ones (I08).
+                    let mut call = Box::pin(self.send(batch, sender));
+                    ended = unconstrained(&mut call).now_or_never();
+                    if ended.is_none() {
+                        calls.push(call);
+                        continue;
+                    }
+                    None
                 }
                 Err(due) => due,
             };
+            let next_ended = async {
+                match ended {
+                    Some(ended) => Some(ended),
+                    None => calls.next().await,
+                }
+            };
             tokio::select! {
                 biased;
-                Some((batch, result)) = calls.next() => {
+                Some((batch, result)) = next_ended => {
                     if let Err(fault) = result {
                         let next_attempt = self.interrupt(&fault);
                         let mut dispatcher = self.dispatcher();

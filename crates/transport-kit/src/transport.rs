@@ -120,7 +120,8 @@ pub enum Batching {
     /// Many messages in each call, and one call at a time. The bindings take turns.
     Ordered,
     /// Many messages in each call, and several calls at a time. The calls are first polled in their
-    /// order, and a key may be in several of them.
+    /// order, and a key may be in several of them. If a call leaves a message without a final answer,
+    /// the sender has to stop the later messages of its key in the calls that have begun.
     Pipelined {
         /// How many calls a binding may have at a time. [Retries](Outgoing::is_retry) do not count.
         calls: u16,

@@ -62,6 +62,19 @@ async fn i35_case_118_a_server_that_gives_every_request_the_same_error_makes_no_
 }
 
 #[tokio::test]
+async fn i35_case_118_paths_from_the_messages_are_retried_soon_after_a_deployment() {
+    let (app, site) = to_app("path: '{topic}'").await;
+    app.answer(|_, _| "404 No".to_owned());
+    site.publish(numbers(0..300, 10)).await;
+    site.until(|ledger| ledger.deferred == 300).await;
+    app.answer(|_, _| "200 OK".to_owned());
+    let began = Instant::now();
+    site.until(|ledger| ledger.delivered == 300).await;
+    assert!(began.elapsed() < Duration::from_secs(60));
+    assert_in_order(&app, 10, 300);
+}
+
+#[tokio::test]
 async fn i35_case_119_a_message_that_always_gets_502_and_chance_failures_delay_only_their_keys() {
     for (binding, topics) in [("", 10), ("batch: {},", 10), ("", 1)] {
         let (app, site) = to_app(&format!("{binding} max_attempts: 4")).await;

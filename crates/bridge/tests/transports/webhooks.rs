@@ -142,6 +142,8 @@ async fn case_126_no_spelling_lets_a_publisher_set_a_header_of_the_session_or_th
     let names = [
         "X_Tenant",
         "x.tenant",
+        "X~Tenant",
+        "X*Site!ID",
         "X_Site-ID",
         "X_User",
         "Content_Length",

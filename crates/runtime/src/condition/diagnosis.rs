@@ -166,7 +166,7 @@ impl BindingFacts<'_> {
             return waits.then(|| Symptom::new(Type::QueueUnattended, summary));
         };
         let stalled = self.trend.sending.lasts(self.now.monotonic);
-        let is_stuck = stalled >= STUCK_AFTER;
+        let is_stuck = stalled >= STUCK_AFTER + self.spec.envelope.linger();
         let about = |kind, what: &str| {
             Symptom::new(kind, format!("destination {session} {what}")).of_session(session)
         };

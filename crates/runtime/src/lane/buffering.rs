@@ -156,12 +156,24 @@ impl Lane {
         true
     }
 
-    /// Reserves the memory for an offer. A quarter of the limit is left for reading ahead.
+    /// The memory for offers. A quarter of the limit is left for reading ahead.
+    fn offer_limit(&self) -> u64 {
+        self.memory.buffers.fair() / 4 * 3
+    }
+
+    /// Whether the lane may have no room for another offer after this one. The next message may be
+    /// larger, so half of the memory counts as full.
+    pub(super) fn fills_window(&self, entry: &LaneEntry) -> bool {
+        let in_flight = self.entries.quantity(EntryGroup::InFlight).entries;
+        in_flight + 1 >= u64::from(self.config.spec.max_in_flight.get())
+            || self.pinned_memory() + entry.size() + ENTRY_OVERHEAD > self.offer_limit() / 2
+    }
+
+    /// Reserves the memory for an offer.
     pub(super) fn reserve_offer(&mut self, handle: EntryHandle) -> bool {
         let size = self.entries.get(handle).map_or(0, LaneEntry::size);
         let bytes = self.pinned_memory() + size + ENTRY_OVERHEAD;
-        self.reserve_within(bytes, self.memory.buffers.fair() / 4 * 3)
-            || self.reserve_for_one(bytes)
+        self.reserve_within(bytes, self.offer_limit()) || self.reserve_for_one(bytes)
     }
 
     /// Reserves the memory for a read. `is_urgent` says that the next offer needs the result.
@@ -192,6 +204,9 @@ impl Lane {
             }
             if let Some(entry) = self.entries.remove(handle) {
                 self.memory.evicted = entry.size() + ENTRY_OVERHEAD;
+                if let Some((seq, failures)) = entry.seq().zip(entry.failures) {
+                    self.scheduler.keep_failures(seq, failures);
+                }
                 // The scheduler still knows a parked message.
                 if let Some(seq) = entry.seq().filter(|_| group != EntryGroup::Parked) {
                     self.prefetcher.evicted(seq);
@@ -209,16 +224,23 @@ impl Lane {
         let has_no_newer = !self.entries.has(EntryGroup::InFlight)
             && !self.entries.has(EntryGroup::Retained)
             && self.scheduler.is_empty();
-        let is_evictable = |entry: &LaneEntry, group| {
+        let is_evictable = |handle: EntryHandle, entry: &LaneEntry, group: EntryGroup| {
+            // The scheduler can keep the failures of a parked message.
+            let has_only_failed = group == EntryGroup::Parked
+                && entry.seq().is_some()
+                && entry.deferred_seq().is_none()
+                && !(entry.retain.offered || entry.retain.overtaken)
+                && !self.breaker.bypasses(handle);
             let was_only_offered =
                 entry.seq().is_some() && entry.failures.is_none() && !entry.retain.overtaken;
-            (entry.is_evictable() || (has_no_newer && was_only_offered))
+            (entry.is_evictable() || has_only_failed || (has_no_newer && was_only_offered))
                 && (group == EntryGroup::Parked || Some(entry.position()) > newest)
         };
         let of_group = |group| {
             let entries = self.entries.of(group).rev();
-            entries
-                .filter_map(move |(handle, it)| is_evictable(it, group).then_some((handle, group)))
+            entries.filter_map(move |(handle, it)| {
+                is_evictable(handle, it, group).then_some((handle, group))
+            })
         };
         CACHED.into_iter().flat_map(of_group).collect()
     }
@@ -263,7 +285,20 @@ impl Lane {
 
     /// Whether a message of the queue may be parked. If not, the rest of the queue waits behind it.
     pub(super) fn can_park(&self) -> bool {
-        !self.scheduler.has_parked() || self.key_memory() < self.memory.keys.fair()
+        !self.awaits_deferred()
+            && (!self.scheduler.has_parked() || self.key_memory() < self.memory.keys.fair())
+    }
+
+    /// Whether the queue waits for the retry of the deferred messages. They have half of their memory,
+    /// and most of them were refused in a row, so the destination may refuse everything. The rest of
+    /// the backlog would overflow into dead letters (I35).
+    pub(super) fn awaits_deferred(&self) -> bool {
+        let deferred = self.deferrals.quantity().entries;
+        self.config.orders_by_key()
+            && deferred > 0
+            && (self.reporter.activity().refusals.as_ref())
+                .is_some_and(|refusals| u64::from(refusals.times) * 2 >= deferred)
+            && self.key_memory() >= self.memory.keys.fair() / 2
     }
 
     fn key_memory_with_deferral(&self, key: &Topic) -> u64 {

@@ -28,6 +28,9 @@ const BACKLOG_AGE: Duration = Duration::from_secs(5);
 /// message with less room below the largest packet that the broker accepts is sent without
 /// annotations.
 const ANNOTATION_HEADROOM: u64 = 1_024;
+/// So many keys may always wait after a fault. Beyond that, a new key is offered only if there is
+/// memory to park it, because with `order_by: ""` each message is a key (I34).
+const GUARANTEED_KEYS: usize = 100;
 
 /// The message whose turn it is.
 enum Candidate {
@@ -106,6 +109,7 @@ impl Lane {
         self.can_send()
             && self.window.has_room(in_flight, self.oldest_offer(), max, self.now())
             && !self.lifecycle.is_restarting()
+            && !(self.config.orders_by_key() && self.recalls_at_stop())
             && !self.is_restoring()
             && unsaved.iter().sum::<u64>() + self.deferrals.pending() < MAX_UNSAVED
             // Unanswered messages of an earlier connection have to be offered first.
@@ -132,6 +136,7 @@ impl Lane {
         let would_park = || {
             self.scheduler.gate(entry.key()).is_some()
                 || self.needs_probe(entry.key(), &entry.message)
+                || (self.config.orders_by_key() && self.scheduler.key_count() >= GUARANTEED_KEYS)
         };
         let is_next = entry.live_first || self.prefetcher.reaches(entry.seq());
         (may_go && is_next && (self.can_park() || !would_park())).then_some(handle)
@@ -154,13 +159,19 @@ impl Lane {
     /// Whether the sink has to give back the messages that it has not sent yet.
     pub(crate) fn take_recall(&mut self) -> bool {
         let is_held = self.breaker.take_recall();
-        let oldest = self.entries.first(EntryGroup::InFlight);
-        oldest.is_some_and(|(_, entry)| {
-            is_held
+        self.entries.has(EntryGroup::InFlight)
+            && (is_held
                 || self.lifecycle.paused().is_some()
                 || self.lifecycle.is_restarting()
-                || (self.lifecycle.is_stopping() && !self.sends_at_stop(&entry.message))
-        })
+                || self.recalls_at_stop())
+    }
+
+    /// Whether the oldest message in flight is one that a stop leaves in the queue. The lane offers
+    /// nothing meanwhile, because each new offer would be recalled too.
+    fn recalls_at_stop(&self) -> bool {
+        self.lifecycle.is_stopping()
+            && (self.entries.first(EntryGroup::InFlight))
+                .is_some_and(|(_, it)| it.seq().is_some() && !self.sends_at_stop(&it.message))
     }
 
     fn is_in_grace(&self) -> bool {
@@ -470,6 +481,7 @@ impl Lane {
                 batch: envelope.batch,
                 headers: headers.map(value).collect(),
                 is_retry: kind != OfferKind::Pipelined,
+                fills_window: envelope.batch.is_some() && self.fills_window(entry),
             }
         });
         let offer = Offer {

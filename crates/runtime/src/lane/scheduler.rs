@@ -137,6 +137,10 @@ impl Scheduler {
         self.keys.is_empty()
     }
 
+    pub(super) fn key_count(&self) -> usize {
+        self.keys.len()
+    }
+
     /// Whether a message is parked that is not deferred.
     pub(super) fn has_parked(&self) -> bool {
         !self.queued.is_empty()

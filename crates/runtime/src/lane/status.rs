@@ -175,6 +175,8 @@ impl Lane {
     fn lacks_memory(&self) -> Option<&'static str> {
         if self.needs_overdraft() {
             Some("the unanswered messages of other bindings use the memory (limits.memory)")
+        } else if self.awaits_deferred() {
+            Some("the destination has refused so many messages in a row that no more are deferred")
         } else {
             let cause = "an earlier run has deferred more messages than fit into limits.memory; \
                          they are sent before the queue";
@@ -211,12 +213,13 @@ impl Lane {
 
     /// Whether a message of the queue has waited long for its offer or for its answer.
     fn is_slow(&self) -> bool {
+        let linger = self.config.spec.envelope.linger();
         let oldest =
             [EntryGroup::InFlight, EntryGroup::Prefetched].map(|group| self.entries.first(group));
         oldest.into_iter().flatten().any(|(_, entry)| {
             entry.seq().is_some()
                 && entry.origin != EntryOrigin::Deferred
-                && self.time.age(entry.message.id.created_at()) > SLOW_AFTER
+                && self.time.age(entry.message.id.created_at()) > SLOW_AFTER + linger
         })
     }
 

@@ -1,6 +1,7 @@
 //! Tests each state of a message with each event, and the decisions that follow from the entries.
 
 mod brokers;
+mod keys;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -23,6 +23,8 @@ use crate::poison::{PoisonCause, PoisonEvidence, Strike, StrikeKind};
 /// A message that is refused for now holds up the other keys for about this long. Then only its own
 /// key waits, because the quota may be one for its topic.
 const MAX_HEAD_OF_LINE_WAIT: Duration = Duration::from_secs(3);
+/// The first pause of a key whose address is missing or forbidden.
+const MIN_ADDRESS_RETRY: Duration = Duration::from_secs(1);
 
 /// An offer that has ended.
 pub(super) struct Attempt {
@@ -466,7 +468,15 @@ impl Lane {
 
     /// Lets a key wait for its next retry. Its messages from the queue are deferred meanwhile.
     pub(super) fn refuse_key(&mut self, key: &Topic, reason: Reason, closes: bool) {
-        self.refuse_key_until(key, KeyRefusal { reason, closes }, self.next_retry());
+        let mut retry_at = self.next_retry();
+        if self.config.orders_by_key()
+            && let Some(first) = self.deferrals.first(key)
+        {
+            // An address is often missing only during a deployment, and no reconnect tells its end.
+            let age = self.time.age_of_refusal(first.info.first_refusal);
+            retry_at = retry_at.min(self.now() + MIN_ADDRESS_RETRY.max(age / 2));
+        }
+        self.refuse_key_until(key, KeyRefusal { reason, closes }, retry_at);
     }
 
     fn refuse_key_until(&mut self, key: &Topic, refusal: KeyRefusal, retry_at: Duration) {

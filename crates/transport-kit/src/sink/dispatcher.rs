@@ -282,8 +282,13 @@ impl BindingQueue {
                 return Ok(chosen);
             }
         }
+        // The answers to a running call make room for further messages.
+        let newest = self.waiting.back().filter(|_| self.calls == 0);
+        let is_complete = newest
+            .and_then(|request| request.outgoing.dispatch.as_ref())
+            .is_some_and(|dispatch| dispatch.fills_window);
         match first.map(|(first, limits)| first.since + limits.linger) {
-            Some(due) if due <= now => Ok(chosen),
+            Some(due) if is_complete || due <= now => Ok(chosen),
             due => Err(due),
         }
     }

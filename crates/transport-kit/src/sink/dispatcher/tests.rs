@@ -21,6 +21,7 @@ fn message(name: &str) -> Outgoing {
         batch: None,
         headers: Vec::new(),
         is_retry: false,
+        fills_window: false,
     });
     let message = Message::new(key, name.to_owned());
     Outgoing {
@@ -63,6 +64,22 @@ fn i08_no_message_passes_one_that_has_to_be_sent_again_before_the_lane_knows_tha
     drop(first.try_recv().unwrap());
     let _again = admit(dispatcher, "a1");
     begins(dispatcher, &["a1"]);
+}
+
+#[test]
+fn a_batch_does_not_linger_if_its_binding_has_no_room_for_further_messages() {
+    let dispatcher = &mut open(Batching::Parallel);
+    for (name, fills_window, expected) in [("a1", false, &[][..]), ("a2", true, &["a1a2"][..])] {
+        let mut outgoing = message(name);
+        let dispatch = outgoing.dispatch.as_mut().unwrap();
+        dispatch.fills_window = fills_window;
+        dispatch.batch = Some(BatchLimits {
+            linger: Duration::from_secs(3_600),
+            ..DEFAULT_BATCH
+        });
+        let _answer = dispatcher.admit(outgoing, Instant::now()).unwrap();
+        begins(dispatcher, expected);
+    }
 }
 
 #[test]

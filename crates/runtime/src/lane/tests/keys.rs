@@ -1,0 +1,67 @@
+//! Destinations that keep only the order of each key.
+
+use bridge_core::{MemoryBudget, OrderBy, Refusal};
+
+use super::*;
+use crate::memory::RuntimeMemory;
+
+/// A connected lane with little memory, whose messages each have a key of their own.
+fn unordered(queue: u64, mode: DeliveryMode) -> LaneHarness {
+    let mut table = LaneHarness::new(queue);
+    let mut config = LaneConfig::clone(&table.lane.config);
+    config.mode = mode;
+    config.spec.envelope.order_by = Some(OrderBy::Nothing);
+    config.memory = RuntimeMemory::new(MemoryBudget::default().with_cache_limit(100_000));
+    table.lane.memory = LaneMemory::new(&config.memory, table.lane.session.memory());
+    table.lane.reconfigure(Arc::new(config));
+    table.lane.set_link(UP);
+    table
+}
+
+#[test]
+fn i34_a_long_hold_does_not_collect_keys_without_a_limit() {
+    let mut table = unordered(1_000, DeliveryMode::StoreAndForward);
+    for step in 4..2_000 {
+        table.lane.advance_time(at(step / 2));
+        if let Some(handle) = table.offer() {
+            let unavailable = Answer::Unavailable(String::new());
+            table.lane.answered(handle, Ok(unavailable));
+        }
+    }
+    let keys = table.lane.scheduler.key_count();
+    assert!((3..=100).contains(&keys), "{keys} keys wait");
+}
+
+#[test]
+fn i35_a_backlog_whose_addresses_are_all_missing_does_not_overflow_into_dead_letters() {
+    let mut table = unordered(1_000, DeliveryMode::StoreAndForward);
+    while let Some(handle) = table.offer() {
+        let missing = Answer::Refused(Refusal::NotFound, String::new());
+        table.lane.answered(handle, Ok(missing));
+    }
+    assert_eq!(table.lane.config.metrics.deferred_overflow.get(), 0);
+    assert!(table.lane.awaits_deferred());
+}
+
+#[test]
+fn a_stop_does_not_recall_a_message_that_it_would_offer_again() {
+    let send_retry_budget = Duration::from_secs(60);
+    let mut table = unordered(0, DeliveryMode::DirectHold { send_retry_budget });
+    let token = token(&table.heard);
+    table.lane.arrive(&message(1, "t"), token, &|| usage(0));
+    table.lane.lifecycle().stop(at(1).monotonic);
+    table.offers(1);
+    assert!(!table.lane.take_recall());
+}
+
+#[test]
+fn a_stop_recalls_a_backlog() {
+    let mut table = unordered(1, DeliveryMode::StoreAndForward);
+    let handle = table.offers(1);
+    table.lane.advance_time(at(10));
+    table.lane.lifecycle().stop(at(10).monotonic);
+    assert!(table.lane.take_recall());
+    let recalled = Answer::Unanswered(Unanswered::Recalled);
+    table.lane.answered(handle, Ok(recalled));
+    assert_eq!(table.offer(), None);
+}
