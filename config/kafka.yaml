@@ -1,5 +1,5 @@
 # Sends telemetry to Kafka, and reads commands from it. A build from the sources needs `--features kafka`.
-# The chapter docs/src/kafka.md explains it. Fields in comments show their default, or an example.
+# The recipe docs/src/to-kafka.md explains it. Fields in comments show their default, or an example.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
 
@@ -24,6 +24,11 @@ routes:
         # key: "{topic}"                # a record from Kafka keeps its key and its timestamp
         # timestamp: "{received}"
         # partition: "0"
-  commands:
+  commands:                             # the key of a record names the device
     from: { session: cluster, topics: [commands] }
-    bindings: { to-plant: { session: plant, topic: "plant/{topic}" } }
+    bindings:
+      to-plant:
+        session: plant
+        topic: "commands/{header[kafka-key]}"
+        queue: { max_age: 5m }
+        on_expired: dead_letter

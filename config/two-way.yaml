@@ -1,19 +1,16 @@
-# Telemetry goes up, and commands come down. The two directions use different topics, so no message can come back.
-# `mqtt-bridge check` refuses a file in which a message could come back.
+# Keeps the same topics at two brokers. A message that is published at one of them appears once at the other.
+# The recipe docs/src/two-way.md explains it.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
 
 sessions:
-  # Each session is read from and written to, on one connection.
   plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
-  cloud: { url: "mqtt://localhost:1884", client_id: plant-7-up }
+  cloud: { url: "mqtt://localhost:1884", client_id: plant-7 }
 
 routes:
-  up:
-    from: { session: plant, topics: ["sensors/#"] }
+  # devices/pump at the plant is plants/7/devices/pump in the cloud. The way back is the route devices-back.
+  devices:
+    direction: both
+    from: { session: plant, topics: ["devices/#"] }
     bindings:
       cloud: { session: cloud, add_prefix: "plants/7/" }
-  down:
-    from: { session: cloud, topics: ["plants/7/commands/#"] }
-    bindings:
-      plant: { session: plant, strip_prefix: "plants/7/" }

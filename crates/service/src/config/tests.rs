@@ -77,7 +77,10 @@ fn samples() -> Vec<String> {
         .map(|entry| entry.unwrap().file_name().into_string().unwrap())
         .filter(|name| Path::new(name).extension().is_some_and(|e| e == "yaml"))
         // The tests of the program check these, because only the program has their transports.
-        .filter(|name| !["http.yaml", "kafka.yaml", "redis.yaml"].contains(&name.as_str()))
+        .filter(|name| {
+            let others = ["http", "influxdb", "kafka", "redis", "webhook"];
+            !others.contains(&name.trim_end_matches(".yaml"))
+        })
         .collect();
     names.sort();
     names

@@ -1,0 +1,27 @@
+# Writes each reading as a point to InfluxDB. The recipe docs/src/to-influxdb.md explains it.
+bridge: { id: plant-7 }
+data_dir: /var/lib/bridge
+
+sessions:
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
+  influx: { url: "http://localhost:8086/write?db=plant&precision=ms" }
+
+routes:
+  readings:
+    from: { session: plant, topics: ["sensors/+"] }
+    steps:
+      # A tag needs a backslash before a space, a comma and `=`. `numbers` lets nothing but a number into the line.
+      - transform: |
+          ($levels[1] | gsub("(?<c>[ ,=])"; "\\" + .c)) as $sensor
+          | "readings,sensor=\($sensor) value=\(.value | numbers) \(.time | numbers)"
+    bindings:
+      influx: { session: influx, batch: { linger: 100ms }, compression: gzip }
+
+# `mqtt-bridge check` runs these.
+tests:
+  point:
+    messages: [{ topic: sensors/boiler 2, payload: '{"value": 21.5, "time": 1700000000123}' }]
+    expect: { readings/influx: ['readings,sensor=boiler\ 2 value=21.5 1700000000123'] }
+  no-number:
+    messages: [{ topic: sensors/boiler, payload: '{"value": "warm", "time": 1700000000123}' }]
+    expect: { readings/influx: [step_failed] }
