@@ -43,7 +43,13 @@ pub(super) fn chapter(schema: &Value) -> Result<String> {
         for setting in &group.settings {
             let Some(&(_, heading)) = explained.iter().find(|(first, _)| first.equals(setting))
             else {
-                lines.extend(setting.with_children().iter().map(Setting::item));
+                let similar = explained.iter().find(|(it, _)| it.has_items_of(setting));
+                match similar {
+                    Some((_, heading)) => {
+                        lines.push(format!("{} See {}.", setting.item(), link(heading)));
+                    }
+                    None => lines.extend(setting.with_children().iter().map(Setting::item)),
+                }
                 explained.push((setting.clone(), &group.heading));
                 continue;
             };
@@ -53,10 +59,9 @@ pub(super) fn chapter(schema: &Value) -> Result<String> {
                 None => repeated.push((heading, vec![name])),
             }
         }
-        lines.extend(repeated.iter().map(|(heading, names)| {
-            let anchor = heading.replace('`', "").replace(' ', "-").to_lowercase();
-            format!("- As in [{heading}](#{anchor}): {}.", names.join(", "))
-        }));
+        for (heading, names) in repeated {
+            lines.push(format!("- As in {}: {}.", link(heading), names.join(", ")));
+        }
     }
     Ok(lines.join("\n") + "\n")
 }
@@ -152,6 +157,11 @@ fn text<'a>(schema: &'a Value, keyword: &str) -> &'a str {
     value.unwrap_or_default()
 }
 
+fn link(heading: &str) -> String {
+    let anchor = heading.replace('`', "").replace(' ', "-").to_lowercase();
+    format!("[{heading}](#{anchor})")
+}
+
 /// Outside of code, Markdown would take `<name>` for HTML.
 fn escaped(description: &str) -> String {
     let parts = description.split('`').enumerate();
@@ -165,6 +175,12 @@ fn escaped(description: &str) -> String {
 impl Setting<'_> {
     fn equals(&self, other: &Setting<'_>) -> bool {
         (&self.path, self.required, self.schema) == (&other.path, other.required, other.schema)
+    }
+
+    /// Whether both are lists of the same sections, as `steps` of a route and of a binding.
+    fn has_items_of(&self, other: &Setting<'_>) -> bool {
+        let items = self.schema.pointer("/items/properties");
+        items.is_some() && items == other.schema.pointer("/items/properties")
     }
 
     fn with_children(&self) -> Vec<Self> {
@@ -227,6 +243,7 @@ mod tests {
         while let Some(value) = open.pop() {
             let fields = value.get("properties").and_then(Value::as_object);
             for (name, field) in fields.into_iter().flatten() {
+                open.push(field);
                 if ["sessions", "routes", "bindings"].contains(&name.as_str()) {
                     continue;
                 }
@@ -237,8 +254,18 @@ mod tests {
                 assert!(chapter.contains(&description), "{name}: {description}");
                 seen += 1;
             }
-            open.extend(value.as_object().into_iter().flat_map(|map| map.values()));
-            open.extend(value.as_array().into_iter().flatten());
+            open.extend(
+                ["items", "additionalProperties"]
+                    .iter()
+                    .filter_map(|it| value.get(it)),
+            );
+            open.extend(
+                value
+                    .get("anyOf")
+                    .and_then(Value::as_array)
+                    .into_iter()
+                    .flatten(),
+            );
         }
         assert!(seen > 300, "found only {seen} fields");
     }
