@@ -5,7 +5,7 @@ use std::thread;
 use anyhow::{Result, anyhow, bail};
 
 use crate::setup::{self, BUILD, CHECKS, Consent, TESTS};
-use crate::step::{Report, Step, root};
+use crate::step::{Report, TaskStep, root};
 use crate::test;
 
 /// Runs every step, the fastest checks first. Nothing may be skipped.
@@ -35,32 +35,33 @@ pub(crate) fn run(keep_going: bool) -> Result<()> {
 
     // Advisories change without a change here, and need the network: see CONTRIBUTING.md.
     let deny = "deny --locked check --hide-inclusion-graph --allow duplicate licenses bans sources";
-    report.run(Step::cargo("dependencies", deny))?;
+    report.run(TaskStep::cargo("dependencies", deny))?;
     // In this folder, a link that leaves the book is dead, as on a web server.
     let book = root().join("target/site/bridge/book");
-    report.run(Step::new("book", "mdbook", "build docs --dest-dir").args([&book]))?;
+    report.run(TaskStep::new("book", "mdbook", "build docs --dest-dir").args([&book]))?;
     let links = "--offline --include-fragments --no-progress --exclude-path 404.html";
-    report.run(Step::new("links", "lychee", links).args([&book]))?;
+    report.run(TaskStep::new("links", "lychee", links).args([&book]))?;
     test::steps(&mut report, &[], &[])?;
-    report.run(Step::cargo("admin API", "xtask schemathesis"))?;
-    report.run(Step::cargo("packages", "xtask dist --debug --try"))?;
+    report.run(TaskStep::cargo("admin API", "xtask schemathesis"))?;
+    report.run(TaskStep::cargo("packages", "xtask dist --debug --try"))?;
     report.finish()
 }
 
 fn lints(report: &mut Report) -> Result<()> {
-    report.run(Step::cargo("format", "fmt --all --check"))?;
+    report.run(TaskStep::cargo("format", "fmt --all --check"))?;
     // `--all-targets` leaves out the test programs that need servers.
     for (name, targets) in [("lints", "--all-targets"), ("lints, tests", "--test *")] {
         let all = format!("clippy --workspace --all-features --locked {targets} -- -D warnings");
-        report.run(Step::cargo(name, &all))?;
+        report.run(TaskStep::cargo(name, &all))?;
     }
     // The smallest build: only MQTT, without the demo and without traces.
     let smallest = "clippy -p bridge --no-default-features --locked -- -D warnings";
-    report.run(Step::cargo("lints, service", smallest))?;
+    report.run(TaskStep::cargo("lints, service", smallest))?;
     let documentation = "doc --workspace --all-features --no-deps --locked";
-    report.run(Step::cargo("documentation", documentation).env("RUSTDOCFLAGS", "-D warnings"))?;
+    report
+        .run(TaskStep::cargo("documentation", documentation).env("RUSTDOCFLAGS", "-D warnings"))?;
     // With this variable, libFuzzer is not compiled. A check does not link it.
-    let fuzz = Step::cargo(
+    let fuzz = TaskStep::cargo(
         "fuzz targets",
         "check --manifest-path fuzz/Cargo.toml --locked",
     );

@@ -10,7 +10,7 @@ use bridge_testkit::{Crossing, CrossingReport, Disturbance, FeedLoad};
 use clap::{Args, value_parser};
 
 use crate::bench::build;
-use crate::step::{Report, Step};
+use crate::step::{Report, TaskStep};
 
 /// The delivery modes that must not lose a message when the bridge is killed.
 const DURABLE: [&str; 2] = ["store_and_forward", "outbox"];
@@ -116,7 +116,7 @@ fn crash_journal(rounds: u32) -> Result<()> {
     let mut report = Report::new(false);
     let test = "test -p bridge-queue --test kill --locked -- --nocapture";
     let rounds = rounds.to_string();
-    report.run(Step::cargo("journal", test).env("BRIDGE_QUEUE_KILL_TEST_ROUNDS", &rounds))?;
+    report.run(TaskStep::cargo("journal", test).env("BRIDGE_QUEUE_KILL_TEST_ROUNDS", &rounds))?;
     report.finish()
 }
 

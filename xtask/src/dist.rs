@@ -18,7 +18,7 @@ use ring::digest::{SHA256, digest};
 use self::deb::Documents;
 use self::tree::{Tree, gzip, read};
 use crate::setup;
-use crate::step::{Report, Step, output, root};
+use crate::step::{Report, TaskStep, output, root};
 
 /// Everything except the demo.
 const FEATURES: [&str; 3] = [
@@ -168,7 +168,7 @@ fn available() -> Result<Vec<String>> {
 fn build(target: &str, report: &mut Report) -> Result<Build> {
     let features = FEATURES.join(" ");
     let arguments = format!("build --locked --package bridge {features} --profile dist");
-    let mut step = Step::cargo("build", &format!("{arguments} --target {target}"));
+    let mut step = TaskStep::cargo("build", &format!("{arguments} --target {target}"));
     setup::provide(setup::BUILD, setup::Consent::Given)?;
     let cpu = target.split('-').next().unwrap_or_default();
     let mut compiler = "cc".to_owned();

@@ -4,7 +4,7 @@
 use anyhow::Result;
 use clap::{Args, value_parser};
 
-use crate::step::{Report, Step};
+use crate::step::{Report, TaskStep};
 
 /// The arguments of `cargo xtask exclusive`.
 #[derive(Debug, Args)]
@@ -22,7 +22,7 @@ pub(crate) fn run(args: &ExclusiveArgs) -> Result<()> {
     let test =
         "test -p bridge --test e2e --locked i18_never_two_at_once -- --nocapture --test-threads=1";
     let rounds = args.rounds.to_string();
-    let mut step = Step::cargo("exclusive", test).env("BRIDGE_EXCLUSIVE_ROUNDS", &rounds);
+    let mut step = TaskStep::cargo("exclusive", test).env("BRIDGE_EXCLUSIVE_ROUNDS", &rounds);
     if let Some(seed) = args.seed {
         step = step.env("BRIDGE_EXCLUSIVE_SEED", &seed.to_string());
     }

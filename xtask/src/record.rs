@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use bridge_testkit::open_terminal;
 use vt100::{Cell, Color, Parser};
 
-use crate::step::{Report, Step, root};
+use crate::step::{Report, TaskStep, root};
 
 const ROWS: u16 = 30;
 const COLUMNS: u16 = 104;
@@ -26,7 +26,7 @@ const MARGIN: f64 = 16.0;
 /// Runs the demo, and writes `docs/src/images/demo.svg`.
 pub(crate) fn run() -> Result<()> {
     let mut report = Report::new(false);
-    report.run(Step::cargo("build", "build --locked --package bridge"))?;
+    report.run(TaskStep::cargo("build", "build --locked --package bridge"))?;
     let frames = record()?;
     let path = root().join("docs/src/images/demo.svg");
     std::fs::write(&path, svg(&frames)).context("writing the picture")?;

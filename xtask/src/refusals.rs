@@ -5,7 +5,7 @@ use std::fs;
 use anyhow::{Context, Result};
 use clap::{Args, value_parser};
 
-use crate::step::{Report, Step, root};
+use crate::step::{Report, TaskStep, root};
 
 const HEAD: &str = "\
 | broker | MQTT | denied topics | median delay | longest delay | lost | result of denied messages |
@@ -35,7 +35,7 @@ pub(crate) fn run(args: &RefusalsArgs) -> Result<()> {
         args.tests
     );
     let denied: Vec<_> = args.denied.iter().map(usize::to_string).collect();
-    let step = Step::cargo("refusals", &test)
+    let step = TaskStep::cargo("refusals", &test)
         .env("BRIDGE_REFUSALS_DENIED", &denied.join(","))
         .env("BRIDGE_REFUSALS_SECONDS", &args.seconds.to_string())
         .env("BRIDGE_REFUSALS_TABLE", &table.to_string_lossy());

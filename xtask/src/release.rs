@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
 
 use self::changes::breaking;
-use crate::step::{Report, Step, output, root};
+use crate::step::{Report, TaskStep, output, root};
 
 /// The descriptions of what users and their programs rely on.
 const DESCRIPTIONS: [&str; 2] = ["spec/openapi.yaml", "spec/configuration.json"];
@@ -138,18 +138,18 @@ pub(crate) fn run(args: &ReleaseArgs) -> Result<()> {
     fs::write(&chart, fs::read_to_string(&chart)?.replace(old, &new))?;
     let mut report = Report::new(false);
     // This also writes the new version into Cargo.lock.
-    report.run(Step::cargo("build", "build --package bridge"))?;
+    report.run(TaskStep::cargo("build", "build --package bridge"))?;
     // The description of the API has the version.
-    report.run(Step::cargo("descriptions", "xtask spec"))?;
+    report.run(TaskStep::cargo("descriptions", "xtask spec"))?;
     // Later versions have to read the data of this one.
     report.run(
-        Step::cargo(
+        TaskStep::cargo(
             "data folder",
             "test -p bridge --test e2e keep_the_data -- --ignored",
         )
         .env("RELEASE", &new),
     )?;
-    report.run(Step::cargo("all checks", "xtask ci"))?;
+    report.run(TaskStep::cargo("all checks", "xtask ci"))?;
     git("add --all")?;
     run_git(&["commit", "--message", &format!("Release {version}")])?;
     run_git(&[

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use clap::{Args, value_parser};
 
-use crate::step::{Report, Step};
+use crate::step::{Report, TaskStep};
 
 /// The arguments of `cargo xtask reload`.
 #[derive(Debug, Args)]
@@ -19,7 +19,7 @@ pub(crate) struct ReloadArgs {
 /// Runs the reload test of the bridge with a release build. Normal test runs do only a few reloads.
 pub(crate) fn run(args: &ReloadArgs) -> Result<()> {
     let test = "test -p bridge --release --no-default-features --test e2e --locked case_53_reloads_under_load -- --nocapture";
-    let step = Step::cargo("reload", test)
+    let step = TaskStep::cargo("reload", test)
         .env("BRIDGE_RELOADS", &args.reloads.to_string())
         .env("BRIDGE_RELOAD_RATE", &args.rate.to_string());
     let mut report = Report::new(false);

@@ -2,12 +2,12 @@
 
 use anyhow::Result;
 
-use crate::step::{Report, Step};
+use crate::step::{Report, TaskStep};
 
 /// Runs the test of the bridge that writes the pictures to `docs/src/images`.
 pub(crate) fn run() -> Result<()> {
     let test = "test -p bridge --test page --locked -- --ignored --exact screenshots::screenshots";
     let mut report = Report::new(false);
-    report.run(Step::cargo("screenshots", test))?;
+    report.run(TaskStep::cargo("screenshots", test))?;
     report.finish()
 }

@@ -4,7 +4,7 @@
 use anyhow::Result;
 use clap::Args;
 
-use crate::step::{Report, Step};
+use crate::step::{Report, TaskStep};
 
 /// The arguments of `cargo xtask simulate`.
 #[derive(Debug, Args)]
@@ -20,6 +20,6 @@ pub(crate) fn run(args: &SimulateArgs) -> Result<()> {
     let arguments = args.arguments.join(" ");
     let command = format!("run --release -p bridge-simulation --locked -- {arguments}");
     let mut report = Report::new(false);
-    report.run(Step::cargo("simulate", &command))?;
+    report.run(TaskStep::cargo("simulate", &command))?;
     report.finish()
 }

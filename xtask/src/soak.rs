@@ -4,7 +4,7 @@
 use anyhow::Result;
 use clap::{Args, value_parser};
 
-use crate::step::{Report, Step};
+use crate::step::{Report, TaskStep};
 
 /// The arguments of `cargo xtask soak`.
 #[derive(Debug, Args)]
@@ -21,7 +21,7 @@ pub(crate) struct SoakArgs {
 pub(crate) fn run(args: &SoakArgs) -> Result<()> {
     let test = "test -p bridge --release --no-default-features --test soak --locked -- --nocapture";
     let seconds = (args.minutes * 60).to_string();
-    let mut step = Step::cargo("soak", test).env("BRIDGE_SOAK_SECONDS", &seconds);
+    let mut step = TaskStep::cargo("soak", test).env("BRIDGE_SOAK_SECONDS", &seconds);
     if let Some(seed) = args.seed {
         step = step.env("BRIDGE_SOAK_SEED", &seed.to_string());
     }

@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail};
 
 /// One command, run at the root of the workspace.
 #[derive(Debug)]
-pub(crate) struct Step {
+pub(crate) struct TaskStep {
     name: &'static str,
     command: Command,
 }
@@ -31,7 +31,7 @@ pub(crate) struct Report {
     lines: Vec<(&'static str, StepOutcome, Duration)>,
 }
 
-impl Step {
+impl TaskStep {
     /// Runs `program` with `arguments`, which are separated by spaces.
     pub(crate) fn new(name: &'static str, program: &str, arguments: &str) -> Self {
         let mut command = Command::new(program);
@@ -75,7 +75,7 @@ impl Report {
     }
 
     /// Runs a step. Returns an error if it fails, unless `keep_going` is set.
-    pub(crate) fn run(&mut self, mut step: Step) -> Result<()> {
+    pub(crate) fn run(&mut self, mut step: TaskStep) -> Result<()> {
         println!("\n=== {}: {}", step.name, shown(&step.command));
         let began = Instant::now();
         let status = step
@@ -208,8 +208,8 @@ pub(crate) fn root() -> PathBuf {
 mod tests {
     use super::*;
 
-    fn step(program: &str) -> Step {
-        Step::new("x", program, "")
+    fn step(program: &str) -> TaskStep {
+        TaskStep::new("x", program, "")
     }
 
     #[test]
@@ -241,7 +241,7 @@ mod tests {
 
     #[test]
     fn cargo_runs_without_the_variables_of_this_package() {
-        let step = Step::cargo("x", "doc");
+        let step = TaskStep::cargo("x", "doc");
         let removed: Vec<_> = step.command.get_envs().collect();
         for name in ["CARGO_PKG_NAME", "CARGO_MANIFEST_DIR"] {
             assert!(removed.contains(&(name.as_ref(), None)), "{name}");
@@ -251,7 +251,7 @@ mod tests {
 
     #[test]
     fn a_command_is_shown_as_one_would_type_it() {
-        let step = Step::new("x", "/usr/bin/cargo", "doc --no-deps").env("A", "b c");
+        let step = TaskStep::new("x", "/usr/bin/cargo", "doc --no-deps").env("A", "b c");
         assert_eq!(shown(&step.command), "A=\"b c\" cargo doc --no-deps");
     }
 }

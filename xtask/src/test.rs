@@ -3,7 +3,7 @@
 use anyhow::Result;
 
 use crate::setup::{self, Consent, Requirement, TESTS};
-use crate::step::{Report, Step};
+use crate::step::{Report, TaskStep};
 
 /// All test programs. `--test *` includes those that plain `cargo test` leaves out.
 const TARGETS: &str = "--workspace --all-features --locked --lib --bins --test *";
@@ -35,7 +35,7 @@ pub(crate) fn steps(report: &mut Report, unmet: &[Requirement], names: &[String]
     report.run(nextest("tests", &filterset(unmet)).args(names))?;
     if names.is_empty() {
         let examples = "test --workspace --all-features --locked --doc";
-        report.run(Step::cargo("examples", examples))?;
+        report.run(TaskStep::cargo("examples", examples))?;
     }
     for requirement in unmet {
         report.skip(requirement.name, "it is missing, so its tests did not run");
@@ -44,8 +44,8 @@ pub(crate) fn steps(report: &mut Report, unmet: &[Requirement], names: &[String]
 }
 
 /// The step that runs the tests in `filterset`. All such steps use the same build.
-pub(crate) fn nextest(name: &'static str, filterset: &str) -> Step {
-    let nextest = Step::cargo(name, &format!("nextest run {TARGETS} --run-ignored all"));
+pub(crate) fn nextest(name: &'static str, filterset: &str) -> TaskStep {
+    let nextest = TaskStep::cargo(name, &format!("nextest run {TARGETS} --run-ignored all"));
     // A snapshot that differs fails its test, and leaves no file behind.
     nextest
         .args(["--filterset", filterset])

@@ -11,7 +11,7 @@ use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{BindingLedger, Postgres, RawPublish, find_program};
 
 use crate::setup;
-use crate::step::{Report, Step, output, root};
+use crate::step::{Report, TaskStep, output, root};
 
 const PAYLOAD: [u8; 256] = [b'1'; 256];
 /// The number of messages in one measurement. HTTP has a tenth of them.
@@ -39,7 +39,7 @@ pub(crate) fn run(args: &TransportsArgs) -> Result<()> {
         setup::install("apache2-utils")?;
     }
     if args.program.is_none() {
-        Report::new(false).run(Step::cargo(
+        Report::new(false).run(TaskStep::cargo(
             "build",
             "build --release --package bridge --features kafka",
         ))?;
