@@ -7,6 +7,7 @@
 mod admin;
 mod import;
 mod offline;
+mod steps;
 
 use std::fmt::Write as _;
 use std::path::Path;

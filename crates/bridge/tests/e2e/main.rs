@@ -51,6 +51,7 @@ mod second_chance;
 mod setup;
 mod shutdown;
 mod sources;
+mod steps;
 mod suspicion;
 mod told;
 mod two_way;

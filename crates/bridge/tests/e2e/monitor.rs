@@ -121,7 +121,7 @@ async fn exposed_by_a_bridge() -> BTreeSet<String> {
              \x20 all:\n\
              \x20   from: {{ session: plant, topics: [\"#\"] }}\n\
              \x20   bindings:\n\
-             \x20     fine: {{ session: fine }}\n\
+             \x20     fine: {{ session: fine, steps: [dedupe: {{}}] }}\n\
              \x20     away: {{ session: away, queue: {{ max_entries: 1, on_full: drop_newest }} }}\n",
             source.mutual_tls_port(),
             authority.certificate().display(),

@@ -264,9 +264,11 @@ impl Cursor<'_> {
     fn number(&self, text: &ScalarText, schema: &Json) -> Option<Json> {
         let bound = |name, default| keyword(schema, name).as_f64().unwrap_or(default);
         let (min, max) = (bound("minimum", f64::MIN), bound("maximum", f64::MAX));
+        let shown =
+            |name: &str, open: &str| schema.get(name).map_or(open.to_owned(), Json::to_string);
         match text.value.parse::<f64>().ok().filter(|_| text.is_literal()) {
             Some(number) if (min..=max).contains(&number) => Some(number.into()),
-            Some(_) => self.out_of_range(text, &json!(min).to_string(), &json!(max).to_string()),
+            Some(_) => self.out_of_range(text, &shown("minimum", "-∞"), &shown("maximum", "∞")),
             None => self.wrong_type("a number", &text.described(), "write it like 0.5"),
         }
     }

@@ -17,7 +17,7 @@ use crate::settlement::SettlementToken;
 const KEY_OVERHEAD: u64 = 200;
 
 /// The beginning of the BLAKE3 digest of a step and a key.
-type StateKey = [u8; 16];
+type KeyDigest = [u8; 16];
 
 /// The state of all steps.
 #[derive(Debug)]
@@ -30,9 +30,9 @@ pub(crate) struct StepMemory {
 /// the young table, so the keys that were not used for the longest time are forgotten.
 #[derive(Debug, Default)]
 struct StateTables {
-    young: HashMap<StateKey, StateEntry, RandomState>,
+    young: HashMap<KeyDigest, StateEntry, RandomState>,
     young_bytes: u64,
-    old: HashMap<StateKey, StateEntry, RandomState>,
+    old: HashMap<KeyDigest, StateEntry, RandomState>,
     /// Counts the entries that were written.
     writes: u64,
     /// The keys that were forgotten for lack of memory.
@@ -109,14 +109,14 @@ impl StepMemory {
 // === impl StateTables ===
 
 impl StateTables {
-    fn remove(&mut self, key: &StateKey) -> Option<StateEntry> {
+    fn remove(&mut self, key: &KeyDigest) -> Option<StateEntry> {
         let young = self.young.remove(key);
         let young = young.inspect(|entry| self.young_bytes -= entry.size());
         young.or_else(|| self.old.remove(key))
     }
 
     /// Adds a key that is in neither table.
-    fn insert(&mut self, key: StateKey, entry: StateEntry, max_bytes: u64) {
+    fn insert(&mut self, key: KeyDigest, entry: StateEntry, max_bytes: u64) {
         if entry.size() > max_bytes / 8 {
             self.evicted += 1;
             return;
@@ -207,11 +207,11 @@ impl<'a> StateAccess<'a> {
         self.write(self.clearing_key(generation), &[], None);
     }
 
-    fn clearing_key(&self, generation: u64) -> StateKey {
+    fn clearing_key(&self, generation: u64) -> KeyDigest {
         digest([generation, u64::MAX, 0], self.topic.as_str().as_bytes())
     }
 
-    fn write(&self, key: StateKey, value: &[u8], message: Option<Arc<PendingMessage>>) {
+    fn write(&self, key: KeyDigest, value: &[u8], message: Option<Arc<PendingMessage>>) {
         let mut tables = self.memory.tables();
         tables.remove(&key);
         tables.writes += 1;
@@ -269,7 +269,7 @@ impl StepState for StateAccess<'_> {
     }
 }
 
-fn digest(step: [u64; 3], key: &[u8]) -> StateKey {
+fn digest(step: [u64; 3], key: &[u8]) -> KeyDigest {
     let mut hasher = blake3::Hasher::new();
     hasher.update(step.map(u64::to_le_bytes).as_flattened());
     let whole = hasher.update(key).finalize();
