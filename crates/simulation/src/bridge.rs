@@ -36,7 +36,7 @@ use crate::database::{DatabaseLine, SimDatabase};
 use crate::disk::{self, FreeSpace};
 use crate::lease::{LeaseLine, PAIR, SimLeases};
 use crate::network::{SimNetwork, Uplink};
-use crate::plan::{BACK, Binding, Plan, ROUTES, SOURCE};
+use crate::plan::{BACK, Binding, Plan, ROUTES, SOURCE, set_steps};
 use crate::server::SimServer;
 use crate::state::StateLine;
 use crate::storage::{SimJournal, SimStore};
@@ -267,6 +267,9 @@ impl Bridge {
             );
         }
         let mut routes: Vec<_> = routes.filter(|route| !route.bindings.is_empty()).collect();
+        for route in routes.iter_mut().filter(|_| plan.has_steps()) {
+            set_steps(route, false);
+        }
         if let Some(back) = &plan.way_back
             && let Some(forward) = plan.bindings.iter().find(|one| one.host == back.host)
         {
@@ -525,6 +528,14 @@ impl Bridge {
         spec.max_in_flight = window.try_into().unwrap();
         spec.deferral.retry_interval += Duration::from_secs(1);
         self.reload().await;
+    }
+
+    /// Corrects the step that fails, if the world has steps, and reloads it if a process runs.
+    pub async fn correct_steps(&mut self) {
+        if let Some(route) = self.routes.iter_mut().find(|route| route.has_steps()) {
+            set_steps(route, true);
+            self.reload().await;
+        }
     }
 
     async fn reload(&mut self) {

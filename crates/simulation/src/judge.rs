@@ -13,6 +13,7 @@ mod metrics;
 mod order;
 mod pair;
 mod server;
+mod steps;
 mod verdicts;
 mod way_back;
 mod whereabouts;
@@ -32,6 +33,7 @@ pub use changes::judge_changes;
 use history::MessageHistory;
 pub use pair::judge_pair;
 pub use server::judge_server;
+pub use steps::judge_steps;
 pub use way_back::judge_way_back;
 
 /// How long a message may take if nothing holds it up. A session can wait up to a minute before it

@@ -16,6 +16,8 @@
 //! The seeds from [`BATCHING`](plan::BATCHING) on give worlds whose destination is not a broker, but a
 //! [server] that takes batches and parallel requests.
 //!
+//! The seeds from [`STEPPING`](plan::STEPPING) on give worlds with steps that drop, split and fail.
+//!
 //! ```text
 //!   seed ─► Plan ─► World ─┬─ Bridge: Reader ─► Runtime ─► Writer    (real)
 //!                          │         and the journal, or the store that replicas share

@@ -10,7 +10,7 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use bridge_simulation::plan::{BATCHING, CHANGING, TWO_WAY};
+use bridge_simulation::plan::{BATCHING, CHANGING, STEPPING, TWO_WAY};
 use bridge_simulation::{Without, WorldOutcome};
 
 /// How many seeds are listed for each broken promise.
@@ -45,7 +45,7 @@ pub(crate) fn end(outcome: &WorldOutcome) -> String {
 
 /// Runs worlds for the time `lasts`, beginning with the seed `first`, one at a time on each core.
 /// About a third of the worlds have changes of the configuration, a thirteenth have a server as their
-/// destination, and two of five others get a way back.
+/// destination, a thirteenth have steps, and two of five others get a way back.
 pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
     println!("running worlds for {lasts:?}, beginning with seed {first}");
     let end = Instant::now() + lasts;
@@ -62,6 +62,8 @@ pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
                 seed % TWO_WAY + CHANGING
             } else if seed % 13 == 4 {
                 seed % TWO_WAY + BATCHING
+            } else if seed % 13 == 5 {
+                seed % TWO_WAY + STEPPING
             } else if seed % 5 < 2 {
                 seed % TWO_WAY + TWO_WAY
             } else {

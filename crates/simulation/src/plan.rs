@@ -4,6 +4,7 @@ mod changes;
 mod layout;
 mod load;
 mod server;
+mod steps;
 mod way_back;
 mod without;
 
@@ -25,6 +26,7 @@ pub use layout::{
 };
 pub use load::{Bottleneck, CONGESTED};
 pub use server::{BATCHING, ServerFault, ServerSetup};
+pub use steps::{FILTERED, PARTS, STEPPING, set_steps};
 pub use way_back::{BACK, TWO_WAY, WayBack};
 pub use without::{InvalidWithout, Without};
 
@@ -311,6 +313,9 @@ impl Plan {
 
     /// The plan for this seed.
     pub fn of(seed: u64) -> Self {
+        if seed >= STEPPING {
+            return Self::with_steps(seed);
+        }
         if seed >= BATCHING {
             return Self::with_server(seed);
         }
@@ -431,7 +436,8 @@ impl Plan {
     /// The memory of all bindings in bytes, if the world has so little that they evict messages, take
     /// turns with large ones, and can defer only a few.
     pub fn cache_limit(&self) -> Option<u64> {
-        let is_short = self.seed < CHANGING && (self.seed % 8 == 1 || self.seed % 32 == 3);
+        let is_short = (self.seed < CHANGING || self.has_steps())
+            && (self.seed % 8 == 1 || self.seed % 32 == 3);
         is_short
             .then(|| Draw(SeededRng::new(self.seed.rotate_left(32))).pick(&[8_000, 24_000, 64_000]))
     }

@@ -105,6 +105,7 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     let quiet = if is_short { SHORT_QUIET } else { QUIET };
     attend(&mut bridges, Instant::now() + quiet).await;
     let mut findings = match &bridges[..] {
+        all if plan.has_steps() => judge::judge_steps(plan, all, &around).await,
         all if plan.changes.is_some() => {
             judge::judge_changes(plan, &happened, all, &around, times).await
         }
@@ -349,7 +350,10 @@ impl Surroundings {
             Trouble::Paused(binding) => bridge.set_paused(binding, begins),
             Trouble::SessionChanges(host) => bridge.reload_session(&session_to(host)).await,
             Trouble::BindingChanges(binding) => bridge.reload_binding(binding).await,
-            Trouble::Redrive if begins => bridge.start_job(JobKind::Redrive),
+            Trouble::Redrive if begins => {
+                bridge.correct_steps().await;
+                bridge.start_job(JobKind::Redrive);
+            }
             Trouble::Delete if begins => bridge.start_job(JobKind::Delete),
             Trouble::Cut(_)
             | Trouble::Change(_)

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bridge_simulation::Finding;
 use bridge_simulation::broker::{BrokerRefusal, Rule, Which};
 use bridge_simulation::plan::{
-    BATCHING, Bottleneck, CHANGING, Fault, Plan, SOURCE, TWO_WAY, Trouble,
+    BATCHING, Bottleneck, CHANGING, Fault, Plan, SOURCE, STEPPING, TWO_WAY, Trouble,
 };
 
 /// Enough for one world under load with each bottleneck.
@@ -94,6 +94,11 @@ fn worlds_with_both_directions_on_one_connection_keep_the_promises() {
 #[test]
 fn i35_worlds_with_batches_and_parallel_requests_keep_the_promises() {
     keep_the_promises(BATCHING..BATCHING + 16);
+}
+
+#[test]
+fn i07_worlds_with_steps_lose_no_change_and_no_redriven_failure() {
+    keep_the_promises(STEPPING..STEPPING + 16);
 }
 
 #[test]

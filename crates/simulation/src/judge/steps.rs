@@ -1,0 +1,129 @@
+//! Checks a world with steps: no change is lost, and nothing arrives that the steps should stop.
+
+use std::collections::BTreeMap;
+
+use bridge_core::Reason;
+use bridge_testkit::BindingLedger;
+
+use super::{Finding, Places, few, places};
+use crate::bridge::Bridge;
+use crate::broker::number_of;
+use crate::plan::{BINDINGS, Binding, FILTERED, PARTS, Plan, SOURCE, Trouble};
+use crate::world::Surroundings;
+
+/// Messages of one topic that follow each other and have the same value.
+struct ValueRun {
+    value: u8,
+    numbers: Vec<u64>,
+}
+
+/// Checks all bindings when the world has become quiet.
+pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    let runs = runs_by_topic(plan);
+    let (acknowledged, lost, sent) = around.brokers[SOURCE]
+        .with_record(|it| (it.acknowledged.clone(), it.lost.clone(), it.sent.clone()));
+    let is_acknowledged = |run: &ValueRun| run.numbers.iter().any(|n| acknowledged.contains_key(n));
+    // Such a message may reach the steps out of its order, and then stands for a later one.
+    let is_irregular = |n: &u64| lost.contains_key(n) || sent.get(n).is_some_and(|at| at.len() > 1);
+    for binding in &plan.bindings {
+        let mut find = |promise, what: &str, numbers: &[u64]| {
+            let seen = format!("binding {}: {what}: {}", binding.name, few(numbers));
+            findings.extend((!numbers.is_empty()).then_some(Finding { promise, seen }));
+        };
+        let (mut all, mut dropped) = (Places::default(), 0);
+        for bridge in bridges {
+            all.add(places(bridge, around, binding).await);
+            dropped += bridge.dropped(binding.name);
+        }
+        let was_deleted = |n| around.database.was_deleted(&super::key(binding), n);
+        let has = |n: u64| all.has(n) || was_deleted(n);
+        let is_settled = |n: &u64| match binding.name {
+            // The original is somewhere as long as the steps have not replaced it.
+            name if name == BINDINGS[0] => has(*n) || PARTS.iter().all(|part| has(n + part)),
+            _ => has(*n) || is_filtered(binding, *n),
+        };
+        let (mut missing, mut repeated) = (Vec::new(), Vec::new());
+        for runs in runs.values() {
+            for (index, run) in runs.iter().enumerate() {
+                let mut same = runs[..index]
+                    .iter()
+                    .filter(|other| other.value == run.value);
+                let is_change = runs[..index].last().is_none_or(is_acknowledged)
+                    && !same.any(|other| other.numbers.iter().any(is_irregular));
+                if is_change && is_acknowledged(run) && !run.numbers.iter().any(is_settled) {
+                    missing.push(run.numbers[0]);
+                }
+                let repeats = run.numbers[1..].iter();
+                repeated.extend(repeats.filter(|n| has(**n) || has(**n + PARTS[0])));
+            }
+        }
+        if missing.len() as u64 > dropped {
+            find("I07", "acknowledged changes are nowhere", &missing);
+        }
+        let forgets = |trouble: &Trouble| {
+            matches!(trouble, Trouble::Redrive | Trouble::BindingChanges(_))
+                || trouble.ends_the_process()
+        };
+        let is_regular = lost.is_empty() && !sent.keys().any(is_irregular);
+        if bridges.len() == 1 && !plan.has(forgets) && is_regular {
+            find("I24", "on_change has passed repeats", &repeated);
+        }
+        let is_stopped =
+            |n: &&u64| is_filtered(binding, **n) || (binding.name == BINDINGS[0] && **n < PARTS[0]);
+        let wrong: Vec<_> = all.taken.iter().filter(is_stopped).copied().collect();
+        find("I21", "messages have passed by the steps", &wrong);
+        let failed = all
+            .dead
+            .iter()
+            .filter(|(_, why)| **why == Reason::StepFailed);
+        let innocent = failed.filter(|(n, _)| binding.name != BINDINGS[0] || **n % 10 != 3);
+        let innocent: Vec<_> = innocent.map(|(n, _)| *n).collect();
+        find("I22", "the steps have failed without a cause", &innocent);
+        if let [bridge] = bridges {
+            let waiting: Vec<_> = all.queued.union(&all.deferred).copied().collect();
+            find("I11", "messages still wait", &waiting);
+            let metrics = bridge.metrics().expect("a bridge that runs");
+            let ledger = BindingLedger::of(&metrics, binding.route, binding.name);
+            if !ledger.balances() {
+                find(
+                    "I24",
+                    &format!("{ledger}; in progress"),
+                    &[ledger.in_progress],
+                );
+            }
+            let is_kept = |n: &&u64| !acknowledged.contains_key(n) && !lost.contains_key(n);
+            let published = runs.values().flatten().flat_map(|run| &run.numbers);
+            let kept = published.filter(is_kept);
+            find(
+                "I11",
+                "messages are still at the source",
+                &kept.copied().collect::<Vec<_>>(),
+            );
+        }
+    }
+    findings
+}
+
+fn is_filtered(binding: &Binding, number: u64) -> bool {
+    binding.name == BINDINGS[1] && number.is_multiple_of(FILTERED)
+}
+
+fn runs_by_topic(plan: &Plan) -> BTreeMap<&str, Vec<ValueRun>> {
+    let mut all = BTreeMap::<_, Vec<ValueRun>>::new();
+    for (_, publish) in &plan.messages {
+        let value = publish.payload.split(|byte| *byte == b' ').nth(1);
+        let (Some(number), Some(&[value])) = (number_of(&publish.payload), value) else {
+            continue;
+        };
+        let runs = all.entry(publish.topic.as_str()).or_default();
+        match runs.last_mut().filter(|run| run.value == value) {
+            Some(run) => run.numbers.push(number),
+            None => runs.push(ValueRun {
+                value,
+                numbers: vec![number],
+            }),
+        }
+    }
+    all
+}
