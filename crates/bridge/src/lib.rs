@@ -1,4 +1,4 @@
-//! The `mqtt-bridge` command as a library, for programs that add their own transports.
+//! The `mqtt-bridge` command as a library, for programs that add their own transports or steps.
 //!
 //! ```no_run
 //! fn main() -> std::process::ExitCode {
@@ -21,7 +21,7 @@ mod traces;
 
 pub use bridge_service::Registry;
 
-/// Runs the command line of this process, with the transports and the stores of `registry`.
+/// Runs the command line of this process, with the transports, stores and steps of `registry`.
 pub fn main(registry: Registry) -> std::process::ExitCode {
     registry::set(registry);
     commands::main()

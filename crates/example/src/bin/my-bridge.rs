@@ -1,3 +1,3 @@
 //! The program of the chapter "Write a transport". `build.rs` takes its code from the book.
 
-include!(concat!(env!("OUT_DIR"), "/chapter.rs"));
+include!(concat!(env!("OUT_DIR"), "/write-a-transport.rs"));

@@ -1,0 +1,3 @@
+//! The program of the chapter "Write a step". `build.rs` takes its code from the book.
+
+include!(concat!(env!("OUT_DIR"), "/write-a-step.rs"));
