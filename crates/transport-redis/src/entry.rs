@@ -2,7 +2,7 @@
 
 use bridge_core::{Message, Outgoing, Topic};
 use bridge_transport_kit::{LinkFault, headers};
-use redis::{Cmd, Value, cmd};
+use redis::{Cmd, Value};
 
 use crate::RedisSettings;
 use crate::connection::unexpected;
@@ -57,8 +57,8 @@ impl StreamEntry {
 /// The command that adds a message to its stream.
 pub(crate) fn add(settings: &RedisSettings, outgoing: &Outgoing) -> Cmd {
     let (message, payload_field) = (&outgoing.message, payload_field(settings));
-    let mut command = cmd("XADD");
-    command.arg(message.topic.as_str());
+    let mut command = Cmd::with_capacity(8, message.payload.len() + 128);
+    command.arg("XADD").arg(message.topic.as_str());
     if let Some(length) = outgoing.parameter("max_length") {
         command.arg(("MAXLEN", "~", length));
     }

@@ -21,8 +21,9 @@ use crate::{RedisSettings, entry};
 const PING: Duration = Duration::from_secs(2);
 /// No setting of Redis limits the size of a value below this.
 const SMALLEST_LIMIT: u64 = 1 << 20;
-/// Calls share a transaction up to this size. Redis serves no other client while it runs.
-const TRANSACTION_BYTES: u64 = 2 << 20;
+/// Calls share a transaction up to this size. Redis serves no other client while it runs. With the
+/// whole window of a binding in one transaction, Redis and the bridge would wait for each other.
+const TRANSACTION_BYTES: u64 = 512 << 10;
 
 pub(crate) struct RedisSender {
     redis: RedisConnection,
@@ -108,7 +109,12 @@ impl RedisSender {
         };
         // The calls that wait now have begun before the sink knows this result. None of their entries
         // may overtake one that has to be sent again (I08).
-        if result.is_err() {
+        let is_final = |entry: &PreparedEntry| entry.answer.as_ref().is_some_and(Answer::is_final);
+        if result.is_ok() && entries.iter().all(is_final) {
+            // The next transaction is written first, so Redis runs it while the lane takes these answers.
+            drop(shared_bytes);
+            tokio::task::yield_now().await;
+        } else if result.is_err() {
             for call in self.waiting().drain(..) {
                 let _ = call.done.send((call.entries, result.clone()));
             }
@@ -130,10 +136,7 @@ impl RedisSender {
             let (mut waiting, mut bytes) = (self.waiting(), 0);
             let fits = |call: &&WaitingCall| {
                 // A message that may be too large goes alone, so that it can be blamed.
-                bytes += match call.entries.as_slice() {
-                    [entry] if entry.size > SMALLEST_LIMIT => TRANSACTION_BYTES + 1,
-                    entries => entries.iter().map(|entry| entry.size).sum(),
-                };
+                bytes += call.entries.iter().map(|entry| entry.size).sum::<u64>();
                 bytes <= *shared_bytes
             };
             let count = waiting
