@@ -1,5 +1,6 @@
 //! What the listeners need to know about the bridge.
 
+use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
 
@@ -27,6 +28,10 @@ pub trait ManagedBridge: Send + Sync + 'static {
     fn metrics(&self) -> Vec<MetricFamily>;
     /// The parts of the bridge: its routes and its sessions.
     fn described(&self) -> Arc<BridgeInfo>;
+    /// The sent and the received bytes of each session that counts them.
+    fn session_bytes(&self) -> BTreeMap<Name, (u64, u64)> {
+        BTreeMap::new()
+    }
     /// The state of the lease; `None` if no session is exclusive.
     fn lease(&self) -> Option<LeaseStatus>;
     /// The replicas that share their store with this one.

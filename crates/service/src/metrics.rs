@@ -109,6 +109,15 @@ impl Samples {
                 value(stats),
             );
         }
+        if let Some(bytes) = stats.bytes {
+            let help = "Bytes written to the sockets, with TLS.";
+            self.counter("bridge_session_sent_bytes_total", help, &labels, bytes.sent);
+            let (name, help) = (
+                "bridge_session_received_bytes_total",
+                "Bytes read from the sockets, with TLS.",
+            );
+            self.counter(name, help, &labels, bytes.received);
+        }
         if let Some(expiry) = stats.certificate_expiry {
             self.gauge(
                 "bridge_tls_certificate_expiry_timestamp_seconds",

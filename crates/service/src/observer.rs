@@ -280,6 +280,17 @@ impl ManagedBridge for Observer {
         self.applied().described.clone()
     }
 
+    fn session_bytes(&self) -> BTreeMap<Name, (u64, u64)> {
+        let mut sums = BTreeMap::<_, (u64, u64)>::new();
+        for (session, _, stats) in self.applied().connections() {
+            if let Some(bytes) = stats.bytes {
+                let sum = sums.entry(session.clone()).or_default();
+                *sum = (sum.0 + bytes.sent, sum.1 + bytes.received);
+            }
+        }
+        sums
+    }
+
     fn lease(&self) -> Option<LeaseStatus> {
         self.lease.as_ref().map(|lease| lease.status())
     }

@@ -56,7 +56,7 @@ pub use session::{
 pub use settings::{SessionSettings, Url};
 pub use sink::BatchSink;
 pub use source::ReceiverSource;
-pub use stats::SessionStats;
+pub use stats::{SessionBytes, SessionStats};
 pub use subscriptions::{DesiredSubscriptions, SkippedBy};
 pub use transport::{
     BatchSlot, Batching, Description, LinkFault, Receiver, RefusedFilters, Sender, Transport,

@@ -2,6 +2,16 @@
 
 use bridge_core::Timestamp;
 
+/// The bytes that have passed the sockets of a session: with TLS and WebSocket, without the headers of
+/// TCP and IP.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct SessionBytes {
+    /// Bytes written.
+    pub sent: u64,
+    /// Bytes read.
+    pub received: u64,
+}
+
 /// A session's counters since it started, and whether it is connected now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct SessionStats {
@@ -9,6 +19,8 @@ pub struct SessionStats {
     pub connected: bool,
     /// When the client certificate in use expires, if there is one.
     pub certificate_expiry: Option<Timestamp>,
+    /// The bytes of its connections, if the transport counts them.
+    pub bytes: Option<SessionBytes>,
     /// Connections that were established.
     pub connects: u64,
     /// Attempts to connect that failed.

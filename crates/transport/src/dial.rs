@@ -7,15 +7,17 @@ mod socket;
 mod stream;
 mod websocket;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_net::dial::{self, Deadline, DialError, DialTimings, Resolver};
 
 use crate::keys::Keys;
 use crate::session::gate::ConnectionPermit;
+use crate::stats::Counters;
 use crate::{BrokerAddress, Endpoint, Network};
 
-use socket::Socket;
+use socket::{Io, Socket};
 
 pub(crate) use fault::{EndpointError, EndpointFault};
 pub(crate) use socket::SocketHandle;
@@ -30,6 +32,8 @@ pub(crate) struct DialOptions {
     pub(crate) max_packet_size: u32,
     /// Must permit each write.
     pub(crate) pass: ConnectionPermit,
+    /// Counts the bytes.
+    pub(crate) counters: Arc<Counters>,
     /// The network that opens the socket.
     pub(crate) network: Network,
     /// Records the steps and their durations.
@@ -83,6 +87,7 @@ async fn reach(
     terms: &DialOptions,
     deadline: &Deadline,
 ) -> Result<Socket, EndpointFault> {
+    let socket = |io| Socket::new(io, terms.pass.clone(), terms.counters.clone());
     if let Network::Embedded(dialer) = &terms.network {
         let dialing = async {
             dialer
@@ -91,19 +96,16 @@ async fn reach(
                 .map_err(DialError::Socket)
         };
         let line = deadline.run("connecting", dialing).await?;
-        return Ok(Socket::embedded(line, terms.pass.clone()));
+        return Ok(socket(Io::Embedded(line)));
     }
     match &endpoint.place {
         BrokerAddress::Tcp(address) => {
             let proxy = endpoint.proxy.as_ref();
             let proxy = proxy.map(|proxy| (proxy, keys.proxy_password.as_ref()));
-            let fenced = |stream| Socket::tcp(stream, terms.pass.clone());
+            let fenced = |stream| socket(Io::Tcp(stream));
             Ok(dial::connect(address, proxy, resolver, deadline, fenced).await?)
         }
-        BrokerAddress::Unix(path) => {
-            let connecting = Socket::unix(path, terms.pass.clone());
-            deadline.run("connecting", connecting).await
-        }
+        BrokerAddress::Unix(path) => deadline.run("connecting", Io::unix(path)).await.map(socket),
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bridge_core::{Answer, Outage, Timestamp, Verdict};
-use bridge_transport_kit::SessionStats;
+use bridge_transport_kit::{SessionBytes, SessionStats};
 
 /// Counts a connection of a session as open until this guard is dropped.
 #[derive(Debug)]
@@ -53,6 +53,8 @@ macro_rules! counters {
             client_id: Mutex<String>,
             outage: Mutex<Option<Outage>>,
             pub(crate) certificate_expiry: Instant,
+            pub(crate) sent_bytes: Counter,
+            pub(crate) received_bytes: Counter,
             $(pub(crate) $name: Counter,)+
         }
 
@@ -102,6 +104,10 @@ macro_rules! counters {
                 SessionStats {
                     connected: self.open_connections.load(Ordering::Relaxed) > 0,
                     certificate_expiry: self.certificate_expiry.get(),
+                    bytes: Some(SessionBytes {
+                        sent: self.sent_bytes.get(),
+                        received: self.received_bytes.get(),
+                    }),
                     // MQTT does not tell a client which messages its broker has dropped.
                     deleted_unread: 0,
                     $($name: self.$name.get(),)+

@@ -132,9 +132,11 @@ fn add_sessions(text: &mut Text, sessions: &[SessionView]) {
             state(session.source.as_ref()),
             writes,
             session.brokers.join(" "),
+            session.sent_bytes.map(format::size).unwrap_or_default(),
+            session.received_bytes.map(format::size).unwrap_or_default(),
         ]
     });
-    let columns = ["session", "reads", "writes", "broker"].map(Column::Left);
+    let columns = ["session", "reads", "writes", "broker", "sent", "received"].map(Column::Left);
     text.table(columns, rows);
 }
 

@@ -159,7 +159,9 @@ pub(crate) async fn sessions(
             state: state?.to_owned(),
         })
     };
+    let bytes = app.bridge.session_bytes();
     let sessions = described.sessions.iter().map(|session| {
+        let (sent_bytes, received_bytes) = bytes.get(&session.name).copied().unzip();
         let source = status.sources.get(&session.name).map(|state| match state {
             SourceState::Down => "down",
             SourceState::Connected => "connected",
@@ -179,6 +181,8 @@ pub(crate) async fn sessions(
             mode: session.mode.clone(),
             source: connection(&session.reads_as, source),
             destination: connection(&session.writes_as, sink),
+            sent_bytes,
+            received_bytes,
         }
     });
     let items = sessions.collect();

@@ -157,6 +157,13 @@ pub struct SessionView {
     /// standby.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub destination: Option<ConnectionView>,
+    /// The bytes that its connections have sent since the session started, with TLS. Absent for other
+    /// transports than MQTT.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sent_bytes: Option<u64>,
+    /// The bytes that they have received.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub received_bytes: Option<u64>,
 }
 
 /// One connection of a session.

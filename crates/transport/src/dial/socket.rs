@@ -5,6 +5,7 @@ use std::io;
 use std::os::fd::{AsFd, OwnedFd};
 use std::path::Path;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use tokio::time::timeout;
 use super::EndpointFault;
 use crate::Duplex;
 use crate::session::gate::ConnectionPermit;
+use crate::stats::Counters;
 
 /// A connected socket that counts the bytes that arrive. TLS and WebSocket show nothing of a record
 /// or frame until it is complete.
@@ -27,9 +29,11 @@ pub(crate) struct Socket {
     io: Io,
     pass: ConnectionPermit,
     received: u64,
+    /// Those of the session.
+    counters: Arc<Counters>,
 }
 
-enum Io {
+pub(super) enum Io {
     Tcp(TcpStream),
     Unix(UnixStream),
     Embedded(Box<dyn Duplex>),
@@ -45,34 +49,26 @@ impl fmt::Debug for Io {
     }
 }
 
-impl Socket {
-    pub(super) const fn tcp(stream: TcpStream, pass: ConnectionPermit) -> Self {
-        Self {
-            io: Io::Tcp(stream),
-            pass,
-            received: 0,
-        }
-    }
-
-    pub(super) const fn embedded(line: Box<dyn Duplex>, pass: ConnectionPermit) -> Self {
-        Self {
-            io: Io::Embedded(line),
-            pass,
-            received: 0,
-        }
-    }
-
-    pub(super) async fn unix(path: &Path, pass: ConnectionPermit) -> Result<Self, EndpointFault> {
+impl Io {
+    pub(super) async fn unix(path: &Path) -> Result<Self, EndpointFault> {
         let stream = UnixStream::connect(path).await;
-        let stream = stream.map_err(|source| EndpointFault::Unix {
-            path: path.to_owned(),
-            source,
-        })?;
-        Ok(Self {
-            io: Io::Unix(stream),
+        stream
+            .map(Self::Unix)
+            .map_err(|source| EndpointFault::Unix {
+                path: path.to_owned(),
+                source,
+            })
+    }
+}
+
+impl Socket {
+    pub(super) const fn new(io: Io, pass: ConnectionPermit, counters: Arc<Counters>) -> Self {
+        Self {
+            io,
             pass,
             received: 0,
-        })
+            counters,
+        }
     }
 
     /// A second handle to the socket; see [`SocketHandle`].
@@ -117,7 +113,9 @@ impl AsyncRead for Socket {
     ) -> Poll<io::Result<()>> {
         let (this, before) = (self.get_mut(), buf.filled().len());
         ready!(this.io().poll_read(cx, buf))?;
-        this.received += (buf.filled().len() - before) as u64;
+        let read = (buf.filled().len() - before) as u64;
+        this.received += read;
+        this.counters.received_bytes.add(read);
         Poll::Ready(Ok(()))
     }
 }
@@ -130,7 +128,9 @@ impl AsyncWrite for Socket {
     ) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
         this.fence()?;
-        this.io().poll_write(cx, buf)
+        let written = ready!(this.io().poll_write(cx, buf))?;
+        this.counters.sent_bytes.add(written as u64);
+        Poll::Ready(Ok(written))
     }
 
     fn poll_write_vectored(
@@ -140,7 +140,9 @@ impl AsyncWrite for Socket {
     ) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
         this.fence()?;
-        this.io().poll_write_vectored(cx, bufs)
+        let written = ready!(this.io().poll_write_vectored(cx, bufs))?;
+        this.counters.sent_bytes.add(written as u64);
+        Poll::Ready(Ok(written))
     }
 
     fn is_write_vectored(&self) -> bool {

@@ -80,6 +80,7 @@ async fn dial_with(
         within: Duration::from_secs(10),
         max_packet_size: 1 << 20,
         pass,
+        counters: std::sync::Arc::default(),
         network: Network::System,
         steps: DialTimings::default(),
     };
@@ -514,6 +515,7 @@ async fn a_server_that_never_answers_causes_a_timeout() {
             within: Duration::from_millis(100),
             max_packet_size: 1 << 20,
             pass: ConnectionPermit::default(),
+            counters: std::sync::Arc::default(),
             network: Network::System,
             steps: DialTimings::default(),
         };

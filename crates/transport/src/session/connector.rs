@@ -248,6 +248,7 @@ impl ConnectContext {
             within: self.config.connect_timeout,
             max_packet_size: self.config.largest_frame(),
             pass: self.pass.clone(),
+            counters: Arc::clone(&self.counters),
             network: self.config.network.clone(),
             steps: self.steps.clone(),
         };
