@@ -538,6 +538,28 @@ routes:
         # route must begin with strip_prefix.
         strip_prefix: "alarms/"
         add_prefix: "plants/7/alarms/"
+        # Example; by default each message is published by itself. Packs and compresses the messages into bundles, for a
+        # metered line. A bridge at the other end unpacks them.
+        batch:
+          # The default is bundles/<name of the route>.
+          topic: bundles/plant-7
+          # A bundle is sent when it has so many messages, or so many bytes before compression, or when its first message
+          # has waited so long.
+          max_messages: 1000
+          max_bytes: 512 KiB
+          linger: 10ms
+
+  # Example of a route that unpacks the bundles of another bridge.
+  recipes:
+    from:
+      session: plant
+      topics: ["bundles/office"]
+      # With this field, the messages of `topics` are bundles. The route takes those messages inside them that match one of
+      # these filters.
+      unpack: ["recipes/#"]
+    bindings:
+      cloud:
+        session: cloud
 
 # Tests of the steps, each with a name. `mqtt-bridge check` runs them. Example; by default there are none.
 # tests:

@@ -16,6 +16,7 @@
 //! ```
 
 mod backoff;
+pub mod bundle;
 mod clock;
 pub mod codec;
 mod dead_letter_selector;

@@ -158,10 +158,12 @@ pub enum Reason {
     Refused(Refusal),
     /// The destination failed on the message without a verdict.
     DestinationFailed,
+    /// The route unpacks bundles, and this message is not a valid one.
+    InvalidBundle,
 }
 
 /// All reasons that are not reason codes of a broker.
-const LOCAL: [(Reason, &str); 16] = [
+const LOCAL: [(Reason, &str); 17] = [
     // The broker's code 0x95 has the same name on purpose: cause and remedy are the same.
     (Reason::PacketTooLarge, "packet_too_large"),
     (Reason::TopicInvalid, "topic_invalid"),
@@ -179,6 +181,7 @@ const LOCAL: [(Reason, &str); 16] = [
     (Reason::Refused(Refusal::TooLarge), "too_large"),
     (Reason::Refused(Refusal::Rejected), "rejected"),
     (Reason::DestinationFailed, "destination_failed"),
+    (Reason::InvalidBundle, "invalid_bundle"),
 ];
 
 impl Reason {

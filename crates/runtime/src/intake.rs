@@ -1,6 +1,7 @@
 //! The intake of one source session: receives messages and gives them to the bindings of every
 //! route that takes them.
 
+mod bundles;
 pub(crate) mod handover;
 mod retained_order;
 mod route_table;
@@ -19,9 +20,11 @@ use bridge_core::{
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, Semaphore};
+use tokio::task::consume_budget;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;
 
+use self::bundles::OpenBundle;
 use self::handover::{HandoverPlan, SourceHandovers};
 use self::retained_order::RetainedOrder;
 use self::route_table::RouteTable;
@@ -233,6 +236,7 @@ impl Intake {
         let mut fan_out = 1;
         let mut debt = StepDebt::default();
         let mut replaced = pin!(self.router.replaced.notified());
+        let mut bundle: Option<OpenBundle> = None;
         loop {
             if debt.is_due() {
                 tokio::select! {
@@ -241,29 +245,61 @@ impl Intake {
                     () = self.pay(&mut debt) => {}
                 }
             }
-            let delivery = tokio::select! {
-                biased;
-                () = &mut over => return,
-                delivery = self.next(replaced.as_mut()) => delivery,
-            };
+            let mut delivery = bundle.as_mut().and_then(Iterator::next);
+            if delivery.is_some() {
+                consume_budget().await;
+            } else {
+                bundle = None;
+                delivery = tokio::select! {
+                    biased;
+                    () = &mut over => return,
+                    delivery = self.next(replaced.as_mut()) => delivery,
+                };
+            }
             let Some(delivery) = delivery else { return };
-            let share = self.parts_for(&delivery.message, fan_out);
-            let share = tokio::select! {
-                biased;
-                () = &mut over => return,
-                share = self.unsettled.clone().acquire_many_owned(share) => share,
+            let parts = self.parts_for(&delivery.message, fan_out);
+            // A stop finishes a bundle if there is memory, or its first messages would come again.
+            let free = |_| self.unsettled.clone().try_acquire_many_owned(parts).ok();
+            let share = match bundle.as_ref().and_then(free) {
+                Some(share) => Ok(share),
+                None => tokio::select! {
+                    biased;
+                    () = &mut over => return,
+                    share = self.unsettled.clone().acquire_many_owned(parts) => share,
+                },
             };
             // The semaphore is closed only after this intake has ended.
-            let Ok(share) = share else { return };
+            let Ok(mut share) = share else { return };
             loop {
                 let released = self.router.released.notified();
                 {
                     let routes = self.router.routes();
+                    let topic = bundle
+                        .as_ref()
+                        .map_or(&delivery.message.topic, |it| &it.topic);
                     // A source that is being emptied would lose the message.
-                    if !routes.holds_back(&delivery.message.topic) || stop.begun.is_cancelled() {
-                        fan_out = fan_out.max(
-                            self.take(&routes, delivery, share, &mut order, &mut syncs, &mut debt),
-                        );
+                    if !routes.holds_back(topic) || stop.begun.is_cancelled() {
+                        let mut bindings = routes.bindings_for(topic);
+                        let rest = if bundle.is_some() {
+                            routes.keep_unpacking(&delivery.message.topic, &mut bindings);
+                            Some(delivery)
+                        } else {
+                            let opened =
+                                self.open_bundle(&routes, delivery, &mut bindings, &mut share);
+                            bundle = opened.1;
+                            opened.0
+                        };
+                        if let Some(rest) = rest {
+                            let taken = self.take(
+                                &routes,
+                                (rest, bindings),
+                                share,
+                                &mut order,
+                                &mut syncs,
+                                &mut debt,
+                            );
+                            fan_out = fan_out.max(taken);
+                        }
                         break;
                     }
                 }
@@ -387,7 +423,7 @@ impl Intake {
     fn take(
         &self,
         routes: &RouteTable,
-        mut delivery: Delivery,
+        (mut delivery, mut bindings): (Delivery, Vec<Arc<RunningBinding>>),
         mut share: tokio::sync::OwnedSemaphorePermit,
         order: &mut RetainedOrder,
         syncs: &mut SyncPacer,
@@ -397,7 +433,6 @@ impl Intake {
         if delivery.redelivered {
             self.metrics.redelivered.inc();
         }
-        let mut bindings = routes.bindings_for(&delivery.message.topic);
         // The share was taken for the most bindings that a message has had.
         let needed = self.parts_for(&delivery.message, bindings.len()) as usize;
         let surplus = share.num_permits().saturating_sub(needed);
@@ -460,6 +495,7 @@ mod tests {
             source: Name::parse("s").unwrap(),
             subscriptions: subscriptions.collect(),
             except: Vec::new(),
+            unpack: Vec::new(),
             retained_replays: ReplayPolicy::Forward,
             expect_every: None,
             trail_key: None,

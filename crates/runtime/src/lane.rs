@@ -442,9 +442,10 @@ impl Lane {
     }
 
     /// When a stop does not wait for answers any more. An offer may be old although its request is
-    /// new, if the message has waited in the sink for its key.
+    /// new, if the message has waited in the sink for its key or for its bundle.
     fn stop_deadline(&self) -> Option<Duration> {
-        let oldest = self.oldest_offer().filter(|_| !self.config.orders_by_key());
+        let waits_in_sink = || self.config.orders_by_key() || self.config.spec.bundling().is_some();
+        let oldest = self.oldest_offer().filter(|_| !waits_in_sink());
         self.lifecycle.stop_deadline(oldest)
     }
 

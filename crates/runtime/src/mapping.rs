@@ -12,6 +12,8 @@ use crate::BindingSpec;
 
 /// The user property that counts the bindings with `max_hops` that a message has passed.
 const HOPS: &str = "bridge-hops";
+/// The user property that marks the dead letter of an invalid bundle, so that no redrive sends it as it is.
+pub(crate) const INVALID_BUNDLE: &str = "bridge-invalid-bundle";
 
 /// Why a binding does not publish a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,6 +47,13 @@ pub(crate) fn outgoing(
     now: Timestamp,
 ) -> Result<Outgoing, MappingError> {
     let mut properties = stored.message.properties.clone();
+    if properties.user_properties.get(INVALID_BUNDLE).is_some() {
+        let why = "not sent: a redrive does not unpack; publish the payload to its topic again";
+        return Err(MappingError::Template(
+            Reason::InvalidBundle,
+            why.to_owned(),
+        ));
+    }
     match stored.message.expiry_left(stored.received, now) {
         Expiry::Never => {}
         Expiry::In(seconds) => properties.message_expiry = Some(seconds),
@@ -93,8 +102,11 @@ pub(crate) fn outgoing(
         topic,
         payload: stored.message.payload.clone(),
         // If the broker allows only a lower QoS, the message is sent with that QoS instead of being
-        // given up.
-        qos: qos.min(limits.maximum_qos),
+        // given up. The broker does not see the QoS of a message in a bundle.
+        qos: match binding.bundling() {
+            Some(_) => qos,
+            None => qos.min(limits.maximum_qos),
+        },
         retain: binding.retain.apply(&stored.message),
         properties,
     };

@@ -129,6 +129,12 @@ impl SessionShare {
         Some(!state.turns.is_empty() || state.limit == Some(1))
     }
 
+    /// Whether a further message could be sent beside those in flight.
+    pub(crate) fn has_room(&self) -> bool {
+        let state = self.session.lock();
+        state.turns.is_empty() && state.limit.is_none_or(|limit| state.in_flight < limit)
+    }
+
     /// The broker has accepted a message with this topic and size. `None` is a message of QoS 0, which
     /// has no answer and so proves nothing.
     pub(crate) fn accepted(&self, message: Option<(&Topic, u64)>) {

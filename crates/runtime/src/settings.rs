@@ -89,6 +89,11 @@ pub struct SourceSection {
     #[serde(default)]
     #[schemars(transform = at_least_one("topic filter"))]
     except: Vec<String>,
+    /// Topic filters; with this field, the messages of `topics` are bundles from a binding with `batch`,
+    /// and the route takes those messages inside them that match one of these filters.
+    #[serde(default)]
+    #[schemars(transform = at_least_one("topic filter"))]
+    unpack: Vec<String>,
     /// The QoS to subscribe with; a message with a higher QoS arrives with this one.
     #[serde(with = "SubscribeQos")]
     #[schemars(with = "SubscribeQos", extend("default" = "1"))]
@@ -247,6 +252,18 @@ impl SourceSection {
                 let message = format!("`{filter}` is already covered by `{by}` in this route");
                 item.warn(message, "remove the covered filter");
             }
+        }
+        filters
+    }
+
+    /// Checks `unpack`, and returns the valid filters with their positions.
+    pub fn unpack<'a>(&self, section: &Cursor<'a>) -> Vec<(TopicFilter, Cursor<'a>)> {
+        let filters = filters(&section.at("unpack"), &self.unpack);
+        for (_, item) in filters.iter().filter(|it| it.0.share_group().is_some()) {
+            item.error(
+                "`unpack` cannot contain a shared subscription",
+                "move `$share/<group>/` to `topics`",
+            );
         }
         filters
     }

@@ -66,6 +66,17 @@ pub(crate) fn tokens(
         .collect()
 }
 
+/// A message of a bundle is one part of the settlement of the bundle.
+impl Acknowledge for SettlementToken {
+    fn settled(self: Box<Self>) {
+        Self::settled(*self);
+    }
+
+    fn leave(self: Box<Self>) {
+        Self::leave(*self);
+    }
+}
+
 impl SettlementToken {
     /// The binding has settled the message. The last binding acknowledges it to the source.
     pub(crate) fn settled(self) {

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use bridge_config::types::{duration, rate, size};
 use bridge_core::{
-    BindingKey, Envelope, Message, Name, QoS, Quantity, Subscription, Template, Topic, TopicFilter,
+    BatchLimits, BindingKey, Envelope, Message, Name, QoS, Quantity, Subscription, Template, Topic,
+    TopicFilter, bundle,
 };
 use bridge_trail::TrailKey;
 use schemars::JsonSchema;
@@ -27,6 +28,9 @@ pub struct RouteSpec {
     pub subscriptions: Vec<Subscription>,
     /// Topics that the route does not take, although a subscription matches.
     pub except: Vec<TopicFilter>,
+    /// If there are any, the subscriptions deliver bundles. The route takes those messages from them that
+    /// match one of these filters, and none of `except`.
+    pub unpack: Vec<TopicFilter>,
     /// What happens to the retained values that the source sends after a subscription.
     pub retained_replays: ReplayPolicy,
     /// When the source is acknowledged.
@@ -60,14 +64,26 @@ impl RouteSpec {
 
     /// The response topics that `binding` of this route carries, for requests that go the other way.
     pub fn response_topics(&self, binding: &BindingSpec) -> impl Iterator<Item = ResponseTopic> {
-        self.subscriptions.iter().flat_map(|asked| {
+        self.filters().flat_map(|filter| {
             let names = (&self.source, &self.name);
-            ResponseTopic::of(names, (&asked.filter, &self.except), &binding.topic)
+            ResponseTopic::of(names, (filter, &self.except), &binding.topic)
         })
     }
 
-    /// Whether the route takes messages of this topic.
+    /// The filters of the messages that its steps and bindings get.
+    pub fn filters(&self) -> impl Iterator<Item = &TopicFilter> {
+        let subscribed = self.subscriptions.iter().filter(|_| self.unpack.is_empty());
+        subscribed.map(|asked| &asked.filter).chain(&self.unpack)
+    }
+
+    /// Whether its steps and bindings get messages of this topic.
     pub fn matches(&self, topic: &Topic) -> bool {
+        let matches = |filter: &TopicFilter| filter.matches(topic);
+        self.filters().any(matches) && !self.except.iter().any(matches)
+    }
+
+    /// Whether the route takes this topic from its source: as a message, or as a bundle.
+    pub(crate) fn receives(&self, topic: &Topic) -> bool {
         let mut wanted = self.subscriptions.iter();
         let mut except = self.except.iter();
         wanted.any(|wanted| wanted.filter.matches(topic))
@@ -130,6 +146,19 @@ pub struct BindingSpec {
     /// The response topics that a route carries back from the destination to the source. The first
     /// one that fits is used.
     pub response_topics: Arc<[ResponseTopic]>,
+}
+
+impl BindingSpec {
+    /// If the binding sends bundles: their topic, which has no placeholders, and their limits.
+    pub fn bundling(&self) -> Option<(&Template, BatchLimits)> {
+        let limits = self.envelope.batch?;
+        Some((self.envelope.parameter(bundle::TOPIC_PARAMETER)?, limits))
+    }
+
+    /// The template for the topics that the destination sees.
+    pub fn published_topic(&self) -> &Template {
+        self.bundling().map_or(&self.topic, |(topic, _)| topic)
+    }
 }
 
 /// How waiting messages are sent after an outage.

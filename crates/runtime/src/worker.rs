@@ -4,11 +4,12 @@
 //! At each wake-up it locks the lane once, reports all results that are there, and carries out all
 //! steps that follow.
 
+mod bundler;
 mod in_flight;
 mod removed;
 
 use std::collections::VecDeque;
-use std::future::poll_fn;
+use std::future::{pending, poll_fn};
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -26,6 +27,7 @@ use tokio::task::{consume_budget, unconstrained};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
+use self::bundler::Bundler;
 use self::in_flight::InFlight;
 use crate::binding::RunningBinding;
 use crate::lane::{DeferralId, EntryHandle, Lane, LaneEffect};
@@ -44,7 +46,9 @@ type Admission<'a> = (
 
 struct BindingWorker<'a> {
     binding: &'a RunningBinding,
+    /// With `batch` on an MQTT binding, this is the bundler.
     sink: &'a dyn Sink,
+    bundler: Option<&'a Bundler<'a>>,
     /// The state of the link that the lane knows.
     link: LinkState,
     admission: Option<Admission<'a>>,
@@ -96,9 +100,11 @@ pub(crate) async fn run(binding: Arc<RunningBinding>, stopping: CancellationToke
     let _over = WorkerExitGuard(&binding);
     let mut store = StoreRequests::default();
     while let Some(sink) = binding.sink() {
+        let bundler = Bundler::new(&binding, &*sink);
         let worker = BindingWorker {
             binding: &binding,
-            sink: &*sink,
+            sink: bundler.as_ref().map_or(&*sink, |bundler| bundler),
+            bundler: bundler.as_ref(),
             link: LinkState::Down,
             admission: None,
             in_flight: InFlight::new(),
@@ -126,7 +132,13 @@ pub(crate) async fn run(binding: Arc<RunningBinding>, stopping: CancellationToke
 
 impl BindingWorker<'_> {
     async fn serve(mut self, stopping: &CancellationToken) {
-        let (binding, sink) = (self.binding, self.sink);
+        let (binding, sink, bundler) = (self.binding, self.sink, self.bundler);
+        let mut send_bundles = pin!(async {
+            match bundler {
+                Some(bundler) => bundler.run().await,
+                None => pending().await,
+            }
+        });
         let mut change = sink.changed(self.link);
         let (mut timer, mut stop) = (pin!(sleep(Duration::ZERO)), pin!(stopping.cancelled()));
         loop {
@@ -144,6 +156,8 @@ impl BindingWorker<'_> {
             }
             tokio::select! {
                 biased;
+                // This comes first, so that the lane has the answers before it offers more.
+                never = &mut send_bundles => match never {},
                 () = poll_fn(|cx| self.poll_results(cx)) => {}
                 _ = &mut change => change = sink.changed(self.link),
                 () = binding.wake.notified() => {}
@@ -283,6 +297,9 @@ impl BindingWorker<'_> {
         }
         if lane.take_recall() {
             self.sink.recall(&lane.config().key);
+        }
+        if let Some(bundler) = self.bundler {
+            bundler.expect_more(self.admission.is_some() || lane.could_offer_more());
         }
         self.store.puts.extend(binding.take_puts());
         self.adjust_memory(&lane);

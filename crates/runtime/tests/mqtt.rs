@@ -121,6 +121,7 @@ impl Line {
                 source: name("source"),
                 subscriptions: vec![subscription()],
                 except: Vec::new(),
+                unpack: Vec::new(),
                 retained_replays: bridge_runtime::ReplayPolicy::Forward,
                 expect_every: None,
                 trail_key: None,

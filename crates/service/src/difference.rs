@@ -444,6 +444,7 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         source,
         subscriptions,
         except,
+        unpack,
         retained_replays,
         mode,
         expect_every,
@@ -474,6 +475,7 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         ("from.session", *source != new_route.source),
         ("from.topics", *subscriptions != new_route.subscriptions),
         ("from.except", *except != new_route.except),
+        ("from.unpack", *unpack != new_route.unpack),
         (
             "from.retained_replays",
             *retained_replays != new_route.retained_replays,

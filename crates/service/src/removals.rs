@@ -75,6 +75,10 @@ fn adds(
             .all(|old| new_route.subscriptions.iter().any(|new| covers(new, old))),
         // A new exception misses messages, and a lost one forwards messages that have to stay.
         "from.except" => false,
+        "from.unpack" => {
+            let is_covered = |old| new_route.unpack.iter().any(|new| new.covers(old));
+            !old_route.unpack.is_empty() && old_route.unpack.iter().all(is_covered)
+        }
         _ if is_appended => true,
         "queue" => {
             let raised = QueueBounds {

@@ -215,6 +215,7 @@ fn route(
         source: name(READER),
         subscriptions,
         except: Vec::new(),
+        unpack: Vec::new(),
         retained_replays: bridge_runtime::ReplayPolicy::Forward,
         expect_every: None,
         trail_key: None,

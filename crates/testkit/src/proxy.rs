@@ -48,6 +48,7 @@ struct LinkConditions {
 struct ProxyDirection {
     stalled: fn(&LinkConditions) -> bool,
     busy_until: Mutex<Instant>,
+    bytes: AtomicUsize,
 }
 
 impl ProxyDirection {
@@ -55,6 +56,7 @@ impl ProxyDirection {
         Self {
             stalled,
             busy_until: Mutex::new(Instant::now()),
+            bytes: AtomicUsize::new(0),
         }
     }
 
@@ -125,6 +127,11 @@ impl Proxy {
     /// How many connections have been accepted so far.
     pub fn connections(&self) -> usize {
         self.shared.accepted.load(Ordering::SeqCst)
+    }
+
+    /// How many bytes have come from the clients, and how many from the server.
+    pub fn bytes(&self) -> [usize; 2] {
+        [&self.shared.to_server, &self.shared.to_client].map(|it| it.bytes.load(Ordering::SeqCst))
     }
 
     /// Ends all open connections. New ones are accepted as before.
@@ -298,6 +305,7 @@ async fn pump(
             if read == 0 {
                 return io::Result::Ok(());
             }
+            direction.bytes.fetch_add(read, Ordering::SeqCst);
             let size = reading.borrow().bits_per_second.map_or(read, |_| SEGMENT);
             for piece in buffer[..read].chunks(size) {
                 let line = *reading.borrow();

@@ -175,7 +175,10 @@ impl TransportProvider for Mqtt {
     ) -> Option<BindingTarget> {
         let fields = section.parse_part::<MqttBindingSection>()?;
         let target = fields.check(section, route, envelope)?;
-        limits::check_binding(section, route, &target.topic);
+        let bundles = target
+            .envelope
+            .parameter(bridge_core::bundle::TOPIC_PARAMETER);
+        limits::check_binding(section, route, bundles.unwrap_or(&target.topic));
         Some(target)
     }
 

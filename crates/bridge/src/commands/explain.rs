@@ -157,11 +157,7 @@ impl<'a> Explanation<'a> {
             let routes = self.config.routes.iter();
             let asked = |route: &&RouteSpec| self.session.is_none_or(|s| route.source == *s);
             for route in routes.filter(asked) {
-                let filters: Vec<_> = route
-                    .subscriptions
-                    .iter()
-                    .map(|s| s.filter.as_str())
-                    .collect();
+                let filters: Vec<_> = route.filters().map(TopicFilter::as_str).collect();
                 let except: Vec<_> = route.except.iter().map(TopicFilter::as_str).collect();
                 let except = if except.is_empty() {
                     String::new()
@@ -189,6 +185,9 @@ impl<'a> Explanation<'a> {
                 taken.filters.join(" and "),
                 acknowledged(route.mode),
             );
+            if !route.unpack.is_empty() {
+                let _ = writeln!(out, "  it arrives inside a bundle");
+            }
             if taken.no_local {
                 let session = &route.source;
                 let _ = writeln!(
@@ -425,7 +424,7 @@ impl<'a> RouteMatch<'a> {
         let filters: Vec<String> = route
             .subscriptions
             .iter()
-            .filter(|subscription| subscription.filter.matches(topic))
+            .filter(|subscription| !route.unpack.is_empty() || subscription.filter.matches(topic))
             .map(|subscription| subscription.filter.to_string())
             .collect();
         let context = TemplateContext::example(topic, &route.source, &route.name)
@@ -464,7 +463,8 @@ impl<'a> RouteMatch<'a> {
         Some(Self {
             route,
             filters,
-            no_local: subscriptions.all(|asked| asked.no_local || !asked.filter.matches(topic)),
+            no_local: route.unpack.is_empty()
+                && subscriptions.all(|asked| asked.no_local || !asked.filter.matches(topic)),
             bindings,
         })
     }

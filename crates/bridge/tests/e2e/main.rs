@@ -13,6 +13,7 @@ mod admin_cli;
 mod alerts;
 mod bounds;
 mod brokers;
+mod bundles;
 mod certificates;
 mod clouds;
 mod collision;

@@ -247,6 +247,7 @@ impl Fixture {
             source: name("plant"),
             subscriptions: vec![asked],
             except: Vec::new(),
+            unpack: Vec::new(),
             steps: Vec::new(),
             retained_replays: bridge_runtime::ReplayPolicy::Forward,
             expect_every: None,

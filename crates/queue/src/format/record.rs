@@ -332,6 +332,7 @@ fn encode_refusals(
         Reason::Refused(Refusal::TooLarge) => (14, 0),
         Reason::Refused(Refusal::Rejected) => (15, 0),
         Reason::DestinationFailed => (16, 0),
+        Reason::InvalidBundle => (17, 0),
     };
     out.extend_from_slice(&[tag | flags, code]);
     out.extend_from_slice(&first.as_millis().to_le_bytes());
@@ -358,6 +359,7 @@ fn decode_reason([tag, code]: [u8; 2]) -> Result<Reason, DecodeError> {
         14 => Reason::Refused(Refusal::TooLarge),
         15 => Reason::Refused(Refusal::Rejected),
         16 => Reason::DestinationFailed,
+        17 => Reason::InvalidBundle,
         _ => return Err(DecodeError("the reason is unknown")),
     })
 }

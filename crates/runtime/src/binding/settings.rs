@@ -55,6 +55,7 @@ impl RunningBinding {
             && Arc::ptr_eq(&now.sink, &sink_handle.sink)
             && lane.config().key == config.key
             && lane.config().spec.topic == config.spec.topic
+            && lane.config().spec.bundling() == config.spec.bundling()
             && lane.config().spec.envelope.order_by == config.spec.envelope.order_by;
         *self.key.write().unwrap_or_else(PoisonError::into_inner) = config.key.clone();
         (self.steps.write().unwrap_or_else(PoisonError::into_inner)).clone_from(&config.steps);

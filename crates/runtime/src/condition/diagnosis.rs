@@ -260,7 +260,10 @@ impl BindingFacts<'_> {
             (.., Some(refusals))
                 if matches!(
                     refusals.reason,
-                    Reason::TopicInvalid | Reason::TooManyHops | Reason::StepFailed
+                    Reason::InvalidBundle
+                        | Reason::TopicInvalid
+                        | Reason::TooManyHops
+                        | Reason::StepFailed
                 ) =>
             {
                 Symptom::new(

@@ -146,7 +146,7 @@ impl SourceHandovers {
             })
         };
         let mut possible = self.possible.iter();
-        possible.any(|route| route.matches(topic) && !gets_it(route))
+        possible.any(|route| route.receives(topic) && !gets_it(route))
     }
 
     /// Adds the bindings that get a message under the earlier routing.
@@ -167,7 +167,7 @@ impl SourceHandovers {
 impl Handover {
     fn moves(&self, route: &RouteSpec, topic: &Topic) -> bool {
         self.topics.contains(topic)
-            && route.matches(topic)
+            && route.receives(topic)
             && !self.unless.iter().any(|topics| topics.contains(topic))
     }
 }

@@ -1,12 +1,12 @@
 //! Where the messages of one session go. No question about a message walks through all routes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bridge_core::{FilterTrie, Name, RetainedReplay, Topic};
 use bridge_trail::TrailKey;
 
-use super::handover::SourceHandovers;
+use super::handover::{SourceHandovers, TopicSet};
 use crate::binding::RunningBinding;
 use crate::{ReplayPolicy, RetainPolicy, RouteSpec};
 
@@ -21,6 +21,8 @@ pub(super) struct RouteTable {
     handovers: SourceHandovers,
     /// The routes with [`ReplayPolicy::Skip`].
     skip_replays: BTreeSet<Name>,
+    /// The routes that unpack bundles, each with the topics that it takes from them.
+    unpacking: BTreeMap<Name, TopicSet>,
     /// Whether a binding retains messages that were not published as retained ones.
     pub(super) retains_always: bool,
     /// Whether a route or a binding has steps.
@@ -53,6 +55,11 @@ impl RouteTable {
         };
         let skipping = all().filter(|route| route.retained_replays == ReplayPolicy::Skip);
         let skip_replays = skipping.map(|route| route.name.clone()).collect();
+        let unpacking = all().filter(|route| !route.unpack.is_empty()).map(|route| {
+            let (filters, except) = (route.unpack.clone(), route.except.clone());
+            (route.name.clone(), TopicSet { filters, except })
+        });
+        let unpacking = unpacking.collect();
         let retains_always = all()
             .flat_map(|route| &route.bindings)
             .any(|binding| binding.retain == RetainPolicy::Always);
@@ -64,6 +71,7 @@ impl RouteTable {
             exceptions,
             handovers,
             skip_replays,
+            unpacking,
             retains_always,
             has_steps,
             trail_key,
@@ -94,6 +102,26 @@ impl RouteTable {
         }
         self.handovers.add_bindings(topic, &mut bindings);
         bindings
+    }
+
+    /// Removes the bindings of the routes that unpack bundles, and returns them.
+    pub(super) fn take_unpacking(
+        &self,
+        bindings: &mut Vec<Arc<RunningBinding>>,
+    ) -> Vec<Arc<RunningBinding>> {
+        if self.unpacking.is_empty() {
+            return Vec::new();
+        }
+        let unpacks = |it: &mut Arc<RunningBinding>| self.unpacking.contains_key(&it.key().route);
+        bindings.extract_if(.., unpacks).collect()
+    }
+
+    /// Of the bindings for a bundle, keeps those that take a message with this topic from it.
+    pub(super) fn keep_unpacking(&self, topic: &Topic, bindings: &mut Vec<Arc<RunningBinding>>) {
+        bindings.retain(|binding| {
+            let allowed = self.unpacking.get(&binding.key().route);
+            allowed.is_some_and(|topics| topics.contains(topic))
+        });
     }
 
     /// Removes the bindings that do not get a replay. Returns whether it counts as skipped.

@@ -116,6 +116,16 @@ impl Lane {
             && (in_flight.entries == 0 || self.link.is_unchanged())
     }
 
+    /// Whether a further message could be offered before any answer, after [`Lane::next`] has returned
+    /// `None`.
+    pub(crate) fn could_offer_more(&self) -> bool {
+        self.may_offer()
+            && self.session.has_room()
+            && !self.lifecycle.is_stopping()
+            && self.isolated().is_none()
+            && self.next_in_order().is_none()
+    }
+
     /// The oldest waiting message, if it may be sent now.
     fn next_in_order(&self) -> Option<EntryHandle> {
         let groups = [
@@ -497,7 +507,8 @@ impl Lane {
                 .is_some_and(|it| self.breaker.has_accepted_after(it.latest)),
             round: self.window.round(),
             alone,
-            exactly_once: message.qos == QoS::ExactlyOnce,
+            // A bundle has no QoS 2 exchange that a later message could pass.
+            exactly_once: message.qos == QoS::ExactlyOnce && self.config.spec.bundling().is_none(),
             unstorable: false,
         };
         self.entries.update(handle, |entry| {

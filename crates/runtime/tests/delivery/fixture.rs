@@ -166,6 +166,7 @@ impl Setup {
                 no_local: false,
             }],
             except: Vec::new(),
+            unpack: Vec::new(),
             retained_replays: bridge_runtime::ReplayPolicy::Forward,
             expect_every: None,
             trail_key: None,

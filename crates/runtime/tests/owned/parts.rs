@@ -194,6 +194,7 @@ impl Running {
                 source: name("reader"),
                 subscriptions: vec![asking("t")],
                 except: Vec::new(),
+                unpack: Vec::new(),
                 retained_replays: bridge_runtime::ReplayPolicy::Forward,
                 expect_every: None,
                 trail_key: None,

@@ -132,11 +132,17 @@ impl Search<'_> {
             return;
         }
         self.entered.insert(visit.clone());
-        for binding in &route.bindings {
+        // A bundle may have all topics that the route allows, whatever its own topic is.
+        let unpacked: Vec<_> = route.unpack.iter().map(TopicShape::of).collect();
+        let inputs = unpacked.iter().chain(unpacked.is_empty().then_some(input));
+        for (input, binding) in inputs.flat_map(|it| route.bindings.iter().map(move |b| (it, b))) {
             let Some(brokers) = self.brokers.get(&binding.sink) else {
                 continue;
             };
-            let Some(output) = binding.topic.shape(input, &route.source, &route.name) else {
+            let Some(output) = binding
+                .published_topic()
+                .shape(input, &route.source, &route.name)
+            else {
                 continue;
             };
             let mut taken: Vec<(usize, TopicShape)> = Vec::new();

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU16;
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::{BindingKey, Envelope, Name, Subscription, Template, TopicShape};
+use bridge_core::{BindingKey, Envelope, Name, QoS, Subscription, Template, TopicShape};
 use bridge_runtime::{
     BindingSection, BindingSpec, RetainPolicy, RouteDirection, RouteSection, RouteSpec,
 };
@@ -133,9 +133,11 @@ pub(super) fn connect(
             && own.returning(name, topics).is_none()
             && echo_cause(name, topics).is_none()
     };
-    for found in loops::find(&specs, &servers.collect(), &no_local) {
+    let servers = servers.collect();
+    for found in loops::find(&specs, &servers, &no_local) {
         pending.report_loop(&found, sessions);
     }
+    pending.warn_of_unpacked_loops(&servers);
     let mut warned = BTreeSet::new();
     let is_other = |name: &Name| own.has_no_local(name) && !pending.opposite.contains(name);
     let others = two_way::topic_matches(&specs, is_other);
@@ -201,6 +203,29 @@ impl PendingRoutes<'_> {
         let mut bindings = route.spec.bindings.iter().zip(&route.bindings);
         let (binding, section) = bindings.find(|(binding, _)| binding.name == key.binding)?;
         Some((&route.spec, binding, section))
+    }
+
+    /// Another bridge may publish the messages of bundles to the broker that got the bundles. No Local does
+    /// not stop these messages.
+    fn warn_of_unpacked_loops(&self, servers: &BTreeMap<Name, Vec<String>>) {
+        let specs = self.routes.iter().map(|route| &route.spec);
+        let sends_bundles = |binding: &BindingSpec| binding.bundling().is_some();
+        if !specs.clone().flat_map(|it| &it.bindings).any(sends_bundles) {
+            return;
+        }
+        let mut unpacked: Vec<_> = specs.cloned().collect();
+        for binding in unpacked.iter_mut().flat_map(|route| &mut route.bindings) {
+            binding.envelope.batch = None;
+        }
+        for found in loops::find(&unpacked.iter().collect::<Vec<_>>(), servers, &|_, _| false) {
+            let mut round = found.bindings().filter_map(|key| self.binding(key));
+            if let Some((.., section)) = round.find(|(_, binding, _)| sends_bundles(binding)) {
+                section.key("batch").warn(
+                    format_args!("if a bridge unpacks these bundles to the same broker, messages go round in a loop: {found}"),
+                    "use different topics for each direction",
+                );
+            }
+        }
     }
 
     fn report_loop(&self, found: &Loop, sessions: &BTreeMap<Name, ConfiguredSession>) {
@@ -316,6 +341,12 @@ fn way_back<'a>(
             "write one route for each direction, each with its own steps",
         );
     }
+    if !route.unpack.is_empty() {
+        return field.reject(
+            "`direction: both` cannot be used with `from.unpack`",
+            "write a second route for the way back, with other topics",
+        );
+    }
     for session in [&route.source, &binding.sink] {
         if !sessions
             .transport(session.as_str())?
@@ -419,11 +450,13 @@ fn read_route<'a>(
         no_local: false,
     };
     let (mut source, mut source_schemes, mut except) = (None, Vec::new(), Vec::new());
+    let mut unpack = Vec::new();
     if let Some(from) = &fields.from {
         source = sessions.resolve(&usage.section.at("session"), &from.session);
         usage.filters = from.filters(&usage.section);
         usage.no_local = from.no_local;
-        except = from.except(&usage.section, &usage.filters);
+        unpack = from.unpack(&usage.section);
+        except = from.except(&usage.section, &[&usage.filters[..], &unpack].concat());
         if let Some(known) = sessions.transport(&from.session) {
             known.transport.check_source(&usage);
             source_schemes = known.transport.schemes();
@@ -434,11 +467,12 @@ fn read_route<'a>(
         .iter()
         .map(|(filter, _)| filter.clone())
         .collect();
+    let unpack: Vec<_> = unpack.into_iter().map(|(filter, _)| filter).collect();
     let context = RouteContext {
         name: &name,
         source: source.as_ref(),
         source_schemes: &source_schemes,
-        filters: &filters,
+        filters: if unpack.is_empty() { &filters } else { &unpack },
     };
     let (mut specs, mut bindings) = (Vec::new(), Vec::new());
     for (name, binding) in section
@@ -456,7 +490,8 @@ fn read_route<'a>(
     }
     for binding in &specs {
         let highest = &mut sessions.get_mut(&binding.sink)?.published_qos;
-        *highest = (*highest).max(binding.qos.or(Some(from.qos)));
+        let of_bundles = binding.bundling().map(|_| QoS::AtLeastOnce);
+        *highest = (*highest).max(of_bundles.or(binding.qos).or(Some(from.qos)));
     }
     sessions.get_mut(&source)?.sources.push(usage);
     let subscriptions = filters.into_iter().map(|filter| Subscription {
@@ -469,6 +504,7 @@ fn read_route<'a>(
         source,
         subscriptions: subscriptions.collect(),
         except,
+        unpack,
         retained_replays: from.retained_replays,
         mode,
         expect_every: fields.expect_every,

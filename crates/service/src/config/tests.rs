@@ -1,3 +1,4 @@
+mod bundles;
 mod identity;
 mod limits;
 mod reach;

@@ -60,9 +60,12 @@ pub(super) fn topic_matches(
     }
     let mut found = Vec::new();
     for (publisher, route) in routes.iter().enumerate() {
-        let inputs = shapes(route);
+        let inputs: Vec<_> = route.filters().map(TopicShape::of).collect();
         for (binding, spec) in route.bindings.iter().enumerate() {
-            let output = |input| spec.topic.shape(input, &route.source, &route.name);
+            let output = |input| {
+                spec.published_topic()
+                    .shape(input, &route.source, &route.name)
+            };
             let outputs: Vec<_> = inputs.iter().filter_map(output).collect();
             for (reader, next, filters) in readers.get(&spec.sink).into_iter().flatten() {
                 let topics: Vec<_> = outputs

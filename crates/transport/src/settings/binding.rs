@@ -1,7 +1,10 @@
 //! The fields of a binding that publishes to a broker.
 
+use std::time::Duration;
+
 use bridge_config::Cursor;
-use bridge_core::{Envelope, QoS, Template, TopicFilter};
+use bridge_config::types::{duration, size};
+use bridge_core::{BatchLimits, Envelope, QoS, Template, Topic, TopicFilter, bundle};
 use bridge_transport_kit::{BindingTarget, ReverseRoute, RouteContext};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -25,6 +28,26 @@ pub(super) struct MqttBindingSection {
     /// The retain flag to publish with.
     #[schemars(extend("default" = "keep"))]
     retain: PublishRetain,
+    /// Packs and compresses the messages into bundles, for a metered line; a bridge at the other end
+    /// unpacks them with `from.unpack`; without this section, each message is published by itself.
+    batch: Option<BundleSection>,
+}
+
+/// Where and when a bundle is published.
+#[derive(Deserialize, JsonSchema)]
+struct BundleSection {
+    /// The topic of the bundles, without placeholders; the default is `bundles/<name of the route>`.
+    topic: Option<String>,
+    /// The highest number of messages in a bundle.
+    #[schemars(range(min = 1, max = 30_000), extend("default" = 1000))]
+    max_messages: u16,
+    /// The largest size of a bundle before compression, with topics and headers; a larger message gets
+    /// a bundle of its own.
+    #[schemars(transform = size("1 KiB", "2 MiB"), extend("default" = "512 KiB"))]
+    max_bytes: u64,
+    /// How long a message waits for further ones while its bundle is not full.
+    #[schemars(transform = duration("0s", "1m"), extend("default" = "10ms"))]
+    linger: Duration,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -59,8 +82,11 @@ impl MqttBindingSection {
         &self,
         section: &Cursor<'_>,
         route: &RouteContext<'_>,
-        envelope: Envelope,
+        mut envelope: Envelope,
     ) -> Option<BindingTarget> {
+        if let Some(batch) = &self.batch {
+            batch.add_to(&mut envelope, &section.at("batch"), route);
+        }
         let topic = self.template(section, route)?;
         // Without a valid session, this may be the binding of another transport.
         if section.has("topic") && section.is_valid() && !has_fixed_topics(section) {
@@ -118,12 +144,39 @@ impl MqttBindingSection {
     }
 }
 
+impl BundleSection {
+    fn add_to(&self, envelope: &mut Envelope, section: &Cursor<'_>, route: &RouteContext<'_>) {
+        let (field, default) = (section.at("topic"), format!("bundles/{}", route.name));
+        let topic = self.topic.as_ref().unwrap_or(&default);
+        if let Err(why) = Topic::parse(topic) {
+            return field.error(format_args!("this is not a topic: {why}"), "");
+        }
+        if topic.contains(['{', '}']) {
+            let remedy = "write one fixed topic; `topic` of the binding is for the messages inside";
+            return field.error("the topic of bundles cannot have placeholders", remedy);
+        }
+        let parameter = (bundle::TOPIC_PARAMETER.to_owned(), Template::literal(topic));
+        envelope.parameters.push(parameter);
+        envelope.batch = Some(BatchLimits {
+            max_messages: self.max_messages,
+            max_bytes: self.max_bytes,
+            linger: self.linger,
+        });
+    }
+}
+
 /// The way back for a valid binding: it removes `add_prefix`, and adds `strip_prefix`.
 pub(super) fn reverse(
     section: &Cursor<'_>,
     filters: &[TopicFilter],
     except: &[TopicFilter],
 ) -> Option<ReverseRoute> {
+    if section.has("batch") {
+        return section.key("batch").reject(
+            "`direction: both` cannot be used with `batch`",
+            "write a second route for the way back, with other topics",
+        );
+    }
     if section.has("topic") && section.at("topic").peek() != "{topic}" {
         return section.key("topic").reject(
             "`direction: both` cannot invert a `topic` template",

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use bridge_core::{
     AdmissionError, Answer, AnswerFuture, ConnectionLimits, Message, Properties, QoS, Unanswered,
+    bundle,
 };
 use bridge_mqtt::PublishResult;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, oneshot};
@@ -49,9 +50,11 @@ impl PublishHandle {
         mut message: Message,
     ) -> Result<AnswerFuture, AdmissionError> {
         let config = &shared.config;
-        let properties_lost =
+        let mut properties_lost =
             config.protocol == Protocol::V311 && message.properties != Properties::default();
         if properties_lost {
+            // A bundle has the properties of its messages in its payload.
+            properties_lost = !bundle::is_bundle(&message.payload);
             message.properties = Properties::default();
         }
         let policies = DowngradePolicies {

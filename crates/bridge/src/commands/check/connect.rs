@@ -166,8 +166,8 @@ fn test_messages(config: &Config, session: &Name) -> Vec<Outgoing> {
             .iter()
             .filter(|binding| binding.sink == *session)
         {
-            for asked in &route.subscriptions {
-                let levels = asked.filter.levels().map(|level| match level {
+            for filter in route.filters() {
+                let levels = filter.levels().map(|level| match level {
                     "+" | "#" => LEVEL,
                     level => level,
                 });
@@ -176,7 +176,10 @@ fn test_messages(config: &Config, session: &Name) -> Vec<Outgoing> {
                     continue;
                 };
                 let context = TemplateContext::example(&topic, &route.source, &route.name);
-                let Ok(target) = binding.topic.render_topic(&context.with_stand_in(LEVEL)) else {
+                let Ok(target) = binding
+                    .published_topic()
+                    .render_topic(&context.with_stand_in(LEVEL))
+                else {
                     continue;
                 };
                 let headers = binding.envelope.headers.iter();

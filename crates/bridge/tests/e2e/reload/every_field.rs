@@ -138,6 +138,12 @@ const CHANGES: &[(&str, &str)] = &[
     ("max_attempts: 10", "max_attempts: 3"),
     ("headers: { origin", "headers: { source"),
     ("id_header: message-id", "id_header: id"),
+    ("topic: bundles/plant-7", "topic: bundles/plant-8"),
+    ("max_messages: 1000", "max_messages: 100"),
+    ("max_bytes: 512 KiB", "max_bytes: 64 KiB"),
+    ("linger: 10ms", "linger: 1s"),
+    ("bundles/office", "bundles/lab"),
+    ("unpack: [\"recipes/#\"]", "unpack: [\"recipes/7/#\"]"),
     ("strip_prefix: \"alarms/\"", "strip_prefix: \"\""),
     (
         "add_prefix: \"plants/7/alarms/\"",

@@ -63,6 +63,7 @@ fn route(number: usize, source: &str, filters: &[&str], bindings: &[(&str, &str)
             })
             .collect(),
         except: Vec::new(),
+        unpack: Vec::new(),
         retained_replays: bridge_runtime::ReplayPolicy::Forward,
         expect_every: None,
         trail_key: None,

@@ -1,0 +1,107 @@
+//! Turns a bundle into deliveries of its messages, for the routes with `from.unpack` (decision 49).
+
+use std::iter::Zip;
+use std::sync::Arc;
+use std::vec;
+
+use bridge_core::bundle::BundleReader;
+use bridge_core::{Delivery, Reason, RetainedReplay, StoredMessage, Timestamp, Topic};
+use tokio::sync::OwnedSemaphorePermit;
+
+use super::Intake;
+use super::route_table::RouteTable;
+use crate::binding::RunningBinding;
+use crate::mapping::INVALID_BUNDLE;
+use crate::settlement::{self, SettlementToken, Urgency};
+
+/// A bundle whose messages are being given to their bindings, one at a time as memory allows. Its source is
+/// acknowledged when all of them have settled (I07).
+#[derive(Debug)]
+pub(super) struct OpenBundle {
+    /// The topic on which it has arrived. This decides which routes get its messages.
+    pub(super) topic: Topic,
+    received: Timestamp,
+    redelivered: bool,
+    replay: Option<RetainedReplay>,
+    messages: Zip<BundleReader, vec::IntoIter<SettlementToken>>,
+}
+
+impl Iterator for OpenBundle {
+    type Item = Delivery;
+
+    fn next(&mut self) -> Option<Delivery> {
+        let (message, token) = self.messages.next()?;
+        Some(Delivery {
+            replay: self.replay.clone().map(|replay| RetainedReplay {
+                qos: message.qos,
+                ..replay
+            }),
+            message,
+            received: self.received,
+            redelivered: self.redelivered,
+            acknowledge: Box::new(token),
+        })
+    }
+}
+
+impl Intake {
+    /// Opens a message as a bundle, if one of `bindings` belongs to a route that unpacks. An invalid bundle
+    /// becomes a dead letter at these bindings. They are removed from `bindings`, and the returned delivery
+    /// is for the others.
+    pub(super) fn open_bundle(
+        &self,
+        routes: &RouteTable,
+        mut delivery: Delivery,
+        bindings: &mut Vec<Arc<RunningBinding>>,
+        share: &mut OwnedSemaphorePermit,
+    ) -> (Option<Delivery>, Option<OpenBundle>) {
+        let unpacking = routes.take_unpacking(bindings);
+        if unpacking.is_empty() {
+            return (Some(delivery), None);
+        }
+        let opened = BundleReader::open(&delivery.message, delivery.received);
+        // The messages of a valid bundle take their own shares. They could wait for ever for that of the
+        // bundle.
+        let (parts, kept) = match &opened {
+            Ok(messages) => (messages.len(), 0),
+            Err(_) => (unpacking.len(), share.num_permits()),
+        };
+        let Some(kept) = share.split(kept) else {
+            // This cannot happen: the share has that many permits.
+            return (None, None);
+        };
+        let count = parts + usize::from(!bindings.is_empty());
+        let mut tokens = settlement::tokens(delivery.acknowledge, kept, count, &Urgency::None);
+        let for_others = tokens.split_off(parts).pop();
+        let bundle = match opened {
+            Ok(messages) => Some(OpenBundle {
+                topic: delivery.message.topic.clone(),
+                received: delivery.received,
+                redelivered: delivery.redelivered,
+                replay: delivery.replay.clone(),
+                messages: messages.zip(tokens),
+            }),
+            Err(why) => {
+                self.metrics.received.inc_by(bindings.is_empty().into());
+                let mut message = delivery.message.clone();
+                (message.properties.user_properties).push(INVALID_BUNDLE, "true");
+                let stored = Arc::new(StoredMessage {
+                    id: self.ids.next(delivery.received),
+                    cause: None,
+                    session: self.session.clone(),
+                    received: delivery.received,
+                    message,
+                });
+                for (binding, token) in unpacking.iter().zip(tokens) {
+                    binding.arrive_failed(&stored, token, Reason::InvalidBundle, why.to_string());
+                }
+                None
+            }
+        };
+        let Some(token) = for_others else {
+            return (None, bundle);
+        };
+        delivery.acknowledge = Box::new(token);
+        (Some(delivery), bundle)
+    }
+}
