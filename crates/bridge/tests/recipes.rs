@@ -262,6 +262,41 @@ async fn a_webhook_gets_one_alarm_each_time_that_a_sensor_becomes_hot() {
     recipe.finds("sensors/boiler/#", &words).await;
 }
 
+#[tokio::test]
+async fn a_metered_line_carries_every_change_in_a_tenth_of_the_bytes_of_the_readings() {
+    let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let _unpacker = Recipe::run("metered-cloud.yaml", &[(CLOUD, cloud.port())]).await;
+    let ports = [(PLANT, plant.port()), (CLOUD, cloud.port())];
+    let recipe = Recipe::run("metered-plant.yaml", &ports).await;
+    let mut reader = subscriber(&cloud, "plants/#").await;
+
+    // 33 sensors send 15 readings. Every fifth one is a change, and the others are noise.
+    let (mut readings, mut changes) = (Vec::new(), Vec::new());
+    for round in 0..15_u64 {
+        for sensor in 0..33 {
+            let (topic, time) = (format!("sensors/{sensor}"), 1_700_000_000_000 + round * 997);
+            let (whole, noise) = (sensor + round / 5, round % 5 * 3);
+            let payload = format!(r#"{{"value": {whole}.{noise:02}, "time": {time}}}"#);
+            if noise == 0 {
+                changes.push(format!("plants/7/{topic} {payload}"));
+            }
+            readings.push((topic, payload));
+        }
+    }
+    publish(&plant, &readings).await;
+    publish_as_in("docs/src/metered-line.md", &[&plant]).await;
+    changes.push(r#"plants/7/sensors/boiler {"value": 21.5, "time": 1700000000123}"#.to_owned());
+
+    assert_eq!(next(&mut reader, changes.len()).await, changes);
+    recipe.settled("readings", "cloud", 100, 0).await;
+    let metrics = recipe.bridge.metrics().await;
+    let bytes = |name| metrics.whole(name, &[("session", "cloud")]).unwrap();
+    let on_the_line =
+        bytes("bridge_session_sent_bytes_total") + bytes("bridge_session_received_bytes_total");
+    let plain: usize = readings.iter().map(|it| it.0.len() + it.1.len()).sum();
+    assert!(on_the_line * 10 < plain as u64, "{on_the_line} of {plain}");
+}
+
 #[cfg(feature = "kafka")]
 #[tokio::test]
 async fn telemetry_reaches_kafka_and_a_command_reaches_its_device() {

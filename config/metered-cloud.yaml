@@ -1,0 +1,13 @@
+# Runs beside the broker in the cloud. It unpacks the bundles of metered-plant.yaml, and publishes their messages there.
+bridge: { id: unpacker }
+data_dir: /var/lib/bridge
+
+sessions:
+  cloud: { url: "mqtt://localhost:1884", client_id: unpacker }
+
+routes:
+  plant-7:
+    # A bundle of this plant may contain only the topics in `unpack`.
+    from: { session: cloud, topics: [bundles/plant-7], unpack: ["plants/7/#"] }
+    bindings:
+      cloud: { session: cloud }
