@@ -459,6 +459,8 @@ impl Intake {
         if !bindings.is_empty() && (delivery.message.retain || routes.retains_always) {
             delivery.received = order.stamp(&delivery.message.topic, delivery.received);
         }
+        // Only the bridge may set this mark, because it moves a message to the end of its queue.
+        crate::steps::unmark_pending(&mut delivery.message);
         let stored = Arc::new(StoredMessage {
             id,
             cause: None,

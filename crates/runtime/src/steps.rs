@@ -210,10 +210,9 @@ impl StepRun {
             }
             let (message, bytes) = (&mut stored.message, payload.bytes());
             message.payload = bytes.clone();
-            let properties = &mut message.properties;
-            (properties.user_properties).remove(|name| name == PENDING_HEADER);
+            unmark_pending(message);
             // A broker may refuse a payload that is not what its format says (MQTT 5 §3.3.2.3.2).
-            (properties.payload_format)
+            (message.properties.payload_format)
                 .take_if(|it| *it == PayloadFormat::Utf8 && str::from_utf8(bytes).is_err());
             Arc::new(stored)
         };
@@ -337,6 +336,10 @@ pub(crate) fn mark_pending(message: &mut Message) {
     if !is_pending(message) {
         (message.properties.user_properties).push(PENDING_HEADER, "pending");
     }
+}
+
+pub(crate) fn unmark_pending(message: &mut Message) {
+    (message.properties.user_properties).remove(|name| name == PENDING_HEADER);
 }
 
 pub(crate) fn is_pending(message: &Message) -> bool {

@@ -53,7 +53,11 @@ impl Lane {
     /// Replaces a message by the results of the steps, unless too many results wait for the store.
     pub(super) fn run_steps(&mut self, handle: EntryHandle, usage: UsageFn<'_>) {
         let writing = memory_of(self.entries.quantity(EntryGroup::Writing));
-        let is_busy = self.entries.has(EntryGroup::Done) && writing > self.memory_limit() / 2;
+        // An earlier original keeps its place in the queue until its results are stored.
+        let size = self.entries.get(handle).map_or(0, LaneEntry::size);
+        let is_busy = self.entries.has(EntryGroup::Done)
+            && writing > 0
+            && (writing > self.memory_limit() / 2 || !self.queue_has_room(size, usage));
         let Some(entry) = self.entries.get(handle).filter(|_| !is_busy) else {
             return;
         };

@@ -242,6 +242,35 @@ async fn i13_results_of_a_redrive_that_do_not_fit_into_the_queue_stay_a_dead_let
 }
 
 #[tokio::test]
+async fn i21_redriven_failures_that_fill_the_queue_are_all_delivered() {
+    let setup = stores().queue(2, OnFull::DropOldest);
+    let (mut fixture, mut route) = start(setup, vec![TextStep::Fussy], Vec::new());
+    arrive(&fixture, &["x1", "x2"]);
+    fixture.acknowledges(2).await;
+    route.steps = specs(false, [positive()]);
+    reload(&mut fixture, &route);
+    redrive(&fixture, None).await;
+    fixture.waits(0, (2, 0, 0)).await;
+    fixture.go_live().await;
+    gets(&fixture, 0, &["x1", "x2"]).await;
+    fixture.waits(0, (0, 0, 0)).await;
+    fixture.ledger_balances(0).await;
+}
+
+#[tokio::test]
+async fn a_publisher_cannot_mark_its_message_as_waiting_for_steps() {
+    let fixture = stores().start();
+    fixture.source.arrive_with("t", |message| {
+        message.payload = "1".into();
+        (message.properties.user_properties).push("bridge-steps", "pending");
+    });
+    arrive(&fixture, &["2"]);
+    fixture.acknowledges(2).await;
+    fixture.go_live().await;
+    gets(&fixture, 0, &["1", "2"]).await;
+}
+
+#[tokio::test]
 async fn a_test_message_for_the_route_goes_through_the_steps() {
     let (fixture, _) = start(stores(), vec![positive()], Vec::new());
     fixture.go_live().await;
