@@ -57,6 +57,9 @@ impl StateKey {
             let key = match program.output(input)? {
                 // All messages without the field would be repeats of each other.
                 Val::Null => return Err(Failure::NullKey(self.field)),
+                Val::Arr(parts) if parts.contains(&Val::Null) => {
+                    return Err(Failure::NullKey(self.field));
+                }
                 // So `$topic` gives the same key as no expression.
                 Val::TStr(text) => text.to_vec(),
                 value => {

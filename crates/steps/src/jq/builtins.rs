@@ -34,7 +34,7 @@ const ALLOWED: &str = "
     keys keys_unsorted key_values to_entries from_entries with_entries
     add flatten reverse sort sort_by group_by unique unique_by
     min max min_by max_by min_by_or_empty max_by_or_empty abs floor round ceil
-    join split explode implode utf8bytelength ascii_downcase ascii_upcase
+    split explode implode utf8bytelength ascii_downcase ascii_upcase
     startswith endswith ltrimstr rtrimstr trim ltrim rtrim
     test match capture capture_of_match scan scan_ splits sub gsub todate fromdate";
 

@@ -45,10 +45,19 @@ pub(crate) fn number_cost(number: &Num) -> usize {
     match number {
         Num::Int(_) | Num::Float(_) => 1,
         Num::BigInt(_) => 30,
-        // With more digits, the standard library may need its slow way to find the nearest `f64`.
-        Num::Dec(digits) if digits.len() > 24 => 2000,
+        Num::Dec(digits) if is_slow_to_parse(digits) => 2000,
         Num::Dec(_) => 4,
     }
+}
+
+/// With more than 19 significant digits, the standard library may need 15 µs to find the nearest `f64`.
+fn is_slow_to_parse(number: &str) -> bool {
+    let significant = || {
+        let digits = number.trim_start_matches(['-', '0', '.']).bytes();
+        let digits = digits.take_while(|byte| !matches!(byte, b'e' | b'E'));
+        digits.filter(u8::is_ascii_digit).count()
+    };
+    number.len() > 24 || (number.len() > 19 && significant() > 19)
 }
 
 fn compare_lists<'a>(

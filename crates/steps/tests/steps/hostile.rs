@@ -167,7 +167,9 @@ fn i25_quadratic_work_on_a_large_payload_is_stopped() {
     let slow_floats = list(1000, |n| {
         format!("2.4703282292062327208828439643411{n}e-324")
     });
+    let short_slow_floats = list(5000, |_| "48908202505050218214e288".into());
     assert_all_stopped(&[
+        ("map(. > 80)", &format!("[{short_slow_floats}]"), FUEL),
         ("contains(reverse)", &large, FUEL),
         ("contains(.)", &medium, FUEL),
         ("map(0) | .[.[:9999] + [1]]", &medium, "cannot index"),

@@ -126,4 +126,6 @@ fn dedupe_tells_long_ids_apart_and_fails_without_an_id() {
     ];
     assert_eq!(pattern(&mut chain, &payloads), "++-");
     assert!(chain.run("{}").unwrap_err().contains("`id` gave null"));
+    let error = dedupe(Some("[$topic, .seq]")).run("{}").unwrap_err();
+    assert!(error.contains("`id` gave null"), "{error}");
 }
