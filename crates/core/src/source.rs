@@ -239,4 +239,10 @@ pub trait Acknowledge: Send + Sync + fmt::Debug {
     /// The message stays with the source, which has to deliver it again. An MQTT source does this
     /// on the next connection; the implementation decides when to reconnect for this.
     fn leave(self: Box<Self>);
+
+    /// Whether the source would also deliver messages again that have settled, for example those of the
+    /// same bundle.
+    fn is_shared(&self) -> bool {
+        false
+    }
 }

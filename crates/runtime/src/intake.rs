@@ -238,10 +238,13 @@ impl Intake {
         let mut replaced = pin!(self.router.replaced.notified());
         let mut bundle: Option<OpenBundle> = None;
         loop {
+            // A stop finishes a bundle if there is memory, or its first messages would come again.
             if debt.is_due() {
+                let finishes = bundle.is_some() && debt.fits(&self.unsettled);
                 tokio::select! {
                     biased;
-                    () = &mut over => return,
+                    () = &mut over, if !finishes => return,
+                    () = stop.deadline_passed.cancelled(), if finishes => return,
                     () = self.pay(&mut debt) => {}
                 }
             }
@@ -258,7 +261,6 @@ impl Intake {
             }
             let Some(delivery) = delivery else { return };
             let parts = self.parts_for(&delivery.message, fan_out);
-            // A stop finishes a bundle if there is memory, or its first messages would come again.
             let free = |_| self.unsettled.clone().try_acquire_many_owned(parts).ok();
             let share = match bundle.as_ref().and_then(free) {
                 Some(share) => Ok(share),
@@ -282,10 +284,12 @@ impl Intake {
                         let mut bindings = routes.bindings_for(topic);
                         let rest = if bundle.is_some() {
                             routes.keep_unpacking(&delivery.message.topic, &mut bindings);
+                            // No connection limits the rate of these records in the trail (I30).
+                            debt.has_dropped |= bindings.is_empty();
                             Some(delivery)
                         } else {
-                            let opened =
-                                self.open_bundle(&routes, delivery, &mut bindings, &mut share);
+                            let (to, share) = (&mut bindings, &mut share);
+                            let opened = self.open_bundle(&routes, delivery, to, share, &mut debt);
                             bundle = opened.1;
                             opened.0
                         };

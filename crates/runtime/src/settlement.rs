@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bridge_core::Acknowledge;
 use tokio::sync::OwnedSemaphorePermit;
@@ -75,6 +75,10 @@ impl Acknowledge for SettlementToken {
     fn leave(self: Box<Self>) {
         Self::leave(*self);
     }
+
+    fn is_shared(&self) -> bool {
+        Self::is_shared(self)
+    }
 }
 
 impl SettlementToken {
@@ -97,10 +101,16 @@ impl SettlementToken {
         self.1 = Urgency::None;
     }
 
-    /// Whether another binding has settled its part. If the message were left with the source, that
-    /// binding would get it again.
+    /// Whether another binding, or another message of its bundle, has settled its part. If the message
+    /// were left with the source, that part would come again.
     pub(crate) fn is_shared(&self) -> bool {
         self.0.waiting_for.load(Ordering::Acquire) < self.0.bindings
+            || self.acknowledge().as_ref().is_some_and(|it| it.is_shared())
+    }
+
+    /// Whether another part was left with the source.
+    pub(crate) fn is_left(&self) -> bool {
+        self.acknowledge().is_none()
     }
 
     /// Whether a reload has ended the source, so that its broker delivers the message again.
@@ -116,11 +126,12 @@ impl SettlementToken {
     }
 
     fn take(&self) -> Option<Box<dyn Acknowledge>> {
-        self.0
-            .acknowledge
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take()
+        self.acknowledge().take()
+    }
+
+    fn acknowledge(&self) -> MutexGuard<'_, Option<Box<dyn Acknowledge>>> {
+        let acknowledge = self.0.acknowledge.lock();
+        acknowledge.unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -182,6 +193,20 @@ mod tests {
         c.settled();
         assert_eq!(counted.counts(), (0, 1));
         assert_eq!(shares.available_permits(), 1);
+    }
+
+    #[test]
+    fn a_message_knows_whether_another_one_of_its_bundle_has_settled_or_was_left() {
+        let (counted, shares) = (Counted::default(), Arc::new(Semaphore::new(2)));
+        let [a, b, c] = three(&counted, &shares);
+        let share = shares.clone().try_acquire_owned().unwrap();
+        let at_binding = tokens(Box::new(b), share, 1, &Urgency::None).remove(0);
+        assert!(!at_binding.is_shared());
+        a.settled();
+        assert!(at_binding.is_shared());
+        assert!(!c.is_left());
+        at_binding.leave();
+        assert!(c.is_left());
     }
 
     #[test]

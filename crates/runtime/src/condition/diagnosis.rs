@@ -166,7 +166,10 @@ impl BindingFacts<'_> {
             return waits.then(|| Symptom::new(Type::QueueUnattended, summary));
         };
         let stalled = self.trend.sending.lasts(self.now.monotonic);
-        let is_stuck = stalled >= STUCK_AFTER + self.spec.envelope.linger();
+        // A batch that is not full waits on purpose.
+        let batch = self.spec.envelope.batch;
+        let lingering = batch.filter(|batch| lane.in_flight < u64::from(batch.max_messages));
+        let is_stuck = stalled >= STUCK_AFTER + lingering.map_or(Duration::ZERO, |it| it.linger);
         let about = |kind, what: &str| {
             Symptom::new(kind, format!("destination {session} {what}")).of_session(session)
         };

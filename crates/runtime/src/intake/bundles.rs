@@ -5,11 +5,12 @@ use std::sync::Arc;
 use std::vec;
 
 use bridge_core::bundle::BundleReader;
-use bridge_core::{Delivery, Reason, RetainedReplay, StoredMessage, Timestamp, Topic};
+use bridge_core::{Delivery, QoS, Reason, RetainedReplay, StoredMessage, Timestamp, Topic};
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::Intake;
 use super::route_table::RouteTable;
+use super::steps::StepDebt;
 use crate::binding::RunningBinding;
 use crate::mapping::INVALID_BUNDLE;
 use crate::settlement::{self, SettlementToken, Urgency};
@@ -22,6 +23,8 @@ pub(super) struct OpenBundle {
     pub(super) topic: Topic,
     received: Timestamp,
     redelivered: bool,
+    /// Whether its source delivers it again if it is left there.
+    can_return: bool,
     replay: Option<RetainedReplay>,
     messages: Zip<BundleReader, vec::IntoIter<SettlementToken>>,
 }
@@ -31,6 +34,10 @@ impl Iterator for OpenBundle {
 
     fn next(&mut self) -> Option<Delivery> {
         let (message, token) = self.messages.next()?;
+        if self.can_return && token.is_left() {
+            // The rest would overtake the messages that were left (I08).
+            return None;
+        }
         Some(Delivery {
             replay: self.replay.clone().map(|replay| RetainedReplay {
                 qos: message.qos,
@@ -54,12 +61,16 @@ impl Intake {
         mut delivery: Delivery,
         bindings: &mut Vec<Arc<RunningBinding>>,
         share: &mut OwnedSemaphorePermit,
+        debt: &mut StepDebt,
     ) -> (Option<Delivery>, Option<OpenBundle>) {
         let unpacking = routes.take_unpacking(bindings);
         if unpacking.is_empty() {
             return (Some(delivery), None);
         }
+        // A few kilobytes can have megabytes of contents.
+        let began = self.clock.monotonic();
         let opened = BundleReader::open(&delivery.message, delivery.received);
+        debt.busy += self.clock.monotonic().saturating_sub(began);
         // The messages of a valid bundle take their own shares. They could wait for ever for that of the
         // bundle.
         let (parts, kept) = match &opened {
@@ -78,6 +89,7 @@ impl Intake {
                 topic: delivery.message.topic.clone(),
                 received: delivery.received,
                 redelivered: delivery.redelivered,
+                can_return: delivery.message.qos != QoS::AtMostOnce && self.source.redelivers(),
                 replay: delivery.replay.clone(),
                 messages: messages.zip(tokens),
             }),

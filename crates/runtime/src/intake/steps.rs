@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bridge_core::{Acknowledge, Reason, StoredMessage};
 use bridge_trail::Trail;
-use tokio::sync::OwnedSemaphorePermit;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{Intake, UNSETTLED_PARTS};
 use crate::binding::{self, RunningBinding};
@@ -14,14 +14,15 @@ use crate::memory::ENTRY_OVERHEAD;
 use crate::settlement::{self, SettlementToken, Urgency};
 use crate::steps::{self, BindingSteps, PendingMessage, StepPass, StepRun, TIME_SLICE};
 
-/// What the intake has to make up for before its next message, because steps have run.
+/// What the intake has to make up for before its next message, because steps have run, or a bundle
+/// was opened.
 #[derive(Debug, Default)]
 pub(super) struct StepDebt {
     /// The parts of memory that the new messages lack, and where the permit belongs.
     memory: Vec<(u32, Arc<OnceLock<OwnedSemaphorePermit>>)>,
-    /// How long the steps have run since other tasks had a turn.
-    busy: Duration,
-    has_dropped: bool,
+    /// How long the intake has worked since other tasks had a turn.
+    pub(super) busy: Duration,
+    pub(super) has_dropped: bool,
 }
 
 /// The end of all messages that the steps have made of a received one.
@@ -34,6 +35,12 @@ struct StepOutputs {
 }
 
 impl StepDebt {
+    /// Whether the memory that it lacks is free.
+    pub(super) fn fits(&self, unsettled: &Semaphore) -> bool {
+        let parts = self.memory.iter().map(|(parts, _)| *parts as usize);
+        parts.sum::<usize>() <= unsettled.available_permits()
+    }
+
     pub(super) fn is_due(&self) -> bool {
         self.has_dropped || self.busy >= TIME_SLICE || !self.memory.is_empty()
     }
@@ -55,6 +62,10 @@ impl Acknowledge for StepOutputs {
             .take()
             .into_iter()
             .for_each(SettlementToken::leave);
+    }
+
+    fn is_shared(&self) -> bool {
+        self.token.as_ref().is_some_and(SettlementToken::is_shared)
     }
 }
 

@@ -124,6 +124,9 @@ impl Lane {
             && !self.lifecycle.is_stopping()
             && self.isolated().is_none()
             && self.next_in_order().is_none()
+            // A parked message may wait for an answer to the bundle.
+            && !self.entries.has(EntryGroup::Parked)
+            && self.scheduler.oldest_stored().is_none()
     }
 
     /// The oldest waiting message, if it may be sent now.

@@ -24,6 +24,8 @@ use crate::binding::RunningBinding;
 const PACKET_OVERHEAD: u64 = 16;
 /// A limit for the size that the broker has not announced is tested again after this time.
 const LIMIT_LIFETIME: Duration = Duration::from_secs(600);
+/// The lowest [`BundlerState::next_try`], so that one large message does not make the next bundles small.
+const MIN_TRY: usize = 32;
 /// MQTT 5 §2.4.
 const PACKET_TOO_LARGE: ReasonCode = ReasonCode::new(0x95);
 
@@ -46,6 +48,9 @@ struct BundlerState {
     /// No further message comes before these are answered, so lingering is useless.
     is_urgent: bool,
     is_sending: bool,
+    /// The highest number of messages to try next, after a bundle had no room for all. Without it, a whole
+    /// batch would be compressed for each small bundle.
+    next_try: Option<usize>,
 }
 
 #[derive(Debug)]
@@ -143,7 +148,8 @@ impl<'a> Bundler<'a> {
         let announced = limits.maximum_packet_size.map_or(u64::MAX, u64::from);
         let room = announced.saturating_sub(self.topic.as_str().len() as u64 + PACKET_OVERHEAD);
         let room = room.min(size_limit.at(now));
-        let mut count = state.next_count(&self.limits);
+        let wanted = state.next_count(&self.limits);
+        let mut count = state.next_try.map_or(wanted, |most| wanted.min(most));
         loop {
             let messages = state.waiting.iter().take(count);
             let messages = messages.map(|it| (&it.message, now.saturating_sub(it.since)));
@@ -158,7 +164,10 @@ impl<'a> Bundler<'a> {
                     usize::try_from(count as u64 * room / size * 9 / 10).unwrap_or(1)
                 }
                 Err(_) if count > 1 => count / 2,
-                _ => return Some((count, packed)),
+                _ => {
+                    state.next_try = (count < wanted).then_some((count * 2).max(MIN_TRY));
+                    return Some((count, packed));
+                }
             }
             .max(1);
         }
