@@ -304,7 +304,8 @@ impl<'a> StepPass<'a> {
         let (stored, state) = (self.stored, &mut self.state);
         state.set_bypass(!uses_state);
         let known = self.routes.iter().find(|(route, _)| route == generation);
-        let run = known.map(|(_, run)| run.clone()).unwrap_or_else(|| {
+        let known = known.map(|(_, run)| run.clone());
+        let run = known.unwrap_or_else(|| {
             let run =
                 (self.unchanged.clone()).through(&spec.steps, (*generation, 0), stored, state);
             self.routes.push((*generation, run.clone()));

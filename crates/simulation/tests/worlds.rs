@@ -98,7 +98,8 @@ fn i35_worlds_with_batches_and_parallel_requests_keep_the_promises() {
 
 #[test]
 fn i07_worlds_with_steps_lose_no_change_and_no_redriven_failure() {
-    keep_the_promises(STEPPING..STEPPING + 16);
+    // In the last one, a message is left with the source while later ones of its topic settle.
+    keep_the_promises((0..16).chain([19]).map(|seed| STEPPING + seed));
 }
 
 #[test]

@@ -10,7 +10,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{Intake, UNSETTLED_PARTS};
 use crate::binding::{self, RunningBinding};
-use crate::memory::ENTRY_OVERHEAD;
+use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
 use crate::settlement::{self, SettlementToken, Urgency};
 use crate::steps::{self, BindingSteps, PendingMessage, StepPass, StepRun, TIME_SLICE};
 
@@ -31,6 +31,8 @@ struct StepOutputs {
     /// Their part of the acknowledgement. The others belong to messages that this one repeats.
     token: Option<SettlementToken>,
     remembered: Option<Arc<PendingMessage>>,
+    received: Arc<StoredMessage>,
+    runtime: Arc<RuntimeMemory>,
     _memory: Arc<OnceLock<OwnedSemaphorePermit>>,
 }
 
@@ -46,6 +48,15 @@ impl StepDebt {
     }
 }
 
+impl StepOutputs {
+    fn forget(&mut self) {
+        if let Some(message) = self.remembered.take() {
+            self.runtime.steps.note_left(&self.received.message);
+            message.end(false);
+        }
+    }
+}
+
 impl Acknowledge for StepOutputs {
     fn settled(mut self: Box<Self>) {
         self.token
@@ -57,7 +68,7 @@ impl Acknowledge for StepOutputs {
 
     fn leave(mut self: Box<Self>) {
         // The state has to forget the message before the source can deliver it again.
-        self.remembered.take().inspect(|message| message.end(false));
+        self.forget();
         self.token
             .take()
             .into_iter()
@@ -71,7 +82,7 @@ impl Acknowledge for StepOutputs {
 
 impl Drop for StepOutputs {
     fn drop(&mut self) {
-        self.remembered.take().inspect(|message| message.end(false));
+        self.forget();
     }
 }
 
@@ -88,6 +99,7 @@ impl Intake {
     ) {
         let began = self.clock.monotonic();
         let mut pass = StepPass::new(stored, &self.memory.steps, began);
+        pass.state.recognise(&stored.message);
         let new_id = || self.ids.next(stored.id.created_at());
         let all: Vec<_> = bindings.iter().map(|binding| binding.steps()).collect();
         // Bindings with the same results share their messages, and so their records (I09).
@@ -140,6 +152,8 @@ impl Intake {
         let end = StepOutputs {
             token: whole.pop(),
             remembered: pass.state.own.take(),
+            received: stored.clone(),
+            runtime: self.memory.clone(),
             _memory: memory,
         };
         for (message, token) in followed.iter().zip(whole) {

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{Bytes, Remembered, StepState, Topic};
+use bridge_core::{Bytes, Message, Remembered, StepState, Topic};
 use foldhash::fast::RandomState;
 
 use crate::settlement::SettlementToken;
@@ -37,6 +37,8 @@ struct StateTables {
     writes: u64,
     /// The keys that were forgotten for lack of memory.
     evicted: u64,
+    /// Whether a message was ever left with its source.
+    has_left: bool,
 }
 
 #[derive(Debug)]
@@ -70,6 +72,8 @@ pub(crate) struct StateAccess<'a> {
     step: [u64; 3],
     /// Nothing is recalled, and a key is forgotten instead of remembered.
     bypass: bool,
+    /// Nothing is recalled, because this message was left with its source before.
+    was_left: bool,
     /// The unsettled messages that the running step has recalled.
     recalled: Vec<Arc<PendingMessage>>,
     /// Set if a step has remembered this message.
@@ -92,6 +96,13 @@ impl StepMemory {
             evicted: tables.evicted,
             ..StateTables::default()
         };
+    }
+
+    /// A remembered message is left with its source. Later messages of its key may settle meanwhile,
+    /// so it could look like a repeat of one of them when it comes again.
+    pub(crate) fn note_left(&self, message: &Message) {
+        StateAccess::new(self, &message.topic, Duration::ZERO).write(left_key(message), &[], None);
+        self.tables().has_left = true;
     }
 
     /// How many keys are remembered, and how many were forgotten for lack of memory.
@@ -157,7 +168,9 @@ impl PendingMessage {
         };
         let before = std::mem::replace(&mut *self.state(), end);
         if let PendingState::Unsettled(repeats) = before {
-            repeats.into_iter().for_each(|token| self.follow(token));
+            for token in repeats {
+                self.follow(token);
+            }
         }
     }
 
@@ -176,6 +189,7 @@ impl<'a> StateAccess<'a> {
             now,
             step: [0; 3],
             bypass: false,
+            was_left: false,
             recalled: Vec::new(),
             own: None,
             followed: Vec::new(),
@@ -184,6 +198,12 @@ impl<'a> StateAccess<'a> {
 
     pub(super) const fn set_bypass(&mut self, bypass: bool) {
         self.bypass = bypass;
+    }
+
+    /// See [`StepMemory::note_left`].
+    pub(crate) fn recognise(&mut self, message: &Message) {
+        let mut tables = self.memory.tables();
+        self.was_left = tables.has_left && tables.remove(&left_key(message)).is_some();
     }
 
     /// Says which step runs next.
@@ -227,7 +247,7 @@ impl<'a> StateAccess<'a> {
 
 impl StepState for StateAccess<'_> {
     fn recall(&mut self, key: &[u8]) -> Option<Remembered> {
-        if self.bypass {
+        if self.bypass || self.was_left {
             return None;
         }
         let (key, [generation, ..]) = (digest(self.step, key), self.step);
@@ -267,6 +287,12 @@ impl StepState for StateAccess<'_> {
             .clone();
         self.write(key, &value, Some(own));
     }
+}
+
+fn left_key(message: &Message) -> KeyDigest {
+    let topic = digest([0; 3], message.topic.as_str().as_bytes());
+    let topic = topic.first_chunk().copied().unwrap_or_default();
+    digest([u64::from_le_bytes(topic), u64::MAX, 1], &message.payload)
 }
 
 fn digest(step: [u64; 3], key: &[u8]) -> KeyDigest {
