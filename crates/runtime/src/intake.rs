@@ -262,13 +262,14 @@ impl Intake {
             let Some(delivery) = delivery else { return };
             let parts = self.parts_for(&delivery.message, fan_out);
             let free = |_| self.unsettled.clone().try_acquire_many_owned(parts).ok();
-            let share = match bundle.as_ref().and_then(free) {
-                Some(share) => Ok(share),
-                None => tokio::select! {
+            let share = if let Some(share) = bundle.as_ref().and_then(free) {
+                Ok(share)
+            } else {
+                tokio::select! {
                     biased;
                     () = &mut over => return,
                     share = self.unsettled.clone().acquire_many_owned(parts) => share,
-                },
+                }
             };
             // The semaphore is closed only after this intake has ended.
             let Ok(mut share) = share else { return };
