@@ -1511,6 +1511,13 @@ components:
           description: |-
             `live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`. In place of
             the first two, the type of a critical condition that affects the binding.
+        steps:
+          type: array
+          items:
+            $ref: "#/components/schemas/StepView"
+          description: >-
+            The steps of the route and of the binding, in their order; absent if there are
+            none.
         topic:
           type: string
           description: The template for the topic at the destination.
@@ -2432,6 +2439,13 @@ components:
                 description: |-
                   `live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`. In place of
                   the first two, the type of a critical condition that affects the binding.
+              steps:
+                type: array
+                items:
+                  $ref: "#/components/schemas/StepView"
+                description: >-
+                  The steps of the route and of the binding, in their order; absent if there are
+                  none.
               topic:
                 type: string
                 description: The template for the topic at the destination.
@@ -2765,6 +2779,22 @@ components:
               protocol:
                 type: string
                 description: The version of MQTT; empty for other transports.
+              received_bytes:
+                type:
+                - integer
+                - "null"
+                format: int64
+                description: The bytes that they have received.
+                minimum: 0
+              sent_bytes:
+                type:
+                - integer
+                - "null"
+                format: int64
+                description: |-
+                  The bytes that its connections have sent since the session started, with TLS. Absent for other
+                  transports than MQTT.
+                minimum: 0
               source:
                 oneOf:
                 - type: "null"
@@ -3655,6 +3685,22 @@ components:
         protocol:
           type: string
           description: The version of MQTT; empty for other transports.
+        received_bytes:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: The bytes that they have received.
+          minimum: 0
+        sent_bytes:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: |-
+            The bytes that its connections have sent since the session started, with TLS. Absent for other
+            transports than MQTT.
+          minimum: 0
         source:
           oneOf:
           - type: "null"
@@ -3665,6 +3711,33 @@ components:
         transport:
           type: string
           description: "`MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport."
+    StepView:
+      type: object
+      description: What one step has done with the messages for a binding, since the start.
+      required:
+      - step
+      - dropped
+      - added
+      - failed
+      properties:
+        added:
+          type: integer
+          format: int64
+          description: How many more messages it has made than it got.
+          minimum: 0
+        dropped:
+          type: integer
+          format: int64
+          description: The messages that it has dropped.
+          minimum: 0
+        failed:
+          type: integer
+          format: int64
+          description: The messages that it has failed on; they became dead letters.
+          minimum: 0
+        step:
+          type: string
+          description: Its list, its position and its name, as in `route.1.filter`.
     TapEvent:
       type: object
       description: A message, and what has just happened to it at a binding.
