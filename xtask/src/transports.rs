@@ -28,6 +28,9 @@ pub(crate) struct TransportsArgs {
     /// Measure this program instead of a new release build
     #[arg(long)]
     program: Option<String>,
+    /// Measure only these systems
+    #[arg(long, value_delimiter = ',', value_parser = ["http", "influxdb", "kafka", "redis", "postgres"])]
+    only: Vec<String>,
 }
 
 /// Messages per second: of the bridge, and of the plain client.
@@ -54,39 +57,15 @@ pub(crate) fn run(args: &TransportsArgs) -> Result<()> {
     let mut rounds = Vec::new();
     for round in 1..=args.rounds {
         eprintln!("round {round} of {}", args.rounds);
-        let mut pairs = [
-            runtime.block_on(http(&program))?,
-            [
-                runtime.block_on(distant(&program))?,
-                runtime.block_on(influxdb(&program))?,
-            ],
-            runtime.block_on(kafka(&program))?,
-            runtime.block_on(redis(&program))?,
-        ]
-        .concat();
-        pairs.push(runtime.block_on(postgres(&program))?);
-        rounds.push(pairs);
+        rounds.push(runtime.block_on(measure(&program, &args.only))?);
     }
     println!("| | bridge, messages/s | plain client | ratio |\n|---|---|---|---|");
-    for (index, name) in [
-        "to HTTP",
-        "from HTTP",
-        "to HTTP at 50 to 100 ms",
-        "to InfluxDB",
-        "to Kafka",
-        "from Kafka",
-        "to Redis",
-        "from Redis",
-        "to PostgreSQL",
-    ]
-    .iter()
-    .enumerate()
-    {
+    for (index, (name, _)) in rounds.first().into_iter().flatten().enumerate() {
         let median = |of: fn(&Pair) -> f64| {
             let mut values: Vec<_> = rounds
                 .iter()
                 .filter_map(|round| round.get(index))
-                .map(of)
+                .map(|(_, pair)| of(pair))
                 .collect();
             values.sort_by(f64::total_cmp);
             values.get(values.len() / 2).copied().unwrap_or_default()
@@ -99,6 +78,41 @@ pub(crate) fn run(args: &TransportsArgs) -> Result<()> {
         );
     }
     Ok(())
+}
+
+/// One round: the name and the rates of each row.
+async fn measure(program: &str, only: &[String]) -> Result<Vec<(&'static str, Pair)>> {
+    let wants = |system: &str| only.is_empty() || only.iter().any(|name| name == system);
+    let mut rows = Vec::new();
+    if wants("http") {
+        rows.extend(
+            ["to HTTP", "from HTTP"]
+                .into_iter()
+                .zip(http(program).await?),
+        );
+        rows.push(("to HTTP at 50 to 100 ms", distant(program).await?));
+    }
+    if wants("influxdb") {
+        rows.push(("to InfluxDB", influxdb(program).await?));
+    }
+    if wants("kafka") {
+        rows.extend(
+            ["to Kafka", "from Kafka"]
+                .into_iter()
+                .zip(kafka(program).await?),
+        );
+    }
+    if wants("redis") {
+        rows.extend(
+            ["to Redis", "from Redis"]
+                .into_iter()
+                .zip(redis(program).await?),
+        );
+    }
+    if wants("postgres") {
+        rows.push(("to PostgreSQL", postgres(program).await?));
+    }
+    Ok(rows)
 }
 
 async fn http(program: &str) -> Result<[Pair; 2]> {
