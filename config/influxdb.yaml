@@ -1,9 +1,10 @@
 # Writes each reading as a point to InfluxDB. The recipe docs/src/to-influxdb.md explains it.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
+# `status`, `dead-letters` and `reload` need a section `admin`, as in the README.
 
 sessions:
-  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7-influxdb }
   influx: { url: "http://localhost:8086/write?db=plant&precision=ms" }
 
 routes:

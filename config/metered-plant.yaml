@@ -2,11 +2,12 @@
 # The recipe docs/src/metered-line.md explains both.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
+# `status`, `dead-letters` and `reload` need a section `admin`, as in the README.
 
 sessions:
-  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7-metered }
   # Pings cost bytes too.
-  cloud: { url: "mqtt://localhost:1884", client_id: plant-7-up, keep_alive: 5m }
+  cloud: { url: "mqtt://localhost:1884", client_id: plant-7-metered-up, keep_alive: 5m }
 
 routes:
   readings:

@@ -2,9 +2,10 @@
 # The recipe docs/src/to-postgres.md explains it. Fields in comments show their default, or an example.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
+# `status`, `dead-letters` and `reload` need a section `admin`, as in the README.
 
 sessions:
-  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7-postgres }
   database:
     url: postgres://bridge@localhost:5432/plant     # encrypted, unless the host is this machine
     # password_file: /run/secrets/database          # or password

@@ -2,10 +2,11 @@
 # The recipe docs/src/two-way.md explains it.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
+# `status`, `dead-letters` and `reload` need a section `admin`, as in the README.
 
 sessions:
-  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
-  cloud: { url: "mqtt://localhost:1884", client_id: plant-7 }
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7-sync }
+  cloud: { url: "mqtt://localhost:1884", client_id: plant-7-sync }
 
 routes:
   # devices/pump at the plant is plants/7/devices/pump in the cloud. The way back is the route devices-back.

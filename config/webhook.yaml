@@ -1,9 +1,10 @@
 # Sends one message to a chat when a temperature rises above 80 °C. The recipe docs/src/alarms.md explains it.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
+# `status`, `dead-letters` and `reload` need a section `admin`, as in the README.
 
 sessions:
-  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7-alarms }
   # The URL of a webhook is a secret, so it comes from the environment.
   chat: { url: "${WEBHOOK_URL:-http://localhost:8065/hooks/alarms}" }
 

@@ -66,7 +66,7 @@ fn every_sample_is_good_matches_the_schema_and_shows_every_field() {
         schema::against(
             SCHEMA,
             "",
-            &yaml::document(&text.replace(", client_id: plant-7", "")),
+            &yaml::document(&text.replace(", client_id: ", ", x-client-id: ")),
         )
         .unwrap_err();
         for field in fields.fields() {

@@ -166,7 +166,8 @@ impl<'a> StaleSubscriptions<'a> {
                 broker = self.broker,
                 "the broker has a session with this client id that this bridge does not \
                  remember: if the session has topic filters that are not configured, their \
-                 messages are acknowledged and dropped"
+                 messages are acknowledged and dropped, and a message that also matches a configured \
+                 filter may arrive twice; to prevent that, use a new client id"
             ),
             (true, false) => return known_filters,
             (false, true) => {}
