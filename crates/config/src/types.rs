@@ -43,7 +43,7 @@ pub struct FilePath(pub PathBuf);
 #[schemars(with = "String", extend("format" = "secret-file"))]
 pub struct SecretFile(pub FilePath);
 
-/// A program text, such as a jq expression. Unlike other texts, it may have several lines.
+/// An expression, which may have several lines; the built-in steps use jq, and the chapter "Steps" says what each does with the output.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[schemars(with = "String", extend("format" = "expression"))]
 pub struct Expression(pub String);

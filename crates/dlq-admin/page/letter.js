@@ -46,7 +46,7 @@ function parts(whole) {
     h('div', { class: 'verdict' },
       h('p', {}, pill(whole.code === undefined ? 'calm' : 'bad', whole.reason), ' at ', h('b', {}, `${whole.route}/${whole.binding}`),
         whole.code !== undefined && h('span', { class: 'muted' }, ` · code 0x${whole.code.toString(16).padStart(2, '0')}`)),
-      whole.reason_string && h('blockquote', {}, h('span', { class: 'muted' }, 'The broker said: '), visible(whole.reason_string)),
+      whole.reason_string && h('blockquote', {}, h('span', { class: 'muted' }, 'Details: '), visible(whole.reason_string)),
       !whole.configured && h('p', { class: 'notice bad' }, 'The configuration no longer has this binding. You can export or delete this dead letter, but not redrive it.'),
       h('div', { class: 'buttons' }, redrive, remove)),
     h('div', { class: 'split' }, whole.payload === undefined ? h('p', { class: 'empty' }, `Your role does not show payloads. This one has ${bytes(whole.payload_bytes)}.`) : payload(whole), facts(whole)),

@@ -84,6 +84,10 @@ pub(crate) type UsageFn<'a> = &'a dyn Fn() -> StoreUsage;
 
 /// A step that the worker carries out for a lane.
 #[derive(Debug)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "a box would cost an allocation for each message"
+)]
 pub(crate) enum LaneEffect {
     /// Offer a message to the destination. The answer goes to [`Lane::answered`].
     Offer(EntryHandle, Outgoing),

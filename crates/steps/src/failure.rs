@@ -35,7 +35,9 @@ pub(crate) enum Failure {
     NotUtf8,
     #[error("{0}")]
     Expression(String),
-    #[error("the expression gave no output; to drop a message, use a `filter` before this step")]
+    #[error(
+        "the expression gave no output; a field may be missing or have another type, or `select` is used where a `filter` with a condition is needed"
+    )]
     NoOutput,
     #[error("the expression gave more than one output; collect them with `[…]`, or use `split`")]
     SeveralOutputs,

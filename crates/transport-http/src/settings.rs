@@ -113,7 +113,7 @@ pub struct HttpBinding {
 #[derive(Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 enum BodyFormat {
-    /// Each payload ends with a line feed, as for InfluxDB and for NDJSON.
+    /// Each payload ends with a line feed, as in line protocol and in NDJSON.
     Lines,
     /// A JSON array; a payload that is not JSON becomes a dead letter.
     JsonArray,

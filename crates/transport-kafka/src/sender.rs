@@ -233,7 +233,7 @@ impl KafkaSender {
                 Some(Err(Code::PurgeQueue | Code::PurgeInflight | Code::Fatal)) => {}
                 Some(Err(code)) => match answer(code) {
                     Ok(answer) if code == Code::UnknownPartition => {
-                        set_answer(batch, index, answer)
+                        set_answer(batch, index, answer);
                     }
                     Ok(answer) if answer.is_final() => refusal = Some(answer),
                     Ok(answer) => blocked = Some(answer),

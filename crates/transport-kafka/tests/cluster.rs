@@ -241,7 +241,7 @@ async fn case_122_a_topic_that_may_be_described_but_not_read_is_refused_until_it
     assert_eq!(receiver.probe().await, Ok(Vec::new()));
     cluster.request_errors(
         RDKafkaApiKey::Fetch,
-        &[Error::RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED; 5_000],
+        &vec![Error::RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED; 5_000],
     );
     let refused = receiver.probe().await.unwrap();
     assert!(refused[0].1.contains("needs the right Read"), "{refused:?}");

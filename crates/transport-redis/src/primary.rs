@@ -84,7 +84,7 @@ impl RedisConnection {
                     self.replicas.fetch_max(primary.replicas, Ordering::Relaxed);
                 }
                 Err(fault) => {
-                    debug!(event = "sentinels_unavailable", session = %self.settings.name, %fault)
+                    debug!(event = "sentinels_unavailable", session = %self.settings.name, %fault);
                 }
             }
         }

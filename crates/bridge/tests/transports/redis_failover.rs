@@ -49,7 +49,7 @@ async fn case_121_a_failover_by_a_sentinel_loses_no_delivered_message() {
     let arrivals = new.arrivals().await.into_iter();
     let arrivals = arrivals.map(|arrival| arrival.payload.parse::<u64>().unwrap());
     let first_copies: Vec<_> = arrivals.filter(|number| seen.insert(*number)).collect();
-    assert_eq!(first_copies, Vec::from_iter(0..count));
+    assert_eq!(first_copies, (0..count).collect::<Vec<_>>());
     wait_for(
         "the source reads from the new primary",
         TIMEOUT,

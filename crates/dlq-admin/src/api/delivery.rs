@@ -273,16 +273,13 @@ pub(crate) async fn inject(
 }
 
 /// Whether the verdict means that the message was refused or dropped. A deferred message was refused
-/// too.
-pub(crate) const fn is_failure(verdict: Option<&RedriveVerdict>) -> bool {
-    matches!(
-        verdict,
-        Some(
-            RedriveVerdict::Refused { .. }
-                | RedriveVerdict::Deferred
-                | RedriveVerdict::Dropped { .. }
-        )
-    )
+/// too. A step drops a message on purpose, so that is no failure.
+pub(crate) fn is_failure(verdict: Option<&RedriveVerdict>) -> bool {
+    match verdict {
+        Some(RedriveVerdict::Dropped { policy }) => *policy != "step",
+        Some(RedriveVerdict::Refused { .. } | RedriveVerdict::Deferred) => true,
+        _ => false,
+    }
 }
 
 /// The reason and the new dead letter, if the verdict has them.

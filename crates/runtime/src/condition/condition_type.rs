@@ -94,7 +94,7 @@ condition_types! {
         "redrive or delete dead letters, or raise the limits in `dead_letters`";
     /// The latest messages of a binding have all become deferred messages or dead letters.
     DestinationRefusing "destination_refusing", Critical, "BridgeMessagesStopped",
-        "correct the access rules of the destination, the login, or the address in the binding (`topic`, `path`), then redrive any dead letters";
+        "correct what the cause names (a step, the login, the address in the binding, or the access rules of the destination), then redrive any dead letters";
     /// A destination is connected, and takes no messages without saying why.
     DestinationStalled "destination_stalled", Critical, "BridgeMessagesStopped",
         "check whether the destination hangs, and whether the network to it is very slow";

@@ -45,7 +45,7 @@ impl Step for TextStep {
                 StepOutput::Pass
             }
             Self::Fussy if text.starts_with('x') => return Err(StepError::new("not a number")),
-            Self::Fussy if text == "!" => panic!("a defect of the step"),
+            Self::Fussy if text == "!" => unreachable!("a defect of the step"),
             Self::Fussy => StepOutput::Pass,
             Self::Split => {
                 let parts = text.split(',').map(|part| Payload::new(part.to_owned()));
@@ -134,7 +134,7 @@ async fn redrive(fixture: &Fixture, wait: Option<Duration>) -> Vec<Option<Redriv
     let results = fixture.runtime.control().redrive(all, options).await;
     let verdicts = results.unwrap().into_iter().map(|it| match it.outcome {
         EntryOutcome::Moved { verdict, .. } => verdict,
-        other => panic!("{other:?}"),
+        other => unreachable!("{other:?}"),
     });
     verdicts.collect()
 }

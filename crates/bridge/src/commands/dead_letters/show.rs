@@ -135,7 +135,7 @@ fn add_refusal(text: &mut Text, letter: &DeadLetterView) {
         "  reason",
         letter.reason.clone() + &code.unwrap_or_default(),
     );
-    text.optional("  the broker said", letter.reason_string.as_ref());
+    text.optional("  details", letter.reason_string.as_ref());
     text.field("  first refusal", &letter.first_refusal);
     text.field("  last refusal", &letter.last_refusal);
     text.field("  attempts", letter.attempts);

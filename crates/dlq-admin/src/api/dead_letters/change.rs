@@ -251,7 +251,7 @@ fn audit_outcome(result: &EntryResult) -> (&EntryId, &'static str, String) {
 }
 
 /// Whether the message moved, and did not become a dead letter again as far as is known.
-const fn is_success(result: &EntryResult) -> bool {
+fn is_success(result: &EntryResult) -> bool {
     match &result.outcome {
         EntryOutcome::Moved { verdict, .. } => !is_failure(verdict.as_ref()),
         outcome => outcome.is_success(),
