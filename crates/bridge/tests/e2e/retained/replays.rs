@@ -127,6 +127,13 @@ async fn a_route_that_always_asks_gets_a_value_that_has_changed_with_qos_0_durin
         );
         let rig = Rig::start(&sessions, &[&route]).await;
         rig.delivers("all", 20).await;
+        // A value that is delivered but not yet acknowledged would come again.
+        wait_until("the source has all acknowledgements", TIMEOUT, || {
+            let log = source.log();
+            log.matches("Received PUBACK from plant").count()
+                >= log.matches("Sending PUBLISH to plant (d0, q1").count()
+        })
+        .await;
         line.refuse().await;
         line.cut(CutMode::Reset);
         rig.logs("session_connect_failed", 1).await;
