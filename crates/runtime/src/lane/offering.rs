@@ -122,6 +122,8 @@ impl Lane {
         self.may_offer()
             && self.session.has_room()
             && !self.lifecycle.is_stopping()
+            // The queue counts as blocked until its first message has an answer (I12).
+            && !self.head.has_failed()
             && self.isolated().is_none()
             && self.next_in_order().is_none()
             // A parked message may wait for an answer to the bundle.

@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU16;
+use std::time::Duration;
 
 use bridge_config::{Cursor, Schema};
 use bridge_core::{BindingKey, Envelope, Name, QoS, Subscription, Template, TopicShape};
 use bridge_runtime::{
-    BindingSection, BindingSpec, RetainPolicy, RouteDirection, RouteSection, RouteSpec,
+    BindingSection, BindingSpec, DeliveryMode, RetainPolicy, RouteDirection, RouteSection,
+    RouteSpec,
 };
 use bridge_transport_kit::{
     ConfiguredSession, EchoCause, RouteContext, SourceUse, accept_template,
@@ -20,6 +22,8 @@ use super::two_way::{self, OwnMessages, TopicMatch};
 /// The name of the binding of a way back, and the end of the name of its route. Stored messages
 /// have these names, so they must never change.
 const BACK: &str = "back";
+/// With `direct_hold`, a source whose window is 20 sends only 20 messages in each `linger`.
+const MAX_DIRECT_LINGER: Duration = Duration::from_millis(100);
 
 const SHARED: EchoCause = EchoCause {
     why: "a shared subscription cannot have No Local",
@@ -103,7 +107,14 @@ pub(super) fn connect(
     sessions: &BTreeMap<Name, ConfiguredSession>,
 ) -> Vec<RouteSpec> {
     for route in &mut pending.routes {
+        let holds_source = matches!(route.spec.mode, DeliveryMode::DirectHold { .. });
         for (binding, section) in route.spec.bindings.iter_mut().zip(&route.bindings) {
+            if holds_source && binding.envelope.linger() > MAX_DIRECT_LINGER {
+                section.at("batch").at("linger").error(
+                    "with `delivery: direct_hold`, the source waits for each batch, and its broker may drop messages meanwhile",
+                    "use at most 100ms, or remove `delivery`",
+                );
+            }
             if let Some(session) = sessions
                 .get(&binding.sink)
                 .filter(|_| !section.has("max_in_flight"))

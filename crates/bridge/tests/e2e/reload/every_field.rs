@@ -141,7 +141,7 @@ const CHANGES: &[(&str, &str)] = &[
     ("topic: bundles/plant-7", "topic: bundles/plant-8"),
     ("max_messages: 1000", "max_messages: 100"),
     ("max_bytes: 512 KiB", "max_bytes: 64 KiB"),
-    ("linger: 10ms", "linger: 1s"),
+    ("linger: 10ms", "linger: 50ms"),
     ("bundles/office", "bundles/lab"),
     ("unpack: [\"recipes/#\"]", "unpack: [\"recipes/7/#\"]"),
     ("strip_prefix: \"alarms/\"", "strip_prefix: \"\""),
