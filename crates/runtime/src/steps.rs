@@ -21,6 +21,8 @@ use crate::{BindingSpec, RouteSpec};
 /// The steps have not run on a stored message that has this header: it is the original of a failure,
 /// or a test message. The binding runs them when the message has its turn.
 const PENDING_HEADER: &str = "bridge-steps";
+/// A receiver takes messages with the same value of this header for copies of one message.
+const IDEMPOTENCY_HEADER: &str = "idempotency-key";
 /// The most messages that the steps may make of one message, for one binding.
 const MAX_MESSAGES: usize = 1_000;
 /// The most bytes of these messages together.
@@ -207,6 +209,7 @@ impl StepRun {
             let mut stored = original.clone();
             if index > 0 {
                 stored.id = new_id();
+                renew_idempotency_key(&mut stored);
             }
             let (message, bytes) = (&mut stored.message, payload.bytes());
             message.payload = bytes.clone();
@@ -283,9 +286,11 @@ impl RouteSteps {
 
 impl<'a> StepPass<'a> {
     pub(crate) fn new(stored: &'a StoredMessage, memory: &'a StepMemory, now: Duration) -> Self {
+        let mut state = StateAccess::new(memory, &stored.message.topic, now);
+        state.is_retained = stored.message.retain;
         Self {
             stored,
-            state: StateAccess::new(memory, &stored.message.topic, now),
+            state,
             unchanged: StepRun::new(&stored.message),
             routes: Vec::new(),
         }
@@ -329,6 +334,17 @@ impl<'a> StepPass<'a> {
             self.state.clear_topic(generation);
         }
         clears
+    }
+}
+
+/// Replaces the idempotency key of a further result of a split by its id. The position of the result
+/// would not do, because it depends on what the steps remember.
+fn renew_idempotency_key(stored: &mut StoredMessage) {
+    let is_key = |name: &str| name.eq_ignore_ascii_case(IDEMPOTENCY_HEADER);
+    let headers = &mut stored.message.properties.user_properties;
+    if headers.iter().any(|(name, _)| is_key(name)) {
+        headers.remove(is_key);
+        headers.push(IDEMPOTENCY_HEADER, &stored.id.to_string());
     }
 }
 

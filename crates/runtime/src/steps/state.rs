@@ -48,6 +48,7 @@ struct StateEntry {
     at: Duration,
     /// The value of [`StateTables::writes`].
     number: u64,
+    is_retained: bool,
     message: Option<Arc<PendingMessage>>,
 }
 
@@ -74,6 +75,8 @@ pub(crate) struct StateAccess<'a> {
     bypass: bool,
     /// Nothing is recalled, because this message was left with its source before.
     was_left: bool,
+    /// A retained message is no repeat of one that was not retained: the destination lacks its value.
+    pub(super) is_retained: bool,
     /// The unsettled messages that the running step has recalled.
     recalled: Vec<Arc<PendingMessage>>,
     /// Set if a step has remembered this message.
@@ -190,6 +193,7 @@ impl<'a> StateAccess<'a> {
             step: [0; 3],
             bypass: false,
             was_left: false,
+            is_retained: false,
             recalled: Vec::new(),
             own: None,
             followed: Vec::new(),
@@ -239,6 +243,7 @@ impl<'a> StateAccess<'a> {
             value: value.into(),
             at: self.now,
             number: tables.writes,
+            is_retained: self.is_retained,
             message,
         };
         tables.insert(key, entry, self.memory.max_bytes);
@@ -253,6 +258,9 @@ impl StepState for StateAccess<'_> {
         let (key, [generation, ..]) = (digest(self.step, key), self.step);
         let mut tables = self.memory.tables();
         let mut entry = tables.remove(&key)?;
+        if self.is_retained && !entry.is_retained {
+            return None;
+        }
         let clearing = self.clearing_key(generation);
         let clearing = (tables.young.get(&clearing)).or_else(|| tables.old.get(&clearing));
         if clearing.is_some_and(|clearing| clearing.number > entry.number) {

@@ -15,6 +15,8 @@ use crate::world::Surroundings;
 struct ValueRun {
     value: u8,
     numbers: Vec<u64>,
+    /// The first retained message is no repeat of those before it.
+    first_retained: Option<u64>,
 }
 
 /// Checks all bindings when the world has become quiet.
@@ -55,6 +57,7 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
                     missing.push(run.numbers[0]);
                 }
                 let repeats = run.numbers[1..].iter();
+                let repeats = repeats.filter(|n| Some(**n) != run.first_retained);
                 repeated.extend(repeats.filter(|n| has(**n) || has(**n + PARTS[0])));
             }
         }
@@ -117,11 +120,16 @@ fn runs_by_topic(plan: &Plan) -> BTreeMap<&str, Vec<ValueRun>> {
             continue;
         };
         let runs = all.entry(publish.topic.as_str()).or_default();
+        let first_retained = publish.retain.then_some(number);
         match runs.last_mut().filter(|run| run.value == value) {
-            Some(run) => run.numbers.push(number),
+            Some(run) => {
+                run.numbers.push(number);
+                run.first_retained = run.first_retained.or(first_retained);
+            }
             None => runs.push(ValueRun {
                 value,
                 numbers: vec![number],
+                first_retained,
             }),
         }
     }
