@@ -39,15 +39,21 @@ pub async fn judge_server(
             .get(number)
             .is_some_and(|(_, it)| !it.payload.ends_with(b"good"))
     };
-    let may_double = plan.has(|trouble| {
-        matches!(
-            trouble,
-            Trouble::Kill
-                | Trouble::Stop
-                | Trouble::Cut(_)
-                | Trouble::Server(ServerFault::Flaky { stores: true })
-        )
-    });
+    // A message that `direct_hold` leaves comes again, with all that wait behind it for their acknowledgement.
+    let may_double = plan.holds()
+        || plan.has(|trouble| {
+            matches!(
+                trouble,
+                Trouble::Kill
+                    | Trouble::Stop
+                    | Trouble::Cut(_)
+                    | Trouble::Server(ServerFault::Flaky { stores: true })
+            )
+        });
+    // The book names both exceptions: a queue that is taken over, and a message that `direct_hold`
+    // queues for the sake of another binding.
+    let may_pass = (plan.shared && plan.has(|it| matches!(it, Trouble::Kill | Trouble::Stop)))
+        || (plan.holds() && plan.bindings.len() > 1);
     for binding in &plan.bindings {
         let mut find = |promise, numbers: Vec<u64>, what: &str| {
             let seen = format!("binding {}: {} {what}", binding.name, few(&numbers));
@@ -71,6 +77,7 @@ pub async fn judge_server(
             let is_due = plan.server.is_some_and(|it| it.keeps_up) && key.as_str() != "t/0";
             late.extend((is_late && is_due).then_some(*number));
         }
+        passed.retain(|_| !may_pass);
         find("I08", passed, "arrived after newer messages of their keys");
         find("I07", doubled, "arrived twice, although no answer was lost");
         find(
