@@ -86,7 +86,7 @@ async fn readings_become_typed_rows_through_a_pooler_and_a_bad_one_costs_only_it
         "invalid byte sequence",
         "stack depth limit",
         "violates not-null constraint",
-        "`columns.at` has no value: the payload is not a JSON object",
+        "`columns.at` has no value: the payload is not a valid JSON object",
     ] {
         assert!(letters.contains(words), "{words}: {letters}");
     }
