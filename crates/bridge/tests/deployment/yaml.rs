@@ -95,6 +95,9 @@ fn scalar(text: &str, style: ScalarStyle) -> Value {
         "false" => return Value::Bool(false),
         _ => {}
     }
+    if let Some(number) = text.parse::<f64>().ok().filter(|_| text.contains('.')) {
+        return Value::from(number);
+    }
     let lower = text.to_ascii_lowercase();
     let word = ["yes", "no", "on", "off", "y", "n"].contains(&lower.as_str());
     let octal = text.len() > 1 && text.starts_with('0') && text.parse::<u64>().is_ok();
