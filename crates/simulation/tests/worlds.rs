@@ -154,6 +154,8 @@ fn i31_no_bottleneck_costs_a_message() {
 #[test]
 fn worlds_that_have_failed_keep_the_promises() {
     let seeds = [
+        // I08: `direct_hold` left a message with the source, but not a later one of its key.
+        3_797_725_998,
         // I10: a refused live message made deferred ones of its topic due.
         523_013_771,
         // I11: with `direct_hold`, a message without an answer held its source for ever.

@@ -567,11 +567,9 @@ impl Lane {
             return;
         }
         // Later messages are left together with an earlier one. Otherwise they would overtake it.
-        let mut is_over = false;
-        while let Some((handle, entry)) = self
-            .first_unsent()
-            .and_then(|first| Some((first, self.entries.get(first)?)))
-        {
+        let (mut is_over, mut left) = (false, Vec::new());
+        let unwritten = self.entries.of(EntryGroup::Unwritten);
+        for (handle, entry) in unwritten.filter(|(_, entry)| entry.is_unsent()) {
             is_over |= entry.since + budget <= self.now();
             // The evidence against a suspect would be lost, and a message that has failed would never
             // reach `max_attempts`.
@@ -579,9 +577,14 @@ impl Lane {
                 || entry.failures.is_some()
                 || entry.origin == EntryOrigin::Operator
                 || self.scheduler.evidence(entry.key()).is_some();
-            if !is_over || stays {
-                return;
+            // With several keys, a later message with the key of a left one may be behind one that stays.
+            if is_over && !stays {
+                left.push(handle);
+            } else if left.is_empty() || !self.config.orders_by_key() {
+                break;
             }
+        }
+        for handle in left {
             let token = self.leave(handle);
             self.effects.extend(token.map(LaneEffect::Leave));
         }
