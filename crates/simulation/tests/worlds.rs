@@ -156,6 +156,8 @@ fn worlds_that_have_failed_keep_the_promises() {
     let seeds = [
         // I08: `direct_hold` left a message with the source, but not a later one of its key.
         3_797_725_998,
+        // I11: a message that always fails waited for ever after one of another key was given up.
+        3_570_922_863,
         // I10: a refused live message made deferred ones of its topic due.
         523_013_771,
         // I11: with `direct_hold`, a message without an answer held its source for ever.

@@ -201,7 +201,8 @@ impl CircuitBreaker {
         let gives_up =
             self.has_one_failing_key() && self.gave_up_at.is_none_or(|at| now >= at + window);
         if gives_up {
-            self.gave_up_at = Some(now);
+            // The next message may have another key, and then be the only one that fails.
+            (self.gave_up_at, self.failing) = (Some(now), None);
         }
         gives_up
     }
