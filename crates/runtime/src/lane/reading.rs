@@ -27,7 +27,9 @@ impl Lane {
             let may_read = self.prefetcher.excess().is_none();
             return may_read.then(|| self.reserve_and_read(ReadPurpose::Deferrals, true))?;
         }
-        match self.next_parked().map(|next| (next.key, next.position)) {
+        let parked = self.next_parked().map(|next| (next.key, next.position));
+        let is_parked_due = parked.is_some();
+        match parked {
             Some((key, position @ SendOrder::Stored(seq)))
                 if self.parked_message(position).is_none() =>
             {
@@ -48,7 +50,8 @@ impl Lane {
                 self.entries.quantity(EntryGroup::Prefetched),
                 low_water(self.page(READ_AHEAD)),
             );
-        let is_urgent = !self.prefetcher.reaches(next);
+        // An urgent read takes the memory of the parked message, which would then be read again.
+        let is_urgent = !is_parked_due && !self.prefetcher.reaches(next);
         (is_low || is_urgent).then(|| self.reserve_and_read(ReadPurpose::Queue, is_urgent))?
     }
 
