@@ -326,6 +326,11 @@ impl Lane {
         }
     }
 
+    /// New messages are stored under another name from now on.
+    pub(crate) const fn rename_queue(&mut self) {
+        self.writer.rename_queue();
+    }
+
     pub(crate) const fn session(&self) -> &SessionShare {
         &self.session
     }

@@ -127,6 +127,9 @@ impl ControlShared {
             return;
         }
         for (key, binding) in &topology.bindings {
+            if before.of(key).first() != names.of(key).first() {
+                binding.lane().rename_queue();
+            }
             let only_in = |one: &QueueNames, other: &QueueNames| {
                 let names = one
                     .of(key)
