@@ -154,6 +154,12 @@ fn i31_no_bottleneck_costs_a_message() {
 #[test]
 fn worlds_that_have_failed_keep_the_promises() {
     let seeds = [
+        // I11: a lane with little memory read a parked message and the queue in turn, without end.
+        1_162_202_961,
+        // I08: puts under the new name of a binding passed failed ones under its old name.
+        2_570_921_559,
+        // I11: with `direct_hold`, two keys that always fail held the source for ever.
+        3_209_923_380,
         // I08: `direct_hold` left a message with the source, but not a later one of its key.
         3_797_725_998,
         // I11: a message that always fails waited for ever after one of another key was given up.

@@ -195,11 +195,12 @@ impl CircuitBreaker {
 
     // === a message that always fails, without evidence from other keys ===
 
-    /// Whether a message may be given up although nothing shows that it is at fault: only if no other
-    /// key fails, and only once in each `window`.
-    pub(super) fn gives_up(&mut self, window: Duration, now: Duration) -> bool {
-        let gives_up =
-            self.has_one_failing_key() && self.gave_up_at.is_none_or(|at| now >= at + window);
+    /// Whether a message may be given up although nothing shows that it is at fault: only once in
+    /// each `window`, and only if no other key fails. If the binding `holds_source`, failing keys can fill
+    /// the window of the source, so that no healthy message comes. Then they do not count.
+    pub(super) fn gives_up(&mut self, holds_source: bool, window: Duration, now: Duration) -> bool {
+        let gives_up = (holds_source || self.has_one_failing_key())
+            && self.gave_up_at.is_none_or(|at| now >= at + window);
         if gives_up {
             // The next message may have another key, and then be the only one that fails.
             (self.gave_up_at, self.failing) = (Some(now), None);

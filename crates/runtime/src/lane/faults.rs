@@ -144,7 +144,10 @@ impl Lane {
         let is_overdue = is_exhausted
             && offer.kind != OfferKind::Bypass
             && self.time.age_of_refusal(failures.first) >= window;
-        if failures.spent >= max_attempts || (is_overdue && self.breaker.gives_up(window, now)) {
+        let holds_source = self.config.is_direct_hold();
+        if failures.spent >= max_attempts
+            || (is_overdue && self.breaker.gives_up(holds_source, window, now))
+        {
             return self.give_up(handle, Reason::RetriesExhausted, Some(words));
         }
         self.reporter
