@@ -27,7 +27,7 @@ use crate::idempotency::{KeyedRequest, KnownKeys};
 use crate::login::Authorization;
 use crate::request::is_of_the_message;
 use crate::settings::HttpSettings;
-use crate::signature::{SignatureError, SignatureSettings, SigningKey};
+use crate::signature::{HmacKey, SignatureError, SignatureSettings};
 
 /// The memory for bodies on their way into the inbox has this many parts.
 const BODY_PARTS: u32 = 4_096;
@@ -66,7 +66,7 @@ pub(crate) struct HttpEndpoint {
     filters: FilterTrie<()>,
     inbox: SourceInbox,
     authorization: Authorization,
-    signing_key: SigningKey,
+    hmac_key: HmacKey,
     throttle: Throttle,
     started: Instant,
     has_logged_origin: AtomicBool,
@@ -87,7 +87,7 @@ impl HttpEndpoint {
             filters: filters.iter().map(|filter| (filter, ())).collect(),
             inbox,
             authorization: Authorization::default(),
-            signing_key: SigningKey::default(),
+            hmac_key: HmacKey::default(),
             throttle: Throttle::default(),
             started: Instant::now(),
             has_logged_origin: AtomicBool::new(false),
@@ -228,11 +228,7 @@ impl HttpEndpoint {
         body: &[u8],
         peer: IpAddr,
     ) -> Result<(), Declined> {
-        let key = self
-            .signing_key
-            .get(signature)
-            .await
-            .map_err(|_| NO_SECRET)?;
+        let key = self.hmac_key.get(signature).await.map_err(|_| NO_SECRET)?;
         let verified = signature.verify(&key, &head.headers, body, Timestamp::now());
         let (wrong, detail) = match verified {
             Err(SignatureError::Missing) => (

@@ -20,7 +20,7 @@ use crate::endpoint::{HttpEndpoint, SaveRequest};
 use crate::idempotency::KnownKeys;
 use crate::key_log::KeyLog;
 use crate::settings::HttpSettings;
-use crate::signature::SigningKey;
+use crate::signature::HmacKey;
 
 const LIMITS: ServerLimits = ServerLimits {
     // Further connections wait, so that the journal and the other sessions can still open files.
@@ -171,7 +171,7 @@ impl Receiver for HttpListener {
         Box::pin(async {
             self.certificate().await?;
             if let Some(signature) = &self.settings.options.signature {
-                SigningKey::default().get(signature).await?;
+                HmacKey::default().get(signature).await?;
             }
             match self.bind().await {
                 // The running bridge may have the port.

@@ -13,13 +13,13 @@ use tokio::time::Instant;
 use crate::connection::PooledConnection;
 use crate::login::{Authorization, READ_AGAIN};
 use crate::settings::HttpSettings;
-use crate::signature::SigningKey;
+use crate::signature::HmacKey;
 use crate::{body, request, response, secrets};
 
 pub(crate) struct HttpSender {
     settings: Arc<HttpSettings>,
     authorization: Authorization,
-    signing_key: SigningKey,
+    hmac_key: HmacKey,
     /// When a new token last got a 401. For a while, further ones are no reason to renew it.
     renewed_in_vain: Mutex<Option<Instant>>,
     idle: Mutex<Vec<PooledConnection>>,
@@ -33,7 +33,7 @@ impl HttpSender {
         let sender = Self {
             settings,
             authorization: Authorization::default(),
-            signing_key: SigningKey::default(),
+            hmac_key: HmacKey::default(),
             renewed_in_vain: Mutex::default(),
             idle: Mutex::default(),
             running: Arc::default(),
@@ -41,7 +41,7 @@ impl HttpSender {
         sender.open().await?;
         sender.authorization.get(&sender.settings, None).await?;
         if let Some(signature) = &sender.settings.options.signature {
-            sender.signing_key.get(signature).await?;
+            sender.hmac_key.get(signature).await?;
         }
         Ok(sender)
     }
@@ -95,7 +95,7 @@ impl HttpSender {
             .headers_mut()
             .extend(login.clone().map(|login| (AUTHORIZATION, login)));
         if let Some(signature) = &self.settings.options.signature {
-            self.signing_key.sign(signature, &mut request).await?;
+            self.hmac_key.sign(signature, &mut request).await?;
         }
         let reused = self.idle().pop();
         let mut connection = match reused {

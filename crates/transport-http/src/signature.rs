@@ -66,9 +66,9 @@ pub(crate) enum SignatureError {
 
 /// The current key of a session, and when its file is read again.
 #[derive(Default)]
-pub(crate) struct SigningKey(Mutex<Option<(Key, Instant)>>);
+pub(crate) struct HmacKey(Mutex<Option<(Key, Instant)>>);
 
-impl SigningKey {
+impl HmacKey {
     pub(crate) async fn get(&self, settings: &SignatureSettings) -> Result<Key, LinkFault> {
         let mut current = self.0.lock().await;
         if let Some((key, _)) = current.as_ref().filter(|(_, due)| Instant::now() < *due) {
