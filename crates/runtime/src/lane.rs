@@ -394,6 +394,13 @@ impl Lane {
             || !self.prefetcher.knows_deferrals()
     }
 
+    /// When the oldest message was received that the store does not have yet.
+    pub(crate) fn oldest_unstored(&self) -> Option<Timestamp> {
+        let groups = [EntryGroup::Unwritten, EntryGroup::Writing].into_iter();
+        let firsts = groups.filter_map(|group| self.entries.first(group));
+        firsts.map(|(_, entry)| entry.message.received).min()
+    }
+
     // === what the steps share ===
 
     pub(crate) fn now(&self) -> Duration {

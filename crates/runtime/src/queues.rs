@@ -52,6 +52,8 @@ pub(crate) struct BindingQueues {
     pub(crate) names: SharedNames,
     /// Since when this process sends the messages of each binding that has predecessors.
     pub(crate) sends_since: Mutex<BTreeMap<BindingKey, Timestamp>>,
+    /// When the oldest message was received that each binding has only in memory.
+    pub(crate) unstored_since: Mutex<BTreeMap<BindingKey, Option<Timestamp>>>,
     pub(crate) memory: Arc<RuntimeMemory>,
 }
 
@@ -171,7 +173,8 @@ impl BindingQueues {
             // Messages that were received just before the change may get the new routes.
             let is_recent = (*changed..changed.after(MARGIN)).contains(&clock.wall());
             let recent = is_recent.then(|| before(*changed));
-            let oldest = self.usage(other).oldest;
+            let unstored = self.overdue_unstored(other, clock.wall());
+            let oldest = self.usage(other).oldest.into_iter().chain(unstored).min();
             // A replica with another file may have filled a superseded queue at any time.
             let is_superseded = names.superseded.contains(other);
             // The process that had the queue before this one may have had the old file.
@@ -193,6 +196,23 @@ impl BindingQueues {
             Some((other.clone(), recent.into_iter().chain(queued).min()?))
         });
         barriers.min_by_key(|(_, barrier)| *barrier)
+    }
+
+    /// Notes the oldest message that `binding` has only in memory, if any binding may wait for another.
+    pub(crate) fn note_unstored(&self, binding: &BindingKey, oldest: Option<Timestamp>) {
+        if !self.names.current().predecessors.is_empty() {
+            let all = self.unstored_since.lock();
+            let mut all = all.unwrap_or_else(PoisonError::into_inner);
+            all.insert(binding.clone(), oldest);
+        }
+    }
+
+    /// The oldest message that `binding` has only in memory, if [`MARGIN`] may not be enough for it:
+    /// the store fails or hangs, or the queue is full.
+    fn overdue_unstored(&self, binding: &BindingKey, now: Timestamp) -> Option<Timestamp> {
+        let all = self.unstored_since.lock();
+        let oldest = *all.unwrap_or_else(PoisonError::into_inner).get(binding)?;
+        oldest.filter(|at| at.after(MARGIN / 2) <= now)
     }
 
     /// Another process may have stored the messages that were received before the returned time.
