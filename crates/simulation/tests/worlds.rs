@@ -154,6 +154,10 @@ fn i31_no_bottleneck_costs_a_message() {
 #[test]
 fn worlds_that_have_failed_keep_the_promises() {
     let seeds = [
+        // I33: a route was widened while the record could not be saved, and then got another client id.
+        2_209_927_342,
+        // I08: after a split, the new binding passed messages that the old one could not store.
+        2_209_927_967,
         // I11: a lane with little memory read a parked message and the queue in turn, without end.
         1_162_202_961,
         // I08: puts under the new name of a binding passed failed ones under its old name.

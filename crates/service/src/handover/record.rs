@@ -115,7 +115,7 @@ pub(super) struct HandoverTarget {
     pub(super) route: Arc<SourcedRoute>,
     /// The index of the feed in [`SourceRecord::earlier`].
     feed: usize,
-    /// The topics of that feed.
+    /// The topics that the binding gets from the old session, as far as its route takes them.
     pub(super) topics: TopicSet,
     /// The topics that the binding does not need from the old session.
     pub(super) unless: Vec<TopicSet>,
@@ -319,11 +319,13 @@ impl SourceRecord {
             let kept = kept.filter(|_| !is_same).map(|it| &it.topics);
             let unless: Vec<_> = had.map(|it| &it.topics).chain(kept).cloned().collect();
             let has_all = |had: &TopicSet| had.covers(topics) || had.covers(&route.topics);
+            // The last holder of the lease may have widened the route without being able to record it.
+            let may_have_more = is_same && is_at_broker && self.is_retired();
             (is_same || (is_at_broker && !unless.iter().any(has_all))).then(|| HandoverTarget {
                 binding,
                 route: route.clone(),
                 feed: self.earlier.len(),
-                topics: topics.clone(),
+                topics: if may_have_more { &route.topics } else { topics }.clone(),
                 unless,
             })
         };
