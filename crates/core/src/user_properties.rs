@@ -61,6 +61,7 @@ impl UserProperties {
     /// Adds a pair at the end.
     pub fn push(&mut self, name: &str, value: &str) {
         let pairs = Arc::make_mut(self.0.get_or_insert_default());
+        pairs.text.reserve(name.len() + value.len());
         pairs.text.extend([name, value]);
         // No protocol has texts of 4 GiB.
         let length = |text: &str| u32::try_from(text.len()).unwrap_or(u32::MAX);

@@ -5,13 +5,14 @@
 //! batches in flight because of the gap in their sequence numbers.
 
 use std::collections::HashSet;
-use std::hash::{BuildHasher as _, RandomState};
+use std::hash::BuildHasher as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::Outgoing;
 use bridge_transport_kit::LinkFault;
+use foldhash::quality::RandomState;
 use rdkafka::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode as Code};
@@ -55,7 +56,7 @@ pub(crate) struct KafkaProducer {
     /// No further call may use this producer. Its records are purged when its last call has ended.
     is_retired: AtomicBool,
     /// The digests of the keys of which Kafka has stored a record of this producer.
-    confirmed: Mutex<HashSet<u64>>,
+    confirmed: Mutex<HashSet<u64, RandomState>>,
     /// The digests of all topics that librdkafka knows.
     topics: Mutex<HashSet<u64>>,
     hasher: RandomState,
@@ -92,7 +93,7 @@ impl KafkaProducer {
             is_retired: AtomicBool::new(false),
             confirmed: Mutex::default(),
             topics: Mutex::default(),
-            hasher: RandomState::new(),
+            hasher: RandomState::default(),
         }))
     }
 

@@ -200,7 +200,7 @@ impl RedisSender {
 
     /// Sends the entries in one transaction. If Redis refuses one of them before the transaction
     /// runs, it runs none, and the others get no answer.
-    async fn transact(&self, entries: Vec<&mut PreparedEntry>) -> Result<(), LinkFault> {
+    async fn transact(&self, mut entries: Vec<&mut PreparedEntry>) -> Result<(), LinkFault> {
         let mut pipeline = redis::Pipeline::with_capacity(entries.len() + 4);
         let count = self.count_replicas();
         if let Some(count) = &count {
@@ -208,9 +208,10 @@ impl RedisSender {
         }
         pipeline.cmd("MULTI");
         let mut largest = 0;
-        for entry in &entries {
+        let first = pipeline.len();
+        for entry in &mut entries {
             largest = largest.max(entry.size);
-            pipeline.add_command(entry.command.clone());
+            pipeline.add_command(std::mem::take(&mut entry.command));
         }
         pipeline.cmd("EXEC");
         let wait = wait_for_replicas(
@@ -236,7 +237,7 @@ impl RedisSender {
             _ => queued,
         };
         let (mut fault, mut answered) = (None, false);
-        for (entry, reply) in entries.into_iter().zip(replies) {
+        for (entry, reply) in entries.iter_mut().zip(replies) {
             match answer(reply) {
                 Ok(answer) => entry.answer = answer,
                 Err(new) => fault = fault.or(Some(new)),
@@ -244,6 +245,12 @@ impl RedisSender {
             answered |= entry.answer.is_some();
             if matches!(entry.answer, Some(Answer::Accepted)) {
                 self.has_written.store(true, Ordering::Relaxed);
+            }
+        }
+        // An entry without an answer needs its command for the next transaction.
+        for (entry, command) in entries.into_iter().zip(pipeline.cmd_iter().skip(first)) {
+            if entry.answer.is_none() {
+                entry.command.clone_from(command);
             }
         }
         match (fault, executed) {

@@ -2,9 +2,10 @@
 
 use std::task::{Context, Poll};
 
-use bridge_core::{Answer, BoxFuture};
+use bridge_core::{Answer, AnswerFuture};
+use futures_util::future::{Join, Ready, join, ready};
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use tokio::task::unconstrained;
+use tokio::task::coop::{Unconstrained, unconstrained};
 
 /// The awaited answers, each with the item to which it belongs.
 ///
@@ -12,11 +13,14 @@ use tokio::task::unconstrained;
 /// order of the offers, so that messages that are refused together become dead letters in their
 /// order.
 pub(super) struct InFlight<T> {
-    answers: FuturesUnordered<BoxFuture<'static, (u64, T, Answer)>>,
+    answers: FuturesUnordered<NumberedAnswer<T>>,
     offered: u64,
 }
 
-impl<T: Send + 'static> InFlight<T> {
+/// The number of an offer and its item, with its answer.
+type NumberedAnswer<T> = Join<Ready<(u64, T)>, Unconstrained<AnswerFuture>>;
+
+impl<T> InFlight<T> {
     pub(super) fn new() -> Self {
         Self {
             answers: FuturesUnordered::new(),
@@ -25,12 +29,12 @@ impl<T: Send + 'static> InFlight<T> {
     }
 
     /// Adds an offer after all earlier ones.
-    pub(super) fn push(&mut self, item: T, answer: BoxFuture<'static, Answer>) {
+    pub(super) fn push(&mut self, item: T, answer: AnswerFuture) {
         let number = self.offered;
         self.offered += 1;
         // Unconstrained by tokio's task budget, so that an answer that is there is never skipped.
-        let answered = async move { (number, item, unconstrained(answer).await) };
-        self.answers.push(Box::pin(answered));
+        self.answers
+            .push(join(ready((number, item)), unconstrained(answer)));
     }
 
     /// All answers that are there, in the order of the offers.
@@ -42,8 +46,10 @@ impl<T: Send + 'static> InFlight<T> {
         while let Poll::Ready(Some(next)) = self.answers.poll_next_unpin(cx) {
             answered.push(next);
         }
-        answered.sort_unstable_by_key(|(number, ..)| *number);
-        answered.into_iter().map(|(_, item, answer)| (item, answer))
+        answered.sort_unstable_by_key(|((number, _), _)| *number);
+        answered
+            .into_iter()
+            .map(|((_, item), answer)| (item, answer))
     }
 }
 

@@ -2,11 +2,12 @@
 //!
 //! Each binding has its own queue. A message passes older ones only if it has another key (I08).
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{AdmissionError, Answer, BatchLimits, BindingKey, Outgoing, Topic, Unanswered};
+use foldhash::fast::RandomState;
 use slab::Slab;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -27,6 +28,8 @@ pub(super) const DEFAULT_BATCH: BatchLimits = BatchLimits {
 const MAX_PER_KEY: usize = 32;
 /// With this many calls in the session, only a binding that has none may begin one.
 const MAX_SESSION_CALLS: usize = 512;
+
+type HashMap<K, V> = std::collections::HashMap<K, V, RandomState>;
 
 /// An answer. While the [`KeyFence`] exists, no message of the key is admitted: the lane has offered
 /// it before it knew that an older one has to be sent again.
@@ -105,7 +108,7 @@ impl Dispatcher {
             slow_after,
             is_open: false,
             queues: Vec::new(),
-            numbers: HashMap::new(),
+            numbers: HashMap::default(),
             turn: 0,
             calls: 0,
             reduced_bytes: None,
