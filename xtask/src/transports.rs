@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
 use bridge_testkit::systems::{HttpApp, InfluxDb, Nginx, RedisServer, SystemUnderTest as _, Tansu};
@@ -19,6 +19,8 @@ const MESSAGES: u32 = 300_000;
 const REQUESTS: u32 = MESSAGES / 10;
 /// The number of topics, where it matters.
 const TOPICS: u32 = 100;
+/// The shortest time between two requests for the metrics.
+const MIN_PAUSE: Duration = Duration::from_millis(10);
 
 #[derive(Debug, Clone, clap::Args)]
 pub(crate) struct TransportsArgs {
@@ -330,13 +332,18 @@ async fn fill(program: &str, url: &str) -> f64 {
 
 /// Waits until a number of the ledger is at least `least`, and returns it.
 async fn reaches(site: &ConformanceSetup, least: u32, number: fn(&BindingLedger) -> u64) -> u32 {
+    let (began, mut pause) = (Instant::now(), MIN_PAUSE);
     bridge_testkit::wait_for("the messages pass", TIMEOUT, async || {
-        // Each look takes CPU time from the bridge.
-        tokio::time::sleep(std::time::Duration::from_millis(25)).await;
+        tokio::time::sleep(pause).await;
         let ledger = BindingLedger::of(&site.bridge.metrics().await, "route", "out");
-        u32::try_from(number(&ledger))
-            .ok()
-            .filter(|number| *number >= least)
+        let number = u32::try_from(number(&ledger)).unwrap_or(u32::MAX);
+        // Each request for the metrics takes CPU time from the bridge, and the plain client has no such
+        // cost. So the next one follows after half of the time that is probably left.
+        let left = (began.elapsed() * least.saturating_sub(number)).checked_div(number);
+        pause = left.map_or(MIN_PAUSE, |left| {
+            (left / 2).min(began.elapsed()).max(MIN_PAUSE)
+        });
+        (number >= least).then_some(number)
     })
     .await
 }
