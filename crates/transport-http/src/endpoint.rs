@@ -183,7 +183,9 @@ impl HttpEndpoint {
     /// to `localhost` and with a remembered password. The source serves no page, so an origin equal to
     /// its `Host` is foreign too (DNS rebinding).
     fn check_origin(&self, head: &Parts, peer: IpAddr) -> Result<(), Declined> {
-        let origin = head.headers.get(ORIGIN);
+        // A browser sends a URL or `null` (RFC 6454 §6.2). Any other value is a header of the message.
+        let mut origins = head.headers.get_all(ORIGIN).iter();
+        let origin = origins.find(|it| *it == "null" || it.as_bytes().contains(&b':'));
         let is_allowed = match origin {
             Some(origin) => {
                 let mut allowed = self.settings.options.allowed_origins.iter();

@@ -97,12 +97,14 @@ async fn case_125_a_web_page_cannot_send_a_message_unless_it_is_allowed() {
         ("origin", &rebound, 403),
         ("sec-fetch-site", "cross-site", 403),
         ("origin", "https://app.example", 202),
+        // Another bridge sends the user properties of a message as headers.
+        ("origin", "plant-7", 202),
         // The `fetch` of Node.js sends this header.
         ("sec-fetch-mode", "cors", 202),
     ] {
         assert_eq!(post(&port, &[(name, value)], "1").await, status, "{value}");
     }
-    assert_eq!(site.until(|ledger| ledger.delivered >= 2).await.received, 2);
+    assert_eq!(site.until(|ledger| ledger.delivered >= 3).await.received, 3);
     assert_eq!(site.bridge.output().matches("origin_refused").count(), 1);
 }
 
