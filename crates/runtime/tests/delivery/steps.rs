@@ -326,6 +326,37 @@ async fn the_clearing_of_a_retained_value_passes_and_the_old_value_is_new_after_
 }
 
 #[tokio::test]
+async fn a_retained_value_is_no_repeat_of_an_equal_event() {
+    let (fixture, _) = start(stores(), vec![TextStep::Changed], Vec::new());
+    fixture.go_live().await;
+    for (payload, retain) in [("1", false), ("1", true), ("1", true), ("2", false)] {
+        fixture.source.arrive_with("t", |message| {
+            (message.payload, message.retain) = (payload.into(), retain);
+        });
+    }
+    gets(&fixture, 0, &["1", "1", "2"]).await;
+    assert!(fixture.sink().messages()[1].retain);
+}
+
+#[tokio::test]
+async fn the_parts_of_a_split_have_different_idempotency_keys() {
+    let (fixture, _) = start(stores(), vec![TextStep::Split], Vec::new());
+    fixture.go_live().await;
+    fixture.source.arrive_with("t", |message| {
+        message.payload = "1,2,3".into();
+        (message.properties.user_properties).push("Idempotency-Key", "order-7");
+    });
+    fixture.acknowledges(1).await;
+    let messages = fixture.sink().messages();
+    let headers = messages.iter().map(|it| &it.properties.user_properties);
+    let keys: Vec<_> = headers.flat_map(|it| it.iter().map(|it| it.1)).collect();
+    assert!(
+        matches!(keys[..], ["order-7", second, third] if second != third && second != "order-7"),
+        "{keys:?}"
+    );
+}
+
+#[tokio::test]
 async fn the_state_outlasts_a_reload_only_if_the_route_is_unchanged() {
     let (mut fixture, mut route) = start(stores(), vec![TextStep::Changed], Vec::new());
     fixture.go_live().await;
