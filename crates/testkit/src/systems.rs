@@ -25,6 +25,17 @@ pub struct ServerMessage {
     pub headers: BTreeMap<String, String>,
 }
 
+/// A [`SystemUnderTest`] whose protocol has a login.
+pub trait SystemWithLogin: SystemUnderTest {
+    /// Some words of the server about [`Self::wrong_login`].
+    const LOGIN_REFUSAL: &str;
+
+    /// The fields of a session that sends to `url` with a login that the server refuses.
+    fn wrong_login(url: &str) -> String {
+        format!("url: '{url}', username: nobody, password: wrong-password")
+    }
+}
+
 /// A server for the [conformance suite](mod@crate::transport_conformance). Its messages have the topic
 /// `numbers`, and a number as their payload.
 #[expect(async_fn_in_trait, reason = "a test runs on one thread")]

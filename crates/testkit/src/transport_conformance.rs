@@ -24,6 +24,7 @@ const CUTS: [usize; 12] = [0, 1, 3, 17, 60, 131, 190, 223, 301, 420, 777, 1_500]
 
 /// Defines all tests of the suite for a [`SystemUnderTest`](crate::systems::SystemUnderTest) and
 /// the path of a program. With `destination` as a third argument, the system is not tested as a source.
+/// A second call with `login` adds the tests for a [`SystemWithLogin`](crate::systems::SystemWithLogin).
 #[macro_export]
 macro_rules! transport_conformance {
     ($system:ty, $program:expr) => {
@@ -45,6 +46,11 @@ macro_rules! transport_conformance {
             i35_case_119_a_missing_address_of_a_message_delays_only_its_key
             i07_a_cut_at_any_byte_to_the_destination_loses_nothing
             i07_a_bridge_that_is_killed_while_sending_loses_nothing
+        );
+    };
+    ($system:ty, $program:expr, login) => {
+        $crate::transport_conformance!($system, $program, destination:
+            i35_case_118_a_failed_login_holds_the_binding_and_makes_no_dead_letter
         );
     };
     ($system:ty, $program:expr, $side:ident: $($test:ident)*) => {$(

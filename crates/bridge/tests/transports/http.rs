@@ -13,6 +13,7 @@ use bridge_testkit::{
 use crate::{PROGRAM, command, receiving};
 
 bridge_testkit::transport_conformance!(Nginx, PROGRAM);
+bridge_testkit::transport_conformance!(Nginx, PROGRAM, login);
 
 async fn to_app(session: &str, binding: &str) -> (HttpApp, ConformanceSetup) {
     let app = HttpApp::start().await;

@@ -8,6 +8,7 @@ use serde_json::json;
 use crate::{PROGRAM, command};
 
 bridge_testkit::transport_conformance!(Tansu, PROGRAM);
+bridge_testkit::transport_conformance!(Tansu, PROGRAM, login);
 
 #[tokio::test]
 async fn templates_choose_key_and_partition_and_impossible_records_cost_only_themselves() {

@@ -7,6 +7,7 @@ use bridge_testkit::{CutMode, PgBouncer, Postgres, RawProperty, RawPublish, wait
 use crate::{PROGRAM, command};
 
 bridge_testkit::transport_conformance!(PostgresTable, PROGRAM, destination);
+bridge_testkit::transport_conformance!(PostgresTable, PROGRAM, login);
 
 /// A bridge that logs in at `url` with the password of `server`.
 async fn inserting(server: &Postgres, url: &str, binding: &str) -> ConformanceSetup {

@@ -9,6 +9,7 @@ use bridge_testkit::{
 use crate::{PROGRAM, command, receiving};
 
 bridge_testkit::transport_conformance!(RedisServer, PROGRAM);
+bridge_testkit::transport_conformance!(RedisServer, PROGRAM, login);
 
 #[tokio::test]
 async fn i10_a_forbidden_stream_is_deferred_while_the_rest_of_its_batch_arrives_over_tls() {

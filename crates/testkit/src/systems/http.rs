@@ -11,7 +11,7 @@ use tokio::net::TcpStream;
 use tokio::process::Command;
 use tokio::task::JoinSet;
 
-use super::{ServerMessage, SystemUnderTest};
+use super::{ServerMessage, SystemUnderTest, SystemWithLogin};
 use crate::acceptor::Acceptor;
 use crate::program::{Server, installed};
 use crate::{PortLease, Proxy, RawPublish, RequestHead, SeededRng, http, port};
@@ -152,6 +152,10 @@ impl Nginx {
     }
 }
 
+impl SystemWithLogin for Nginx {
+    const LOGIN_REFUSAL: &str = "401";
+}
+
 impl SystemUnderTest for Nginx {
     const BINDING: &str = "path: '{topic}'";
     const UNACKNOWLEDGED: u64 = 1;
@@ -171,6 +175,7 @@ impl SystemUnderTest for Nginx {
             "daemon off; master_process off; pid pid; events {{ worker_connections 1000; }}\n\
              http {{ access_log off; client_max_body_size 4k; {temporary}\n\
              server {{ listen 127.0.0.1:{};\n\
+             if ($remote_user = nobody) {{ return 401; }}\n\
              location /app/ {{ proxy_pass http://127.0.0.1:{}/; }}\n\
              location /bridge/ {{ proxy_pass http://127.0.0.1:{}/; }}\n\
              location /discard {{ return 200; }} }} }}\n",

@@ -11,7 +11,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use super::{ServerMessage, SystemUnderTest};
+use super::{ServerMessage, SystemUnderTest, SystemWithLogin};
 use crate::program::{Server, run_client};
 use crate::{PortLease, Proxy, RawPublish, http};
 
@@ -149,6 +149,10 @@ impl Tansu {
             .map(|line| serde_json::from_str(line).unwrap())
             .collect()
     }
+}
+
+impl SystemWithLogin for Tansu {
+    const LOGIN_REFUSAL: &str = "SASL";
 }
 
 impl SystemUnderTest for Tansu {

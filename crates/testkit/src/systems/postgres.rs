@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::{ServerMessage, SystemUnderTest};
+use super::{ServerMessage, SystemUnderTest, SystemWithLogin};
 use crate::{Postgres, Proxy, RawPublish};
 
 const CREATE: &str = "SET ROLE bridge; \
@@ -18,6 +18,14 @@ pub struct PostgresTable {
     /// The server.
     pub server: Postgres,
     proxy: Proxy,
+}
+
+impl SystemWithLogin for PostgresTable {
+    const LOGIN_REFUSAL: &str = "does not exist";
+
+    fn wrong_login(url: &str) -> String {
+        format!("url: '{}'", url.replace("bridge@", "nobody@"))
+    }
 }
 
 impl SystemUnderTest for PostgresTable {

@@ -8,7 +8,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use super::{ServerMessage, SystemUnderTest};
+use super::{ServerMessage, SystemUnderTest, SystemWithLogin};
 use crate::program::{Server, installed, run_client};
 use crate::transport_conformance::TIMEOUT;
 use crate::{PortLease, Proxy, RawPublish, wait_for};
@@ -102,6 +102,10 @@ impl RedisSentinel {
     pub async fn call(&self, commands: &str) -> Value {
         call(self.port.port(), commands).await
     }
+}
+
+impl SystemWithLogin for RedisServer {
+    const LOGIN_REFUSAL: &str = "WRONGPASS";
 }
 
 impl SystemUnderTest for RedisServer {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::{CUTS, ConformanceSetup, TIMEOUT, judge};
-use crate::systems::{ServerMessage, SystemUnderTest};
+use crate::systems::{ServerMessage, SystemUnderTest, SystemWithLogin};
 use crate::{RawProperty, RawPublish, wait_for};
 
 /// The number of messages around each fault.
@@ -169,6 +169,38 @@ pub async fn i35_case_118_a_missing_address_holds_the_binding_and_makes_no_dead_
         .await;
     assert_eq!(ledger.dead_letters, 0);
     judge_backlog::<S>(&system.arrivals_at("late").await);
+}
+
+pub async fn i35_case_118_a_failed_login_holds_the_binding_and_makes_no_dead_letter<
+    S: SystemWithLogin,
+>(
+    program: &str,
+) {
+    let system = S::start().await;
+    let binding = format!(
+        "{}, {BY_KEY}, max_attempts: 1, deferred: {{ window: 1s, retry_interval: 1s }}",
+        S::BINDING
+    );
+    let url = system.destination().0;
+    let wrong = S::wrong_login(&url);
+    let site = ConformanceSetup::sending(program, &wrong, &binding).await;
+    site.publish(backlog::<S>()).await;
+    site.until(|ledger| ledger.queued + ledger.deferred == S::BACKLOG)
+        .await;
+    wait_for("a condition says why", TIMEOUT, async || {
+        let conditions = site.api("GET", "conditions").await.to_string();
+        conditions.contains(S::LOGIN_REFUSAL).then_some(())
+    })
+    .await;
+    let path = site.installation.config_path();
+    let text = std::fs::read_to_string(&path).unwrap();
+    std::fs::write(path, text.replace(&wrong, &format!("url: '{url}'"))).unwrap();
+    site.api("POST", "config/reload").await;
+    let ledger = site
+        .until(|ledger| ledger.delivered + ledger.dead_letters == S::BACKLOG)
+        .await;
+    assert_eq!(ledger.dead_letters, 0);
+    judge_backlog::<S>(&system.arrivals().await);
 }
 
 pub async fn i35_case_119_a_missing_address_of_a_message_delays_only_its_key<S: SystemUnderTest>(
