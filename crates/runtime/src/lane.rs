@@ -394,10 +394,16 @@ impl Lane {
             || !self.prefetcher.knows_deferrals()
     }
 
-    /// When the oldest message was received that the store does not have yet.
+    /// When the oldest message was received that is neither stored nor delivered.
     pub(crate) fn oldest_unstored(&self) -> Option<Timestamp> {
         let groups = [EntryGroup::Unwritten, EntryGroup::Writing].into_iter();
-        let firsts = groups.filter_map(|group| self.entries.first(group));
+        let is_open = |(_, entry): &(_, &LaneEntry)| {
+            !matches!(
+                entry.delivery,
+                DeliveryState::Done | DeliveryState::Retained
+            )
+        };
+        let firsts = groups.filter_map(|group| self.entries.of(group).find(is_open));
         firsts.map(|(_, entry)| entry.message.received).min()
     }
 

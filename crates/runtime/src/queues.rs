@@ -53,7 +53,7 @@ pub(crate) struct BindingQueues {
     /// Since when this process sends the messages of each binding that has predecessors.
     pub(crate) sends_since: Mutex<BTreeMap<BindingKey, Timestamp>>,
     /// When the oldest message was received that each binding has only in memory.
-    pub(crate) unstored_since: Mutex<BTreeMap<BindingKey, Option<Timestamp>>>,
+    pub(crate) unstored_since: Mutex<BTreeMap<BindingKey, Timestamp>>,
     pub(crate) memory: Arc<RuntimeMemory>,
 }
 
@@ -198,21 +198,29 @@ impl BindingQueues {
         barriers.min_by_key(|(_, barrier)| *barrier)
     }
 
-    /// Notes the oldest message that `binding` has only in memory, if any binding may wait for another.
-    pub(crate) fn note_unstored(&self, binding: &BindingKey, oldest: Option<Timestamp>) {
-        if !self.names.current().predecessors.is_empty() {
-            let all = self.unstored_since.lock();
-            let mut all = all.unwrap_or_else(PoisonError::into_inner);
-            all.insert(binding.clone(), oldest);
-        }
+    /// Notes when the oldest message was received that `binding` has only in memory. `oldest` is called
+    /// only if any binding may wait for another.
+    pub(crate) fn note_unstored(
+        &self,
+        binding: &BindingKey,
+        oldest: impl FnOnce() -> Option<Timestamp>,
+    ) {
+        let names = self.names.current();
+        let oldest = (!names.predecessors.is_empty()).then(oldest).flatten();
+        let all = self.unstored_since.lock();
+        let mut all = all.unwrap_or_else(PoisonError::into_inner);
+        let present = names.present(binding);
+        all.remove(binding);
+        all.remove(present);
+        all.extend(oldest.map(|at| (present.clone(), at)));
     }
 
-    /// The oldest message that `binding` has only in memory, if [`MARGIN`] may not be enough for it:
-    /// the store fails or hangs, or the queue is full.
+    /// The time from [`Self::note_unstored`], if half of [`MARGIN`] has passed since. Only a store that
+    /// fails or hangs, or a full queue, keeps a message in memory for so long.
     fn overdue_unstored(&self, binding: &BindingKey, now: Timestamp) -> Option<Timestamp> {
         let all = self.unstored_since.lock();
         let oldest = *all.unwrap_or_else(PoisonError::into_inner).get(binding)?;
-        oldest.filter(|at| at.after(MARGIN / 2) <= now)
+        (oldest.after(MARGIN / 2) <= now).then_some(oldest)
     }
 
     /// Another process may have stored the messages that were received before the returned time.
