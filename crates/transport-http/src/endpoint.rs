@@ -185,7 +185,8 @@ impl HttpEndpoint {
     fn check_origin(&self, head: &Parts, peer: IpAddr) -> Result<(), Declined> {
         // A browser sends a URL or `null` (RFC 6454 §6.2). Any other value is a header of the message.
         let mut origins = head.headers.get_all(ORIGIN).iter();
-        let origin = origins.find(|it| *it == "null" || it.as_bytes().contains(&b':'));
+        let origin =
+            origins.find(|it| *it == "null" || it.as_bytes().windows(3).any(|it| it == b"://"));
         let is_allowed = match origin {
             Some(origin) => {
                 let mut allowed = self.settings.options.allowed_origins.iter();

@@ -69,7 +69,7 @@ pub struct Handover {
     pub from: Arc<dyn Source>,
     /// The binding. It only gets the topics that its route takes.
     pub to: BindingKey,
-    /// The topics of the earlier configuration.
+    /// The topics for which the source may still have messages.
     pub topics: TopicSet,
     /// The topics that the binding does not need from this source.
     pub unless: Vec<TopicSet>,

@@ -197,7 +197,7 @@ impl CircuitBreaker {
 
     /// Whether a message may be given up although nothing shows that it is at fault: only once in
     /// each `window`, and only if no other key fails. If the binding `holds_source`, failing keys can fill
-    /// the window of the source, so that no healthy message comes. Then they do not count.
+    /// the window of the source, so that no healthy message comes. So such a binding ignores other keys.
     pub(super) fn gives_up(&mut self, holds_source: bool, window: Duration, now: Duration) -> bool {
         let gives_up = (holds_source || self.has_one_failing_key())
             && self.gave_up_at.is_none_or(|at| now >= at + window);

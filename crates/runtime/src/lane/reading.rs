@@ -50,7 +50,7 @@ impl Lane {
                 self.entries.quantity(EntryGroup::Prefetched),
                 low_water(self.page(READ_AHEAD)),
             );
-        // An urgent read takes the memory of the parked message, which would then be read again.
+        // An urgent read would take the memory of the parked message, which is then read again.
         let is_urgent = !is_parked_due && !self.prefetcher.reaches(next);
         (is_low || is_urgent).then(|| self.reserve_and_read(ReadPurpose::Queue, is_urgent))?
     }

@@ -319,13 +319,18 @@ impl SourceRecord {
             let kept = kept.filter(|_| !is_same).map(|it| &it.topics);
             let unless: Vec<_> = had.map(|it| &it.topics).chain(kept).cloned().collect();
             let has_all = |had: &TopicSet| had.covers(topics) || had.covers(&route.topics);
-            // The last holder of the lease may have widened the route without being able to record it.
-            let may_have_more = is_same && is_at_broker && self.is_retired();
+            // The route may have been widened while its record could not be saved.
+            let may_be_widened = is_same && is_at_broker && self.is_retired();
             (is_same || (is_at_broker && !unless.iter().any(has_all))).then(|| HandoverTarget {
                 binding,
                 route: route.clone(),
                 feed: self.earlier.len(),
-                topics: if may_have_more { &route.topics } else { topics }.clone(),
+                topics: if may_be_widened {
+                    &route.topics
+                } else {
+                    topics
+                }
+                .clone(),
                 unless,
             })
         };
