@@ -154,6 +154,8 @@ fn i31_no_bottleneck_costs_a_message() {
 #[test]
 fn worlds_that_have_failed_keep_the_promises() {
     let seeds = [
+        // I34: compaction copied the same settles from segment to segment without end.
+        3_699_223_386,
         // I33: a route was widened while the record could not be saved, and then got another client id.
         2_209_927_342,
         // I08: after a split, the new binding passed messages that the old one could not store.

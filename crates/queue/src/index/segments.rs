@@ -252,11 +252,12 @@ impl SegmentTable {
         }
     }
 
-    /// The segments except `except` that may contain an entry of `range`.
+    /// The segments older than `before` that may contain an entry of `range`. If a record in `before`
+    /// has removed the entry, no newer segment has it: only entries that are still there are copied.
     pub(crate) fn segments_containing(
         &self,
         range: SeqRange,
-        except: u32,
+        before: u32,
     ) -> impl Iterator<Item = u32> {
         let first = self
             .all
@@ -269,7 +270,7 @@ impl SegmentTable {
         let copies = self.with_copies.iter().filter_map(|id| self.get(*id));
         homes
             .chain(copies)
-            .filter(move |segment| segment.id != except && segment.may_hold(range))
+            .filter(move |segment| segment.id < before && segment.may_hold(range))
             .map(|segment| segment.id)
     }
 
@@ -408,6 +409,16 @@ mod tests {
         assert!(!is_dead(&table, b), "the old segment must be deleted first");
         table.remove(a);
         assert!(is_dead(&table, b));
+    }
+
+    #[test]
+    fn a_removal_is_not_needed_for_the_copies_in_a_newer_segment() {
+        let mut table = SegmentTable::default();
+        let (old, new) = (table.add(10, salt(), 100), table.add(20, salt(), 100));
+        table.add_copy(new, 1, Some(old));
+        table.add_copy(new, 5, Some(old));
+        // Otherwise compaction would copy the removal from segment to segment without end.
+        assert_eq!(table.segments_containing(one(3), old).count(), 0);
     }
 
     #[test]

@@ -489,7 +489,7 @@ impl JournalWriter {
         Ok(Some(LiveEntry { slot, placement }))
     }
 
-    /// Writes again that entries were removed, if another segment may still contain them.
+    /// Writes again that entries were removed, if an older segment may still contain them.
     fn copy_tombstone(
         &self,
         draft: &mut BatchBuffer,
