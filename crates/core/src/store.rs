@@ -401,6 +401,8 @@ pub struct StoreUsage {
     pub dead_letters: Quantity,
     /// When the oldest message of the queue was received.
     pub oldest: Option<Timestamp>,
+    /// The number of the first entry of the queue. Puts without an answer have none yet.
+    pub first: Option<Seq>,
     /// What the binding may add; `None` if the store has no budget.
     pub room: Option<StoreRoom>,
 }
@@ -446,6 +448,7 @@ impl AddAssign for StoreUsage {
         self.dead_letters += other.dead_letters;
         let oldest = self.oldest.into_iter().chain(other.oldest);
         self.oldest = oldest.min();
+        self.first = self.first.into_iter().chain(other.first).min();
         // New messages get the first name of a binding.
         self.room = self.room.or(other.room);
     }

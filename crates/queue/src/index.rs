@@ -461,9 +461,9 @@ impl JournalIndex {
         page.rows
     }
 
-    /// The oldest entry of the queue.
-    pub(crate) fn head(&self, id: SlotId) -> Option<QueuedEntry> {
-        Some(self.slots.get(id.0)?.queue.first()?.1)
+    /// The oldest entry of the queue, with its number.
+    pub(crate) fn head(&self, id: SlotId) -> Option<(u64, QueuedEntry)> {
+        self.slots.get(id.0)?.queue.first()
     }
 
     /// All entries of the queue.

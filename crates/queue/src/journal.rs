@@ -235,7 +235,8 @@ impl Journal {
             };
         };
         let [queue, deferred, dead] = state.index.quantities(slot);
-        let head = state.index.head(slot).map(|entry| entry.received);
+        let head = state.index.head(slot).map(|(seq, it)| (seq, it.received));
+        let (first, head) = head.unzip();
         let room = state.index.space.room(Some(slot));
         let traffic = state.pending(slot);
         StoreUsage {
@@ -244,6 +245,7 @@ impl Journal {
             deferred: sum(deferred, traffic.deferred),
             dead_letters: sum(dead, traffic.dead),
             oldest: head.or_else(|| traffic.received.front().copied()),
+            first: first.map(Seq::new),
         }
     }
 }

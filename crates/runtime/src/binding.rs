@@ -22,7 +22,7 @@ use tokio_util::task::task_tracker::TaskTrackerToken;
 pub(crate) use self::operator::{InjectError, inject};
 use crate::ages::{AgeTracker, ClockReading};
 use crate::lane::{EntryHandle, Lane, LaneConfig, LaneStatus};
-use crate::queues::BindingQueues;
+use crate::queues::{Barrier, BindingQueues};
 use crate::session::SessionShare;
 use crate::settlement::SettlementToken;
 use crate::steps::BindingSteps;
@@ -144,10 +144,10 @@ impl RunningBinding {
         self.lock().config().clone()
     }
 
-    /// If set, the binding only sends the messages that were received before this time.
-    pub(crate) fn barrier(&self) -> Option<Timestamp> {
+    /// If set, the binding only sends the messages before this barrier.
+    pub(crate) fn barrier(&self) -> Option<Barrier> {
         if self.awaits_handover.load(Ordering::Relaxed) {
-            return Some(Timestamp::default());
+            return Some(Barrier::default());
         }
         Some(self.store.waits_for(&self.key(), &*self.clock)?.1)
     }

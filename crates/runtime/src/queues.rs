@@ -41,6 +41,15 @@ pub struct QueueNames {
     pub(crate) predecessors: BTreeMap<BindingKey, Vec<(BindingKey, RangeInclusive<Timestamp>)>>,
 }
 
+/// Says which messages of a binding wait for those of another one.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Barrier {
+    /// Messages that were received before this time do not wait.
+    from: Timestamp,
+    /// Stored messages up to this number do not wait either.
+    except_through: Option<Seq>,
+}
+
 /// The current [`QueueNames`], shared by all readers.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SharedNames(Arc<RwLock<Arc<QueueNames>>>);
@@ -55,6 +64,30 @@ pub(crate) struct BindingQueues {
     /// When the oldest message was received that each binding has only in memory.
     pub(crate) unstored_since: Mutex<BTreeMap<BindingKey, Timestamp>>,
     pub(crate) memory: Arc<RuntimeMemory>,
+}
+
+// === impl Barrier ===
+
+impl Barrier {
+    const fn at(from: Timestamp) -> Self {
+        Self {
+            from,
+            except_through: None,
+        }
+    }
+
+    /// Whether a message has to wait. `seq` is its number, if it is stored.
+    pub(crate) fn holds(self, received: Timestamp, seq: Option<Seq>) -> bool {
+        received >= self.from && seq.is_none_or(|seq| Some(seq) > self.except_through)
+    }
+
+    /// A barrier that holds at least the messages of both.
+    fn and(self, other: Self) -> Self {
+        Self {
+            from: self.from.min(other.from),
+            except_through: self.except_through.min(other.except_through),
+        }
+    }
 }
 
 // === impl QueueNames ===
@@ -155,13 +188,12 @@ pub fn merge_pages(pages: Vec<Vec<StoredEntry>>, from: ReadFrom) -> Vec<StoredEn
 
 impl BindingQueues {
     /// The binding that may still have older messages with the topics of `binding`, from before a
-    /// change of the configuration. Until it has sent them, `binding` only sends what was received
-    /// before the returned time.
+    /// change of the configuration. Until it has sent them, `binding` does not pass the barrier.
     pub(crate) fn waits_for(
         &self,
         binding: &BindingKey,
         clock: &dyn Clock,
-    ) -> Option<(BindingKey, Timestamp)> {
+    ) -> Option<(BindingKey, Barrier)> {
         let names = self.names.current();
         let predecessors = names.predecessors.get(binding)?.iter();
         let taken_over = self.taken_over(binding, clock.wall());
@@ -172,9 +204,10 @@ impl BindingQueues {
                 |at: Timestamp| Timestamp::from_millis(at.as_millis().saturating_sub(margin));
             // Messages that were received just before the change may get the new routes.
             let is_recent = (*changed..changed.after(MARGIN)).contains(&clock.wall());
-            let recent = is_recent.then(|| before(*changed));
+            let recent = is_recent.then(|| Barrier::at(before(*changed)));
             let unstored = self.overdue_unstored(other, clock.wall());
-            let oldest = self.usage(other).oldest.into_iter().chain(unstored).min();
+            let usage = self.usage(other);
+            let oldest = usage.oldest.into_iter().chain(unstored).min();
             // A replica with another file may have filled a superseded queue at any time.
             let is_superseded = names.superseded.contains(other);
             // The process that had the queue before this one may have had the old file.
@@ -184,18 +217,35 @@ impl BindingQueues {
             // The barrier follows `oldest`, because this binding may have got the topics long before
             // `changed`: from an earlier change, or because this replica applied the change first.
             let queued = oldest.map(|oldest| {
-                if names.succeeds(other, binding) {
-                    // The bindings wait for each other. The one with the oldest message may send it.
-                    // That is slow, so it only applies to messages that a change may concern.
-                    let next = oldest.after(Duration::from_millis(1));
-                    next.max(before(*changes.start()))
-                } else {
-                    before(oldest)
+                if !names.succeeds(other, binding) {
+                    return Barrier::at(before(oldest));
+                }
+                // The bindings wait for each other. The one with the oldest message may send it.
+                // That is slow, so it only applies to messages that a change may concern.
+                let from = before(*changes.start());
+                // Only numbers give the exact order: a burst has equal times, and retained messages
+                // have later ones.
+                match usage.first.zip(self.usage(binding).first) {
+                    Some((first, _)) => Barrier {
+                        from,
+                        except_through: Some(first),
+                    },
+                    None => Barrier::at(from.max(oldest.after(Duration::from_millis(1)))),
                 }
             });
-            Some((other.clone(), recent.into_iter().chain(queued).min()?))
+            Some((
+                other.clone(),
+                recent.into_iter().chain(queued).reduce(Barrier::and)?,
+            ))
         });
-        barriers.min_by_key(|(_, barrier)| *barrier)
+        barriers.reduce(|(one, first), (other, second)| {
+            let earliest = if first.from <= second.from {
+                one
+            } else {
+                other
+            };
+            (earliest, first.and(second))
+        })
     }
 
     /// Notes when the oldest message was received that `binding` has only in memory. `oldest` is called

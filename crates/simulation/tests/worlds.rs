@@ -154,6 +154,8 @@ fn i31_no_bottleneck_costs_a_message() {
 #[test]
 fn worlds_that_have_failed_keep_the_promises() {
     let seeds = [
+        // I08: after the rollout of a split, the new binding passed a message with an earlier time.
+        2_939_944_307,
         // I34: compaction copied the same settles from segment to segment without end.
         3_699_223_386,
         // I33: a route was widened while the record could not be saved, and then got another client id.

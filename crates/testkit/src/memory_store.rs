@@ -155,6 +155,7 @@ impl BindingViews {
             deferred: quantity(deferred.map(|(stored, _)| stored.message.size())),
             dead_letters: quantity(dead.map(|(stored, info)| stored.message.size() + info.size())),
             oldest: self.queue.values().next().map(|message| message.received),
+            first: self.queue.keys().next().copied(),
             room: None,
         }
     }

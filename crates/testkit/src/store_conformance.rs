@@ -247,6 +247,9 @@ pub fn a_refusal_on_the_live_path_goes_straight_to_the_dead_letters(test: &mut d
     assert_eq!(page[0].dead_letter, Some(given_up()));
     assert_eq!(page[0].deferred, None);
     assert_eq!(store.usage(&key("a")).oldest, None);
+    let queued = read(store, "b", View::Queue)[0].seq;
+    let firsts = ["a", "b"].map(|name| store.usage(&key(name)).first);
+    assert_eq!(firsts, [None, Some(queued)]);
 }
 
 /// Such a message was never in the queue. It counts as deferred as soon as the put is accepted, and

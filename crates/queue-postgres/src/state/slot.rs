@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use bridge_core::{BindingKey, Placement, Quantity, SeqMap, StoreUsage, Timestamp, Topic};
+use bridge_core::{BindingKey, Placement, Quantity, Seq, SeqMap, StoreUsage, Timestamp, Topic};
 
 use crate::database::{DeadLetterTotals, SettledRange, block_of};
 
@@ -103,6 +103,7 @@ impl BindingState {
             deferred: self.deferred.quantity(),
             dead_letters: self.dead.own,
             oldest: head.or_else(|| self.received.front().copied()),
+            first: self.queue.rows.first().map(|(number, _)| Seq::new(number)),
             room: None,
         };
         let [queue, deferred, dead] = self.pending_puts;

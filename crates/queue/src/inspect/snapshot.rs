@@ -290,7 +290,8 @@ impl JournalSnapshot {
             queue,
             deferred,
             dead_letters,
-            oldest: index.head(slot).map(|head| head.received),
+            oldest: index.head(slot).map(|(_, head)| head.received),
+            first: index.head(slot).map(|(seq, _)| Seq::new(seq)),
             room: None,
         }
     }

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use bridge_core::Timestamp;
+use bridge_core::{Seq, Timestamp};
 
 use crate::OnRemoved;
+use crate::queues::Barrier;
 
 /// A stop sends stored messages for this long, and waits as long again for their answers. Nothing is
 /// read from the source meanwhile, and a source drops messages that wait too long.
@@ -23,8 +24,8 @@ pub(crate) struct LaneLifecycle {
     removed: Option<OnRemoved>,
     /// Nothing more is begun, because new settings take effect when nothing is in flight.
     restarting: bool,
-    /// Messages that were received at or after this time wait for those of another binding.
-    barrier: Option<Timestamp>,
+    /// The messages behind it wait for those of another binding.
+    barrier: Option<Barrier>,
 }
 
 impl LaneLifecycle {
@@ -62,12 +63,12 @@ impl LaneLifecycle {
         returns
     }
 
-    pub(crate) const fn set_barrier(&mut self, barrier: Option<Timestamp>) {
+    pub(crate) const fn set_barrier(&mut self, barrier: Option<Barrier>) {
         self.barrier = barrier;
     }
 
-    pub(super) fn is_behind_barrier(&self, received: Timestamp) -> bool {
-        self.barrier.is_some_and(|barrier| received >= barrier)
+    pub(super) fn is_behind_barrier(&self, received: Timestamp, seq: Option<Seq>) -> bool {
+        self.barrier.is_some_and(|it| it.holds(received, seq))
     }
 
     pub(crate) const fn set_restarting(&mut self, restarting: bool) {

@@ -143,7 +143,12 @@ impl Lane {
             .find_map(|group| self.entries.first(group))?;
         let may_go = match entry.seq() {
             _ if self.lifecycle.is_retired() || !self.prefetcher.knows_deferrals() => false,
-            _ if self.lifecycle.is_behind_barrier(entry.message.received) => false,
+            _ if self
+                .lifecycle
+                .is_behind_barrier(entry.message.received, entry.seq()) =>
+            {
+                false
+            }
             Some(_) if self.lifecycle.is_stopping() => self.sends_at_stop(&entry.message),
             Some(_) => !self.is_paced(&entry.message),
             None => self.config.mode != DeliveryMode::Outbox,
