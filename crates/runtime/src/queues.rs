@@ -223,8 +223,8 @@ impl BindingQueues {
                 // The bindings wait for each other. The one with the oldest message may send it.
                 // That is slow, so it only applies to messages that a change may concern.
                 let from = before(*changes.start());
-                // Only numbers give the exact order: a burst has equal times, and retained messages
-                // have later ones.
+                // Only the numbers in the store give the exact order. The messages of a burst have equal
+                // times, and the intake may move the time of a retained message forward.
                 match usage.first.zip(self.usage(binding).first) {
                     Some((first, _)) => Barrier {
                         from,
@@ -265,8 +265,8 @@ impl BindingQueues {
         all.extend(oldest.map(|at| (present.clone(), at)));
     }
 
-    /// The time from [`Self::note_unstored`], if half of [`MARGIN`] has passed since. Only a store that
-    /// fails or hangs, or a full queue, keeps a message in memory for so long.
+    /// The time from [`Self::note_unstored`], if half of [`MARGIN`] has passed since. A message stays in
+    /// memory for so long if the store fails or hangs, if the queue is full, or with `direct_hold`.
     fn overdue_unstored(&self, binding: &BindingKey, now: Timestamp) -> Option<Timestamp> {
         let all = self.unstored_since.lock();
         let oldest = *all.unwrap_or_else(PoisonError::into_inner).get(binding)?;
