@@ -2,16 +2,15 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::Duration;
 
 use bridge_transport_kit::{Activity, Address, LinkFault, LoginSettings};
-use redis::aio::MultiplexedConnection;
-use redis::{
-    AsyncConnectionConfig, Cmd, FromRedisValue, Pipeline, RedisConnectionInfo, ServerError, Value,
-    cmd,
-};
-use tokio_util::task::AbortOnDropHandle;
+use bytes::Bytes;
+use redis::{Cmd, FromRedisValue, ServerError, Value, cmd};
 
 use crate::RedisSettings;
+use crate::resp::{self, packed};
+use crate::socket::RedisSocket;
 
 pub(crate) struct RedisConnection {
     pub(crate) settings: Arc<RedisSettings>,
@@ -19,11 +18,10 @@ pub(crate) struct RedisConnection {
     /// How many replicas have to confirm an entry. The number never falls: a replica that stops to
     /// confirm may have become the primary.
     pub(crate) replicas: AtomicUsize,
-    commands: MultiplexedConnection,
+    socket: RedisSocket,
     pub(crate) activity: Activity,
     /// Whether a pipeline waits for its replies.
     pub(crate) is_sending: AtomicBool,
-    _task: AbortOnDropHandle<()>,
 }
 
 impl RedisConnection {
@@ -34,21 +32,14 @@ impl RedisConnection {
         login: &LoginSettings,
     ) -> Result<Self, LinkFault> {
         let (activity, stream) = Activity::watch(settings.dial_at(address).await?);
-        let info = RedisConnectionInfo::default().set_skip_set_lib_name();
-        let config = AsyncConnectionConfig::new().set_response_timeout(None);
-        let (commands, task) = MultiplexedConnection::new_with_config(&info, stream, config)
-            .await
-            .map_err(LinkFault::unavailable)?;
         let connection = Self {
             settings: settings.clone(),
             address: address.clone(),
             replicas: AtomicUsize::new(settings.options.min_replicas),
-            commands,
+            socket: RedisSocket::new(stream),
             activity,
             is_sending: AtomicBool::new(false),
-            _task: AbortOnDropHandle::new(tokio::spawn(task)),
         };
-        // The library could log in, but its error would not contain the words of the server.
         if let Some(password) = settings.secret(login.password()).await? {
             connection
                 .ask::<()>(
@@ -74,30 +65,31 @@ impl RedisConnection {
 
     /// Sends a command. An error of the server is a value.
     pub(crate) async fn call(&self, command: &Cmd) -> Result<Value, LinkFault> {
-        let mut commands = self.commands.clone();
-        self.activity
-            .with_timeout(
-                self.settings.answer_timeout,
-                commands.send_packed_command(command),
-            )
-            .await?
-            .map_err(LinkFault::unavailable)
+        let replies = self.exchange(vec![packed(command)], self.settings.answer_timeout);
+        replies.await?.pop().ok_or_else(unexpected)
     }
 
-    /// Sends commands together, and returns one value for each. The `largest` command has this
-    /// many bytes.
+    /// Sends encoded commands together, and returns one value for each. The `largest` command has
+    /// this many bytes.
     pub(crate) async fn call_all(
         &self,
-        pipeline: &Pipeline,
+        commands: Vec<Bytes>,
         largest: u64,
     ) -> Result<Vec<Value>, LinkFault> {
-        let mut commands = self.commands.clone();
         let limit = self.settings.answer_timeout_for(largest);
         self.is_sending.store(true, Ordering::Relaxed);
-        let replies = commands.send_packed_commands(pipeline, 0, pipeline.len());
-        let replies = self.activity.with_timeout(limit, replies).await;
+        let replies = self.exchange(commands, limit).await;
         self.is_sending.store(false, Ordering::Relaxed);
-        replies?.map_err(LinkFault::unavailable)
+        replies
+    }
+
+    async fn exchange(
+        &self,
+        commands: Vec<Bytes>,
+        limit: Duration,
+    ) -> Result<Vec<Value>, LinkFault> {
+        let replies = self.socket.exchange(commands);
+        self.activity.with_timeout(limit, replies).await?
     }
 
     /// Sends a command that has to succeed.
@@ -122,7 +114,6 @@ pub(crate) fn words(error: &ServerError) -> String {
     format!("{} {}", error.code(), error.details().unwrap_or_default())
 }
 
-/// The answer itself is not shown, because it may contain a payload.
 pub(crate) fn unexpected() -> LinkFault {
-    LinkFault::unavailable("the server has sent an answer that Redis does not send")
+    LinkFault::unavailable(resp::invalid())
 }

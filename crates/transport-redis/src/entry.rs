@@ -1,11 +1,14 @@
 //! Converts between messages and the entries of a stream.
 
+use std::borrow::Cow;
+
 use bridge_core::{Message, Outgoing, Topic};
 use bridge_transport_kit::{LinkFault, headers};
-use redis::{Cmd, Value};
+use bytes::{Bytes, BytesMut};
+use redis::Value;
 
-use crate::RedisSettings;
 use crate::connection::unexpected;
+use crate::{RedisSettings, resp};
 
 /// An entry of a stream.
 pub(crate) struct StreamEntry {
@@ -54,25 +57,31 @@ impl StreamEntry {
     }
 }
 
-/// The command that adds a message to its stream.
-pub(crate) fn add(settings: &RedisSettings, outgoing: &Outgoing) -> Cmd {
+/// The command that adds a message to its stream. Its bytes are split off from `buffer`.
+pub(crate) fn add(settings: &RedisSettings, outgoing: &Outgoing, buffer: &mut BytesMut) -> Bytes {
     let (message, payload_field) = (&outgoing.message, payload_field(settings));
-    let mut command = Cmd::with_capacity(8, message.payload.len() + 128);
-    command.arg("XADD").arg(message.topic.as_str());
+    let text = |text| Cow::Borrowed(str::as_bytes(text));
+    let mut arguments = Vec::with_capacity(10);
+    arguments.extend(["XADD", message.topic.as_str()].map(text));
     if let Some(length) = outgoing.parameter("max_length") {
-        command.arg(("MAXLEN", "~", length));
+        arguments.extend(["MAXLEN", "~", length].map(text));
     }
-    command.arg("*").arg(payload_field).arg(&*message.payload);
+    arguments.extend([
+        text("*"),
+        text(payload_field),
+        Cow::Borrowed(&*message.payload),
+    ]);
     for (name, value) in headers::of(&message.properties) {
         // Most clients read an entry into a map, where this header would replace the payload.
-        if name == payload_field {
-            command.arg(format!("header-{name}"));
+        let name = if name == payload_field {
+            Cow::Owned(format!("header-{name}").into_bytes())
         } else {
-            command.arg(name);
-        }
-        command.arg(&*value);
+            text(name)
+        };
+        arguments.extend([name, value]);
     }
-    command
+    resp::encode(&arguments, buffer);
+    buffer.split().freeze()
 }
 
 fn payload_field(settings: &RedisSettings) -> &str {

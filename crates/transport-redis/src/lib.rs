@@ -13,8 +13,10 @@ mod entry;
 mod gaps;
 mod primary;
 mod receiver;
+mod resp;
 mod sender;
 mod sentinel;
+mod socket;
 
 use std::sync::Arc;
 use std::time::Duration;

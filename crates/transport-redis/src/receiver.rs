@@ -12,6 +12,7 @@ use bridge_core::{BoxFuture, Topic, TopicFilter};
 use bridge_transport_kit::{
     LinkFault, Receiver, RefusedFilters, SettleState, SourceInbox, StartPosition,
 };
+use bytes::Bytes;
 use redis::{Cmd, ServerError, Value, cmd};
 use tokio::time::{Instant, timeout};
 use tracing::{error, warn};
@@ -20,6 +21,7 @@ use crate::RedisSettings;
 use crate::connection::{RedisConnection, unexpected, words};
 use crate::entry::StreamEntry;
 use crate::gaps::{GapDetector, InfoReply, field};
+use crate::resp::packed;
 
 /// The longest wait for new entries or for room. Acknowledgements wait as long.
 const WAIT: Duration = Duration::from_millis(50);
@@ -248,17 +250,9 @@ impl Member<'_> {
     async fn report_gaps(&self, streams: &mut [StreamState]) -> Result<(), LinkFault> {
         let is_watched =
             |stream: &&mut StreamState| stream.step != ReadStep::Join && stream.gaps.is_some();
-        let (streams, mut pipeline): (Vec<_>, _) = (
-            streams.iter_mut().filter(is_watched).collect(),
-            redis::pipe(),
-        );
-        if streams.is_empty() {
-            return Ok(());
-        }
-        for stream in &streams {
-            pipeline.cmd("XINFO").arg(("GROUPS", stream.key.as_str()));
-        }
-        let replies = self.redis.call_all(&pipeline, 0).await?;
+        let streams: Vec<_> = streams.iter_mut().filter(is_watched).collect();
+        let questions = streams.iter().map(|stream| xinfo("GROUPS", &stream.key));
+        let replies = self.redis.call_all(questions.collect(), 0).await?;
         for (stream, groups) in streams.into_iter().zip(replies) {
             // The reply for a stream contains two entries, so an idle stream is not asked.
             if self.own_group(groups).as_ref() == stream.gaps.as_ref().map(|gaps| &gaps.seen) {
@@ -276,10 +270,8 @@ impl Member<'_> {
     async fn report_gap(&self, stream: &mut StreamState) -> Result<Option<ServerError>, LinkFault> {
         let key = stream.key.as_str();
         // In this order, a read of another consumer in between cannot look like a gap.
-        let mut pipeline = redis::pipe();
-        pipeline.cmd("XINFO").arg(("STREAM", key));
-        pipeline.cmd("XINFO").arg(("GROUPS", key));
-        let replies = self.redis.call_all(&pipeline, 0).await?;
+        let questions = vec![xinfo("STREAM", &stream.key), xinfo("GROUPS", &stream.key)];
+        let replies = self.redis.call_all(questions, 0).await?;
         let [of_stream, groups] = <[Value; 2]>::try_from(replies).map_err(|_| unexpected())?;
         let forbidden = |reply: &Value| match reply {
             Value::ServerError(error) if error.code() == "NOPERM" => Some(error.clone()),
@@ -504,6 +496,10 @@ impl Member<'_> {
         warn!(event = "entry_given_up", stream = %stream.key, id, to = dead, "an entry of a subscription without an owner was delivered too often");
         Ok(true)
     }
+}
+
+fn xinfo(subject: &str, key: &Topic) -> Bytes {
+    packed(cmd("XINFO").arg((subject, key.as_str())))
 }
 
 /// A read that returns no entry, but fails if a real one would.

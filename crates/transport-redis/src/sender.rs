@@ -11,10 +11,12 @@ use std::time::Duration;
 
 use bridge_core::{Answer, BoxFuture, Outgoing, Reason, Refusal, Topic};
 use bridge_transport_kit::{BatchSlot, LinkFault, Sender};
+use bytes::{Bytes, BytesMut};
 use redis::{Cmd, Value, cmd};
 use tokio::sync::oneshot;
 
 use crate::connection::{RedisConnection, unexpected, words};
+use crate::resp::packed;
 use crate::{RedisSettings, entry};
 
 /// The time between two pings, which find a lost connection while no message is sent.
@@ -24,6 +26,8 @@ const SMALLEST_LIMIT: u64 = 1 << 20;
 /// Calls share a transaction up to this size. Redis serves no other client while it runs. With the
 /// whole window of a binding in one transaction, Redis and the bridge would wait for each other.
 const TRANSACTION_BYTES: u64 = 512 << 10;
+/// About this many bytes of a command are not part of its message.
+const COMMAND_OVERHEAD: u64 = 96;
 
 pub(crate) struct RedisSender {
     redis: RedisConnection,
@@ -40,7 +44,7 @@ struct WaitingCall {
 }
 
 struct PreparedEntry {
-    command: Cmd,
+    command: Bytes,
     stream: Topic,
     size: u64,
     answer: Option<Answer>,
@@ -84,8 +88,11 @@ impl RedisSender {
     }
 
     async fn add(&self, batch: &mut [BatchSlot]) -> Result<(), LinkFault> {
+        let room = |slot: &BatchSlot| slot.outgoing.message.size() + COMMAND_OVERHEAD;
+        let bytes = usize::try_from(batch.iter().map(room).sum::<u64>());
+        let mut buffer = BytesMut::with_capacity(bytes.unwrap_or_default());
         let prepare = |slot: &BatchSlot| PreparedEntry {
-            command: entry::add(&self.redis.settings, &slot.outgoing),
+            command: entry::add(&self.redis.settings, &slot.outgoing, &mut buffer),
             stream: slot.outgoing.message.topic.clone(),
             size: slot.outgoing.message.size(),
             answer: None,
@@ -201,27 +208,15 @@ impl RedisSender {
     /// Sends the entries in one transaction. If Redis refuses one of them before the transaction
     /// runs, it runs none, and the others get no answer.
     async fn transact(&self, mut entries: Vec<&mut PreparedEntry>) -> Result<(), LinkFault> {
-        let mut pipeline = redis::Pipeline::with_capacity(entries.len() + 4);
-        let count = self.count_replicas();
-        if let Some(count) = &count {
-            pipeline.add_command(count.clone());
-        }
-        pipeline.cmd("MULTI");
-        let mut largest = 0;
-        let first = pipeline.len();
-        for entry in &mut entries {
-            largest = largest.max(entry.size);
-            pipeline.add_command(std::mem::take(&mut entry.command));
-        }
-        pipeline.cmd("EXEC");
-        let wait = wait_for_replicas(
-            &self.redis,
-            self.redis.settings.answer_timeout_for(largest) / 4,
-        );
-        if let Some((wait, _)) = &wait {
-            pipeline.add_command(wait.clone());
-        }
-        let mut replies = self.redis.call_all(&pipeline, largest).await?;
+        let largest = entries.iter().map(|entry| entry.size).max().unwrap_or(0);
+        let limit = self.redis.settings.answer_timeout_for(largest) / 4;
+        let (count, wait) = (self.count_replicas(), wait_for_replicas(&self.redis, limit));
+        let commands = (count.iter().map(packed))
+            .chain([packed(&cmd("MULTI"))])
+            .chain(entries.iter().map(|entry| entry.command.clone()))
+            .chain([packed(&cmd("EXEC"))])
+            .chain(wait.iter().map(|(wait, _)| packed(wait)));
+        let mut replies = self.redis.call_all(commands.collect(), largest).await?;
         if count.is_some() && !replies.is_empty() {
             self.note_replicas(&replies.remove(0));
         }
@@ -245,12 +240,6 @@ impl RedisSender {
             answered |= entry.answer.is_some();
             if matches!(entry.answer, Some(Answer::Accepted)) {
                 self.has_written.store(true, Ordering::Relaxed);
-            }
-        }
-        // An entry without an answer needs its command for the next transaction.
-        for (entry, command) in entries.into_iter().zip(pipeline.cmd_iter().skip(first)) {
-            if entry.answer.is_none() {
-                entry.command.clone_from(command);
             }
         }
         match (fault, executed) {

@@ -159,6 +159,22 @@ async fn i02_a_message_on_which_redis_closes_the_connection_costs_one_message() 
 }
 
 #[tokio::test]
+async fn i35_a_server_with_too_many_clients_holds_the_binding_and_the_log_has_its_words() {
+    let redis = RedisServer::start().await;
+    let other_client = std::net::TcpStream::connect(("127.0.0.1", redis.port())).unwrap();
+    redis.call("CONFIG SET maxclients 1").await;
+    let session = format!("url: 'redis://127.0.0.1:{}'", redis.port());
+    let site = ConformanceSetup::sending(PROGRAM, &session, "").await;
+    site.publish([RawPublish::new("numbers", "1")]).await;
+    wait_until("the log has the reason", TIMEOUT, || {
+        site.bridge.output().contains("max number of clients")
+    })
+    .await;
+    drop(other_client);
+    site.until(|ledger| ledger.delivered == 1).await;
+}
+
+#[tokio::test]
 async fn redis_is_reached_through_a_proxy_and_with_a_client_certificate() {
     let (redis, authority) = (RedisServer::start().await, CertificateAuthority::new());
     let front = TlsFront::builder(authority.server_named(&["redis.example"]));
