@@ -192,6 +192,8 @@ fn worlds_that_have_failed_keep_the_promises() {
         931_639_694,
         // I18: the temporary client of a reload stayed connected without the lease.
         177_534_998,
+        // The judge took a repeat for a change: the source had dropped the retained value between them.
+        4_716_961_692,
     ];
     keep_the_promises(seeds.into_iter());
 }

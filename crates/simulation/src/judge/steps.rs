@@ -26,7 +26,9 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
     let (acknowledged, lost, sent) = around.brokers[SOURCE]
         .with_record(|it| (it.acknowledged.clone(), it.lost.clone(), it.sent.clone()));
     let is_acknowledged = |run: &ValueRun| run.numbers.iter().any(|n| acknowledged.contains_key(n));
-    // Such a message may reach the steps out of its order, and then stands for a later one.
+    // A message that the source has lost can still come as a retained value, but after later ones.
+    let came_in_order = |n: &u64| acknowledged.contains_key(n) && !lost.contains_key(n);
+    // A message that was lost or sent twice may reach the steps out of its order, and then stands for a later one.
     let is_irregular = |n: &u64| lost.contains_key(n) || sent.get(n).is_some_and(|at| at.len() > 1);
     for binding in &plan.bindings {
         let mut find = |promise, what: &str, numbers: &[u64]| {
@@ -51,7 +53,8 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
                 let mut same = runs[..index]
                     .iter()
                     .filter(|other| other.value == run.value);
-                let is_change = runs[..index].last().is_none_or(is_acknowledged)
+                let before = runs[..index].last();
+                let is_change = before.is_none_or(|it| it.numbers.iter().any(came_in_order))
                     && !same.any(|other| other.numbers.iter().any(is_irregular));
                 if is_change && is_acknowledged(run) && !run.numbers.iter().any(is_settled) {
                     missing.push(run.numbers[0]);
