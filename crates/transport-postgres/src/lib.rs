@@ -9,10 +9,11 @@
 //! | the SQL for a binding's rows | `row` |
 //! | whether a table fits, and its `INSERT` | `table` |
 //! | what an error of the database means | `answer` |
-//! | sending a batch | `sender` |
+//! | sending a batch | `sender`, `pool` |
 
 mod answer;
 mod binding;
+mod pool;
 mod provider;
 mod row;
 mod sender;

@@ -1,20 +1,20 @@
 //! Inserts each batch with one statement, in one transaction and one round trip.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{Answer, BoxFuture, Outgoing, Refusal};
+use bridge_core::{Answer, BindingKey, BoxFuture, Outgoing, Refusal};
 use bridge_postgres::{Connection, Connector, PostgresSettings, SqlParameter};
 use bridge_transport_kit::{
     BatchParts, BatchSlot, LinkFault, Sender, SessionSettings, TableReport,
 };
-use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_postgres::types::Type;
 use tokio_postgres::{Error, Row};
 
 use crate::answer;
+use crate::pool::{ConnectionPool, TakenConnection};
 use crate::row::{self, NAME_RULE, RowLayout};
 use crate::table::{self, InsertStatement, TableColumn};
 
@@ -24,7 +24,7 @@ const TABLE_AGE: Duration = Duration::from_secs(60);
 const REFUSAL_AGE: Duration = Duration::from_secs(2);
 /// Publishers may choose the names of tables, so the number that is remembered has a limit.
 const MAX_TABLES: usize = 1_024;
-/// How long a statement waits for a lock. The other bindings of the session wait as long.
+/// How long a statement waits for a lock. The other tables of its binding wait as long.
 const LOCK_TIMEOUT_MS: u32 = 500;
 /// How long the database may take to say that it has ended a statement that took too long.
 const CANCEL_TIME: Duration = Duration::from_secs(2);
@@ -32,10 +32,12 @@ const CANCEL_TIME: Duration = Duration::from_secs(2);
 /// The statement for a table, or the answer for all its rows.
 type TableState = Result<Arc<InsertStatement>, Answer>;
 
-/// The bindings of a session take turns at one connection.
 pub(crate) struct RowSender {
-    /// A call takes the connection out, so that it closes if the call fails or is given up.
-    idle: Mutex<Option<RowConnection>>,
+    connector: Connector,
+    settings: Arc<SessionSettings<dyn Send + Sync>>,
+    pool: ConnectionPool<RowConnection>,
+    /// The calls of a binding run one after the other, so a key keeps its order across tables (I08).
+    turns: Mutex<HashMap<Option<BindingKey>, Arc<tokio::sync::Mutex<()>>>>,
 }
 
 struct RowConnection {
@@ -51,24 +53,40 @@ impl RowSender {
         settings: Arc<SessionSettings<dyn Send + Sync>>,
     ) -> Result<Self, LinkFault> {
         let connector = Connector::new(database);
-        let connection = connector.connect(settings.connect_timeout, &()).await;
-        let idle = Mutex::new(Some(RowConnection {
-            connection: connection.map_err(LinkFault::unavailable)?,
+        let first = RowConnection::open(&connector, &settings).await?;
+        Ok(Self {
+            connector,
             settings,
-            tables: HashMap::new(),
-        }));
-        Ok(Self { idle })
+            pool: ConnectionPool::new(first),
+            turns: Mutex::default(),
+        })
+    }
+
+    /// The lock of the binding that has sent `batch`.
+    fn turn(&self, batch: &[BatchSlot]) -> Arc<tokio::sync::Mutex<()>> {
+        let dispatch = batch.first().and_then(|it| it.outgoing.dispatch.as_ref());
+        let mut turns = self.turns.lock().unwrap_or_else(PoisonError::into_inner);
+        Arc::clone(
+            turns
+                .entry(dispatch.map(|it| it.binding.clone()))
+                .or_default(),
+        )
+    }
+
+    async fn take(&self) -> Result<TakenConnection<'_, RowConnection>, LinkFault> {
+        let open = || RowConnection::open(&self.connector, &self.settings);
+        self.pool.take(open).await.ok_or_else(closed)
     }
 }
 
 impl Sender for RowSender {
     fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
         Box::pin(async move {
-            let mut idle = self.idle.lock().await;
-            let mut connection = idle.take().ok_or_else(closed)?;
-            let sent = connection.send(batch).await;
+            let _turn = self.turn(batch).lock_owned().await;
+            let mut taken = self.take().await?;
+            let sent = taken.connection.send(batch).await;
             if !matches!(sent, Err(LinkFault::Unavailable(_))) {
-                *idle = Some(connection);
+                taken.give_back();
             }
             sent
         })
@@ -79,12 +97,10 @@ impl Sender for RowSender {
         test: &'a Outgoing,
     ) -> BoxFuture<'a, Result<Option<TableReport>, LinkFault>> {
         Box::pin(async move {
-            let (idle, layout) = (self.idle.lock().await, RowLayout::of(test));
-            let state = idle
-                .as_ref()
-                .ok_or_else(closed)?
-                .read_table(&layout)
-                .await?;
+            let (taken, layout) = (self.take().await?, RowLayout::of(test));
+            let state = taken.connection.read_table(&layout).await;
+            taken.give_back();
+            let state = state?;
             let advice = match (&state, &layout.id_column) {
                 (Ok(insert), Some(id)) if !insert.skips_repeats => Some(format!(
                     "a repeated send adds a second row, because {} has no unique index, \
@@ -110,12 +126,8 @@ impl Sender for RowSender {
     }
 
     fn lost(&self) -> BoxFuture<'_, LinkFault> {
-        let is_lost = |idle: &Option<RowConnection>| {
-            idle.as_ref().is_none_or(|it| !it.connection.is_usable())
-        };
         Box::pin(async move {
-            // A call that has the connection reports its own fault.
-            while !self.idle.try_lock().is_ok_and(|idle| is_lost(&idle)) {
+            while !self.pool.is_lost(|it| it.connection.is_usable()) {
                 sleep(Duration::from_secs(1)).await;
             }
             closed()
@@ -124,6 +136,18 @@ impl Sender for RowSender {
 }
 
 impl RowConnection {
+    async fn open(
+        connector: &Connector,
+        settings: &Arc<SessionSettings<dyn Send + Sync>>,
+    ) -> Result<Self, LinkFault> {
+        let connection = connector.connect(settings.connect_timeout, &()).await;
+        Ok(Self {
+            connection: connection.map_err(LinkFault::unavailable)?,
+            settings: settings.clone(),
+            tables: HashMap::new(),
+        })
+    }
+
     async fn send(&mut self, batch: &mut [BatchSlot]) -> Result<(), LinkFault> {
         let began = Instant::now();
         // Only a reload changes the layout within a call. The other messages are offered again.

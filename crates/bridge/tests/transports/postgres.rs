@@ -226,6 +226,40 @@ async fn i35_a_table_from_the_message_is_only_a_name_and_delays_only_its_key() {
 }
 
 #[tokio::test]
+async fn i35_a_table_with_a_slow_trigger_does_not_stop_another_binding() {
+    let server = Postgres::start().await;
+    // The trigger runs until the other binding has inserted all rows.
+    let create = "SET ROLE bridge; CREATE TABLE slow (v int); CREATE TABLE fast (n serial, v int); \
+        CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE LOG 'waiting'; \
+        WHILE (SELECT count(*) FROM fast) < 2000 LOOP PERFORM pg_sleep(0.05); END LOOP; RETURN NEW; END $$; \
+        CREATE TRIGGER wait BEFORE INSERT ON slow EXECUTE FUNCTION wait()";
+    server.sql(create).await;
+    let binding =
+        |table| format!("{{ session: other, table: {table}, columns: {{ v: '{{payload}}' }} }}");
+    let route = format!(
+        "from: {{ session: mqtt, topics: ['+'] }}, bindings: {{ out: {}, fast: {} }}",
+        binding("slow"),
+        binding("fast")
+    );
+    let session = format!(
+        "url: '{}', answer_timeout: 10m",
+        server.socket_url(Postgres::USER)
+    );
+    let site = ConformanceSetup::start(PROGRAM, &session, &route).await;
+    site.subscribed().await;
+    let number = |number: u32| RawPublish::new("a", number.to_string());
+    site.publish([number(1)]).await;
+    wait_for("the trigger runs", TIMEOUT, async || {
+        server.log().contains("LOG:  waiting").then_some(())
+    })
+    .await;
+    site.publish((2..=2_000).map(number)).await;
+    site.until(|ledger| ledger.delivered == 2_000).await;
+    let in_order = "SELECT count(*), bool_and(n = v) FROM fast";
+    assert_eq!(server.sql(in_order).await, "2000|t");
+}
+
+#[tokio::test]
 async fn i35_a_sequence_that_is_behind_or_at_its_end_makes_no_dead_letter() {
     let server = Postgres::start().await;
     let create = "SET ROLE bridge; CREATE TABLE t (n smallserial PRIMARY KEY, v text); \
