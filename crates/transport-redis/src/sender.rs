@@ -47,6 +47,7 @@ struct PreparedEntry {
     command: Bytes,
     stream: Topic,
     size: u64,
+    is_retry: bool,
     answer: Option<Answer>,
 }
 
@@ -95,6 +96,7 @@ impl RedisSender {
             command: entry::add(&self.redis.settings, &slot.outgoing, &mut buffer),
             stream: slot.outgoing.message.topic.clone(),
             size: slot.outgoing.message.size(),
+            is_retry: slot.outgoing.is_retry(),
             answer: None,
         };
         let (entries, (done, mut result)) =
@@ -159,7 +161,12 @@ impl RedisSender {
             .iter_mut()
             .flat_map(|call| &mut call.entries)
             .collect();
-        let result = self.add_all(&mut entries).await;
+        let result = match entries.as_mut_slice() {
+            [entry] if entry.is_retry && entry.size > SMALLEST_LIMIT => {
+                self.retry_large(entry).await
+            }
+            entries => self.add_all(entries).await,
+        };
         if result.is_err() {
             *shared_bytes = 0;
         } else if began.elapsed() < self.redis.settings.answer_timeout / 4 {
@@ -168,6 +175,19 @@ impl RedisSender {
         for call in calls {
             // The sink may have ended the call.
             let _ = call.done.send((call.entries, result.clone()));
+        }
+    }
+
+    /// Redis closes a connection on a message that is too large. So that this does not stop the other
+    /// keys again and again (I35), the retry has a connection of its own, if the server gives one.
+    async fn retry_large(&self, entry: &mut PreparedEntry) -> Result<(), LinkFault> {
+        let Ok(other) = Self::connect(self.redis.settings.clone()).await else {
+            return self.add_all(&mut [entry]).await;
+        };
+        let result = other.add_all(&mut [entry]).await;
+        match entry.answer {
+            Some(Answer::Failed { .. }) => Ok(()),
+            _ => result,
         }
     }
 
@@ -182,7 +202,7 @@ impl RedisSender {
                     && self.has_closed_on(entry).await
                 {
                     let detail = format!(
-                        "Redis closes the connection on this message ({fault}); check `proto-max-bulk-len`"
+                        "Redis closes the connection on this message ({fault}); check `proto-max-bulk-len` and `client-query-buffer-limit`"
                     );
                     entry.answer = Some(Answer::Failed {
                         reason: Reason::DestinationFailed,
@@ -233,7 +253,7 @@ impl RedisSender {
         };
         let (mut fault, mut answered) = (None, false);
         for (entry, reply) in entries.iter_mut().zip(replies) {
-            match answer(reply) {
+            match answer(reply, entry.size) {
                 Ok(answer) => entry.answer = answer,
                 Err(new) => fault = fault.or(Some(new)),
             }
@@ -252,6 +272,12 @@ impl RedisSender {
     }
 
     async fn why_refused(&self, stream: &str) -> Result<Option<String>, LinkFault> {
+        let transaction = vec![packed(&cmd("MULTI")), packed(&cmd("EXEC"))];
+        for reply in self.redis.call_all(transaction, 0).await? {
+            if let Value::ServerError(error) = reply {
+                return Ok(Some(format!("{}; allow `+multi +exec`", words(&error))));
+            }
+        }
         // No entry can have this id. Redis checks the permission before the id.
         if let Value::ServerError(error) = self
             .redis
@@ -340,8 +366,9 @@ fn confirmed(reply: &Value, needed: usize) -> Result<(), LinkFault> {
     }
 }
 
-/// What the reply to an `XADD` means. Only the code of an error decides this (I01).
-fn answer(reply: &Value) -> Result<Option<Answer>, LinkFault> {
+/// What the reply to the `XADD` of a message with `size` bytes means. The text of an error does not
+/// decide this (I01).
+fn answer(reply: &Value, size: u64) -> Result<Option<Answer>, LinkFault> {
     let error = match reply {
         Value::BulkString(_) => return Ok(Some(Answer::Accepted)),
         Value::ServerError(error) => error,
@@ -353,6 +380,10 @@ fn answer(reply: &Value) -> Result<Option<Answer>, LinkFault> {
         // Redis takes any fields, so these errors are about the key, and not about the message (I35).
         "WRONGTYPE" => Ok(Some(Answer::Refused(Refusal::NotFound, words))),
         "ERR" => Ok(Some(Answer::Unavailable(words))),
+        // There may be room for all other messages (I35).
+        "OOM" if size > SMALLEST_LIMIT => Ok(Some(Answer::Unavailable(format!(
+            "no room for a message of {size} bytes: {words}"
+        )))),
         "OOM" | "BUSY" | "MISCONF" | "NOREPLICAS" | "TRYAGAIN" => Err(LinkFault::Overloaded {
             words,
             retry_after: None,

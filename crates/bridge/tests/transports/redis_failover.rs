@@ -181,7 +181,7 @@ async fn case_122_entries_that_redis_trims_unread_are_counted_once() {
 async fn check_connect_finds_a_forbidden_stream_and_a_key_of_another_type_without_writing() {
     let redis = RedisServer::start().await;
     redis
-        .call("ACL SETUSER me on >pw ~text ~numbers +xadd +type")
+        .call("ACL SETUSER me on >pw ~text ~numbers +xadd +multi +exec +type")
         .await;
     let session = format!(
         "url: '{}', username: me, password: pw",
