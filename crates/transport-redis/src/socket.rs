@@ -31,6 +31,7 @@ struct ReplyReader<R> {
     frames: FramedRead<R, ReplyDecoder>,
     /// The latest reply, if it is an error. Redis says in this way why it closes a connection.
     last_error: Option<ServerError>,
+    has_replies: bool,
 }
 
 impl RedisSocket {
@@ -64,8 +65,10 @@ impl<R: AsyncRead + Unpin> ReplyReader<R> {
     async fn next(&mut self) -> io::Result<Value> {
         let closed = || io::Error::other("the server has closed the connection");
         let reply = self.frames.next().await.ok_or_else(closed)??;
+        self.has_replies = true;
         self.last_error = match &reply {
-            Value::ServerError(error) => Some(error.clone()),
+            // A user who may not ping gets this error all the time.
+            Value::ServerError(error) if error.code() != "NOPERM" => Some(error.clone()),
             _ => None,
         };
         Ok(reply)
@@ -74,7 +77,8 @@ impl<R: AsyncRead + Unpin> ReplyReader<R> {
     fn fault(&self, error: &io::Error) -> LinkFault {
         LinkFault::Unavailable(match &self.last_error {
             Some(last) => format!("{error}; its last answer was: {}", words(last)),
-            None => error.to_string(),
+            None if self.has_replies => error.to_string(),
+            None => format!("{error}; is this the port of Redis, and does it need rediss://?"),
         })
     }
 }
@@ -89,6 +93,7 @@ async fn serve(
     let mut reader = ReplyReader {
         frames: FramedRead::with_capacity(reader, ReplyDecoder::default(), BUFFER_BYTES),
         last_error: None,
+        has_replies: false,
     };
     loop {
         let (commands, caller) = tokio::select! {
@@ -208,7 +213,7 @@ mod tests {
             let (first, ()) = tokio::join!(socket.exchange(numbers(0..2)), closing);
             for result in [first, socket.exchange(numbers(0..1)).await] {
                 let fault = result.unwrap_err().to_string();
-                assert!(fault.ends_with(expected), "{fault}");
+                assert!(fault.contains(expected), "{fault}");
             }
         }
     }
