@@ -1,13 +1,15 @@
 //! Finds entries that were deleted before their group had read them (I29).
 //!
 //! Redis 7 counts the entries that were added to a stream, and those that a group has read. If the
-//! group has skipped entries, its count is lower than its place in the stream.
+//! group has skipped entries, its count is lower than its place in the stream. Redis 8 and Valkey correct
+//! the count at the next read. Then it has grown by more than the consumers have read.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
 use redis::{FromRedisValue, Value};
 
-/// The reply of `XINFO STREAM`, or one group in the reply of `XINFO GROUPS`.
+/// The reply of `XINFO STREAM`, or one item in the reply of `XINFO GROUPS` or `XINFO CONSUMERS`.
 pub(crate) type InfoReply = HashMap<String, Value>;
 
 /// The count of a group is wrong.
@@ -28,15 +30,31 @@ pub(crate) struct GapDetector {
     trusts_count: bool,
     /// The group at the latest comparison.
     pub(crate) seen: InfoReply,
+    /// The count of the group if only this consumer has read since then, and has skipped nothing.
+    expected: Option<u64>,
 }
 
 impl GapDetector {
+    /// This consumer has read so many new entries.
+    pub(crate) fn has_read(&mut self, entries: usize) {
+        self.expected = self
+            .expected
+            .map(|count| count.saturating_add(entries as u64));
+    }
+
+    /// How many entries `group` has passed since the latest comparison that this consumer has not read.
+    pub(crate) fn passed(&self, group: &InfoReply) -> u64 {
+        let counts = field::<u64>(group, "entries-read").zip(self.expected);
+        counts.map_or(0, |(read, expected)| read.saturating_sub(expected))
+    }
+
     /// `None` if the count is right, or if the place of the group is not known.
     pub(crate) fn compare(
         &mut self,
         stream: &InfoReply,
         group: InfoReply,
     ) -> Option<CountCorrection> {
+        self.expected = field(&group, "entries-read");
         self.seen = group;
         let added: u64 = field(stream, "entries-added")?;
         let length: u64 = field(stream, "length")?;
@@ -57,12 +75,23 @@ impl GapDetector {
         if read.is_some_and(|read| read >= place) {
             return None;
         }
+        self.expected = Some(place);
         Some(CountCorrection {
             skipped: read.filter(|_| is_trusted).map_or(0, |read| place - read),
             last_delivered,
             entries_read: place,
         })
     }
+}
+
+/// Whether the reply of `XINFO CONSUMERS` shows that only the consumer `name` was active in this `time`.
+pub(crate) fn is_only_reader(consumers: Value, name: &str, time: Duration) -> bool {
+    let is_harmless = |consumer: &InfoReply| {
+        field::<String>(consumer, "name").is_some_and(|it| it == name)
+            || field(consumer, "idle").is_some_and(|idle| Duration::from_millis(idle) > time)
+    };
+    let consumers = Vec::<InfoReply>::from_redis_value(consumers);
+    consumers.is_ok_and(|all| all.iter().all(is_harmless))
 }
 
 pub(crate) fn field<T: FromRedisValue>(reply: &InfoReply, name: &str) -> Option<T> {

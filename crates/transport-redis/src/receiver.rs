@@ -20,7 +20,7 @@ use tracing::{error, warn};
 use crate::RedisSettings;
 use crate::connection::{RedisConnection, unexpected, words};
 use crate::entry::StreamEntry;
-use crate::gaps::{GapDetector, InfoReply, field};
+use crate::gaps::{GapDetector, InfoReply, field, is_only_reader};
 use crate::resp::packed;
 
 /// The longest wait for new entries or for room. Acknowledgements wait as long.
@@ -49,6 +49,8 @@ struct StreamState {
     has_joined: bool,
     /// `None` if the server does not allow the commands for it.
     gaps: Option<GapDetector>,
+    /// When the question for the latest comparison of `gaps` was sent.
+    compared_at: Instant,
     /// The entries that were put into the inbox and are not acknowledged, by their ids.
     open: HashMap<String, Arc<SettleState>>,
 }
@@ -85,6 +87,7 @@ impl RedisReceiver {
                 step: ReadStep::Join,
                 has_joined: false,
                 gaps: None,
+                compared_at: Instant::now(),
                 open: HashMap::new(),
             })
         };
@@ -270,9 +273,15 @@ impl Member<'_> {
     async fn report_gap(&self, stream: &mut StreamState) -> Result<Option<ServerError>, LinkFault> {
         let key = stream.key.as_str();
         // In this order, a read of another consumer in between cannot look like a gap.
-        let questions = vec![xinfo("STREAM", &stream.key), xinfo("GROUPS", &stream.key)];
+        let questions = vec![
+            xinfo("STREAM", &stream.key),
+            xinfo("GROUPS", &stream.key),
+            packed(cmd("XINFO").arg(("CONSUMERS", key, &self.group))),
+        ];
+        let asked_at = Instant::now();
         let replies = self.redis.call_all(questions, 0).await?;
-        let [of_stream, groups] = <[Value; 2]>::try_from(replies).map_err(|_| unexpected())?;
+        let [of_stream, groups, consumers] =
+            <[Value; 3]>::try_from(replies).map_err(|_| unexpected())?;
         let forbidden = |reply: &Value| match reply {
             Value::ServerError(error) if error.code() == "NOPERM" => Some(error.clone()),
             _ => None,
@@ -288,13 +297,20 @@ impl Member<'_> {
         ) else {
             return Ok(None);
         };
-        let Some(correction) = gaps.compare(&of_stream, group) else {
+        let interval = std::mem::replace(&mut stream.compared_at, asked_at).elapsed();
+        let passed =
+            Some(gaps.passed(&group)).filter(|_| is_only_reader(consumers, self.name, interval));
+        let after: Option<String> = field(&gaps.seen, "last-delivered-id");
+        let correction = gaps.compare(&of_stream, group);
+        let skipped = passed.unwrap_or(0) + correction.as_ref().map_or(0, |it| it.skipped);
+        if skipped > 0 {
+            self.inbox.count_deleted(skipped);
+            let after = after.or_else(|| Some(correction.as_ref()?.last_delivered.clone()));
+            error!(event = "entries_trimmed", session = %self.redis.settings.name, stream = key, entries = skipped, after, "Redis has deleted entries before the bridge had read them; let the stream keep more entries");
+        }
+        let Some(correction) = correction else {
             return Ok(None);
         };
-        if correction.skipped > 0 {
-            self.inbox.count_deleted(correction.skipped);
-            error!(event = "entries_trimmed", session = %self.redis.settings.name, stream = key, entries = correction.skipped, after = correction.last_delivered, "Redis has deleted entries before the bridge had read them; let the stream keep more entries");
-        }
         let mut command = cmd("XGROUP");
         command.arg(("SETID", key, &self.group, correction.last_delivered));
         command.arg(("ENTRIESREAD", correction.entries_read));
@@ -352,7 +368,11 @@ impl Member<'_> {
                 .iter_mut()
                 .find(|stream| stream.key.as_str() == key)
                 .ok_or_else(unexpected)?;
-            self.put(stream, StreamEntry::list(entries)?, false).await?;
+            let entries = StreamEntry::list(entries)?;
+            if let Some(gaps) = &mut stream.gaps {
+                gaps.has_read(entries.len());
+            }
+            self.put(stream, entries, false).await?;
         }
         Ok(())
     }
