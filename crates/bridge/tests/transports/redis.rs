@@ -159,6 +159,90 @@ async fn i02_a_message_on_which_redis_closes_the_connection_costs_one_message() 
 }
 
 #[tokio::test]
+async fn i35_a_large_message_that_redis_does_not_take_delays_no_other_key() {
+    for (limit, dead_letters) in [
+        ("proto-max-bulk-len 1mb", 1),
+        ("client-query-buffer-limit 1mb", 1),
+        ("maxmemory 3mb", 0),
+    ] {
+        let redis = RedisServer::start().await;
+        redis.call(&format!("CONFIG SET {limit}")).await;
+        let session = format!("url: 'redis://127.0.0.1:{}'", redis.port());
+        let site = ConformanceSetup::sending(PROGRAM, &session, "max_attempts: 4").await;
+        site.pause(true).await;
+        let small = |topic| RawPublish::new(topic, "1");
+        let large = RawPublish::new("a", vec![b'1'; 3 << 20]);
+        site.publish([small("b"), large, small("b"), small("a"), small("b")])
+            .await;
+        site.until(|ledger| ledger.queued == 5).await;
+        site.pause(false).await;
+        site.until(|it| (it.delivered, it.dead_letters) == (3 + dead_letters, dead_letters))
+            .await;
+        assert_eq!(redis.call("XLEN b").await, 3, "{limit}");
+        let output = site.bridge.output();
+        assert!(
+            output.matches("session_connection_lost").count() <= 1,
+            "{output}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn the_check_finds_a_user_without_transactions() {
+    let redis = RedisServer::start().await;
+    let session = format!(
+        "url: 'redis://127.0.0.1:{}', username: me, password: pw",
+        redis.port()
+    );
+    let site = ConformanceSetup::sending(PROGRAM, &session, "stream: s").await;
+    for (right, is_good) in [("+xadd", false), ("+multi", false), ("+exec", true)] {
+        redis
+            .call(&format!("ACL SETUSER me on >pw ~s {right}"))
+            .await;
+        let (succeeded, output) = command(&site, "check --connect").await;
+        assert!(
+            succeeded == is_good && output.contains("+multi +exec") != is_good,
+            "{output}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn i29_a_gap_is_reported_although_the_server_has_corrected_the_count() {
+    let redis = RedisServer::start().await;
+    redis.call("XGROUP CREATE s g 0 MKSTREAM").await;
+    let site = receiving(
+        &format!("url: '{}', group: g", redis.source().0),
+        "[s]",
+        "outbox",
+    )
+    .await;
+    // The bridge gives a new group its count at the first comparison.
+    wait_for("the group has a count", TIMEOUT, async || {
+        redis.call("XINFO GROUPS s").await[0]
+            .to_string()
+            .contains(r#""entries-read",0"#)
+            .then_some(())
+    })
+    .await;
+    // Redis 8 and Valkey set the count like this when a read passes the deleted entries.
+    let adds = "XADD s 1 payload a\nXADD s 2 payload b\nXADD s MAXLEN 1 3 payload c";
+    redis
+        .call(&format!(
+            "MULTI\n{adds}\nXGROUP SETID s g 2 ENTRIESREAD 2\nEXEC"
+        ))
+        .await;
+    let reports = || site.bridge.output().matches("entries_trimmed").count();
+    wait_until("the log reports the loss", TIMEOUT, || reports() == 1).await;
+    assert!(site.bridge.output().contains("entries=2 "));
+
+    // What another consumer reads is no loss. Only the two entries after it are.
+    redis.call("MULTI\nXADD s 4 payload d\nXREADGROUP GROUP g other STREAMS s >\nXADD s 5 payload e\nXADD s MAXLEN 0 6 payload f\nEXEC").await;
+    wait_until("the log reports the next loss", TIMEOUT, || reports() == 2).await;
+    assert_eq!(site.bridge.output().matches("entries=2 ").count(), 2);
+}
+
+#[tokio::test]
 async fn i35_a_server_with_too_many_clients_holds_the_binding_and_the_log_has_its_words() {
     let redis = RedisServer::start().await;
     let other_client = std::net::TcpStream::connect(("127.0.0.1", redis.port())).unwrap();
