@@ -48,9 +48,6 @@ pub(super) struct Dispatcher {
     /// The queue whose turn is next.
     turn: usize,
     calls: usize,
-    /// Set after a fault of the link: a slow line, or a server that is almost full, may accept a
-    /// smaller batch.
-    reduced_bytes: Option<u64>,
 }
 
 /// The messages of one call, and where their answers go.
@@ -76,6 +73,9 @@ struct BindingQueue {
     /// With [`Batching::Pipelined`]: the calls that count, by [`pipeline`].
     pipelines: HashMap<Option<Topic>, u16>,
     limit: ConcurrencyLimit,
+    /// Set after a fault of the link: a slow line, or a server that is almost full, may accept a
+    /// smaller batch. Only calls of this binding raise it, because the others may be much faster.
+    reduced_bytes: Option<u64>,
     /// Counts the searches for a call.
     search: u64,
 }
@@ -111,7 +111,6 @@ impl Dispatcher {
             numbers: HashMap::default(),
             turn: 0,
             calls: 0,
-            reduced_bytes: None,
         }
     }
 
@@ -122,6 +121,7 @@ impl Dispatcher {
             *queue = BindingQueue {
                 limit: std::mem::take(&mut queue.limit),
                 fences: std::mem::take(&mut queue.fences),
+                reduced_bytes: queue.reduced_bytes,
                 ..BindingQueue::default()
             };
             queue.limit.restart();
@@ -181,7 +181,7 @@ impl Dispatcher {
             if !has_room || queue.waiting.is_empty() {
                 continue;
             }
-            match queue.choose(self.batching, self.reduced_bytes, now) {
+            match queue.choose(self.batching, now) {
                 Ok(chosen) => {
                     (self.turn, self.calls) = (number + 1, self.calls + 1);
                     return Ok(queue.begin(&chosen, number, self.batching, now));
@@ -198,19 +198,21 @@ impl Dispatcher {
             .slots
             .first()
             .map_or(DEFAULT_BATCH, |slot| limits(self.batching, &slot.outgoing));
-        self.reduced_bytes = Some(self.reduced_bytes.unwrap_or(configured.max_bytes) / 4);
+        for queue in &mut self.queues {
+            queue.reduced_bytes = Some(queue.reduced_bytes.unwrap_or(configured.max_bytes) / 4);
+        }
     }
 
     /// Ends a call, and gives each of its messages its answer.
     pub(super) fn finish(&mut self, batch: OpenBatch, now: Instant) {
         self.calls = self.calls.saturating_sub(1);
         let is_slow = now >= batch.began + self.slow_after;
-        // On a narrow line, batches must not grow until they time out again.
-        if self.is_open && !is_slow {
-            let grown = self.reduced_bytes.map(|bytes| bytes * 5 / 4 + 1_024);
-            self.reduced_bytes = grown.filter(|bytes| *bytes < 128 * DEFAULT_BATCH.max_bytes);
-        }
         if let Some(queue) = self.queues.get_mut(batch.queue) {
+            // On a narrow line, batches must not grow until they time out again.
+            if self.is_open && !is_slow {
+                let grown = queue.reduced_bytes.map(|bytes| bytes * 5 / 4 + 1_024);
+                queue.reduced_bytes = grown.filter(|bytes| *bytes < 128 * DEFAULT_BATCH.max_bytes);
+            }
             queue.adapt(&batch, is_slow);
             queue.finish(batch, self.batching);
         }
@@ -249,12 +251,7 @@ impl BindingQueue {
     }
 
     /// The positions of the messages for the next call, or when a batch is due.
-    fn choose(
-        &mut self,
-        batching: Batching,
-        reduced_bytes: Option<u64>,
-        now: Instant,
-    ) -> Result<Vec<usize>, Option<Instant>> {
+    fn choose(&mut self, batching: Batching, now: Instant) -> Result<Vec<usize>, Option<Instant>> {
         self.search += 1;
         let (mut chosen, mut bytes) = (Vec::new(), 0);
         let mut first: Option<(&SendRequest, BatchLimits)> = None;
@@ -277,7 +274,8 @@ impl BindingQueue {
             }
             let (_, most) = *first.get_or_insert_with(|| (&**request, limits(batching, outgoing)));
             bytes += outgoing.message.size();
-            if bytes > most.max_bytes.min(reduced_bytes.unwrap_or(u64::MAX)) && !chosen.is_empty() {
+            let max_bytes = most.max_bytes.min(self.reduced_bytes.unwrap_or(u64::MAX));
+            if bytes > max_bytes && !chosen.is_empty() {
                 return Ok(chosen);
             }
             chosen.push(position);

@@ -141,3 +141,24 @@ fn i35_a_pipeline_that_hangs_delays_no_other_target_and_a_broken_key_waits_for_i
     finish(dispatcher, calls.remove(0), &Answer::Accepted);
     begins(dispatcher, &["a1a3"]);
 }
+
+#[test]
+fn i35_the_calls_of_a_fast_binding_do_not_enlarge_the_batches_of_a_slow_one() {
+    let dispatcher = &mut open(Batching::Ordered);
+    let large = "a".repeat(100_000);
+    drop(admit(dispatcher, &large));
+    let call = dispatcher.next_call(Instant::now()).unwrap();
+    dispatcher.close();
+    dispatcher.reduce(&call);
+    dispatcher.finish(call, Instant::now());
+    dispatcher.open();
+    for _ in 0..50 {
+        let mut fast = message("b1");
+        fast.dispatch.as_mut().unwrap().binding.binding = "fast".parse().unwrap();
+        let _answer = dispatcher.admit(fast, Instant::now());
+        let call = begins(dispatcher, &["b1"]).remove(0);
+        finish(dispatcher, call, &Answer::Accepted);
+    }
+    let _again = [admit(dispatcher, &large), admit(dispatcher, &large)];
+    assert_eq!(dispatcher.next_call(Instant::now()).unwrap().slots.len(), 1);
+}
