@@ -4,10 +4,8 @@ use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_transport_kit::LinkFault;
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
-use tracing::debug;
 
 /// The most connections of a session.
 const MAX_CONNECTIONS: usize = 4;
@@ -46,8 +44,8 @@ impl<C> ConnectionPool<C> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// An idle connection, or a new one from `open`. `None` if the pool is closed.
-    pub(crate) async fn take<F: Future<Output = Result<C, LinkFault>>>(
+    /// An idle connection, or a new one from `open`, which may fail. `None` if the pool is closed.
+    pub(crate) async fn take<F: Future<Output = Option<C>>>(
         &self,
         open: impl Fn() -> F,
     ) -> Option<TakenConnection<'_, C>> {
@@ -55,13 +53,9 @@ impl<C> ConnectionPool<C> {
             sleep(MAX_WAIT).await;
             let permit = self.unopened.acquire().await.ok()?;
             loop {
-                match open().await {
-                    Ok(connection) => {
-                        permit.forget();
-                        return Some(connection);
-                    }
-                    // For example, the user has a connection limit. The call goes on waiting.
-                    Err(fault) => debug!(%fault, "no further connection to the database"),
+                if let Some(connection) = open().await {
+                    permit.forget();
+                    return Some(connection);
                 }
                 sleep(RETRY_INTERVAL).await;
             }
@@ -117,7 +111,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_call_that_waits_opens_another_connection_up_to_the_limit() {
-        let (pool, open) = (ConnectionPool::new("first"), || ready(Ok("further")));
+        let (pool, open) = (ConnectionPool::new("first"), || ready(Some("further")));
         let (began, mut taken) = (Instant::now(), Vec::new());
         for _ in 0..MAX_CONNECTIONS {
             taken.push(pool.take(open).await.unwrap());
@@ -134,7 +128,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_call_waits_if_the_server_takes_no_further_connection() {
         let pool = ConnectionPool::new("first");
-        let open = || ready(Err(LinkFault::unavailable("too many connections")));
+        let open = || ready(None);
         let first = pool.take(open).await.unwrap();
         let (second, ()) = tokio::join!(pool.take(open), async {
             sleep(LONG).await;
@@ -145,7 +139,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn i08_no_call_gets_a_connection_after_one_has_ended() {
-        let (pool, open) = (ConnectionPool::new(1), || ready(Ok(2)));
+        let (pool, open) = (ConnectionPool::new(1), || ready(Some(2)));
         let (first, second) = (pool.take(open).await, pool.take(open).await);
         let (waiting, ()) = tokio::join!(pool.take(open), async { drop(first) });
         second.unwrap().give_back();

@@ -1,6 +1,7 @@
 //! Inserts each batch with one statement, in one transaction and one round trip.
 
 use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use bridge_transport_kit::{
 use tokio::time::{Instant, sleep, timeout};
 use tokio_postgres::types::Type;
 use tokio_postgres::{Error, Row};
+use tracing::warn;
 
 use crate::answer;
 use crate::pool::{ConnectionPool, TakenConnection};
@@ -36,7 +38,8 @@ pub(crate) struct RowSender {
     connector: Connector,
     settings: Arc<SessionSettings<dyn Send + Sync>>,
     pool: ConnectionPool<RowConnection>,
-    /// The calls of a binding run one after the other, so a key keeps its order across tables (I08).
+    has_warned: AtomicBool,
+    /// The calls of a binding run one after the other, so that it needs only one connection.
     turns: Mutex<HashMap<Option<BindingKey>, Arc<tokio::sync::Mutex<()>>>>,
 }
 
@@ -58,6 +61,7 @@ impl RowSender {
             connector,
             settings,
             pool: ConnectionPool::new(first),
+            has_warned: AtomicBool::new(false),
             turns: Mutex::default(),
         })
     }
@@ -74,8 +78,21 @@ impl RowSender {
     }
 
     async fn take(&self) -> Result<TakenConnection<'_, RowConnection>, LinkFault> {
-        let open = || RowConnection::open(&self.connector, &self.settings);
-        self.pool.take(open).await.ok_or_else(closed)
+        self.pool
+            .take(|| self.open_another())
+            .await
+            .ok_or_else(closed)
+    }
+
+    async fn open_another(&self) -> Option<RowConnection> {
+        let opening = RowConnection::open(&self.connector, &self.settings);
+        let opened = self.settings.connect_in_time(opening).await;
+        if let Err(fault) = &opened
+            && !self.has_warned.swap(true, Ordering::Relaxed)
+        {
+            warn!(event = "further_connection_failed", session = %self.settings.name, reason = %fault, "the database gives no further connection, so the bindings wait for a slow statement; check the connection limit of the user");
+        }
+        opened.ok()
     }
 }
 
