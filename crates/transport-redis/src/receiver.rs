@@ -314,7 +314,13 @@ impl Member<'_> {
         let mut command = cmd("XGROUP");
         command.arg(("SETID", key, &self.group, correction.last_delivered));
         command.arg(("ENTRIESREAD", correction.entries_read));
-        Ok(forbidden(&self.redis.call(&command).await?))
+        // The read marks this consumer as active, so that no other one takes the correction for a gap.
+        let commands = [read_nothing(&self.group, self.name, &stream.key), command];
+        let replies = self
+            .redis
+            .call_all(commands.iter().map(packed).collect(), 0)
+            .await?;
+        Ok(replies.last().and_then(forbidden))
     }
 
     fn own_group(&self, groups: Value) -> Option<InfoReply> {

@@ -4,12 +4,12 @@
 //! could refuse one message and accept the next, which would change their order. While a transaction
 //! runs, further calls prepare their commands and wait. They share the next transaction.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashSet, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{Answer, BoxFuture, Outgoing, Reason, Refusal, Topic};
+use bridge_core::{Answer, BoxFuture, Outgoing, Reason, Refusal, Topic, Unanswered};
 use bridge_transport_kit::{BatchSlot, LinkFault, Sender};
 use bytes::{Bytes, BytesMut};
 use redis::{Cmd, Value, cmd};
@@ -45,7 +45,7 @@ struct WaitingCall {
 
 struct PreparedEntry {
     command: Bytes,
-    stream: Topic,
+    key: Topic,
     size: u64,
     is_retry: bool,
     answer: Option<Answer>,
@@ -94,7 +94,7 @@ impl RedisSender {
         let mut buffer = BytesMut::with_capacity(bytes.unwrap_or_default());
         let prepare = |slot: &BatchSlot| PreparedEntry {
             command: entry::add(&self.redis.settings, &slot.outgoing, &mut buffer),
-            stream: slot.outgoing.message.topic.clone(),
+            key: slot.outgoing.key().clone(),
             size: slot.outgoing.message.size(),
             is_retry: slot.outgoing.is_retry(),
             answer: None,
@@ -103,7 +103,7 @@ impl RedisSender {
             (batch.iter().map(prepare).collect(), oneshot::channel());
         self.waiting().push_back(WaitingCall { entries, done });
         let mut shared_bytes = self.turn.lock().await;
-        let (entries, result) = loop {
+        let (mut entries, result) = loop {
             match result.try_recv() {
                 Ok(result) => break result,
                 Err(oneshot::error::TryRecvError::Empty) => self.run_next(&mut shared_bytes).await,
@@ -128,10 +128,9 @@ impl RedisSender {
                 let _ = call.done.send((call.entries, result.clone()));
             }
         } else {
-            let blocked = blocked_streams(&entries);
-            for call in self.waiting().iter_mut().filter(|_| !blocked.is_empty()) {
-                block(&mut call.entries, &blocked);
-            }
+            let mut waiting = self.waiting();
+            let later = waiting.iter_mut().flat_map(|call| &mut call.entries);
+            recall_later(entries.iter_mut().chain(later));
         }
         for (slot, entry) in batch.iter_mut().zip(entries) {
             slot.answer = entry.answer;
@@ -181,9 +180,15 @@ impl RedisSender {
     /// Redis closes a connection on a message that is too large. So that this does not stop the other
     /// keys again and again (I35), the retry has a connection of its own, if the server gives one.
     async fn retry_large(&self, entry: &mut PreparedEntry) -> Result<(), LinkFault> {
-        let Ok(other) = Self::connect(self.redis.settings.clone()).await else {
+        let settings = &self.redis.settings;
+        let Ok(other) = settings
+            .connect_in_time(Self::connect(settings.clone()))
+            .await
+        else {
             return self.add_all(&mut [entry]).await;
         };
+        let replicas = self.redis.replicas.load(Ordering::Relaxed);
+        other.redis.replicas.fetch_max(replicas, Ordering::Relaxed);
         let result = other.add_all(&mut [entry]).await;
         match entry.answer {
             Some(Answer::Failed { .. }) => Ok(()),
@@ -192,7 +197,11 @@ impl RedisSender {
     }
 
     async fn add_all(&self, entries: &mut [&mut PreparedEntry]) -> Result<(), LinkFault> {
-        while entries.iter().any(|entry| entry.answer.is_none()) {
+        loop {
+            recall_later(entries.iter_mut().map(|entry| &mut **entry));
+            if entries.iter().all(|entry| entry.answer.is_some()) {
+                return Ok(());
+            }
             let open = entries.iter_mut().filter(|entry| entry.answer.is_none());
             if let Err(fault) = self
                 .transact(open.map(|entry| &mut **entry).collect())
@@ -212,7 +221,6 @@ impl RedisSender {
                 return Err(fault);
             }
         }
-        Ok(())
     }
 
     /// Whether the message may be too large, and this connection has ended while a new one works.
@@ -331,19 +339,16 @@ impl Sender for RedisSender {
     }
 }
 
-/// The streams with an entry that has to be sent again, each with its answer.
-fn blocked_streams(entries: &[PreparedEntry]) -> HashMap<&Topic, &Answer> {
-    let answers = entries
-        .iter()
-        .filter_map(|entry| Some((&entry.stream, entry.answer.as_ref()?)));
-    answers.filter(|(_, answer)| !answer.is_final()).collect()
-}
-
-/// Gives entries the answer of their stream, so that they are not sent.
-fn block(entries: &mut [PreparedEntry], blocked: &HashMap<&Topic, &Answer>) {
-    for entry in entries {
-        if let Some(&answer) = blocked.get(&entry.stream) {
-            entry.answer = Some(answer.clone());
+/// Gives back the entries that would overtake an entry of their key that has to be sent again (I08).
+fn recall_later<'a>(entries: impl Iterator<Item = &'a mut PreparedEntry>) {
+    let mut blocked = HashSet::new();
+    for PreparedEntry { key, answer, .. } in entries {
+        match answer {
+            None if blocked.contains(key) => {
+                *answer = Some(Answer::Unanswered(Unanswered::Recalled));
+            }
+            Some(answer) if !answer.is_final() => drop(blocked.insert(&*key)),
+            _ => {}
         }
     }
 }

@@ -160,30 +160,44 @@ async fn i02_a_message_on_which_redis_closes_the_connection_costs_one_message() 
 
 #[tokio::test]
 async fn i35_a_large_message_that_redis_does_not_take_delays_no_other_key() {
-    for (limit, dead_letters) in [
-        ("proto-max-bulk-len 1mb", 1),
-        ("client-query-buffer-limit 1mb", 1),
-        ("maxmemory 3mb", 0),
+    for (limit, batch) in [
+        ("proto-max-bulk-len 1mb", ""),
+        ("client-query-buffer-limit 1mb", ""),
+        ("maxmemory 3mb", ""),
+        ("maxmemory 3mb", "batch: { max_bytes: 16 MiB }"),
     ] {
         let redis = RedisServer::start().await;
         redis.call(&format!("CONFIG SET {limit}")).await;
         let session = format!("url: 'redis://127.0.0.1:{}'", redis.port());
-        let site = ConformanceSetup::sending(PROGRAM, &session, "max_attempts: 4").await;
+        let binding = format!("stream: s, max_attempts: 1000, {batch}");
+        let site = ConformanceSetup::sending(PROGRAM, &session, &binding).await;
         site.pause(true).await;
         let small = |topic| RawPublish::new(topic, "1");
         let large = RawPublish::new("a", vec![b'1'; 3 << 20]);
-        site.publish([small("b"), large, small("b"), small("a"), small("b")])
+        site.publish([small("b"), large, small("b"), small("a")])
             .await;
-        site.until(|ledger| ledger.queued == 5).await;
+        site.until(|ledger| ledger.queued == 4).await;
         site.pause(false).await;
-        site.until(|it| (it.delivered, it.dead_letters) == (3 + dead_letters, dead_letters))
-            .await;
-        assert_eq!(redis.call("XLEN b").await, 3, "{limit}");
+        // Messages of another key pass while the large one is sent again and again.
+        for delivered in 3..100 {
+            site.publish([small("b")]).await;
+            site.until(|ledger| ledger.delivered == delivered).await;
+        }
+        assert_eq!(redis.call("XLEN s").await, 99, "{limit}: `a` waits (I08)");
         let output = site.bridge.output();
-        assert!(
-            output.matches("session_connection_lost").count() <= 1,
-            "{output}"
-        );
+        assert!(!output.contains("topic=b"), "{output}");
+        let losses = site
+            .bridge
+            .metrics()
+            .await
+            .sum("bridge_session_connection_losses_total", &[])
+            .unwrap();
+        assert!(losses <= 1.0, "{limit}: {losses}");
+
+        redis
+            .call("CONFIG SET maxmemory 0 proto-max-bulk-len 1gb client-query-buffer-limit 1gb")
+            .await;
+        site.until(|ledger| ledger.delivered == 101).await;
     }
 }
 
