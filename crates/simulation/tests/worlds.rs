@@ -194,6 +194,8 @@ fn worlds_that_have_failed_keep_the_promises() {
         177_534_998,
         // The judge took a repeat for a change: the source had dropped the retained value between them.
         4_716_961_692,
+        // I11: a result of the steps from before a crash was taken for the new one, and stayed in the queue.
+        4_033_990_819,
     ];
     keep_the_promises(seeds.into_iter());
 }

@@ -12,6 +12,9 @@ use super::prefetcher::{DeferredExcess, READ_AHEAD, ReadPurpose, is_below, low_w
 use super::scheduler::KeyGate;
 use super::{Lane, LaneEffect, UsageFn};
 
+/// The pause before a result of the steps is read again, if its write had no answer yet.
+const RESULT_WAIT: Duration = Duration::from_millis(20);
+
 impl Lane {
     /// Begins a read, if something is needed for the next offers.
     pub(super) fn next_read(&mut self) -> Option<LaneEffect> {
@@ -128,6 +131,12 @@ impl Lane {
                         return self.prefetcher.not_restored(seq);
                     }
                     self.restore_deferral(&key, seq, message.message.size(), info);
+                }
+                // This is the result that is being written, or one with its id from before a crash. Only
+                // the answer to the write can tell, and later messages must not pass it (I08).
+                (Ok(message), None) if self.is_writing_result(message.id) => {
+                    self.prefetcher.evicted(seq);
+                    return self.prefetcher.failed(self.now() + RESULT_WAIT);
                 }
                 (Ok(message), None) => self.prefetched(seq, message),
             }

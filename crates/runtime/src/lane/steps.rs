@@ -138,6 +138,13 @@ impl Lane {
         })
     }
 
+    /// Whether the store is writing the first result of an original, which has the same `id`.
+    pub(super) fn is_writing_result(&self, id: MessageId) -> bool {
+        let done = self.entries.of(EntryGroup::Done).map(|(_, entry)| entry);
+        let mut originals = done.take_while(|entry| entry.seq().is_some());
+        self.entries.is_writing(id) && originals.any(|entry| entry.message.id == id)
+    }
+
     /// A message is stored or dropped. If it is the last result of the steps, their original ends.
     pub(super) fn end_original(&mut self, handle: EntryHandle) {
         let seq = self.entries.get(handle).and_then(|entry| entry.replaces);
