@@ -12,6 +12,10 @@ use crate::RedisSettings;
 use crate::resp::{self, packed};
 use crate::socket::RedisSocket;
 
+/// Why a check fails for a node of a cluster. A run still uses it, for the keys that it has.
+pub(crate) const CLUSTER_NODE: &str =
+    "this server is a node of a Redis Cluster, which the bridge does not support";
+
 pub(crate) struct RedisConnection {
     pub(crate) settings: Arc<RedisSettings>,
     pub(crate) address: Address,
@@ -22,6 +26,7 @@ pub(crate) struct RedisConnection {
     pub(crate) activity: Activity,
     /// Whether a pipeline waits for its replies.
     pub(crate) is_sending: AtomicBool,
+    pub(crate) is_cluster_node: bool,
 }
 
 impl RedisConnection {
@@ -39,6 +44,7 @@ impl RedisConnection {
             socket: RedisSocket::new(stream),
             activity,
             is_sending: AtomicBool::new(false),
+            is_cluster_node: false,
         };
         if let Some(password) = settings.secret(login.password()).await? {
             connection

@@ -45,7 +45,8 @@ impl RedisConnection {
         settings: Arc<RedisSettings>,
         address: &Address,
     ) -> Result<Self, LinkFault> {
-        let connection = Self::log_in(settings.clone(), address, &settings.options.login).await?;
+        let mut connection =
+            Self::log_in(settings.clone(), address, &settings.options.login).await?;
         // Every user may send HELLO. A proxy may not know it.
         let hello = connection.call(&cmd("HELLO")).await?;
         let facts = HashMap::<String, Value>::from_redis_value(hello).unwrap_or_default();
@@ -60,6 +61,7 @@ impl RedisConnection {
                 "this server is a replica; the bridge needs the primary, also for reading",
             ));
         }
+        connection.is_cluster_node = is("mode", "cluster");
         if let Some(database @ 1..) = database(&settings) {
             connection.ask::<()>(cmd("SELECT").arg(database)).await?;
         }

@@ -18,7 +18,7 @@ use tokio::time::{Instant, timeout};
 use tracing::{error, warn};
 
 use crate::RedisSettings;
-use crate::connection::{RedisConnection, unexpected, words};
+use crate::connection::{CLUSTER_NODE, RedisConnection, unexpected, words};
 use crate::entry::StreamEntry;
 use crate::gaps::{GapDetector, InfoReply, field, is_only_reader};
 use crate::resp::packed;
@@ -127,13 +127,8 @@ impl Receiver for RedisReceiver {
             let redis = RedisConnection::open(self.settings.clone()).await?;
             let mut refused = Vec::new();
             for stream in &self.streams {
-                // Redis checks the permission and the type of the key before it looks for the group.
-                let read = read_nothing("bridge-check", "bridge-check", &stream.key);
-                if let Value::ServerError(error) = redis.call(&read).await?
-                    && error.code() != "NOGROUP"
-                {
-                    refused.push((stream.filter.clone(), words(&error)));
-                }
+                let why = why_refused(&redis, &stream.key).await?;
+                refused.extend(why.map(|why| (stream.filter.clone(), why)));
             }
             Ok(refused)
         })
@@ -282,10 +277,6 @@ impl Member<'_> {
         let replies = self.redis.call_all(questions, 0).await?;
         let [of_stream, groups, consumers] =
             <[Value; 3]>::try_from(replies).map_err(|_| unexpected())?;
-        let forbidden = |reply: &Value| match reply {
-            Value::ServerError(error) if error.code() == "NOPERM" => Some(error.clone()),
-            _ => None,
-        };
         if let Some(error) = forbidden(&of_stream).or_else(|| forbidden(&groups)) {
             return Ok(Some(error));
         }
@@ -521,6 +512,44 @@ impl Member<'_> {
         }
         warn!(event = "entry_given_up", stream = %stream.key, id, to = dead, "an entry of a subscription without an owner was delivered too often");
         Ok(true)
+    }
+}
+
+/// Tries each command of a source in a form that changes nothing.
+async fn why_refused(redis: &RedisConnection, key: &Topic) -> Result<Option<String>, LinkFault> {
+    const NOBODY: &str = "bridge-check";
+    if redis.is_cluster_node {
+        return Ok(Some(CLUSTER_NODE.to_owned()));
+    }
+    // Redis checks the permission and the type of the key before it looks for the group.
+    if let Value::ServerError(error) = redis.call(&read_nothing(NOBODY, NOBODY, key)).await?
+        && error.code() != "NOGROUP"
+    {
+        return Ok(Some(words(&error)));
+    }
+    let group = (key.as_str(), NOBODY);
+    let others = vec![
+        packed(cmd("XGROUP").arg(("CREATE", group, "invalid"))),
+        packed(cmd("XACK").arg((group, END))),
+        packed(cmd("XCLAIM").arg((group, NOBODY, 0, END))),
+        packed(cmd("XAUTOCLAIM").arg((group, NOBODY, 0, END))),
+        xinfo("GROUPS", key),
+    ];
+    let replies = redis.call_all(others, 0).await?;
+    let error = replies.iter().find_map(forbidden);
+    Ok(error.map(|error| {
+        format!(
+            "{}; allow `+xgroup +xack +xclaim +xautoclaim +xinfo`",
+            words(&error)
+        )
+    }))
+}
+
+/// The error, if the reply says that the user lacks a right.
+fn forbidden(reply: &Value) -> Option<ServerError> {
+    match reply {
+        Value::ServerError(error) if error.code() == "NOPERM" => Some(error.clone()),
+        _ => None,
     }
 }
 

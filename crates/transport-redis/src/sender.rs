@@ -15,7 +15,7 @@ use bytes::{Bytes, BytesMut};
 use redis::{Cmd, Value, cmd};
 use tokio::sync::oneshot;
 
-use crate::connection::{RedisConnection, unexpected, words};
+use crate::connection::{CLUSTER_NODE, RedisConnection, unexpected, words};
 use crate::resp::packed;
 use crate::{RedisSettings, entry};
 
@@ -280,6 +280,9 @@ impl RedisSender {
     }
 
     async fn why_refused(&self, stream: &str) -> Result<Option<String>, LinkFault> {
+        if self.redis.is_cluster_node {
+            return Ok(Some(CLUSTER_NODE.to_owned()));
+        }
         let transaction = vec![packed(&cmd("MULTI")), packed(&cmd("EXEC"))];
         for reply in self.redis.call_all(transaction, 0).await? {
             if let Value::ServerError(error) = reply {

@@ -3,7 +3,7 @@
 use bridge_testkit::systems::{RedisServer, SystemUnderTest as _};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{
-    CertificateAuthority, RawPublish, TlsFront, TunnelProxy, wait_for, wait_until,
+    CertificateAuthority, PortLease, RawPublish, TlsFront, TunnelProxy, wait_for, wait_until,
 };
 
 use crate::{PROGRAM, command, receiving};
@@ -218,6 +218,48 @@ async fn the_check_finds_a_user_without_transactions() {
             succeeded == is_good && output.contains("+multi +exec") != is_good,
             "{output}"
         );
+    }
+}
+
+#[tokio::test]
+async fn the_check_finds_each_right_that_a_source_lacks_and_changes_nothing() {
+    let redis = RedisServer::start().await;
+    redis.call("XADD s 1 payload one").await;
+    let session = format!(
+        "url: 'redis://127.0.0.1:{}', username: me, password: pw",
+        redis.port()
+    );
+    let mut site = receiving(&session, "[s, missing]", "outbox").await;
+    site.bridge.kill().await;
+    let user = "ACL SETUSER me on >pw ~* +xreadgroup +xgroup +xack +xclaim +xautoclaim +xinfo";
+    for right in ["xgroup", "xack", "xclaim", "xautoclaim", "xinfo"] {
+        redis.call(&format!("{user} -{right}")).await;
+        let (succeeded, output) = command(&site, "check --connect").await;
+        assert!(
+            !succeeded && output.contains(&format!("'{right}")),
+            "{output}"
+        );
+    }
+    redis.call(user).await;
+    let (succeeded, output) = command(&site, "check --connect").await;
+    assert!(succeeded, "{output}");
+    assert_eq!(redis.call("XINFO GROUPS s").await, serde_json::json!([]));
+    assert_eq!(redis.call("EXISTS missing").await, 0);
+}
+
+#[tokio::test]
+async fn the_check_fails_for_a_node_of_a_cluster() {
+    let bus = PortLease::take();
+    let port = bus.port().to_string();
+    let node =
+        RedisServer::start_with(&["--cluster-enabled", "yes", "--cluster-port", &port]).await;
+    let session = format!("url: 'redis://127.0.0.1:{}'", node.port());
+    for site in [
+        ConformanceSetup::sending(PROGRAM, &session, "stream: s").await,
+        receiving(&session, "[s]", "outbox").await,
+    ] {
+        let (succeeded, output) = command(&site, "check --connect").await;
+        assert!(!succeeded && output.contains("Redis Cluster"), "{output}");
     }
 }
 

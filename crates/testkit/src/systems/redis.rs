@@ -24,6 +24,29 @@ pub struct RedisServer {
 }
 
 impl RedisServer {
+    /// Starts a server with further command-line `options`.
+    pub async fn start_with(options: &[&str]) -> Self {
+        let (port, folder) = (PortLease::take(), TempDir::new().unwrap());
+        let mut command = installed("redis-server");
+        // By default, Redis may answer before it writes while an earlier sync is running.
+        command
+            .args(["--appendonly", "yes", "--appendfsync", "no"])
+            .args(["--bind", "127.0.0.1", "--port", &port.port().to_string()])
+            .args(options)
+            .current_dir(&folder);
+        let server = Server::listening(&mut command, &folder.path().join("log"), port.port()).await;
+        let redis = Self {
+            server,
+            command,
+            proxy: Proxy::start(port.port()).await,
+            port,
+            folder,
+        };
+        redis.loaded().await;
+        redis.call("SET text 'not a stream'").await;
+        redis
+    }
+
     /// The port of the server itself.
     pub const fn port(&self) -> u16 {
         self.port.port()
@@ -114,32 +137,7 @@ impl SystemUnderTest for RedisServer {
     const REFUSAL: (&str, &str) = ("not_found", "WRONGTYPE");
 
     async fn start() -> Self {
-        let (port, folder) = (PortLease::take(), TempDir::new().unwrap());
-        let mut command = installed("redis-server");
-        // By default, Redis may answer before it writes while an earlier sync is running.
-        command
-            .args([
-                "--bind",
-                "127.0.0.1",
-                "--appendonly",
-                "yes",
-                "--appendfsync",
-                "no",
-                "--port",
-                &port.port().to_string(),
-            ])
-            .current_dir(&folder);
-        let server = Server::listening(&mut command, &folder.path().join("log"), port.port()).await;
-        let redis = Self {
-            server,
-            command,
-            proxy: Proxy::start(port.port()).await,
-            port,
-            folder,
-        };
-        redis.loaded().await;
-        redis.call("SET text 'not a stream'").await;
-        redis
+        Self::start_with(&[]).await
     }
 
     fn destination(&self) -> (String, &Proxy) {
