@@ -196,6 +196,8 @@ fn worlds_that_have_failed_keep_the_promises() {
         4_716_961_692,
         // I11: a result of the steps from before a crash was taken for the new one, and stayed in the queue.
         4_033_990_819,
+        // The judge expected a drain, although the new name of its session could not be recorded.
+        2_564_739_815,
     ];
     keep_the_promises(seeds.into_iter());
 }

@@ -232,7 +232,8 @@ impl ReceiverJudge<'_> {
             })
     }
 
-    /// Like [`Self::drain_has_no_session`], for a session that has got another name since the removal.
+    /// Like [`Self::drain_has_no_session`], for a session that has got another name since the removal,
+    /// or since the last record.
     fn drain_session_was_renamed(&self) -> bool {
         let last = &self.layouts[self.layouts.len() - 1];
         let former_name = |route: usize| {
@@ -248,8 +249,9 @@ impl ReceiverJudge<'_> {
                 route.bindings.iter().any(|one| {
                     (one.receiver, one.on_removed) == (self.receiver, OnRemoved::Drain)
                         && one.is_removed
-                        && former_name(index)
-                            .is_some_and(|it| it != last.sessions[one.sink].name.now)
+                        && (self.has_unrecorded_session_rename()
+                            || former_name(index)
+                                .is_some_and(|it| it != last.sessions[one.sink].name.now))
                 })
             })
     }
@@ -340,10 +342,7 @@ impl ReceiverJudge<'_> {
     /// Whether a rename could not be recorded before the file lost what shows it: its `renamed_from`,
     /// or the destination by which it is recognised. The old binding then counts as removed.
     fn has_unrecorded_rename(&self) -> bool {
-        let changes = self.happened.iter().filter_map(|one| match one.trouble {
-            Trouble::Change(rollout) => Some((one, rollout.edit)),
-            _ => None,
-        });
+        let changes = self.edits();
         changes.clone().enumerate().any(|(index, (change, edit))| {
             let (Edit::RenameBinding(how) | Edit::RenameRoute(how)) = edit else {
                 return false;
@@ -352,6 +351,25 @@ impl ReceiverJudge<'_> {
                 how.declared || matches!(edit, Edit::RenameBinding(next) if next.declared)
             });
             hiding.is_some_and(|(next, _)| self.is_unrecorded_at(change, next.at))
+        })
+    }
+
+    /// Whether the rename of a session could not be recorded before a binding was removed.
+    fn has_unrecorded_session_rename(&self) -> bool {
+        self.edits().enumerate().any(|(index, (change, edit))| {
+            let mut later = self.edits().skip(index + 1);
+            matches!(edit, Edit::RenameSession { .. })
+                && later.any(|(next, edit)| {
+                    matches!(edit, Edit::Remove) && self.is_unrecorded_at(change, next.at)
+                })
+        })
+    }
+
+    /// The changes of the file, in their order.
+    fn edits(&self) -> impl Iterator<Item = (&Fault, Edit)> + Clone {
+        self.happened.iter().filter_map(|one| match one.trouble {
+            Trouble::Change(rollout) => Some((one, rollout.edit)),
+            _ => None,
         })
     }
 
