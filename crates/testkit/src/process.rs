@@ -325,3 +325,15 @@ impl BridgeProcess {
             .expect("set `.monitor_port(..)` to use the monitor")
     }
 }
+
+/// A test that fails shows the end of the log, which is deleted with the process.
+impl Drop for BridgeProcess {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let log = self.stderr();
+            let lines: Vec<_> = log.lines().collect();
+            let end = lines.rchunks(40).next().unwrap_or_default().join("\n");
+            eprintln!("--- the end of the log of the bridge\n{end}");
+        }
+    }
+}
