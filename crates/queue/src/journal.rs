@@ -177,6 +177,12 @@ impl Journal {
         self.shared.wake();
     }
 
+    /// Wakes `waker` each time that the disk becomes full, so that other files can give way. It must
+    /// not block or call the journal. Only the first waker is kept.
+    pub fn wake_when_full(&self, waker: std::task::Waker) {
+        drop(self.shared.on_full.set(waker));
+    }
+
     /// The metrics of the journal.
     pub fn stats(&self) -> JournalStats {
         let guard = self.shared.lock();

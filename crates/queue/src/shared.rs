@@ -150,6 +150,8 @@ pub(crate) struct JournalShared {
     writer: OnceLock<Waker>,
     /// Wakes a reader that does not wait on a channel.
     reader: OnceLock<Waker>,
+    /// See [`crate::Journal::wake_when_full`].
+    pub(crate) on_full: OnceLock<Waker>,
     pub(crate) disk: Arc<dyn FileSystem>,
     pub(crate) layout: FolderLayout,
     pub(crate) options: JournalOptions,
@@ -179,6 +181,7 @@ impl JournalShared {
             }),
             writer: OnceLock::new(),
             reader: OnceLock::new(),
+            on_full: OnceLock::new(),
             disk,
             layout,
             options,

@@ -1,7 +1,8 @@
 //! A value that is read from a disk without making the caller wait.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::task::{Wake, Waker};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -15,6 +16,9 @@ struct PollState<T> {
     /// The result, and when to measure again; `None` while a thread measures.
     latest: Mutex<(T, Option<Instant>)>,
 }
+
+/// Does not own the state, because the measurement may own the holder of the waker.
+struct PollWaker<T>(Weak<PollState<T>>);
 
 impl<T: Clone + Default + Send + 'static> Polled<T> {
     /// If `measure` returns `None`, the earlier result stays. The first result is the default.
@@ -35,9 +39,18 @@ impl<T: Clone + Default + Send + 'static> Polled<T> {
         self
     }
 
+    /// A waker that begins a measurement at once, unless one is running.
+    pub(crate) fn waker(&self) -> Waker {
+        Arc::new(PollWaker(Arc::downgrade(&self.0))).into()
+    }
+
     pub(crate) fn get(&self) -> T {
+        self.poll(false)
+    }
+
+    fn poll(&self, is_due: bool) -> T {
         let (mut latest, now) = (self.0.lock(), Instant::now());
-        if latest.1.take_if(|due| *due <= now).is_some() {
+        if latest.1.take_if(|due| is_due || *due <= now).is_some() {
             let state = self.0.clone();
             let thread = thread::Builder::new().name("poll".to_owned());
             if thread.spawn(move || state.refresh()).is_err() {
@@ -45,6 +58,14 @@ impl<T: Clone + Default + Send + 'static> Polled<T> {
             }
         }
         latest.0.clone()
+    }
+}
+
+impl<T: Clone + Default + Send + 'static> Wake for PollWaker<T> {
+    fn wake(self: Arc<Self>) {
+        if let Some(state) = self.0.upgrade() {
+            Polled(state).poll(true);
+        }
     }
 }
 

@@ -162,6 +162,7 @@ impl RecordBuffer {
     /// Whether to write at once. After a failure, the next attempt waits for its time.
     fn should_flush(&self) -> bool {
         self.closing
+            || self.has_less_space
             || !self.flushes.is_empty()
             || self.problem.is_none()
                 && (self.records.len() >= MAX_RECORDS
@@ -170,10 +171,7 @@ impl RecordBuffer {
     }
 
     fn is_idle(&self) -> bool {
-        self.records.is_empty()
-            && self.problem.is_none()
-            && !self.has_less_space
-            && !self.should_flush()
+        self.records.is_empty() && self.problem.is_none() && !self.should_flush()
     }
 }
 
@@ -404,6 +402,16 @@ mod tests {
 
     use super::*;
     use crate::record::{MessageOutcome, MessagePath};
+
+    #[test]
+    fn case_115_a_lower_limit_does_not_wait_for_the_next_flush() {
+        let recorder = Recorder::default();
+        recorder.lock().max_bytes = Some(2_000);
+        recorder.set_max_bytes(3_000);
+        assert!(!recorder.lock().should_flush());
+        recorder.set_max_bytes(1_000);
+        assert!(recorder.lock().should_flush());
+    }
 
     #[test]
     fn i30_callers_wait_long_before_records_are_lost_but_not_for_a_storage_that_fails() {

@@ -49,6 +49,9 @@ impl JournalWriter {
         if matches!(error, StoreError::Full { .. }) && !state.stats.full {
             state.stats.full = true;
             self.compaction.may_be_due = true;
+            if let Some(waker) = self.shared.on_full.get() {
+                waker.wake_by_ref();
+            }
             warn!(
                 event = "journal_full",
                 error = %error,

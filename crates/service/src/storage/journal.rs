@@ -71,8 +71,11 @@ impl StoreProvider for JournalProvider {
                 Ok((journal, recovery)) => {
                     let journal = Arc::new(journal);
                     let users = Arc::new(Mutex::new(DiskUsers::new(journal.clone(), &config)));
+                    let disk = DiskBudget::polled(&config, Some(users.clone()));
+                    // A burst can use up the margin before the next measurement.
+                    journal.wake_when_full(disk.waker());
                     Ok(Arc::new(JournalStorage {
-                        disk: DiskBudget::polled(&config, Some(users.clone())),
+                        disk,
                         users,
                         journal,
                         recovery,
