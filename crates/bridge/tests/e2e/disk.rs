@@ -124,6 +124,8 @@ routes:
             let pair = |number| [numbered("far", number, size), numbered("live", number, 64)];
             publish(self.source.port(), chunk.clone().flat_map(pair)).await;
             self.live.until(chunk.end, TIMEOUT).await;
+            // Messages that are not stored yet count against the queue of the source too.
+            self.ledger("far", |it| it.in_progress <= CHUNK / 2).await;
             most = most.max(self.taken("journal") + self.taken("trail") + MIB);
         }
         most
@@ -321,9 +323,20 @@ async fn i34_case_115_the_trail_gives_way_to_the_messages_of_an_outage() {
     })
     .await;
     let file = site.installation.config_path();
-    let checked = said(&site.installation, &format!("check {}", file.display())).await;
+    // A rate needs records of at least a second, and a fast machine was done sooner.
+    let checked = wait_for(
+        "the check takes the rate from the trail",
+        TIMEOUT,
+        async || {
+            publish(site.source.port(), [RawPublish::new("long/a", "1")]).await;
+            let checked = said(&site.installation, &format!("check {}", file.display())).await;
+            checked
+                .contains("latest rate in the trail")
+                .then_some(checked)
+        },
+    )
+    .await;
     assert!(checked.contains("disk 16.0 MiB ("), "{checked}");
-    assert!(checked.contains("latest rate in the trail"), "{checked}");
     site.deliver(0..1_000).await;
     said(&site.installation, "trail verify DATA").await;
 }
