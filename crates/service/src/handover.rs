@@ -189,13 +189,15 @@ impl Handovers {
         needed
     }
 
-    /// Whether a temporary client is handing its topics back. Until it has finished, it cannot cover
-    /// another reload.
-    pub(crate) fn is_temporary_client_busy(&self) -> bool {
+    /// Whether a reload should wait for the last step of a handover. If the old session subscribed to
+    /// the topics again, its messages would pass those that the new one holds back (I08). And a
+    /// temporary client that is handing its topics back cannot cover another reload.
+    pub(crate) fn is_finishing(&self) -> bool {
         self.sources.iter().any(|source| {
             let mut others = self.sources.iter();
             source.record.stage >= HandoverStage::Draining
-                && others.any(|it| temporary::client_id(&it.record) == source.record.client_id)
+                && (source.waiting().next().is_some()
+                    || others.any(|it| temporary::client_id(&it.record) == source.record.client_id))
         })
     }
 

@@ -51,8 +51,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSES_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often the record of the applied configuration is read for the changes of other replicas.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
-/// How long a reload waits for the temporary client of the reload before it.
-const TEMPORARY_CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a reload waits for the last step of an earlier handover.
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A running bridge. Call [`Service::run_until`], or else [`Service::interrupted`] in a loop: a
 /// replica learns of messages in a shared queue, exclusive sessions begin a term, and topics move to
@@ -343,8 +343,8 @@ impl Service {
         }
         let recording = recorder.apply(applied::wanted(&config), self.clock.wall());
         let applied = self.with_handovers(recording).await?;
-        let deadline = Instant::now() + TEMPORARY_CLIENT_TIMEOUT;
-        while self.handovers.is_temporary_client_busy()
+        let deadline = Instant::now() + HANDOVER_TIMEOUT;
+        while self.handovers.is_finishing()
             && let Ok(loaded) = timeout_at(deadline, self.handovers.due()).await
         {
             self.step_handovers(loaded)?;

@@ -198,6 +198,8 @@ fn worlds_that_have_failed_keep_the_promises() {
         4_033_990_819,
         // The judge expected a drain, although the new name of its session could not be recorded.
         2_564_739_815,
+        // I08: the old session of a handover subscribed again, and passed what the new one held back.
+        2_232_063_652,
     ];
     keep_the_promises(seeds.into_iter());
 }
