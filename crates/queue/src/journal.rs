@@ -177,8 +177,8 @@ impl Journal {
         self.shared.wake();
     }
 
-    /// Wakes `waker` each time that the disk becomes full, so that other files can give way. It must
-    /// not block or call the journal. Only the first waker is kept.
+    /// Wakes `waker` each time that a write finds the disk full, so that other files can give way.
+    /// Only the first waker is kept.
     pub fn wake_when_full(&self, waker: std::task::Waker) {
         drop(self.shared.on_full.set(waker));
     }

@@ -189,10 +189,10 @@ impl Handovers {
         needed
     }
 
-    /// Whether a reload should wait for the last step of a handover. If the old session subscribed to
+    /// Whether a reload should wait for an old session to deliver the rest. If it subscribed to
     /// the topics again, its messages would pass those that the new one holds back (I08). And a
     /// temporary client that is handing its topics back cannot cover another reload.
-    pub(crate) fn is_finishing(&self) -> bool {
+    pub(crate) fn is_draining(&self) -> bool {
         self.sources.iter().any(|source| {
             let mut others = self.sources.iter();
             source.record.stage >= HandoverStage::Draining

@@ -17,7 +17,7 @@ struct PollState<T> {
     latest: Mutex<(T, Option<Instant>)>,
 }
 
-/// Does not own the state, because the measurement may own the holder of the waker.
+/// Weak, because `measure` may own the journal, which owns this waker.
 struct PollWaker<T>(Weak<PollState<T>>);
 
 impl<T: Clone + Default + Send + 'static> Polled<T> {
@@ -45,12 +45,12 @@ impl<T: Clone + Default + Send + 'static> Polled<T> {
     }
 
     pub(crate) fn get(&self) -> T {
-        self.poll(false)
+        self.latest(false)
     }
 
-    fn poll(&self, is_due: bool) -> T {
+    fn latest(&self, force: bool) -> T {
         let (mut latest, now) = (self.0.lock(), Instant::now());
-        if latest.1.take_if(|due| is_due || *due <= now).is_some() {
+        if latest.1.take_if(|due| force || *due <= now).is_some() {
             let state = self.0.clone();
             let thread = thread::Builder::new().name("poll".to_owned());
             if thread.spawn(move || state.refresh()).is_err() {
@@ -64,7 +64,7 @@ impl<T: Clone + Default + Send + 'static> Polled<T> {
 impl<T: Clone + Default + Send + 'static> Wake for PollWaker<T> {
     fn wake(self: Arc<Self>) {
         if let Some(state) = self.0.upgrade() {
-            Polled(state).poll(true);
+            Polled(state).latest(true);
         }
     }
 }

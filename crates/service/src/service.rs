@@ -51,7 +51,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSES_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often the record of the applied configuration is read for the changes of other replicas.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
-/// How long a reload waits for the last step of an earlier handover.
+/// How long a reload waits for the old session of a handover to deliver the rest.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A running bridge. Call [`Service::run_until`], or else [`Service::interrupted`] in a loop: a
@@ -344,7 +344,7 @@ impl Service {
         let recording = recorder.apply(applied::wanted(&config), self.clock.wall());
         let applied = self.with_handovers(recording).await?;
         let deadline = Instant::now() + HANDOVER_TIMEOUT;
-        while self.handovers.is_finishing()
+        while self.handovers.is_draining()
             && let Ok(loaded) = timeout_at(deadline, self.handovers.due()).await
         {
             self.step_handovers(loaded)?;

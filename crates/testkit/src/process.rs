@@ -326,7 +326,7 @@ impl BridgeProcess {
     }
 }
 
-/// A test that fails shows the end of the log, which is deleted with the process.
+/// A test that fails shows the end of the log, whose temporary folder is then deleted.
 impl Drop for BridgeProcess {
     fn drop(&mut self) {
         if std::thread::panicking() {

@@ -67,6 +67,8 @@ struct RecordBuffer {
     /// of a lower one.
     max_bytes: Option<u64>,
     has_less_space: bool,
+    /// See [`TrailWriter::retention_limit`].
+    retention_limit: u64,
     budget: MemoryBudget,
     closing: bool,
     /// The thread has ended, so nothing is recorded any more.
@@ -159,10 +161,10 @@ impl RecordBuffer {
         fitting.count()
     }
 
-    /// Whether to write at once. After a failure, the next attempt waits for its time.
+    /// Whether to write at once. After a failure, records wait for the next regular attempt.
     fn should_flush(&self) -> bool {
         self.closing
-            || self.has_less_space
+            || self.has_less_space && self.max_bytes <= Some(self.retention_limit)
             || !self.flushes.is_empty()
             || self.problem.is_none()
                 && (self.records.len() >= MAX_RECORDS
@@ -171,7 +173,10 @@ impl RecordBuffer {
     }
 
     fn is_idle(&self) -> bool {
-        self.records.is_empty() && self.problem.is_none() && !self.should_flush()
+        self.records.is_empty()
+            && self.problem.is_none()
+            && !self.has_less_space
+            && !self.should_flush()
     }
 }
 
@@ -298,6 +303,7 @@ impl Recorder {
                 .retention_problem
                 .clone_from(&writer.retention_problem);
             waiting.head.clone_from(&writer.head);
+            waiting.retention_limit = writer.retention_limit();
             if written.is_err() {
                 flushes.append(&mut waiting.flushes);
             }
@@ -404,9 +410,9 @@ mod tests {
     use crate::record::{MessageOutcome, MessagePath};
 
     #[test]
-    fn case_115_a_lower_limit_does_not_wait_for_the_next_flush() {
+    fn case_115_only_a_limit_that_deletes_records_is_applied_at_once() {
         let recorder = Recorder::default();
-        recorder.lock().max_bytes = Some(2_000);
+        recorder.lock().retention_limit = 2_000;
         recorder.set_max_bytes(3_000);
         assert!(!recorder.lock().should_flush());
         recorder.set_max_bytes(1_000);

@@ -515,6 +515,11 @@ impl TrailWriter {
         self.limits.max_bytes = bytes;
     }
 
+    /// A limit of this many bytes or fewer makes the retention run. It is about the size of the trail.
+    pub(crate) const fn retention_limit(&self) -> u64 {
+        (self.limits.max_bytes).saturating_sub(self.bytes_until_retention)
+    }
+
     /// Deletes the segments that are too old, and the oldest ones while the trail is too large.
     fn apply_retention(&mut self, now: Timestamp) {
         let applied = self.storage.catalog().and_then(|mut catalog| {

@@ -49,9 +49,6 @@ impl JournalWriter {
         if matches!(error, StoreError::Full { .. }) && !state.stats.full {
             state.stats.full = true;
             self.compaction.may_be_due = true;
-            if let Some(waker) = self.shared.on_full.get() {
-                waker.wake_by_ref();
-            }
             warn!(
                 event = "journal_full",
                 error = %error,
@@ -68,6 +65,9 @@ impl JournalWriter {
             }
         }
         drop(state);
+        if let (StoreError::Full { .. }, Some(waker)) = (error, self.shared.on_full.get()) {
+            waker.wake_by_ref();
+        }
         for request in batch {
             let failed = error.clone();
             match request {

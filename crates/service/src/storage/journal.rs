@@ -75,11 +75,11 @@ impl StoreProvider for JournalProvider {
                     // A burst can use up the margin before the next measurement.
                     journal.wake_when_full(disk.waker());
                     Ok(Arc::new(JournalStorage {
-                        disk,
-                        users,
                         journal,
                         recovery,
                         syncs,
+                        disk,
+                        users,
                     }) as _)
                 }
                 Err(source) => Err(ServiceError::DataDir { folder, source }),

@@ -20,6 +20,23 @@ fn fill(disk: &SimDisk, journal: &Journal, room: u64) -> Vec<(u64, Seq)> {
 }
 
 #[test]
+fn case_115_a_write_that_finds_the_disk_full_asks_for_space() {
+    struct Sends(std::sync::mpsc::Sender<()>);
+    impl std::task::Wake for Sends {
+        fn wake(self: Arc<Self>) {
+            let _ = self.0.send(());
+        }
+    }
+    let disk = SimDisk::default();
+    let ((journal, _), (sender, wakes)) = (open(&disk), std::sync::mpsc::channel());
+    journal.wake_when_full(Arc::new(Sends(sender)).into());
+    put(&journal, 1_000_000);
+    assert!(wakes.try_recv().is_err());
+    fill(&disk, &journal, 10_000);
+    assert!(wakes.try_recv().is_ok());
+}
+
+#[test]
 fn i14_a_full_disk_is_back_pressure_and_drains() {
     let disk = SimDisk::default();
     let (journal, _) = open(&disk);
