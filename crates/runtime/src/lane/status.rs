@@ -8,14 +8,13 @@ use bridge_core::{LinkState, StoreError, StoreUsage, Timestamp};
 use super::entries::EntryGroup;
 use super::entry::{DeliveryState, EntryOrigin, LaneEntry};
 use super::reporter::LaneActivity;
+use super::store_writer::RETRY_SLACK;
 use super::{BindingHold, FaultKind, Lane, LanePhase, UsageFn};
 use crate::refusals::Refusals;
 use crate::{DeliveryMode, StepCounts};
 
 /// If the store has not answered after this time, the disk hangs and is not only slow.
 const STORE_HANG_TIMEOUT: Duration = Duration::from_secs(60);
-/// A retry begins within this time after it is due.
-const RETRY_SLACK: Duration = Duration::from_secs(1);
 /// The destination is too slow if a message has waited this long in the queue.
 const SLOW_AFTER: Duration = Duration::from_secs(1);
 

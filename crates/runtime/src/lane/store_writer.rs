@@ -16,6 +16,8 @@ const MAX_STALL: Duration = Duration::from_millis(50);
 pub(super) const MAX_UNWRITTEN_AGE: Duration = Duration::from_secs(1);
 /// The longest delay before a failed store is tried again. The disk is local, and a source waits.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(10);
+/// A retry begins within this time after it is due.
+pub(super) const RETRY_SLACK: Duration = Duration::from_secs(1);
 
 /// The write requests of a lane. Times are monotonic.
 #[derive(Debug, Default)]
@@ -71,6 +73,16 @@ impl StoreWriter {
         self.retry_at
     }
 
+    /// When the failures end if no request follows them, for example because the destination has
+    /// accepted the message meanwhile.
+    pub(super) fn failures_end_at(&self) -> Option<Duration> {
+        (self.failures > 0 && self.is_idle()).then(|| self.retry_at + RETRY_SLACK)
+    }
+
+    pub(super) const fn end_failures(&mut self) {
+        self.failures = 0;
+    }
+
     pub(super) const fn next_expiry_check(&self) -> Duration {
         self.next_expiry_check
     }
@@ -111,9 +123,8 @@ impl StoreWriter {
         self.superseded
     }
 
-    /// No superseded message is left, so no failed write will be tried again.
     pub(super) const fn end_superseded(&mut self) {
-        (self.superseded, self.failures) = (None, 0);
+        self.superseded = None;
     }
 
     /// When the message at `position` is written, if the oldest undelivered one came at `oldest`.

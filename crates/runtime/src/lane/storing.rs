@@ -42,8 +42,17 @@ impl Lane {
             self.writer.requested();
             self.effects.push_back(request);
         } else if self.effects.is_empty() {
+            if (self.writer.failures_end_at()).is_some_and(|at| at <= self.now()) {
+                self.end_write_failures();
+            }
             self.expire_in_outage(usage);
         }
+    }
+
+    /// No failed write will be retried.
+    fn end_write_failures(&mut self) {
+        self.writer.end_failures();
+        self.reporter.write_answered(None, false, self.now());
     }
 
     // === when a message is written ===
@@ -128,6 +137,7 @@ impl Lane {
         write
             .into_iter()
             .chain(leave)
+            .chain(self.writer.failures_end_at())
             .chain(
                 self.expires_in_outage()
                     .then(|| self.now() + EXPIRY_INTERVAL),
@@ -524,7 +534,7 @@ impl Lane {
         }
         if !self.entries.all().any(is_superseded) && self.writer.is_idle() {
             self.writer.end_superseded();
-            self.reporter.write_answered(None, false, self.now());
+            self.end_write_failures();
         }
     }
 
