@@ -102,10 +102,11 @@ impl SettlementToken {
     }
 
     /// Whether another binding, or another message of its bundle, has settled its part. If the message
-    /// were left with the source, that part would come again.
+    /// were left with the source, that part would come again. This is false once it has been left.
     pub(crate) fn is_shared(&self) -> bool {
-        self.0.waiting_for.load(Ordering::Acquire) < self.0.bindings
-            || self.acknowledge().as_ref().is_some_and(|it| it.is_shared())
+        self.acknowledge().as_ref().is_some_and(|whole| {
+            self.0.waiting_for.load(Ordering::Acquire) < self.0.bindings || whole.is_shared()
+        })
     }
 
     /// Whether another part was left with the source.
@@ -206,7 +207,7 @@ mod tests {
         assert!(at_binding.is_shared());
         assert!(!c.is_left());
         at_binding.leave();
-        assert!(c.is_left());
+        assert!(c.is_left() && !c.is_shared());
     }
 
     #[test]

@@ -582,9 +582,10 @@ impl Lane {
         for (handle, entry) in unwritten.filter(|(_, entry)| entry.is_unsent()) {
             is_over |= entry.since + budget <= self.now();
             // The evidence against a suspect would be lost, and a message that has failed would never
-            // reach `max_attempts`.
-            let stays = entry.token.as_ref().is_some_and(SettlementToken::is_shared)
-                || entry.failures.is_some()
+            // reach `max_attempts`. But if another binding has left it, the next copy gets the attempts.
+            let token = entry.token.as_ref();
+            let stays = token.is_some_and(SettlementToken::is_shared)
+                || (entry.failures.is_some() && !token.is_some_and(SettlementToken::is_left))
                 || entry.origin == EntryOrigin::Operator
                 || self.scheduler.evidence(entry.key()).is_some();
             // With several keys, a later message with the key of a left one may be behind one that stays.
