@@ -146,10 +146,10 @@ impl RunningBinding {
 
     /// If set, the binding only sends the messages before this barrier.
     pub(crate) fn barrier(&self) -> Option<Barrier> {
-        if self.awaits_handover.load(Ordering::Relaxed) {
-            return Some(Barrier::default());
-        }
-        Some(self.store.waits_for(&self.key(), &*self.clock)?.1)
+        let handover = (self.awaits_handover.load(Ordering::Relaxed)).then(Barrier::default);
+        let split = self.store.waits_for(&self.key(), &*self.clock);
+        let both = handover.into_iter().chain(split.map(|it| it.1));
+        both.reduce(Barrier::and)
     }
 
     pub(crate) fn usage(&self) -> StoreUsage {

@@ -199,7 +199,7 @@ impl ControlShared {
             store,
             names: topology.names.clone(),
             sends_since: std::sync::Mutex::default(),
-            unstored_since: std::sync::Mutex::default(),
+            unstored: std::sync::Mutex::default(),
             memory: RuntimeMemory::new(budget),
         });
         Arc::new(Self {

@@ -73,6 +73,7 @@ pub(crate) use self::watch::{WatchReceiver, WatchResult};
 use self::window::SendWindow;
 use crate::OnRemoved;
 use crate::ages::{AgeTracker, ClockReading};
+use crate::queues::Unstored;
 use crate::session::SessionShare;
 use crate::settlement::SettlementToken;
 
@@ -394,8 +395,8 @@ impl Lane {
             || !self.prefetcher.knows_deferrals()
     }
 
-    /// When the oldest message was received that is neither stored nor delivered.
-    pub(crate) fn oldest_unstored(&self) -> Option<Timestamp> {
+    /// The messages that are neither stored nor delivered.
+    pub(crate) fn unstored(&self) -> Option<Unstored> {
         let groups = [EntryGroup::Unwritten, EntryGroup::Writing].into_iter();
         let is_open = |(_, entry): &(_, &LaneEntry)| {
             !matches!(
@@ -404,7 +405,10 @@ impl Lane {
             )
         };
         let firsts = groups.filter_map(|group| self.entries.of(group).find(is_open));
-        firsts.map(|(_, entry)| entry.message.received).min()
+        Some(Unstored {
+            since: firsts.map(|(_, entry)| entry.message.received).min()?,
+            has_failed: self.writer.has_failed(),
+        })
     }
 
     // === what the steps share ===

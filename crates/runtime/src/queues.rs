@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::slice;
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
 use bridge_core::{
@@ -48,6 +48,18 @@ pub(crate) struct Barrier {
     from: Timestamp,
     /// Stored messages up to this number do not wait either.
     except_through: Option<Seq>,
+    /// The binding stores no new messages while the other one retries a failed write. Otherwise, after
+    /// a kill, the source would redeliver the older messages behind the newer ones (I08).
+    pub(crate) holds_writes: bool,
+}
+
+/// The messages that a binding has only in memory.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Unstored {
+    /// When the oldest one was received.
+    pub(crate) since: Timestamp,
+    /// The last write of the binding has failed.
+    pub(crate) has_failed: bool,
 }
 
 /// The current [`QueueNames`], shared by all readers.
@@ -61,8 +73,7 @@ pub(crate) struct BindingQueues {
     pub(crate) names: SharedNames,
     /// Since when this process sends the messages of each binding that has predecessors.
     pub(crate) sends_since: Mutex<BTreeMap<BindingKey, Timestamp>>,
-    /// When the oldest message was received that each binding has only in memory.
-    pub(crate) unstored_since: Mutex<BTreeMap<BindingKey, Timestamp>>,
+    pub(crate) unstored: Mutex<BTreeMap<BindingKey, Unstored>>,
     pub(crate) memory: Arc<RuntimeMemory>,
 }
 
@@ -73,6 +84,7 @@ impl Barrier {
         Self {
             from,
             except_through: None,
+            holds_writes: false,
         }
     }
 
@@ -82,10 +94,11 @@ impl Barrier {
     }
 
     /// A barrier that holds at least the messages of both.
-    fn and(self, other: Self) -> Self {
+    pub(crate) fn and(self, other: Self) -> Self {
         Self {
             from: self.from.min(other.from),
             except_through: self.except_through.min(other.except_through),
+            holds_writes: self.holds_writes || other.holds_writes,
         }
     }
 }
@@ -138,7 +151,7 @@ impl QueueNames {
     }
 
     /// Whether `later` has taken topics from `earlier`, or from a binding that has.
-    fn succeeds(&self, later: &BindingKey, earlier: &BindingKey) -> bool {
+    pub fn succeeds(&self, later: &BindingKey, earlier: &BindingKey) -> bool {
         let (mut open, mut seen) = (vec![later], BTreeSet::new());
         while let Some(key) = open.pop() {
             let predecessors = self.predecessors.get(key).into_iter().flatten();
@@ -205,9 +218,17 @@ impl BindingQueues {
             // Messages that were received just before the change may get the new routes.
             let is_recent = (*changed..changed.after(MARGIN)).contains(&clock.wall());
             let recent = is_recent.then(|| Barrier::at(before(*changed)));
-            let unstored = self.overdue_unstored(other, clock.wall());
+            let unstored = self.unstored().get(other).copied();
+            // A message stays in memory longer than half of `MARGIN` if the store hangs, if the queue
+            // is full, or with `direct_hold`.
+            let is_overdue = |it: &Unstored| it.since.after(MARGIN / 2) <= clock.wall();
+            let unstored = unstored.filter(|it| it.has_failed || is_overdue(it));
             let usage = self.usage(other);
-            let oldest = usage.oldest.into_iter().chain(unstored).min();
+            let oldest = usage
+                .oldest
+                .into_iter()
+                .chain(unstored.map(|it| it.since))
+                .min();
             // A replica with another file may have filled a superseded queue at any time.
             let is_superseded = names.superseded.contains(other);
             // The process that had the queue before this one may have had the old file.
@@ -218,7 +239,10 @@ impl BindingQueues {
             // `changed`: from an earlier change, or because this replica applied the change first.
             let queued = oldest.map(|oldest| {
                 if !names.succeeds(other, binding) {
-                    return Barrier::at(before(oldest));
+                    return Barrier {
+                        holds_writes: unstored.is_some_and(|it| it.has_failed && it.since < end),
+                        ..Barrier::at(before(oldest))
+                    };
                 }
                 // The bindings wait for each other. The one with the oldest message may send it.
                 // That is slow, so it only applies to messages that a change may concern.
@@ -227,8 +251,8 @@ impl BindingQueues {
                 // times, and the intake may move the time of a retained message forward.
                 match usage.first.zip(self.usage(binding).first) {
                     Some((first, _)) => Barrier {
-                        from,
                         except_through: Some(first),
+                        ..Barrier::at(from)
                     },
                     None => Barrier::at(from.max(oldest.after(Duration::from_millis(1)))),
                 }
@@ -248,29 +272,23 @@ impl BindingQueues {
         })
     }
 
-    /// Notes when the oldest message was received that `binding` has only in memory. `oldest` is called
-    /// only if any binding may wait for another.
+    /// Notes what `binding` has only in memory. `unstored` is called only if any binding may wait for
+    /// another.
     pub(crate) fn note_unstored(
         &self,
         binding: &BindingKey,
-        oldest: impl FnOnce() -> Option<Timestamp>,
+        unstored: impl FnOnce() -> Option<Unstored>,
     ) {
         let names = self.names.current();
-        let oldest = (!names.predecessors.is_empty()).then(oldest).flatten();
-        let all = self.unstored_since.lock();
-        let mut all = all.unwrap_or_else(PoisonError::into_inner);
-        let present = names.present(binding);
+        let unstored = (!names.predecessors.is_empty()).then(unstored).flatten();
+        let (mut all, present) = (self.unstored(), names.present(binding));
         all.remove(binding);
         all.remove(present);
-        all.extend(oldest.map(|at| (present.clone(), at)));
+        all.extend(unstored.map(|it| (present.clone(), it)));
     }
 
-    /// The time from [`Self::note_unstored`], if half of [`MARGIN`] has passed since. A message stays in
-    /// memory for so long if the store fails or hangs, if the queue is full, or with `direct_hold`.
-    fn overdue_unstored(&self, binding: &BindingKey, now: Timestamp) -> Option<Timestamp> {
-        let all = self.unstored_since.lock();
-        let oldest = *all.unwrap_or_else(PoisonError::into_inner).get(binding)?;
-        (oldest.after(MARGIN / 2) <= now).then_some(oldest)
+    fn unstored(&self) -> MutexGuard<'_, BTreeMap<BindingKey, Unstored>> {
+        self.unstored.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Another process may have stored the messages that were received before the returned time.

@@ -302,7 +302,7 @@ impl BindingWorker<'_> {
             bundler.expect_more(self.admission.is_some() || lane.could_offer_more());
         }
         self.store.puts.extend(binding.take_puts());
-        (binding.store).note_unstored(&lane.config().key, || lane.oldest_unstored());
+        (binding.store).note_unstored(&lane.config().key, || lane.unstored());
         self.adjust_memory(&lane);
         lane.log_phase();
         let longest = if yields {

@@ -71,6 +71,10 @@ impl LaneLifecycle {
         self.barrier.is_some_and(|it| it.holds(received, seq))
     }
 
+    pub(super) fn holds_writes(&self) -> bool {
+        self.barrier.is_some_and(|it| it.holds_writes)
+    }
+
     pub(crate) const fn set_restarting(&mut self, restarting: bool) {
         self.restarting = restarting;
     }

@@ -69,6 +69,7 @@ impl Lane {
             _ if lifecycle.is_retired() || entry.origin == EntryOrigin::Operator => {
                 Some(Duration::ZERO)
             }
+            _ if lifecycle.holds_writes() => None,
             // The store is slower than the destination, and the source does not limit the delivered
             // messages any more.
             _ if memory_of(self.entries.quantity(EntryGroup::Done)) > self.memory_limit() / 2 => {
