@@ -147,9 +147,11 @@ impl ConfigDiff {
     pub async fn with_recorded_sessions(
         mut self,
         state: &Arc<dyn StateStore>,
+        applied: &AppliedConfig,
         new: &Config,
     ) -> Result<Self, StoreError> {
-        self.handovers.extend(planned_at_start(state, new).await?);
+        let planned = planned_at_start(state, applied, new).await?;
+        self.handovers.extend(planned);
         Ok(self)
     }
 

@@ -22,7 +22,9 @@ use bridge_config::{Host as _, SystemHost};
 use bridge_core::{
     BindingKey, BoxFuture, Clock, Name, Permit, Source, StateStore, StoreError, process_task,
 };
-use bridge_runtime::{ConditionType, Handover, HandoverPlan, QueueNames, Runtime, Symptom};
+use bridge_runtime::{
+    AppliedConfig, ConditionType, Handover, HandoverPlan, QueueNames, Runtime, Symptom,
+};
 use bridge_transport_kit::{DesiredSubscriptions, SessionReader, SessionState, SessionUse};
 use futures_util::future::{OptionFuture, join_all};
 use tokio::task::JoinSet;
@@ -63,7 +65,7 @@ pub(crate) struct Handovers {
     replica: Option<String>,
     lease: Option<LeaseRecords>,
     routes: Vec<Arc<SourcedRoute>>,
-    /// The present names of renamed bindings.
+    /// The present names of renamed bindings, and which bindings were split from which.
     names: QueueNames,
     sources: Vec<TrackedSource>,
     /// Retired readers that the runtime does not know yet.
@@ -140,7 +142,7 @@ impl Handovers {
         self.compare(config, 0);
     }
 
-    /// Sets the present names of the bindings, for the next comparison.
+    /// Sets the renames and splits of the bindings, for the next comparison.
     pub(crate) fn set_names(&mut self, names: QueueNames) {
         self.names = names;
     }
@@ -231,7 +233,7 @@ impl Handovers {
             ..record.clone()
         });
         source.retired = Some(reader.await?);
-        source.change(None, &others, &self.routes);
+        source.change(None, &others, &self.routes, &self.names);
         source.hands_over().then_some(source)
     }
 
@@ -300,7 +302,8 @@ impl Handovers {
             let found = old.take_from(&mut present, &before);
             let is_abandoned =
                 found.is_none() && config.reload.abandon_sessions.contains(&old.client_id);
-            source.change(found, before.get(first..).unwrap_or_default(), &self.routes);
+            let earlier = before.get(first..).unwrap_or_default();
+            source.change(found, earlier, &self.routes, &self.names);
             if is_abandoned && source.hands_over() {
                 log_left(old, "its client id is in reload.abandon_sessions");
                 source.end_handover();
@@ -677,13 +680,14 @@ fn retired_subscriptions(keeps_others: bool) -> DesiredSubscriptions {
 /// The handovers that a start with `config` begins or continues, according to the records in `state`.
 pub(crate) async fn planned_at_start(
     state: &Arc<dyn StateStore>,
+    applied: &AppliedConfig,
     config: &Config,
 ) -> Result<BTreeSet<PlannedHandover>, StoreError> {
     let mut records = document::read(&(state.clone(), SOURCES)).await?;
     let replica = replica_name(config);
     records.retain(|record| is_own(record, replica.as_deref(), config));
     records.extend(document::read(&(state.clone(), EXCLUSIVE_SOURCES)).await?);
-    Ok(PlannedHandover::since(&records, config))
+    Ok(PlannedHandover::since(&records, applied, config))
 }
 
 /// The name of this replica in a document that others share.

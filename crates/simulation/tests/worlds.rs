@@ -200,6 +200,15 @@ fn worlds_that_have_failed_keep_the_promises() {
         2_564_739_815,
         // I08: the old session of a handover subscribed again, and passed what the new one held back.
         2_232_063_652,
+        // I32: a full disk that had ended was reported again at the next write.
+        1_294_353_380,
+        // I07: with `direct_hold`, bindings worked on copies that another one had left, for ever.
+        3_294_354_506,
+        // I08: after an outage of the database, a part of a split route stored newer messages first.
+        2_294_349_887,
+        2_294_356_571,
+        // I08: a part of a split route got the backlog of another route's session before its own.
+        2_294_348_639,
     ];
     keep_the_promises(seeds.into_iter());
 }

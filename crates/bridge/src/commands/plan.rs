@@ -109,10 +109,10 @@ fn compare(old: &Config, new: &Config) -> anyhow::Result<ReloadPlan> {
     let recorded = block_on(async {
         let applied = ConfigRecorder::new(state.clone(), None).refresh().await?;
         let difference = ConfigDiff::since(&applied, old, new);
-        Ok((
-            applied,
-            difference.with_recorded_sessions(&state, new).await?,
-        ))
+        let difference = difference
+            .with_recorded_sessions(&state, &applied, new)
+            .await?;
+        Ok((applied, difference))
     });
     let (applied, difference) = recorded.context("cannot read what the bridge has last applied")?;
     // If there is no data folder yet, no messages wait.

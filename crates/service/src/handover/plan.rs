@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use bridge_core::Name;
+use bridge_runtime::AppliedConfig;
 
 use super::record::SourceRecord;
 use super::source::{present_records, sourced_routes};
+use crate::applied;
 use crate::config::Config;
 
 /// Topics that move from one client id or consumer group to another one.
@@ -21,17 +23,24 @@ pub(crate) struct PlannedHandover {
 impl PlannedHandover {
     /// The handovers of a change from `old` to `new`.
     pub(crate) fn between(old: &Config, new: &Config) -> BTreeSet<Self> {
-        Self::since(&present_records(old, &sourced_routes(old)), new)
+        let before = present_records(old, &sourced_routes(old));
+        Self::since(&before, &applied::wanted(old), new)
     }
 
-    pub(super) fn since(before: &[SourceRecord], new: &Config) -> BTreeSet<Self> {
+    pub(super) fn since(
+        before: &[SourceRecord],
+        bindings: &AppliedConfig,
+        new: &Config,
+    ) -> BTreeSet<Self> {
+        let bindings = bindings.reconcile(&applied::wanted(new), &|_| false);
+        let names = bindings.queue_names();
         let routes = sourced_routes(new);
         let mut present = present_records(new, &routes);
         let planned = before.iter().flat_map(|old| {
             let found = old.take_from(&mut present, before);
             let is_abandoned =
                 found.is_none() && new.reload.abandon_sessions.contains(&old.client_id);
-            let targets = old.changed(found, before, &routes).1.into_iter();
+            let targets = old.changed(found, before, &routes, &names).1.into_iter();
             targets.filter(move |_| !is_abandoned).map(|target| Self {
                 from: old.session.clone(),
                 to: target.route.spec.source.clone(),

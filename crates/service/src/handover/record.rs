@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Name, TopicFilter};
-use bridge_runtime::{RouteSpec, TopicSet};
+use bridge_runtime::{QueueNames, RouteSpec, TopicSet};
 use bridge_transport_kit::SessionInfo;
 use serde::{Deserialize, Serialize};
 
@@ -241,6 +241,7 @@ impl SourceRecord {
         present: Option<Self>,
         before: &[Self],
         routes: &[Arc<SourcedRoute>],
+        names: &QueueNames,
     ) -> (Self, Vec<HandoverTarget>) {
         let mut next = present.unwrap_or_else(|| Self {
             feeds: Vec::new(),
@@ -257,9 +258,23 @@ impl SourceRecord {
             let overlaps = |other: &&Feed| other.topics.overlaps(&feed.topics);
             let others = others.filter(|other| other.feeds.iter().any(|it| overlaps(&it)));
             let feeds = others.clone().flat_map(|other| &other.feeds);
+            let feeds = feeds.filter(overlaps);
+            // A binding that was split from another route gets the backlog of that route. Copies from
+            // this session would overtake it (I08).
+            let unrelated = routes.iter().flat_map(|route| route.spec.keys());
+            let unrelated =
+                unrelated.filter(|key| *key != feed.binding && !names.succeeds(key, &feed.binding));
+            let inherited = unrelated.flat_map(|key| {
+                let predecessors = feeds.clone().filter(|it| names.succeeds(&key, &it.binding));
+                let inherit = |it: &Feed| Feed {
+                    binding: key.clone(),
+                    topics: it.topics.clone(),
+                };
+                predecessors.map(inherit).collect::<Vec<_>>()
+            });
             EarlierFeed {
                 feed: feed.clone(),
-                others: feeds.filter(overlaps).cloned().collect(),
+                others: feeds.clone().cloned().chain(inherited).collect(),
                 other_ids: others.map(|other| other.client_id.clone()).collect(),
                 is_late: false,
             }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bridge_core::{Name, SourceState, Timestamp};
-use bridge_runtime::{ConditionType, Symptom};
+use bridge_runtime::{ConditionType, QueueNames, Symptom};
 use bridge_transport_kit::{Roles, Session, SessionInfo, SessionReader};
 use tracing::{info, warn};
 
@@ -43,8 +43,9 @@ impl TrackedSource {
         present: Option<SourceRecord>,
         before: &[SourceRecord],
         routes: &[Arc<SourcedRoute>],
+        names: &QueueNames,
     ) {
-        let (new, targets) = self.record.changed(present, before, routes);
+        let (new, targets) = self.record.changed(present, before, routes, names);
         if self.record.expiry.is_some() && !self.record.is_same(&new) {
             log_left(
                 &self.record,

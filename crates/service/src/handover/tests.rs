@@ -4,7 +4,8 @@ use super::*;
 use crate::ConfigDiff;
 use crate::config::tests::good;
 
-/// A configuration with routes in the form `name:session:filter`.
+/// A configuration with routes in the form `name:session:filter`. Routes whose names begin with the
+/// same letter publish to the same place.
 fn config(routes: &str) -> Config {
     let mut yaml = "bridge: { id: test }\ndata_dir: data\nsessions:\n".to_owned();
     for name in ["a", "b", "c", "cloud"] {
@@ -20,7 +21,7 @@ fn config(routes: &str) -> Config {
             panic!("{route}");
         };
         let from = format!("session: {session}, topics: ['{filter}']");
-        let out = format!("session: cloud, topic: '{name}/{{topic}}'");
+        let out = format!("session: cloud, topic: '{name:.1}/{{topic}}'");
         writeln!(
             yaml,
             "  {name}: {{ from: {{ {from} }}, bindings: {{ out: {{ {out} }} }} }}"
@@ -42,7 +43,7 @@ fn change(all: &mut [SourceRecord], routes: &str) -> String {
     let (before, mut shown) = (all.to_vec(), Vec::new());
     for record in all {
         let found = record.take_from(&mut present, &before);
-        let (next, targets) = record.changed(found, &before, &sourced);
+        let (next, targets) = record.changed(found, &before, &sourced, &QueueNames::default());
         let names = targets.iter().map(|it| {
             let mark = if next.is_awaited_by(it) { "" } else { "!" };
             format!("{}{mark}", it.binding.route)
@@ -74,6 +75,15 @@ fn i08_a_split_at_another_session_neither_gets_the_backlog_nor_ends_the_catch_up
 fn a_new_route_gets_only_the_topics_that_a_narrower_route_has_lost() {
     assert_eq!(change(&mut records("x:a:t/#"), "x:a:t/1 z:b:t/1"), "");
     assert_eq!(change(&mut records("x:a:t/#"), "x:a:t/1 z:b:t/2"), "z");
+}
+
+#[test]
+fn i08_a_part_of_a_split_route_gets_no_backlog_of_another_route() {
+    let has_handover =
+        |routes| !PlannedHandover::between(&config("x:a:t/# z:b:t/+"), &config(routes)).is_empty();
+    assert!(!has_handover("x:a:t/1 z:b:t/1 z2:b:t/2"));
+    assert!(has_handover("x:a:t/1 z:b:t/1 new:b:t/2"));
+    assert!(has_handover("x:a:t/1 z:b:t/1 x2:b:t/2"));
 }
 
 #[test]
