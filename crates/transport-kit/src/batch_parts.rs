@@ -1,6 +1,7 @@
 //! Splits a batch that a server refuses as a whole, until the bad message is alone (I02).
 
 use std::ops::Range;
+use std::sync::atomic::Ordering;
 
 use bridge_core::{Answer, Outgoing, Refusal, Unanswered};
 
@@ -46,7 +47,8 @@ impl<'a> BatchParts<'a> {
     }
 
     /// Takes the answer to that request. If one message may be its cause, the halves are sent next.
-    /// After an answer that is not final, nothing more is sent, because it could overtake.
+    /// After an answer that is not final, nothing more is sent, because it could overtake. Nothing
+    /// more is sent either if the session closes, so that the accepted parts get their answers in time.
     pub fn answer(&mut self, answer: Answer) {
         let Some(part) = self.parts.pop() else {
             return;
@@ -55,21 +57,24 @@ impl<'a> BatchParts<'a> {
             answer,
             Answer::Refused(Refusal::Rejected | Refusal::TooLarge, _) | Answer::Failed { .. }
         );
+        let is_open = |slot: &&mut BatchSlot| slot.is_open.load(Ordering::Relaxed);
+        let mut goes_on = self.slots.first().is_some_and(is_open);
         if blames_a_message && part.len() > 1 {
             let middle = part.start + part.len() / 2;
-            return self.parts.extend([middle..part.end, part.start..middle]);
+            self.parts.extend([middle..part.end, part.start..middle]);
+        } else {
+            goes_on &= answer.is_final();
+            self.set_answers(part, answer);
         }
-        if !answer.is_final() {
-            self.parts.clear();
-            for slot in self.slots.iter_mut().skip(part.end) {
-                slot.answer = Some(Answer::Unanswered(Unanswered::Recalled));
-            }
+        while let Some(part) = self.parts.pop_if(|_| !goes_on) {
+            self.set_answers(part, Answer::Unanswered(Unanswered::Recalled));
         }
-        let slots = self.slots.get_mut(part.clone()).unwrap_or_default();
-        for (slot, answer) in slots
-            .iter_mut()
-            .zip(std::iter::repeat_n(answer, part.len()))
-        {
+    }
+
+    fn set_answers(&mut self, part: Range<usize>, answer: Answer) {
+        let answers = std::iter::repeat_n(answer, part.len());
+        let slots = self.slots.get_mut(part).unwrap_or_default();
+        for (slot, answer) in slots.iter_mut().zip(answers) {
             slot.answer = Some(answer);
         }
     }
@@ -81,13 +86,13 @@ mod tests {
 
     use super::*;
 
+    fn slot(number: u32) -> BatchSlot {
+        Outgoing::from(Message::new("t".parse().unwrap(), number.to_string())).into()
+    }
+
     /// Sends 1,000 messages to a server that gives `answer` to each request with message 700.
     /// Returns the answers, and the number of requests.
     fn send(answer: &Answer) -> (Vec<Answer>, u32) {
-        let slot = |number: u32| BatchSlot {
-            outgoing: Message::new("t".parse().unwrap(), number.to_string()).into(),
-            answer: None,
-        };
         let mut batch: Vec<_> = (0..1_000).map(slot).collect();
         let (mut parts, mut requests) = (BatchParts::new(&mut batch), 0);
         while let Some(part) = parts.next_part() {
@@ -121,6 +126,19 @@ mod tests {
         let recalled = vec![Answer::Unanswered(Unanswered::Recalled); 299];
         let expected = [vec![Answer::Accepted; 700], vec![failed.clone()], recalled];
         assert_eq!(send(&failed).0, expected.concat());
+    }
+
+    #[test]
+    fn i09_a_close_ends_the_split_and_keeps_the_answers() {
+        let mut batch = [slot(0), slot(1)];
+        let is_open = batch[0].is_open.clone();
+        let mut parts = BatchParts::new(&mut batch);
+        parts.answer(Answer::Refused(Refusal::Rejected, "no".to_owned()));
+        is_open.store(false, Ordering::Relaxed);
+        parts.answer(Answer::Accepted);
+        assert!(parts.next_part().is_none());
+        let expected = [Answer::Accepted, Answer::Unanswered(Unanswered::Recalled)];
+        assert_eq!(batch.map(|slot| slot.answer.unwrap()), expected);
     }
 
     #[test]

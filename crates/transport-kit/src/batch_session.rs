@@ -139,10 +139,7 @@ impl<T: Transport> BatchSession<T> {
 }
 
 async fn why_not_accepted(sender: &dyn Sender, outgoing: Outgoing) -> Option<String> {
-    let mut batch = [BatchSlot {
-        outgoing,
-        answer: None,
-    }];
+    let mut batch = [BatchSlot::from(outgoing)];
     if let Err(fault) = sender.send(&mut batch).await {
         return Some(fault.to_string());
     }

@@ -147,7 +147,7 @@ impl Sink for BatchSink {
     fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
             self.driver.closing.cancel();
-            if timeout(CLOSING, self.ended.cancelled()).await.is_err() {
+            if timeout(2 * CLOSING, self.ended.cancelled()).await.is_err() {
                 self.task.abort();
             }
             self.driver.end_link(LinkState::Down);
@@ -303,7 +303,8 @@ impl SinkDriver {
         next_attempt
     }
 
-    /// A close ends the call if nobody waits for its answers: a stop has left them in the queue.
+    /// A close ends the call after [`CLOSING`], with the answers that it has by then. It ends the call
+    /// at once if nobody waits for them: a stop has left the messages in the queue.
     async fn send(
         &self,
         mut batch: OpenBatch,
@@ -311,9 +312,12 @@ impl SinkDriver {
     ) -> (OpenBatch, Result<(), LinkFault>) {
         let abandoned = async {
             self.closing.cancelled().await;
-            for (_, reply) in &mut batch.replies {
-                reply.closed().await;
-            }
+            let unwanted = async {
+                for (_, reply) in &mut batch.replies {
+                    reply.closed().await;
+                }
+            };
+            let _ = timeout(CLOSING, unwanted).await;
         };
         let result = tokio::select! {
             biased;

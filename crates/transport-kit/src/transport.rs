@@ -3,6 +3,7 @@
 use std::fmt;
 use std::num::NonZeroU16;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use bridge_config::{Cursor, Settings};
@@ -186,6 +187,18 @@ pub struct BatchSlot {
     pub outgoing: Outgoing,
     /// The answer of the destination, as soon as it is known.
     pub answer: Option<Answer>,
+    /// Cleared when the link fails or closes. No further request should begin then.
+    pub(crate) is_open: Arc<AtomicBool>,
+}
+
+impl From<Outgoing> for BatchSlot {
+    fn from(outgoing: Outgoing) -> Self {
+        Self {
+            outgoing,
+            answer: None,
+            is_open: Arc::new(true.into()),
+        }
+    }
 }
 
 /// The filters that a server refuses, each with the words of the server.

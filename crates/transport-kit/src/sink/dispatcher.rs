@@ -4,6 +4,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{AdmissionError, Answer, BatchLimits, BindingKey, Outgoing, Topic, Unanswered};
@@ -42,7 +43,7 @@ pub(super) struct Dispatcher {
     batching: Batching,
     /// A call that takes longer is a sign of overload.
     slow_after: Duration,
-    is_open: bool,
+    is_open: Arc<AtomicBool>,
     queues: Vec<BindingQueue>,
     numbers: HashMap<Option<BindingKey>, usize>,
     /// The queue whose turn is next.
@@ -106,7 +107,7 @@ impl Dispatcher {
         Self {
             batching,
             slow_after,
-            is_open: false,
+            is_open: Arc::default(),
             queues: Vec::new(),
             numbers: HashMap::default(),
             turn: 0,
@@ -116,7 +117,8 @@ impl Dispatcher {
 
     /// There is a new connection, and no call is running.
     pub(super) fn open(&mut self) {
-        (self.is_open, self.calls) = (true, 0);
+        self.is_open.store(true, Ordering::Relaxed);
+        self.calls = 0;
         for queue in &mut self.queues {
             *queue = BindingQueue {
                 limit: std::mem::take(&mut queue.limit),
@@ -130,7 +132,7 @@ impl Dispatcher {
 
     /// Admits nothing more, and gives the waiting messages back.
     pub(super) fn close(&mut self) {
-        self.is_open = false;
+        self.is_open.store(false, Ordering::Relaxed);
         for queue in &mut self.queues {
             queue.give_back(Unanswered::NeverSent, |_| true);
         }
@@ -142,7 +144,7 @@ impl Dispatcher {
         outgoing: Outgoing,
         now: Instant,
     ) -> Result<oneshot::Receiver<FencedAnswer>, AdmissionError> {
-        if !self.is_open {
+        if !self.is_open.load(Ordering::Relaxed) {
             return Err(AdmissionError::LinkDown);
         }
         let binding = outgoing.dispatch.as_ref().map(|it| it.binding.clone());
@@ -184,7 +186,7 @@ impl Dispatcher {
             match queue.choose(self.batching, now) {
                 Ok(chosen) => {
                     (self.turn, self.calls) = (number + 1, self.calls + 1);
-                    return Ok(queue.begin(&chosen, number, self.batching, now));
+                    return Ok(queue.begin(&chosen, number, self.batching, &self.is_open, now));
                 }
                 Err(at) => due = due.into_iter().chain(at).min(),
             }
@@ -209,7 +211,7 @@ impl Dispatcher {
         let is_slow = now >= batch.began + self.slow_after;
         if let Some(queue) = self.queues.get_mut(batch.queue) {
             // On a narrow line, batches must not grow until they time out again.
-            if self.is_open && !is_slow {
+            if self.is_open.load(Ordering::Relaxed) && !is_slow {
                 let grown = queue.reduced_bytes.map(|bytes| bytes * 5 / 4 + 1_024);
                 queue.reduced_bytes = grown.filter(|bytes| *bytes < 128 * DEFAULT_BATCH.max_bytes);
             }
@@ -300,6 +302,7 @@ impl BindingQueue {
         chosen: &[usize],
         queue: usize,
         batching: Batching,
+        is_open: &Arc<AtomicBool>,
         began: Instant,
     ) -> OpenBatch {
         let mut batch = OpenBatch {
@@ -323,6 +326,7 @@ impl BindingQueue {
             batch.slots.push(BatchSlot {
                 outgoing: request.outgoing,
                 answer: None,
+                is_open: is_open.clone(),
             });
         }
         for request in skipped.into_iter().rev() {
