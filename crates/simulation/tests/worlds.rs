@@ -209,6 +209,11 @@ fn worlds_that_have_failed_keep_the_promises() {
         2_294_356_571,
         // I08: a part of a split route got the backlog of another route's session before its own.
         2_294_348_639,
+        // I09: a close cut off the split of a batch, and its accepted parts were sent again.
+        3_570_572_903,
+        3_570_579_299,
+        // The judge expected the order to hold, although a rename could not be recorded.
+        2_570_576_671,
     ];
     keep_the_promises(seeds.into_iter());
 }

@@ -618,6 +618,7 @@ impl ReceiverJudge<'_> {
                 && self.owed(topic).contains(&number)
                 && !self.changed_hands(number, arrival.at)
                 && !self.was_kept(topic, number, arrival.at)
+                && !self.has_unrecorded_rename()
                 && !self.old_backlog_was_long(topic, number, arrival.at)
                 && !self.waited_for_the_record(topic, number, arrival.at)
                 && !self.old_session_was_away(topic, number, arrival.at))
