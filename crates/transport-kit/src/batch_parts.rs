@@ -1,9 +1,9 @@
 //! Splits a batch that a server refuses as a whole, until the bad message is alone (I02).
 
 use std::ops::Range;
-use std::sync::atomic::Ordering;
 
 use bridge_core::{Answer, Outgoing, Refusal, Unanswered};
+use tokio_util::sync::CancellationToken;
 
 use crate::BatchSlot;
 
@@ -34,10 +34,14 @@ impl<'a> BatchParts<'a> {
         let open = batch.iter_mut().filter(|slot| slot.answer.is_none());
         let slots: Vec<_> = open.collect();
         let all = Some(0..slots.len()).filter(|all| !all.is_empty());
-        Self {
+        let mut parts = Self {
             slots,
             parts: all.into_iter().collect(),
+        };
+        if parts.is_closing() {
+            parts.recall_rest();
         }
+        parts
     }
 
     /// The messages of the next request; at least one.
@@ -47,8 +51,8 @@ impl<'a> BatchParts<'a> {
     }
 
     /// Takes the answer to that request. If one message may be its cause, the halves are sent next.
-    /// After an answer that is not final, nothing more is sent, because it could overtake. Nothing
-    /// more is sent either if the session closes, so that the accepted parts get their answers in time.
+    /// After an answer that is not final, nothing more is sent, because it could overtake. A close
+    /// of the session also ends the split, so that the accepted parts get their answers in time.
     pub fn answer(&mut self, answer: Answer) {
         let Some(part) = self.parts.pop() else {
             return;
@@ -57,8 +61,7 @@ impl<'a> BatchParts<'a> {
             answer,
             Answer::Refused(Refusal::Rejected | Refusal::TooLarge, _) | Answer::Failed { .. }
         );
-        let is_open = |slot: &&mut BatchSlot| slot.is_open.load(Ordering::Relaxed);
-        let mut goes_on = self.slots.first().is_some_and(is_open);
+        let mut goes_on = !self.is_closing();
         if blames_a_message && part.len() > 1 {
             let middle = part.start + part.len() / 2;
             self.parts.extend([middle..part.end, part.start..middle]);
@@ -66,7 +69,18 @@ impl<'a> BatchParts<'a> {
             goes_on &= answer.is_final();
             self.set_answers(part, answer);
         }
-        while let Some(part) = self.parts.pop_if(|_| !goes_on) {
+        if !goes_on {
+            self.recall_rest();
+        }
+    }
+
+    fn is_closing(&self) -> bool {
+        let closing = self.slots.first().and_then(|slot| slot.closing.as_ref());
+        closing.is_some_and(CancellationToken::is_cancelled)
+    }
+
+    fn recall_rest(&mut self) {
+        while let Some(part) = self.parts.pop() {
             self.set_answers(part, Answer::Unanswered(Unanswered::Recalled));
         }
     }
@@ -131,12 +145,15 @@ mod tests {
     #[test]
     fn i09_a_close_ends_the_split_and_keeps_the_answers() {
         let mut batch = [slot(0), slot(1)];
-        let is_open = batch[0].is_open.clone();
+        let closing = batch[0].closing.insert(CancellationToken::new()).clone();
         let mut parts = BatchParts::new(&mut batch);
         parts.answer(Answer::Refused(Refusal::Rejected, "no".to_owned()));
-        is_open.store(false, Ordering::Relaxed);
+        closing.cancel();
         parts.answer(Answer::Accepted);
         assert!(parts.next_part().is_none());
+        let mut later = [slot(2)];
+        later[0].closing = Some(closing);
+        assert!(BatchParts::new(&mut later).next_part().is_none());
         let expected = [Answer::Accepted, Answer::Unanswered(Unanswered::Recalled)];
         assert_eq!(batch.map(|slot| slot.answer.unwrap()), expected);
     }

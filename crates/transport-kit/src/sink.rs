@@ -147,6 +147,7 @@ impl Sink for BatchSink {
     fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
             self.driver.closing.cancel();
+            // The calls end after `CLOSING`. The abort is a fallback.
             if timeout(2 * CLOSING, self.ended.cancelled()).await.is_err() {
                 self.task.abort();
             }
@@ -304,12 +305,15 @@ impl SinkDriver {
     }
 
     /// A close ends the call after [`CLOSING`], with the answers that it has by then. It ends the call
-    /// at once if nobody waits for them: a stop has left the messages in the queue.
+    /// at once if no lane waits for the answers: a stop has left the messages in the queue.
     async fn send(
         &self,
         mut batch: OpenBatch,
         sender: &dyn Sender,
     ) -> (OpenBatch, Result<(), LinkFault>) {
+        for slot in &mut batch.slots {
+            slot.closing = Some(self.closing.clone());
+        }
         let abandoned = async {
             self.closing.cancelled().await;
             let unwanted = async {

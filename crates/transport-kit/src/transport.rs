@@ -3,7 +3,6 @@
 use std::fmt;
 use std::num::NonZeroU16;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use bridge_config::{Cursor, Settings};
@@ -12,6 +11,7 @@ use bridge_net::IdleTimeout;
 use bridge_net::dial::DialError;
 use bridge_net::http::HttpError;
 use serde::Serialize;
+use tokio_util::sync::CancellationToken;
 
 use crate::keys::KeyError;
 use crate::{Roles, RouteContext, SessionSettings, SourceInbox, TableReport};
@@ -187,8 +187,8 @@ pub struct BatchSlot {
     pub outgoing: Outgoing,
     /// The answer of the destination, as soon as it is known.
     pub answer: Option<Answer>,
-    /// Cleared when the link fails or closes. No further request should begin then.
-    pub(crate) is_open: Arc<AtomicBool>,
+    /// Cancelled when the session closes. No further request should begin then.
+    pub(crate) closing: Option<CancellationToken>,
 }
 
 impl From<Outgoing> for BatchSlot {
@@ -196,7 +196,7 @@ impl From<Outgoing> for BatchSlot {
         Self {
             outgoing,
             answer: None,
-            is_open: Arc::new(true.into()),
+            closing: None,
         }
     }
 }

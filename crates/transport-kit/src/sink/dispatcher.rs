@@ -4,7 +4,6 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{AdmissionError, Answer, BatchLimits, BindingKey, Outgoing, Topic, Unanswered};
@@ -43,7 +42,7 @@ pub(super) struct Dispatcher {
     batching: Batching,
     /// A call that takes longer is a sign of overload.
     slow_after: Duration,
-    is_open: Arc<AtomicBool>,
+    is_open: bool,
     queues: Vec<BindingQueue>,
     numbers: HashMap<Option<BindingKey>, usize>,
     /// The queue whose turn is next.
@@ -107,7 +106,7 @@ impl Dispatcher {
         Self {
             batching,
             slow_after,
-            is_open: Arc::default(),
+            is_open: false,
             queues: Vec::new(),
             numbers: HashMap::default(),
             turn: 0,
@@ -117,8 +116,7 @@ impl Dispatcher {
 
     /// There is a new connection, and no call is running.
     pub(super) fn open(&mut self) {
-        self.is_open.store(true, Ordering::Relaxed);
-        self.calls = 0;
+        (self.is_open, self.calls) = (true, 0);
         for queue in &mut self.queues {
             *queue = BindingQueue {
                 limit: std::mem::take(&mut queue.limit),
@@ -132,7 +130,7 @@ impl Dispatcher {
 
     /// Admits nothing more, and gives the waiting messages back.
     pub(super) fn close(&mut self) {
-        self.is_open.store(false, Ordering::Relaxed);
+        self.is_open = false;
         for queue in &mut self.queues {
             queue.give_back(Unanswered::NeverSent, |_| true);
         }
@@ -144,7 +142,7 @@ impl Dispatcher {
         outgoing: Outgoing,
         now: Instant,
     ) -> Result<oneshot::Receiver<FencedAnswer>, AdmissionError> {
-        if !self.is_open.load(Ordering::Relaxed) {
+        if !self.is_open {
             return Err(AdmissionError::LinkDown);
         }
         let binding = outgoing.dispatch.as_ref().map(|it| it.binding.clone());
@@ -186,7 +184,7 @@ impl Dispatcher {
             match queue.choose(self.batching, now) {
                 Ok(chosen) => {
                     (self.turn, self.calls) = (number + 1, self.calls + 1);
-                    return Ok(queue.begin(&chosen, number, self.batching, &self.is_open, now));
+                    return Ok(queue.begin(&chosen, number, self.batching, now));
                 }
                 Err(at) => due = due.into_iter().chain(at).min(),
             }
@@ -211,7 +209,7 @@ impl Dispatcher {
         let is_slow = now >= batch.began + self.slow_after;
         if let Some(queue) = self.queues.get_mut(batch.queue) {
             // On a narrow line, batches must not grow until they time out again.
-            if self.is_open.load(Ordering::Relaxed) && !is_slow {
+            if self.is_open && !is_slow {
                 let grown = queue.reduced_bytes.map(|bytes| bytes * 5 / 4 + 1_024);
                 queue.reduced_bytes = grown.filter(|bytes| *bytes < 128 * DEFAULT_BATCH.max_bytes);
             }
@@ -302,7 +300,6 @@ impl BindingQueue {
         chosen: &[usize],
         queue: usize,
         batching: Batching,
-        is_open: &Arc<AtomicBool>,
         began: Instant,
     ) -> OpenBatch {
         let mut batch = OpenBatch {
@@ -323,11 +320,7 @@ impl BindingQueue {
                 key.in_calls += 1;
             }
             batch.replies.push((request.key, request.reply));
-            batch.slots.push(BatchSlot {
-                outgoing: request.outgoing,
-                answer: None,
-                is_open: is_open.clone(),
-            });
+            batch.slots.push(request.outgoing.into());
         }
         for request in skipped.into_iter().rev() {
             self.waiting.push_front(request);
