@@ -245,4 +245,9 @@ pub trait Acknowledge: Send + Sync + fmt::Debug {
     fn is_shared(&self) -> bool {
         false
     }
+
+    /// Whether another part of the same delivery was left with the source.
+    fn is_left(&self) -> bool {
+        false
+    }
 }

@@ -48,8 +48,8 @@ pub(crate) struct Barrier {
     from: Timestamp,
     /// Stored messages up to this number do not wait either.
     except_through: Option<Seq>,
-    /// The binding stores no new messages while the other one retries a failed write. Otherwise, after
-    /// a kill, the source would redeliver the older messages behind the newer ones (I08).
+    /// The binding stores no new messages while its predecessor retries a failed write. Otherwise,
+    /// after a kill, the source would redeliver the older messages behind the newer ones (I08).
     pub(crate) holds_writes: bool,
 }
 

@@ -79,6 +79,10 @@ impl Acknowledge for SettlementToken {
     fn is_shared(&self) -> bool {
         Self::is_shared(self)
     }
+
+    fn is_left(&self) -> bool {
+        Self::is_left(self)
+    }
 }
 
 impl SettlementToken {
@@ -102,16 +106,16 @@ impl SettlementToken {
     }
 
     /// Whether another binding, or another message of its bundle, has settled its part. If the message
-    /// were left with the source, that part would come again. This is false once it has been left.
+    /// were left with the source, that part would come again. Returns false after any part was left.
     pub(crate) fn is_shared(&self) -> bool {
-        self.acknowledge().as_ref().is_some_and(|whole| {
-            self.0.waiting_for.load(Ordering::Acquire) < self.0.bindings || whole.is_shared()
-        })
+        !self.is_left()
+            && (self.0.waiting_for.load(Ordering::Acquire) < self.0.bindings
+                || self.acknowledge().as_ref().is_some_and(|it| it.is_shared()))
     }
 
     /// Whether another part was left with the source.
     pub(crate) fn is_left(&self) -> bool {
-        self.acknowledge().is_none()
+        self.acknowledge().as_ref().is_none_or(|it| it.is_left())
     }
 
     /// Whether a reload has ended the source, so that its broker delivers the message again.
@@ -198,16 +202,18 @@ mod tests {
 
     #[test]
     fn a_message_knows_whether_another_one_of_its_bundle_has_settled_or_was_left() {
-        let (counted, shares) = (Counted::default(), Arc::new(Semaphore::new(2)));
+        let (counted, shares) = (Counted::default(), Arc::new(Semaphore::new(3)));
         let [a, b, c] = three(&counted, &shares);
         let share = shares.clone().try_acquire_owned().unwrap();
         let at_binding = tokens(Box::new(b), share, 1, &Urgency::None).remove(0);
         assert!(!at_binding.is_shared());
         a.settled();
         assert!(at_binding.is_shared());
-        assert!(!c.is_left());
+        let share = shares.clone().try_acquire_owned().unwrap();
+        let sibling = tokens(Box::new(c), share, 1, &Urgency::None).remove(0);
+        assert!(!sibling.is_left());
         at_binding.leave();
-        assert!(c.is_left() && !c.is_shared());
+        assert!(sibling.is_left() && !sibling.is_shared());
     }
 
     #[test]

@@ -78,6 +78,10 @@ impl Acknowledge for StepOutputs {
     fn is_shared(&self) -> bool {
         self.token.as_ref().is_some_and(SettlementToken::is_shared)
     }
+
+    fn is_left(&self) -> bool {
+        self.token.as_ref().is_some_and(SettlementToken::is_left)
+    }
 }
 
 impl Drop for StepOutputs {

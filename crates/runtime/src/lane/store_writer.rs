@@ -73,8 +73,8 @@ impl StoreWriter {
         self.retry_at
     }
 
-    /// When the failures end if no request follows them, for example because the destination has
-    /// accepted the message meanwhile.
+    /// When the lane forgets its failed writes if no retry has begun, for example because the
+    /// destination has accepted the message meanwhile.
     pub(super) fn failures_end_at(&self) -> Option<Duration> {
         (self.failures > 0 && self.is_idle()).then(|| self.retry_at + RETRY_SLACK)
     }

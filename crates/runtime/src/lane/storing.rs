@@ -583,7 +583,8 @@ impl Lane {
         for (handle, entry) in unwritten.filter(|(_, entry)| entry.is_unsent()) {
             is_over |= entry.since + budget <= self.now();
             // The evidence against a suspect would be lost, and a message that has failed would never
-            // reach `max_attempts`. But if another binding has left it, the next copy gets the attempts.
+            // reach `max_attempts`. If another binding has left the message, the source redelivers it,
+            // and the attempts are counted on that copy.
             let token = entry.token.as_ref();
             let stays = token.is_some_and(SettlementToken::is_shared)
                 || (entry.failures.is_some() && !token.is_some_and(SettlementToken::is_left))
