@@ -34,7 +34,11 @@ impl PlannedHandover {
     ) -> BTreeSet<Self> {
         let bindings = bindings.reconcile(&applied::wanted(new), &|_| false);
         let names = bindings.queue_names();
-        let routes = sourced_routes(new);
+        let mut renamed = before.to_vec();
+        for record in &mut renamed {
+            record.rename(|key| names.present(key).clone());
+        }
+        let (before, routes) = (&renamed, sourced_routes(new));
         let mut present = present_records(new, &routes);
         let planned = before.iter().flat_map(|old| {
             let found = old.take_from(&mut present, before);

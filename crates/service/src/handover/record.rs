@@ -80,7 +80,8 @@ pub(super) struct Feed {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct EarlierFeed {
     pub(super) feed: Feed,
-    /// The feeds of other sessions at the same broker that had the same topics at that time.
+    /// The feeds of other sessions at the same broker that had the same topics at that time, also
+    /// under the names of the bindings that were split from them.
     pub(super) others: Vec<Feed>,
     /// The client ids of those sessions.
     #[serde(default)]
@@ -258,23 +259,11 @@ impl SourceRecord {
             let overlaps = |other: &&Feed| other.topics.overlaps(&feed.topics);
             let others = others.filter(|other| other.feeds.iter().any(|it| overlaps(&it)));
             let feeds = others.clone().flat_map(|other| &other.feeds);
-            let feeds = feeds.filter(overlaps);
-            // A binding that was split from another route gets the backlog of that route. Copies from
-            // this session would overtake it (I08).
-            let unrelated = routes.iter().flat_map(|route| route.spec.keys());
-            let unrelated =
-                unrelated.filter(|key| *key != feed.binding && !names.succeeds(key, &feed.binding));
-            let inherited = unrelated.flat_map(|key| {
-                let predecessors = feeds.clone().filter(|it| names.succeeds(&key, &it.binding));
-                let inherit = |it: &Feed| Feed {
-                    binding: key.clone(),
-                    topics: it.topics.clone(),
-                };
-                predecessors.map(inherit).collect::<Vec<_>>()
-            });
+            let mut feeds: Vec<_> = feeds.filter(overlaps).cloned().collect();
+            feeds.extend(inherited_feeds(feed, &feeds, routes, names));
             EarlierFeed {
                 feed: feed.clone(),
-                others: feeds.clone().cloned().chain(inherited).collect(),
+                others: feeds,
                 other_ids: others.map(|other| other.client_id.clone()).collect(),
                 is_late: false,
             }
@@ -401,6 +390,31 @@ impl SourceRecord {
         self.earlier.clear();
         (self.stage, self.unreachable_since) = (HandoverStage::Subscribing, None);
     }
+}
+
+/// The parts of `others` that a split gives to other bindings in this change. Such a binding gets the
+/// backlog of its predecessor, and copies from the session of `lost` would overtake it (I08).
+fn inherited_feeds(
+    lost: &Feed,
+    others: &[Feed],
+    routes: &[Arc<SourcedRoute>],
+    names: &QueueNames,
+) -> Vec<Feed> {
+    let stays = |old: &Feed| {
+        let mut covering = routes.iter().filter(|it| it.topics.covers(&old.topics));
+        covering.any(|it| it.spec.keys().any(|key| key == old.binding))
+    };
+    let needs_backlog = |key: &_| *key == lost.binding || names.succeeds(key, &lost.binding);
+    let inherited = others.iter().filter(|old| !stays(old)).flat_map(|old| {
+        let keys = routes.iter().flat_map(|route| route.spec.keys());
+        let successors =
+            keys.filter(|key| names.succeeds(key, &old.binding) && !needs_backlog(key));
+        successors.map(|binding| Feed {
+            binding,
+            topics: old.topics.clone(),
+        })
+    });
+    inherited.collect()
 }
 
 /// A value as its text.

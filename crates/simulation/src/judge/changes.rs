@@ -339,19 +339,35 @@ impl ReceiverJudge<'_> {
             .count()
     }
 
-    /// Whether a rename could not be recorded before the file lost what shows it: its `renamed_from`,
-    /// or the destination by which it is recognised. The old binding then counts as removed.
     fn has_unrecorded_rename(&self) -> bool {
-        let changes = self.edits();
-        changes.clone().enumerate().any(|(index, (change, edit))| {
-            let (Edit::RenameBinding(how) | Edit::RenameRoute(how)) = edit else {
-                return false;
-            };
-            let hiding = changes.clone().skip(index + 1).find(|(_, edit)| {
-                how.declared || matches!(edit, Edit::RenameBinding(next) if next.declared)
-            });
-            hiding.is_some_and(|(next, _)| self.is_unrecorded_at(change, next.at))
+        self.unrecorded_rename().is_some()
+    }
+
+    /// Whether this message came before the bridge forgot a rename, and arrived after that.
+    fn waited_across_a_lost_rename(&self, number: u64, arrived: Instant) -> bool {
+        let received = self.source.sent.get(&number).map(|times| times[0]);
+        self.unrecorded_rename().is_some_and(|hiding| {
+            let begun = self.times.begun + hiding.at;
+            received <= Some(begun + hiding.lasts + START) && begun < arrived
         })
+    }
+
+    /// The change by which the file lost what shows a rename before it could be recorded: its
+    /// `renamed_from`, or the destination by which it is recognised. The old binding then counts as removed.
+    fn unrecorded_rename(&self) -> Option<&Fault> {
+        let changes = self.edits();
+        changes
+            .clone()
+            .enumerate()
+            .find_map(|(index, (change, edit))| {
+                let (Edit::RenameBinding(how) | Edit::RenameRoute(how)) = edit else {
+                    return None;
+                };
+                let hiding = changes.clone().skip(index + 1).find(|(_, edit)| {
+                    how.declared || matches!(edit, Edit::RenameBinding(next) if next.declared)
+                });
+                Some(hiding?.0).filter(|next| self.is_unrecorded_at(change, next.at))
+            })
     }
 
     /// Whether the rename of a session could not be recorded before a binding was removed.
@@ -618,7 +634,7 @@ impl ReceiverJudge<'_> {
                 && self.owed(topic).contains(&number)
                 && !self.changed_hands(number, arrival.at)
                 && !self.was_kept(topic, number, arrival.at)
-                && !self.has_unrecorded_rename()
+                && !self.waited_across_a_lost_rename(number, arrival.at)
                 && !self.old_backlog_was_long(topic, number, arrival.at)
                 && !self.waited_for_the_record(topic, number, arrival.at)
                 && !self.old_session_was_away(topic, number, arrival.at))
