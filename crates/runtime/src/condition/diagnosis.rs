@@ -161,8 +161,9 @@ impl BindingFacts<'_> {
         let Some((link, outage)) = self.link else {
             let summary =
                 format!("messages of {BINDINGS} wait at this replica, which is on standby");
-            let waits =
-                self.is_sent_here && self.usage.queue.entries + self.usage.deferred.entries > 0;
+            // With `direct_hold`, messages wait only in memory.
+            let stored = self.usage.queue.entries + self.usage.deferred.entries;
+            let waits = self.is_sent_here && (stored > 0 || lane.has_waiting);
             return waits.then(|| Symptom::new(Type::QueueUnattended, summary));
         };
         let stalled = self.trend.sending.lasts(self.now.monotonic);
