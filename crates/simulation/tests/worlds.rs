@@ -214,6 +214,10 @@ fn worlds_that_have_failed_keep_the_promises() {
         3_570_579_299,
         // The judge expected the order to hold, although a rename could not be recorded.
         2_570_576_671,
+        // I32: `direct_hold` kept messages in the memory of a standby, without a condition.
+        1_093_497_385,
+        // The judge did not allow for deliveries that an outage of the database left unrecorded.
+        2_093_497_159,
     ];
     keep_the_promises(seeds.into_iter());
 }

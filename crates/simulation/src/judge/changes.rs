@@ -413,7 +413,13 @@ impl ReceiverJudge<'_> {
             Trouble::Throttled(..) => 0,
             _ => 1,
         });
-        let allowed = causes.sum::<usize>() * (in_flight + REPEATS) + self.copied_by_the_source();
+        // A delivery that the database never heard of is repeated by the next process.
+        let unrecorded = (self.arrivals.iter())
+            .filter(|one| self.plan.shared && self.is_forgotten(one.at))
+            .count();
+        let allowed = causes.sum::<usize>() * (in_flight + REPEATS)
+            + self.copied_by_the_source()
+            + unrecorded;
         let repeats = self.arrivals.len() - self.arrived.len();
         if repeats > allowed {
             let seen = format!("{repeats} repeats, but changes and faults explain {allowed}");
