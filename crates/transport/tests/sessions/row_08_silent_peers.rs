@@ -146,12 +146,13 @@ async fn a_broker_that_never_welcomes_is_given_up() {
 
 // === a receiver on our side that stops taking messages ===
 
-/// A reader that has received `messages`, of which none was taken for ten keep-alives.
+/// A reader that has received `messages`, of which none was taken for five keep-alives.
 async fn stalled(messages: impl IntoIterator<Item = RawPublish>) -> (Mosquitto, MqttReader) {
-    const KEEP_ALIVES: usize = 10;
+    const KEEP_ALIVES: usize = 5;
     let broker = Mosquitto::start().await;
     let mut settings = config(broker.port(), "r");
-    settings.keep_alive = Duration::from_secs(1);
+    // Mosquitto counts whole seconds, so a keep-alive of one second leaves a ping almost no margin.
+    settings.keep_alive = Duration::from_secs(2);
     let reader = reader(settings, "t");
     subscribed(&reader).await;
     let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
@@ -160,7 +161,9 @@ async fn stalled(messages: impl IntoIterator<Item = RawPublish>) -> (Mosquitto, 
     let pings = || broker.log().matches("Received PINGREQ from r").count();
     let before = pings();
     wait_until("pings leave", DEADLINE, || pings() >= before + KEEP_ALIVES).await;
-    assert_eq!(reader.stats().connects, 1);
+    let log = broker.log();
+    let events: Vec<_> = log.lines().filter(|it| !it.contains("PUBLISH")).collect();
+    assert_eq!(reader.stats().connects, 1, "{events:#?}");
     (broker, reader)
 }
 
