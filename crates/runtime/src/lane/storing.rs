@@ -49,7 +49,7 @@ impl Lane {
         }
     }
 
-    /// No failed write will be retried.
+    /// Forgets the failed writes, because the lane has nothing to retry. Their condition ends.
     fn end_write_failures(&mut self) {
         self.writer.end_failures();
         self.reporter.write_answered(None, false, self.now());

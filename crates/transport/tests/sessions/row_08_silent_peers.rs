@@ -151,7 +151,7 @@ async fn stalled(messages: impl IntoIterator<Item = RawPublish>) -> (Mosquitto, 
     const KEEP_ALIVES: usize = 5;
     let broker = Mosquitto::start().await;
     let mut settings = config(broker.port(), "r");
-    // Mosquitto counts whole seconds, so a keep-alive of one second leaves a ping almost no margin.
+    // With two seconds, a ping may be one second late on a busy machine.
     settings.keep_alive = Duration::from_secs(2);
     let reader = reader(settings, "t");
     subscribed(&reader).await;
