@@ -322,10 +322,17 @@ impl ReceiverJudge<'_> {
     /// Whether the database or the lease was away at this time, and a process has ended before it could
     /// record what it did then.
     fn is_forgotten(&self, at: Instant) -> bool {
+        let is_outage =
+            |trouble: &Trouble| matches!(trouble, Trouble::DatabaseAway(_) | Trouble::LeaseAway);
+        self.ended_during(is_outage, at)
+    }
+
+    /// Whether such an outage had begun at this time, and a process has ended before it was over.
+    fn ended_during(&self, is_outage: impl Fn(&Trouble) -> bool, at: Instant) -> bool {
         self.happened.iter().any(|fault| {
             let begun = self.times.begun + fault.at;
             let mut ends = self.bridges.iter().flat_map(Bridge::ends);
-            matches!(fault.trouble, Trouble::DatabaseAway(_) | Trouble::LeaseAway)
+            is_outage(&fault.trouble)
                 && begun <= at
                 && ends.any(|end| (at..begun + fault.lasts + RECORD_RETRY).contains(end))
         })
@@ -414,8 +421,9 @@ impl ReceiverJudge<'_> {
             _ => 1,
         });
         // A delivery that the database never heard of is repeated by the next process.
-        let unrecorded = (self.arrivals.iter())
-            .filter(|one| self.plan.shared && self.is_forgotten(one.at))
+        let is_database = |trouble: &Trouble| matches!(trouble, Trouble::DatabaseAway(_));
+        let unrecorded = (self.arrived.values())
+            .filter(|at| self.plan.shared && self.ended_during(is_database, **at))
             .count();
         let allowed = causes.sum::<usize>() * (in_flight + REPEATS)
             + self.copied_by_the_source()
