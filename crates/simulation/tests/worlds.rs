@@ -218,6 +218,8 @@ fn worlds_that_have_failed_keep_the_promises() {
         1_093_497_385,
         // The judge did not allow for deliveries that an outage of the database left unrecorded.
         2_093_497_159,
+        // The judge did not allow for a queue that a refused message and a dead letter had filled.
+        477_005_398,
     ];
     keep_the_promises(seeds.into_iter());
 }

@@ -9,7 +9,7 @@ use bridge_testkit::ProtocolLevel;
 
 use super::{AT_ONCE, FOUND_OUT, Judge, SOON};
 use crate::broker::{BrokerRefusal, NOT_AUTHORIZED, Which, number_of};
-use crate::plan::{DESTINATIONS, SOURCE, Trouble};
+use crate::plan::{Binding, DESTINATIONS, SOURCE, Trouble};
 
 impl Judge<'_> {
     /// Whether no fault ends a connection: all refusals have reason codes, and every answer comes
@@ -128,7 +128,7 @@ impl Judge<'_> {
     /// I06, I11: messages of topics that are not refused arrive soon. If there were other faults
     /// than refusals, the time counts from the end of the faults.
     pub(super) fn what_is_permitted_flows(&mut self) {
-        let Self { plan, binding, .. } = self;
+        let (plan, binding) = (self.plan, self.binding);
         if matches!(plan.mode, DeliveryMode::DirectHold { .. }) && plan.receive_maximum == 1 {
             // The source sends no other messages until the bridge has found out that this one is
             // refused.
@@ -161,6 +161,7 @@ impl Judge<'_> {
                 }
             }
         });
+        let stored = self.around.brokers[SOURCE].with_record(|record| record.acknowledged.clone());
         let mut slowest = None;
         for (at, publish) in &plan.messages {
             let Some(number) = number_of(&publish.payload) else {
@@ -169,6 +170,12 @@ impl Judge<'_> {
             let mut since = self.times.begun + *at;
             if !only_refusals {
                 since = since.max(self.times.mended);
+            }
+            // Only a stored message can show that the broker accepts other topics.
+            if let Some(stored) = stored.get(&number)
+                && self.may_hold_the_source(binding)
+            {
+                since = (*stored).clamp(since, since + FOUND_OUT);
             }
             if let Some(came) = first.get(&number)
                 && !refused.contains(&format!("{prefix}{}", publish.topic))
@@ -195,23 +202,24 @@ impl Judge<'_> {
         }
     }
 
-    /// Whether the queue of another binding may be full of messages that end the connection. With
+    /// Whether the queue of this binding may be full of messages that end the connection. With
     /// back-pressure, the source then has to wait until the bridge has found this out.
+    fn may_hold_the_source(&self, binding: &Binding) -> bool {
+        let plan = self.plan;
+        let fills_up = binding.on_full == OnFull::Backpressure
+            && (binding.max_entries < plan.messages.len() as u64 || plan.disk_budget.is_some());
+        let closes = plan.has(|trouble| match trouble {
+            Trouble::Denied(host, rule) | Trouble::DeniedForGood(host, rule) => {
+                *host == binding.host && rule.refusal == BrokerRefusal::Close
+            }
+            _ => false,
+        });
+        fills_up && closes
+    }
+
     fn another_holds_the_source(&self) -> bool {
-        let Self { plan, binding, .. } = self;
-        let mut others = plan.bindings.iter();
-        others.any(|other| {
-            let fills_up = other.on_full == OnFull::Backpressure
-                && (other.max_entries < plan.messages.len() as u64 || plan.disk_budget.is_some());
-            let mut faults = plan.faults.iter();
-            let closes = faults.any(|fault| match &fault.trouble {
-                Trouble::Denied(host, rule) | Trouble::DeniedForGood(host, rule) => {
-                    *host == other.host && rule.refusal == BrokerRefusal::Close
-                }
-                _ => false,
-            });
-            other.name != binding.name && fills_up && closes
-        })
+        let mut all = self.plan.bindings.iter();
+        all.any(|other| other.name != self.binding.name && self.may_hold_the_source(other))
     }
 
     /// I06: if the broker refuses nothing, no message is given up, however long an outage lasts.
