@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bridge_core::{DeadLetterInfo, DeliveryPath, Seq, StoredMessage, Timestamp, Topic};
 
+use super::breaker::FaultKind;
 use crate::poison::PoisonEvidence;
 use crate::settlement::SettlementToken;
 
@@ -120,6 +121,8 @@ pub(super) struct FailedAttempts {
     pub(super) first: Timestamp,
     /// The failures that count, because the destination has accepted other messages meanwhile.
     pub(super) spent: u32,
+    /// The same for refusals of the address. They lead to a deferral, and spend no attempt.
+    pub(super) refused: u32,
     /// The failures since the last one of these.
     pub(super) unproven: u32,
     /// The number of the latest failure among the faults of the binding.
@@ -167,17 +170,27 @@ impl FailedAttempts {
             count,
             first,
             spent: 0,
+            refused: 0,
             unproven: 0,
             latest: NonZeroU32::MAX,
         }
     }
 
     /// Adds a failure. If other messages were accepted since the one before, both count (I35).
-    pub(super) fn add(&mut self, number: NonZeroU32, others_accepted: bool) {
+    pub(super) fn add(&mut self, number: NonZeroU32, kind: FaultKind, others_accepted: bool) {
         (self.count, self.latest) = (self.count.saturating_add(1), number);
+        let is_address = kind == FaultKind::Address;
         if others_accepted {
-            self.spent = self.spent.saturating_add(1 + self.unproven.min(1));
+            let counter = if is_address {
+                &mut self.refused
+            } else {
+                &mut self.spent
+            };
+            *counter = counter.saturating_add(1 + self.unproven.min(1));
             self.unproven = 0;
+        } else if is_address {
+            // A long hold brings no message closer to a bypass.
+            self.unproven = 1;
         } else {
             self.unproven = self.unproven.saturating_add(1);
         }

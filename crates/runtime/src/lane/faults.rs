@@ -54,7 +54,7 @@ impl Lane {
         let max_attempts = spec.max_attempts.get();
         if !is_deferred && (spec.envelope.fixed_address || holds_source) {
             let failures = self.count_failure(attempt, FaultKind::Address);
-            if failures.is_none_or(|failures| failures.spent < max_attempts) {
+            if failures.is_none_or(|failures| failures.refused < max_attempts) {
                 return self.wait_for_address(
                     attempt,
                     DestinationFault::new(FaultKind::Address, reason, Some(words)),
@@ -179,11 +179,7 @@ impl Lane {
         let (number, now) = (self.breaker.count(&attempt.key), self.time.now().wall);
         self.entries.update(attempt.handle, |entry| {
             let failures = entry.failures.get_or_insert(FailedAttempts::new(0, now));
-            failures.add(number, attempt.offer.others_accepted);
-            if kind == FaultKind::Address {
-                // A long hold brings no message closer to a bypass.
-                failures.unproven = failures.unproven.min(1);
-            }
+            failures.add(number, kind, attempt.offer.others_accepted);
             *failures
         })
     }

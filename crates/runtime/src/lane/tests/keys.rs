@@ -43,6 +43,47 @@ fn i35_a_backlog_whose_addresses_are_all_missing_does_not_overflow_into_dead_let
     assert!(table.lane.awaits_deferred());
 }
 
+/// Gives message 1 these answers in turn, and accepts other messages in between. Returns after how
+/// many answers it is given up.
+fn given_up_after(answers: &[Answer]) -> Option<usize> {
+    let mut table = unordered(1_000, DeliveryMode::StoreAndForward);
+    let mut config = LaneConfig::clone(&table.lane.config);
+    config.spec.envelope.fixed_address = true;
+    config.spec.max_in_flight = 1.try_into().unwrap();
+    config.spec.max_attempts = 10.try_into().unwrap();
+    table.lane.reconfigure(Arc::new(config));
+    let mut answered = 0;
+    for second in 2..900 {
+        table.lane.advance_time(at(second));
+        while let Some(handle) = table.offer() {
+            if table.number(handle) != 1 {
+                table.lane.answered(handle, Ok(Answer::Accepted));
+                break;
+            }
+            let answer = answers.get(answered)?.clone();
+            table.lane.answered(handle, Ok(answer));
+            answered += 1;
+            if table.state(handle) == "stored, given up" {
+                return Some(answered);
+            }
+        }
+    }
+    panic!("message 1 was offered only {answered} times");
+}
+
+#[test]
+fn i35_refusals_of_the_address_spend_no_attempts_of_later_failures() {
+    let missing = Answer::Refused(Refusal::NotFound, String::new());
+    let failed = Answer::Failed {
+        reason: Reason::DestinationFailed,
+        detail: None,
+    };
+    for refusals in [0, 2, 9] {
+        let answers = [vec![missing.clone(); refusals], vec![failed.clone(); 11]].concat();
+        assert_eq!(given_up_after(&answers), Some(refusals + 10));
+    }
+}
+
 #[test]
 fn a_stop_does_not_recall_a_message_that_it_would_offer_again() {
     let send_retry_budget = Duration::from_secs(60);
