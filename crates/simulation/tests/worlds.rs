@@ -220,6 +220,11 @@ fn worlds_that_have_failed_keep_the_promises() {
         2_093_497_159,
         // The judge did not allow for a queue that a refused message and a dead letter had filled.
         477_005_398,
+        // I35: refusals of the address had spent the attempts, so one failure made a dead letter.
+        3_596_848_360,
+        3_596_849_959,
+        // The judge expected retained values to be restored for a binding that was removed by then.
+        2_596_851_359,
     ];
     keep_the_promises(seeds.into_iter());
 }

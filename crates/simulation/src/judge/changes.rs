@@ -661,7 +661,7 @@ impl ReceiverJudge<'_> {
     }
 
     /// Whether `old` has arrived as a repeat, from an ended process or from an old session that was
-    /// away, and a removal has kept the repeat of `newest` from following it.
+    /// away or too slow, and a removal has kept the repeat of `newest` from following it.
     fn repeats_were_cut_off(
         &self,
         topic: &str,
@@ -676,6 +676,7 @@ impl ReceiverJudge<'_> {
         let now = Instant::now();
         (arrivals.count() > 1
             || self.changed_hands(old, now)
+            || self.old_backlog_was_long(topic, old, now)
             || self.old_session_was_away(topic, old, now))
             && (is_stored || is_unrouted)
     }
