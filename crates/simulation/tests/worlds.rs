@@ -225,6 +225,8 @@ fn worlds_that_have_failed_keep_the_promises() {
         3_596_849_959,
         // The judge expected retained values to be restored for a binding that was removed by then.
         2_596_851_359,
+        // The judge did not see that a standby with the old file had moved a route back.
+        2_604_461_495,
     ];
     keep_the_promises(seeds.into_iter());
 }

@@ -14,7 +14,7 @@ use super::{Finding, SOON, Times, few};
 use crate::bridge::Bridge;
 use crate::broker::{Arrival, Record, matches, number_of};
 use crate::plan::{
-    BINDINGS, DESTINATIONS, Edit, Fault, Layout, Plan, SOURCE, TOPICS, Trouble, stem,
+    Activation, BINDINGS, DESTINATIONS, Edit, Fault, Layout, Plan, SOURCE, TOPICS, Trouble, stem,
 };
 use crate::world::Surroundings;
 
@@ -172,6 +172,18 @@ impl ReceiverJudge<'_> {
     fn rolled_out(&self, version: usize) -> Option<Instant> {
         let bridges = self.bridges.iter();
         bridges.map(|one| one.configured()[version]).max()
+    }
+
+    /// When a process with this version has ended while the other replica still had an older one.
+    fn rollbacks(&self, version: usize, by: Activation) -> impl Iterator<Item = Instant> {
+        let rolled_out = self.rolled_out(version);
+        let has_reloaded = matches!(by, Activation::KilledReload(_));
+        self.bridges.iter().flat_map(move |one| {
+            let since = one.configured()[version];
+            let ends = one.ends().iter().copied();
+            ends.filter(move |end| since < *end || (since == *end && has_reloaded))
+                .filter(move |end| Some(*end) < rolled_out)
+        })
     }
 
     /// The messages that every version takes from their publication until they leave the source.
@@ -581,11 +593,13 @@ impl ReceiverJudge<'_> {
             let mut all = self.source.subscribed.iter();
             !all.any(|(at, filter)| matches(filter, topic) && (since..published).contains(at))
         };
-        let others = self
-            .plan
-            .rollouts()
-            .filter(|(_, rollout)| matches!(rollout.edit, Edit::Move | Edit::RenameSession { .. }));
-        let others = others.map(|(at, _)| self.times.begun + at);
+        let others = (1..).zip(self.plan.rollouts()).filter(|(_, (_, rollout))| {
+            matches!(rollout.edit, Edit::Move | Edit::RenameSession { .. })
+        });
+        let others = others.flat_map(|(version, (at, rollout))| {
+            self.rollbacks(version, rollout.by)
+                .chain([self.times.begun + at])
+        });
         let others: Vec<_> = others.chain(moves.iter().copied()).collect();
         let is_interrupted = |own: &Instant| {
             let overlaps = |at: &Instant| at != own && *own < *at + SOON && Some(*at) <= received;
