@@ -121,9 +121,13 @@ pub(super) struct FailedAttempts {
     pub(super) first: Timestamp,
     /// The failures that count, because the destination has accepted other messages meanwhile.
     pub(super) spent: u32,
-    /// The same for refusals of the address. They lead to a deferral, and spend no attempt.
+    /// The same count for refusals of the address, which spend no attempt.
     pub(super) refused: u32,
-    /// The failures since the last one of these.
+    /// The kind of the latest failure.
+    kind: FaultKind,
+    /// When the failures of this kind began.
+    pub(super) since: Timestamp,
+    /// How many failures of this kind have followed the last one that counts.
     pub(super) unproven: u32,
     /// The number of the latest failure among the faults of the binding.
     pub(super) latest: NonZeroU32,
@@ -171,26 +175,34 @@ impl FailedAttempts {
             first,
             spent: 0,
             refused: 0,
+            kind: FaultKind::Failure,
+            since: first,
             unproven: 0,
             latest: NonZeroU32::MAX,
         }
     }
 
-    /// Adds a failure. If other messages were accepted since the one before, both count (I35).
-    pub(super) fn add(&mut self, number: NonZeroU32, kind: FaultKind, others_accepted: bool) {
+    /// Adds a failure. If other messages were accepted since the one before, it counts, and so does
+    /// the one before if it has the same kind (I35).
+    pub(super) fn add(
+        &mut self,
+        number: NonZeroU32,
+        kind: FaultKind,
+        others_accepted: bool,
+        now: Timestamp,
+    ) {
         (self.count, self.latest) = (self.count.saturating_add(1), number);
-        let is_address = kind == FaultKind::Address;
+        if kind != self.kind {
+            (self.kind, self.since, self.unproven) = (kind, now, 0);
+        }
         if others_accepted {
-            let counter = if is_address {
+            let counter = if kind == FaultKind::Address {
                 &mut self.refused
             } else {
                 &mut self.spent
             };
             *counter = counter.saturating_add(1 + self.unproven.min(1));
             self.unproven = 0;
-        } else if is_address {
-            // A long hold brings no message closer to a bypass.
-            self.unproven = 1;
         } else {
             self.unproven = self.unproven.saturating_add(1);
         }

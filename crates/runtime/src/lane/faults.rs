@@ -143,7 +143,7 @@ impl Lane {
         let is_exhausted = failures.spent.saturating_add(failures.unproven) >= max_attempts;
         let is_overdue = is_exhausted
             && offer.kind != OfferKind::Bypass
-            && self.time.age_of_refusal(failures.first) >= window;
+            && self.time.age_of_refusal(failures.since) >= window;
         let holds_source = self.config.is_direct_hold();
         if failures.spent >= max_attempts
             || (is_overdue && self.breaker.gives_up(holds_source, window, now))
@@ -179,7 +179,7 @@ impl Lane {
         let (number, now) = (self.breaker.count(&attempt.key), self.time.now().wall);
         self.entries.update(attempt.handle, |entry| {
             let failures = entry.failures.get_or_insert(FailedAttempts::new(0, now));
-            failures.add(number, kind, attempt.offer.others_accepted);
+            failures.add(number, kind, attempt.offer.others_accepted, now);
             *failures
         })
     }

@@ -36,24 +36,29 @@ fn i34_a_long_hold_does_not_collect_keys_without_a_limit() {
 fn i35_a_backlog_whose_addresses_are_all_missing_does_not_overflow_into_dead_letters() {
     let mut table = unordered(1_000, DeliveryMode::StoreAndForward);
     while let Some(handle) = table.offer() {
-        let missing = Answer::Refused(Refusal::NotFound, String::new());
-        table.lane.answered(handle, Ok(missing));
+        table.lane.answered(handle, Ok(MISSING));
     }
     assert_eq!(table.lane.config.metrics.deferred_overflow.get(), 0);
     assert!(table.lane.awaits_deferred());
 }
 
-/// Gives message 1 these answers in turn, and accepts other messages in between. Returns after how
-/// many answers it is given up.
-fn given_up_after(answers: &[Answer]) -> Option<usize> {
-    let mut table = unordered(1_000, DeliveryMode::StoreAndForward);
+const MISSING: Answer = Answer::Refused(Refusal::NotFound, String::new());
+const FAILED: Answer = Answer::Failed {
+    reason: Reason::DestinationFailed,
+    detail: None,
+};
+
+/// Gives message 1 these answers in turn, and accepts the other messages of the queue in between.
+/// Returns after how many answers it is given up.
+fn given_up_after(queue: u64, answers: &[Answer]) -> Option<usize> {
+    let mut table = unordered(queue, DeliveryMode::StoreAndForward);
     let mut config = LaneConfig::clone(&table.lane.config);
     config.spec.envelope.fixed_address = true;
     config.spec.max_in_flight = 1.try_into().unwrap();
     config.spec.max_attempts = 10.try_into().unwrap();
     table.lane.reconfigure(Arc::new(config));
     let mut answered = 0;
-    for second in 2..900 {
+    for second in 2..9_000 {
         table.lane.advance_time(at(second));
         while let Some(handle) = table.offer() {
             if table.number(handle) != 1 {
@@ -73,15 +78,19 @@ fn given_up_after(answers: &[Answer]) -> Option<usize> {
 
 #[test]
 fn i35_refusals_of_the_address_spend_no_attempts_of_later_failures() {
-    let missing = Answer::Refused(Refusal::NotFound, String::new());
-    let failed = Answer::Failed {
-        reason: Reason::DestinationFailed,
-        detail: None,
-    };
-    for refusals in [0, 2, 9] {
-        let answers = [vec![missing.clone(); refusals], vec![failed.clone(); 11]].concat();
-        assert_eq!(given_up_after(&answers), Some(refusals + 10));
+    for refusals in 0..10 {
+        let answers = [vec![MISSING; refusals], vec![FAILED; 11]].concat();
+        assert_eq!(given_up_after(1_000, &answers), Some(refusals + 10));
     }
+}
+
+#[test]
+fn i35_a_long_hold_does_not_shorten_the_window_of_later_failures() {
+    let failures = given_up_after(1, &vec![FAILED; 1_000]).unwrap();
+    let answers = [vec![MISSING; failures], vec![FAILED; 1_000]].concat();
+    let after_hold = given_up_after(1, &answers).unwrap() - failures;
+    // The pauses between the attempts are already long after the hold.
+    assert!(after_hold > failures / 2, "{after_hold} of {failures}");
 }
 
 #[test]
