@@ -174,7 +174,7 @@ impl ReceiverJudge<'_> {
         bridges.map(|one| one.configured()[version]).max()
     }
 
-    /// When a process with this version has ended while the other replica still had an older one.
+    /// When a process with this version has ended, and the other replica has taken over with an older one.
     fn rollbacks(&self, version: usize, by: Activation) -> impl Iterator<Item = Instant> {
         let rolled_out = self.rolled_out(version);
         let has_reloaded = matches!(by, Activation::KilledReload(_));
@@ -182,7 +182,10 @@ impl ReceiverJudge<'_> {
             let since = one.configured()[version];
             let ends = one.ends().iter().copied();
             ends.filter(move |end| since < *end || (since == *end && has_reloaded))
-                .filter(move |end| Some(*end) < rolled_out)
+                .filter(move |end| {
+                    let mut connections = self.source.opened.values();
+                    connections.any(|at| end < at && Some(*at) < rolled_out)
+                })
         })
     }
 
@@ -339,7 +342,8 @@ impl ReceiverJudge<'_> {
         self.ended_during(is_outage, at)
     }
 
-    /// Whether such an outage had begun at this time, and a process has ended before it was over.
+    /// Whether such an outage had begun at this time, and a process has ended before it could try
+    /// again after the outage.
     fn ended_during(&self, is_outage: impl Fn(&Trouble) -> bool, at: Instant) -> bool {
         self.happened.iter().any(|fault| {
             let begun = self.times.begun + fault.at;
@@ -577,18 +581,21 @@ impl ReceiverJudge<'_> {
         })
     }
 
-    /// Whether the topic moved to another client id, and the backlog with this message outlasted the
-    /// handover: another move came in between, or the source delivered for so long that the new session had to
-    /// go on, or the broker would drop messages.
-    fn old_backlog_was_long(&self, topic: &str, number: u64, arrived: Instant) -> bool {
+    /// When a message was published, and when the source last sent it before it `arrived`.
+    fn at_source(&self, topic: &str, number: u64, arrived: Instant) -> Option<(Instant, Instant)> {
+        let (_, published, _) = self.published(topic).find(|one| one.0 == number)?;
+        let sent = self.source.sent.get(&number)?.iter().copied();
+        Some((published, sent.filter(|at| *at <= arrived).max()?))
+    }
+
+    /// Whether the topic moved to another client id, and another move came before the old session had
+    /// delivered this message.
+    fn handover_was_interrupted(&self, topic: &str, number: u64, arrived: Instant) -> bool {
         let moves = self.moves(topic).into_iter();
         let moves: Vec<_> = moves.map(|at| self.times.begun + at).collect();
-        let published = self.published(topic).find(|one| one.0 == number);
-        let (Some(&first_move), Some((_, published, _))) = (moves.first(), published) else {
+        let Some((published, received)) = self.at_source(topic, number, arrived) else {
             return false;
         };
-        let own = self.source.sent.get(&number).into_iter().flatten();
-        let received = own.copied().filter(|at| *at <= arrived).max();
         let is_older_than_subscription = |since: Instant| {
             let mut all = self.source.subscribed.iter();
             !all.any(|(at, filter)| matches(filter, topic) && (since..published).contains(at))
@@ -602,13 +609,20 @@ impl ReceiverJudge<'_> {
         });
         let others: Vec<_> = others.chain(moves.iter().copied()).collect();
         let is_interrupted = |own: &Instant| {
-            let overlaps = |at: &Instant| at != own && *own < *at + SOON && Some(*at) <= received;
+            let overlaps = |at: &Instant| at != own && *own < *at + SOON && *at <= received;
             others.iter().any(overlaps) && is_older_than_subscription(*own)
         };
-        if moves.iter().any(is_interrupted) {
-            return true;
-        }
-        let waited = published.max(first_move)..=received.unwrap_or(published);
+        moves.iter().any(is_interrupted)
+    }
+
+    /// Whether the topic moved to another client id, and the source delivered the backlog with this
+    /// message for so long that the new session had to go on, or the broker would drop messages.
+    fn old_backlog_was_long(&self, topic: &str, number: u64, arrived: Instant) -> bool {
+        let (moves, times) = (self.moves(topic), self.at_source(topic, number, arrived));
+        let Some((first_move, (published, received))) = moves.first().zip(times) else {
+            return false;
+        };
+        let waited = published.max(self.times.begun + *first_move)..=received;
         let sent = self.source.sent.values().flatten().copied();
         let mut sent: Vec<_> = sent.filter(|at| waited.contains(at)).collect();
         sent.sort_unstable();
@@ -663,6 +677,7 @@ impl ReceiverJudge<'_> {
                 && !self.changed_hands(number, arrival.at)
                 && !self.was_kept(topic, number, arrival.at)
                 && !self.waited_across_a_lost_rename(number, arrival.at)
+                && !self.handover_was_interrupted(topic, number, arrival.at)
                 && !self.old_backlog_was_long(topic, number, arrival.at)
                 && !self.waited_for_the_record(topic, number, arrival.at)
                 && !self.old_session_was_away(topic, number, arrival.at))

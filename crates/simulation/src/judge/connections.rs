@@ -161,6 +161,14 @@ impl Judge<'_> {
                 }
             }
         });
+        // With `direct_hold`, the source waits for the next probe of a message without an answer.
+        let waits_for_a_probe = plan.holds()
+            && plan.has(|trouble| matches!(trouble, Trouble::Denied(_, rule) if rule.refusal == BrokerRefusal::NoAnswer));
+        let soon = if waits_for_a_probe || self.another_holds_the_source() {
+            FOUND_OUT
+        } else {
+            SOON
+        };
         let stored = self.around.brokers[SOURCE].with_record(|record| record.acknowledged.clone());
         let mut slowest = None;
         for (at, publish) in &plan.messages {
@@ -175,7 +183,7 @@ impl Judge<'_> {
             if let Some(stored) = stored.get(&number)
                 && self.may_hold_the_source(binding)
             {
-                since = (*stored).clamp(since, since + FOUND_OUT);
+                since = (*stored).clamp(since, since + FOUND_OUT.saturating_sub(soon));
             }
             if let Some(came) = first.get(&number)
                 && !refused.contains(&format!("{prefix}{}", publish.topic))
@@ -183,14 +191,6 @@ impl Judge<'_> {
                 slowest = slowest.max(Some((came.saturating_duration_since(since), number)));
             }
         }
-        // With `direct_hold`, the source waits for the next probe of a message without an answer.
-        let waits_for_a_probe = plan.holds()
-            && plan.has(|trouble| matches!(trouble, Trouble::Denied(_, rule) if rule.refusal == BrokerRefusal::NoAnswer));
-        let soon = if waits_for_a_probe || self.another_holds_the_source() {
-            FOUND_OUT
-        } else {
-            SOON
-        };
         if let Some((delay, number)) = slowest
             && delay > soon
         {
