@@ -144,7 +144,8 @@ impl RunningBinding {
         self.lock().config().clone()
     }
 
-    /// If set, the binding only sends the messages before this barrier, and may have to store none.
+    /// If set, the binding only sends the messages before this barrier. With `holds_writes`, it also
+    /// stores no new messages.
     pub(crate) fn barrier(&self) -> Option<Barrier> {
         let handover = (self.awaits_handover.load(Ordering::Relaxed)).then(Barrier::default);
         let split = self.store.waits_for(&self.key(), &*self.clock);
