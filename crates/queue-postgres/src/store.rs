@@ -281,15 +281,15 @@ impl SharedStore {
         let shared = &self.shared;
         loop {
             // This waits until the transaction has ended.
-            match shared.database.last_batch(&shared.owner()).await {
-                Ok(_) => {
-                    if let Ok(has) = shared.database.has(&shared.owner(), adopted).await {
-                        return has;
-                    }
-                }
+            let failure = match shared.database.last_batch(&shared.owner()).await {
+                Ok(_) => match shared.database.has(&shared.owner(), adopted).await {
+                    Ok(has) => return has,
+                    Err(failure) => failure,
+                },
                 Err(TransactionError::NotOwner) => return false,
-                Err(_) => {}
-            }
+                Err(refused) => refused.into_error(),
+            };
+            shared.record_failure(&failure);
             tokio::time::sleep(RETRY_DELAY).await;
         }
     }

@@ -227,6 +227,8 @@ fn worlds_that_have_failed_keep_the_promises() {
         2_596_851_359,
         // The judge did not see that a standby with the old file had moved a route back.
         2_604_461_495,
+        // I32: while the outcome of an adoption was unknown, failures of the database had no condition.
+        1_827_296_131,
     ];
     keep_the_promises(seeds.into_iter());
 }
