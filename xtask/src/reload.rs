@@ -18,7 +18,7 @@ pub(crate) struct ReloadArgs {
 
 /// Runs the reload test of the bridge with a release build. Normal test runs do only a few reloads.
 pub(crate) fn run(args: &ReloadArgs) -> Result<()> {
-    let test = "test -p bridge --release --no-default-features --test e2e --locked case_53_reloads_under_load -- --nocapture";
+    let test = "test -p bridge --release --no-default-features --test e2e --locked reloads_under_load -- --nocapture";
     let step = TaskStep::cargo("reload", test)
         .env("BRIDGE_RELOADS", &args.reloads.to_string())
         .env("BRIDGE_RELOAD_RATE", &args.rate.to_string());

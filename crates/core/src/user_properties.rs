@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn case_113_an_empty_pair_has_a_size() {
+    fn an_empty_pair_has_a_size() {
         let pairs = UserProperties::from_iter([("", ""), ("ab", "c")]);
         assert_eq!(pairs.size(), 2 * size_of::<[u32; 2]>() as u64 + 3);
     }

@@ -168,7 +168,7 @@ fn each_option_becomes_its_field() {
 }
 
 #[test]
-fn case_102_qos_0_is_kept_only_where_mosquitto_keeps_it() {
+fn qos_0_is_kept_only_where_mosquitto_keeps_it() {
     for (lines, drops) in [
         ("", true),
         ("queue_qos0_messages true", false),

@@ -56,7 +56,7 @@ impl LeaseLogCapture {
 }
 
 #[tokio::test]
-async fn case_22_each_change_is_logged_once_and_a_failing_store_until_it_has_recovered() {
+async fn each_change_is_logged_once_and_a_failing_store_until_it_has_recovered() {
     let lines = LeaseLogCapture::default();
     let subscriber = tracing_subscriber::fmt()
         .with_ansi(false)

@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn case_33_a_password_in_the_url_is_refused_with_the_remedy_and_never_repeated() {
+    fn a_password_in_the_url_is_refused_with_the_remedy_and_never_repeated() {
         for url in [
             "postgres://bridge:s3cr3t@db/leases",
             "postgres://bridge@db/leases?password=s3cr3t",

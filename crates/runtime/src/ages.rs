@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn case_68_a_message_that_came_before_the_clock_was_corrected_is_as_old_as_it_is() {
+    fn a_message_that_came_before_the_clock_was_corrected_is_as_old_as_it_is() {
         let second = Duration::from_secs(1);
         let mut ages = AgeTracker::new(at(100 * HOUR, second));
         let received = Timestamp::default().after(100 * HOUR + 2 * second);
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn case_80_an_earlier_jump_corrects_only_the_timestamps_of_earlier_runs() {
+    fn an_earlier_jump_corrects_only_the_timestamps_of_earlier_runs() {
         let hour = |n: u32| Timestamp::default().after(n * HOUR);
         let mut jumps = ClockJumps::default();
         jumps.record(hour(5), hour(100));
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn case_80_a_jump_after_a_restart_counts_once_and_replaces_that_of_an_earlier_boot() {
+    fn a_jump_after_a_restart_counts_once_and_replaces_that_of_an_earlier_boot() {
         let hour = |n: u32| Timestamp::default().after(n * HOUR);
         for (earlier, set_to) in [(100, 900), (5, 5)] {
             let mut jumps = ClockJumps::default();
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn case_80_a_timestamp_of_a_clock_that_was_never_set_ages_from_the_start_on() {
+    fn a_timestamp_of_a_clock_that_was_never_set_ages_from_the_start_on() {
         let mut ages = AgeTracker::new(at(490_000 * HOUR, HOUR));
         assert!(!ages.advance(at(490_001 * HOUR, 2 * HOUR)));
         assert_eq!(ages.age(Timestamp::default().after(5 * HOUR)), HOUR);

@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn case_57_a_message_passes_so_many_bridges_and_no_more() {
+    fn a_message_passes_so_many_bridges_and_no_more() {
         let mut spec = binding();
         let mut message = stored(None);
         let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
@@ -317,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn case_123_a_template_without_a_result_names_itself_in_the_dead_letter() {
+    fn a_template_without_a_result_names_itself_in_the_dead_letter() {
         let mut spec = binding();
         let column = Template::parse("{json[/t]}").unwrap();
         spec.envelope.parameters = vec![("columns.t".to_owned(), column)];

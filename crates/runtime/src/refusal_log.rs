@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn case_60_a_refusal_that_returns_is_named_again() {
+    fn a_refusal_that_returns_is_named_again() {
         let mut announced = RefusalLog::new(u64::MAX);
         let second = Duration::from_secs;
         assert_eq!(announced.refused(&topic(0), DENIED, second(0)), Some(0));
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn case_60_no_number_of_topics_silences_the_log_for_good() {
+    fn no_number_of_topics_silences_the_log_for_good() {
         let mut announced = RefusalLog::new(u64::MAX);
         let mut named = 0;
         for minute in 0..10 {

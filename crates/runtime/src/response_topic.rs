@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn case_93_the_route_back_turns_the_mapped_response_topic_into_the_original_one() {
+    fn the_route_back_turns_the_mapped_response_topic_into_the_original_one() {
         let name = &Name::parse("n").unwrap();
         let except = [TopicFilter::parse("p/secret/#").unwrap()];
         for (filter, template, original, expected) in [

@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn case_80_a_jump_is_found_after_a_restart_and_remembered_after_a_reboot() {
+    fn a_jump_is_found_after_a_restart_and_remembered_after_a_reboot() {
         let mut history = ClockFile::default().resume(Some("first"));
         assert_eq!(history.observe(hour(0), HOUR), None);
         assert_eq!(history.observe(hour(1), 2 * HOUR), None);
@@ -240,7 +240,7 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[test]
-    fn case_80_a_start_replaces_a_damaged_file_and_stores_the_jump_that_it_finds() {
+    fn a_start_replaces_a_damaged_file_and_stores_the_jump_that_it_finds() {
         let folder = tempfile::tempdir().unwrap();
         let folder = folder.path();
         fs::write(folder.join(FILE), "{").unwrap();

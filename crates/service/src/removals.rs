@@ -172,7 +172,7 @@ reload:
     }
 
     #[test]
-    fn case_105_a_file_that_is_cut_anywhere_is_invalid_or_the_same_or_waits() {
+    fn a_file_that_is_cut_anywhere_is_invalid_or_the_same_or_waits() {
         let (top, rest) = FILE.split_once("routes:").unwrap();
         let (routes, sessions) = rest.split_once("sessions:").unwrap();
         for text in [FILE, &format!("{top}sessions:{sessions}routes:{routes}")] {

@@ -108,12 +108,12 @@ fn i33_random_changes_lose_no_message_and_keep_the_order() {
 }
 
 #[test]
-fn i33_case_103_a_route_moves_to_another_session_while_messages_wait_at_the_source() {
+fn i33_a_route_moves_to_another_session_while_messages_wait_at_the_source() {
     keep_the_promises([CHANGING + 132, CHANGING + 28].into_iter());
 }
 
 #[test]
-fn i33_case_104_a_binding_or_route_is_renamed_while_messages_wait_in_its_queue() {
+fn i33_a_binding_or_route_is_renamed_while_messages_wait_in_its_queue() {
     keep_the_promises([CHANGING + 20, CHANGING + 16].into_iter());
 }
 

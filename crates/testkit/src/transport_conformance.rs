@@ -42,15 +42,15 @@ macro_rules! transport_conformance {
             i02_a_refused_message_of_a_batch_costs_one_message
             i07_a_destination_that_is_killed_loses_nothing
             i19_a_full_destination_spends_no_attempt
-            i35_case_118_a_missing_address_holds_the_binding_and_makes_no_dead_letter
-            i35_case_119_a_missing_address_of_a_message_delays_only_its_key
+            i35_a_missing_address_holds_the_binding_and_makes_no_dead_letter
+            i35_a_missing_address_of_a_message_delays_only_its_key
             i07_a_cut_at_any_byte_to_the_destination_loses_nothing
             i07_a_bridge_that_is_killed_while_sending_loses_nothing
         );
     };
     ($system:ty, $program:expr, login) => {
         $crate::transport_conformance!($system, $program, destination:
-            i35_case_118_a_failed_login_holds_the_binding_and_makes_no_dead_letter
+            i35_a_failed_login_holds_the_binding_and_makes_no_dead_letter
         );
     };
     ($system:ty, $program:expr, $side:ident: $($test:ident)*) => {$(

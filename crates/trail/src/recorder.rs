@@ -410,7 +410,7 @@ mod tests {
     use crate::record::{MessageOutcome, MessagePath};
 
     #[test]
-    fn case_115_only_a_limit_that_deletes_records_is_applied_at_once() {
+    fn only_a_limit_that_deletes_records_is_applied_at_once() {
         let recorder = Recorder::default();
         recorder.lock().retention_limit = 2_000;
         recorder.set_max_bytes(3_000);

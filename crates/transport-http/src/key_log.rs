@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn case_125_two_replicas_keep_the_latest_keys_in_a_bounded_ring() {
+    async fn two_replicas_keep_the_latest_keys_in_a_bounded_ring() {
         let store: Arc<dyn StateStore> = Arc::new(MemoryState::default());
         let log = |session: &str| KeyLog::new(store.clone(), &session.parse().unwrap());
         let message = Message::new("t".parse().unwrap(), "");

@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn case_126_a_secret_is_hidden_however_the_server_escapes_it() {
+    fn a_secret_is_hidden_however_the_server_escapes_it() {
         let hidden = |text: &str| without(text, ["ab/cd+ef==", "key%2Fof%2Furl"].into_iter());
         for echo in [
             "ab/cd+ef==",

@@ -267,7 +267,7 @@ mod tests {
 
     /// The expected values are from Python's module `hmac`.
     #[test]
-    fn case_125_each_format_is_written_as_its_users_expect_and_covers_body_and_time() {
+    fn each_format_is_written_as_its_users_expect_and_covers_body_and_time() {
         let at = |second| Timestamp::from_second(second).unwrap();
         for (format, header, expected, signs_time) in [
             (

@@ -232,7 +232,7 @@ async fn i07_start_latest_is_committed_before_the_first_record_arrives() {
 }
 
 #[tokio::test]
-async fn case_122_a_topic_that_may_be_described_but_not_read_is_refused_until_it_may() {
+async fn a_topic_that_may_be_described_but_not_read_is_refused_until_it_may() {
     let (cluster, settings) = cluster();
     let (clock, topics) = (Arc::new(SystemClock::new()), vec!["t".parse().unwrap()]);
     let sink = BatchSink::start(&Kafka, settings.clone(), clock.clone(), None);
@@ -264,7 +264,7 @@ async fn case_122_a_topic_that_may_be_described_but_not_read_is_refused_until_it
 }
 
 #[tokio::test]
-async fn case_122_records_that_kafka_deletes_unread_are_counted() {
+async fn records_that_kafka_deletes_unread_are_counted() {
     let (_cluster, settings) = cluster();
     let clock = Arc::new(SystemClock::new());
     let sink = BatchSink::start(&Kafka, settings.clone(), clock.clone(), None);
@@ -324,7 +324,7 @@ async fn send_many(sink: &BatchSink, topic: &str, numbers: std::ops::Range<u32>)
 
 /// This cluster does not check sequence numbers, like Kafka before the first batch of a producer.
 #[tokio::test]
-async fn case_124_twenty_thousand_records_stay_in_order_when_batches_are_too_large() {
+async fn twenty_thousand_records_stay_in_order_when_batches_are_too_large() {
     let (cluster, settings) = cluster();
     let sink = BatchSink::start(&Kafka, settings, Arc::new(SystemClock::new()), None);
     let (fine, large) = (
@@ -365,7 +365,7 @@ async fn case_124_twenty_thousand_records_stay_in_order_when_batches_are_too_lar
 }
 
 #[tokio::test]
-async fn case_119_a_topic_without_a_leader_does_not_delay_another_one() {
+async fn a_topic_without_a_leader_does_not_delay_another_one() {
     let (cluster, settings) = cluster();
     cluster.create_topic("stuck", 1, 1).unwrap();
     cluster.partition_leader("stuck", 0, None).unwrap();

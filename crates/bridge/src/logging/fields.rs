@@ -148,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn case_88_a_value_forges_neither_a_line_nor_a_field() {
+    fn a_value_forges_neither_a_line_nor_a_field() {
         let (mut reader, writer) = std::io::pipe().unwrap();
         let log = tracing_subscriber::fmt()
             .with_writer(Mutex::new(writer))

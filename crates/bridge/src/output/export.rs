@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn case_88_a_cell_is_never_a_formula() {
+    fn a_cell_is_never_a_formula() {
         for (text, cell) in [
             ("a/b=1;c-d", "a/b=1;c-d"),
             ("=1*7", "'=1*7"),

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn case_88_only_colours_reach_a_terminal_even_if_a_command_has_not_escaped_its_text() {
+    fn only_colours_reach_a_terminal_even_if_a_command_has_not_escaped_its_text() {
         let red = ColorMode::Coloured.red("a\\b");
         let text = format!("{red}\n\x1b[2J\x1b[8m\x1b]0;x\x07\u{9b}\u{202e}\r");
         let rest = r"\u{1b}[2J\u{1b}[8m\u{1b}]0;x\u{7}\u{9b}\u{202e}\r";

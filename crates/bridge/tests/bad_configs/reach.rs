@@ -160,7 +160,7 @@ fn proxies() {
         ("HTTPS", proxy("url: https://proxy:3128")),
         ("no port", proxy("url: http://proxy")),
         (
-            "case 33: a password in the URL",
+            "a password in the URL",
             proxy("url: \"http://u:hunter2@proxy:3128\""),
         ),
         ("a path", proxy("url: http://proxy:3128/x")),

@@ -92,7 +92,7 @@ fn templates() {
 }
 
 #[test]
-fn case_29_prefixes() {
+fn prefixes() {
     let prefix = |fields: &str| with(r#"topic: "plants/7/{topic}""#, fields);
     let cases = [
         (
@@ -171,7 +171,7 @@ const ARCHIVE: &str =
     "archive: { from: { session: b, topics: [\"#\"] }, bindings: { c: { session: c } } }";
 
 #[test]
-fn case_92_what_cannot_go_in_both_directions() {
+fn what_cannot_go_in_both_directions() {
     let xyz = |from: &str, to: &str| sites(["", ""], &[&XYZ.replace(from, to)]);
     let second = "publisher_client_id: second";
     let forward = XYZ.replace("direction: both, ", "");
@@ -233,7 +233,7 @@ fn case_92_what_cannot_go_in_both_directions() {
 }
 
 #[test]
-fn case_92_an_echo_from_one_broker_is_a_warning_and_so_is_an_overlap_on_mqtt_3_1_1() {
+fn an_echo_from_one_broker_is_a_warning_and_so_is_an_overlap_on_mqtt_3_1_1() {
     let overlapping = XYZ.replace("xyz/#", "s/line1/#, s/+/alarm");
     for (fields, route, words) in [
         (
@@ -259,7 +259,7 @@ fn case_92_an_echo_from_one_broker_is_a_warning_and_so_is_an_overlap_on_mqtt_3_1
 }
 
 #[test]
-fn case_92_two_way_routes_that_need_no_warning() {
+fn two_way_routes_that_need_no_warning() {
     let meant = ARCHIVE.replace("topics:", "no_local: true, topics:");
     let mesh = [("a", "b", "c"), ("b", "c", "a"), ("c", "a", "b")].map(|(from, x, y)| {
         format!("{from}: {{ from: {{ session: {from}, topics: [\"#\"] }}, bindings: {{ x: {{ session: {x} }}, y: {{ session: {y} }} }} }}")
@@ -284,7 +284,7 @@ fn case_92_two_way_routes_that_need_no_warning() {
 }
 
 #[test]
-fn case_10_loops() {
+fn loops() {
     let both = back("#", "{topic}")
         .replace("sensors/#", "#")
         .replace("plants/7/{topic}", "{topic}");

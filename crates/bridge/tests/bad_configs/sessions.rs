@@ -22,12 +22,9 @@ fn urls() {
             "a Unix socket with a long path",
             url(&format!("mqtt+unix:///{}", "x".repeat(107))),
         ),
+        ("a password in it", url("mqtt://user:hunter2@broker")),
         (
-            "case 33: a password in it",
-            url("mqtt://user:hunter2@broker"),
-        ),
-        (
-            "case 33: a password of many signs",
+            "a password of many signs",
             url("\"mqtt://user:hunter2@:/%#@broker\""),
         ),
         ("no host", url("mqtt://:1884")),
@@ -237,7 +234,7 @@ fn credentials() {
 }
 
 #[test]
-fn case_33_a_password_may_hold_any_sign() {
+fn a_password_may_hold_any_sign() {
     let text = after(SESSION, "    username: u\n    password: \"hunter2@:/%#\"");
     let (said, satisfied) = check(text.as_bytes());
     assert!(satisfied, "{said}");

@@ -38,7 +38,7 @@ fn make_fifo(path: &Path) {
 }
 
 #[test]
-fn case_90_a_topic_that_was_meant_as_a_prefix_gets_a_warning() {
+fn a_topic_that_was_meant_as_a_prefix_gets_a_warning() {
     let topic = |topic: &str| with(TOPIC, &format!("topic: \"{topic}\""));
     let cases = [
         "plants/7/",
@@ -57,7 +57,7 @@ fn case_90_a_topic_that_was_meant_as_a_prefix_gets_a_warning() {
 }
 
 #[test]
-fn case_90_two_filters_in_one_text_get_the_list_as_their_remedy() {
+fn two_filters_in_one_text_get_the_list_as_their_remedy() {
     let filter = |filter: &str| with("sensors/#", filter);
     let cases = ["a/1,b/1", "a/+/x; b/+/x", "a/1 b/1", "sensors/"];
     insta::assert_snapshot!("filters", warned(cases.map(filter)));
@@ -70,7 +70,7 @@ fn case_90_two_filters_in_one_text_get_the_list_as_their_remedy() {
 }
 
 #[test]
-fn case_90_a_certificate_that_is_not_valid_now_gets_a_warning() {
+fn a_certificate_that_is_not_valid_now_gets_a_warning() {
     let authority = CertificateAuthority::new();
     let tls = |files: bridge_testkit::CertifiedKeyFiles| {
         let (certificate, key) = (files.certificate.display(), files.key.display());
@@ -105,7 +105,7 @@ fn case_90_a_certificate_that_is_not_valid_now_gets_a_warning() {
 }
 
 #[test]
-fn case_90_a_data_folder_that_cannot_exist_is_an_error() {
+fn a_data_folder_that_cannot_exist_is_an_error() {
     let folder = tempfile::tempdir().unwrap();
     symlink("nowhere", folder.path().join("dangling")).unwrap();
     symlink("loop", folder.path().join("loop")).unwrap();

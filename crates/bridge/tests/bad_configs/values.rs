@@ -75,20 +75,11 @@ fn types() {
             "a boolean for a text",
             with("client_id: plant-7-up", "client_id: true"),
         ),
+        ("NO", with("client_id: plant-7-up", "client_id: NO")),
+        ("010", with("client_id: plant-7-up", "client_id: 010")),
+        ("1_000", with("client_id: plant-7-up", "client_id: 1_000")),
         (
-            "case 32: NO",
-            with("client_id: plant-7-up", "client_id: NO"),
-        ),
-        (
-            "case 32: 010",
-            with("client_id: plant-7-up", "client_id: 010"),
-        ),
-        (
-            "case 32: 1_000",
-            with("client_id: plant-7-up", "client_id: 1_000"),
-        ),
-        (
-            "case 32: minutes and seconds",
+            "minutes and seconds",
             with("client_id: plant-7-up", "client_id: 12:30"),
         ),
         (
@@ -317,7 +308,7 @@ fn variables() {
 }
 
 #[test]
-fn case_32_variables_are_put_into_scalars_not_into_yaml() {
+fn variables_are_put_into_scalars_not_into_yaml() {
     let session = "    client_id: plant-7-up";
     for text in [
         // The default contains characters that are YAML syntax.

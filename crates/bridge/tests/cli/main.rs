@@ -280,7 +280,7 @@ fn the_file_comes_from_argument_option_or_environment() {
 }
 
 #[test]
-fn case_33_a_password_file_is_beside_the_file() {
+fn a_password_file_is_beside_the_file() {
     let folder = folder_with(&TWO_ROUTES.replace(
         "client_id: plant-7-up,",
         "client_id: plant-7-up, username: u, password_file: secrets/cloud,",

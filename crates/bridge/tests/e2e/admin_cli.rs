@@ -92,7 +92,7 @@ async fn the_night_call_from_the_command_line() {
 }
 
 #[tokio::test]
-async fn case_37_a_redrive_that_is_refused_again_says_so_and_names_the_new_entry() {
+async fn a_redrive_that_is_refused_again_says_so_and_names_the_new_entry() {
     let admin = PortLease::take();
     let grant = Grant::default();
     let withholding = grant.withholding(0x99, |publish| publish.topic.starts_with("bad"));

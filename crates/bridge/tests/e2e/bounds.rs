@@ -66,19 +66,19 @@ async fn after_a_long_outage(policy: &str) -> Vec<u64> {
 }
 
 #[tokio::test]
-async fn case_06_a_bounded_queue_keeps_the_newest_through_a_long_outage() {
+async fn a_bounded_queue_keeps_the_newest_through_a_long_outage() {
     let missing = after_a_long_outage("drop_oldest").await;
     assert_eq!(missing, (0..SENT - BOUND).collect::<Vec<_>>());
 }
 
 #[tokio::test]
-async fn case_06_a_bounded_queue_keeps_the_first_through_a_long_outage() {
+async fn a_bounded_queue_keeps_the_first_through_a_long_outage() {
     let missing = after_a_long_outage("drop_newest").await;
     assert_eq!(missing, (BOUND..SENT).collect::<Vec<_>>());
 }
 
 #[tokio::test]
-async fn case_06_back_pressure_leaves_the_rest_with_the_source_and_loses_nothing() {
+async fn back_pressure_leaves_the_rest_with_the_source_and_loses_nothing() {
     let source = Mosquitto::start().await;
     let mut destination = Mosquitto::builder().persistence(true).start().await;
     let collector = MessageCollector::start(destination.port(), "t/#").await;
@@ -107,7 +107,7 @@ async fn case_06_back_pressure_leaves_the_rest_with_the_source_and_loses_nothing
 }
 
 #[tokio::test]
-async fn case_42_a_source_that_is_held_back_for_long_keeps_the_connection_and_loses_nothing() {
+async fn a_source_that_is_held_back_for_long_keeps_the_connection_and_loses_nothing() {
     const MESSAGES: u64 = 100;
     const PINGS: usize = 4;
     let source = Mosquitto::start().await;

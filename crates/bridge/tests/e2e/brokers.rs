@@ -22,7 +22,7 @@ async fn check(config: &TestConfig, options: &[&str]) -> (bool, Value) {
 }
 
 #[tokio::test]
-async fn case_52_a_check_asks_the_brokers_and_says_what_to_change_there() {
+async fn a_check_asks_the_brokers_and_says_what_to_change_there() {
     let acl = "topic read allowed/#\ntopic read $SYS/#\ntopic write good/#\n";
     let source = Mosquitto::builder().acl(acl).start().await;
     let destination = Mosquitto::builder().acl(acl).start().await;
@@ -67,7 +67,7 @@ async fn case_52_a_check_asks_the_brokers_and_says_what_to_change_there() {
 }
 
 #[tokio::test]
-async fn case_57_a_circle_that_no_single_file_shows_comes_to_an_end() {
+async fn a_circle_that_no_single_file_shows_comes_to_an_end() {
     let [east, west] = [Mosquitto::start().await, Mosquitto::start().await];
     let mut subscriber = subscriber(east.port()).await;
     let mut bridges = Vec::new();

@@ -1,4 +1,4 @@
-//! Certificates as the usual `openssl` tutorials make them, at a real Mosquitto (field case 100).
+//! Certificates as the usual `openssl` tutorials make them, at a real Mosquitto.
 
 use std::fs;
 use std::process::Command;
@@ -97,7 +97,7 @@ const SYSTEM: &str = "minimum_version: 1.2";
 const PIN_IT: &str = "set tls.pinned_certificate_file";
 
 #[tokio::test]
-async fn case_100_a_certificate_with_only_a_common_name_needs_its_authority_and_that_name() {
+async fn a_certificate_with_only_a_common_name_needs_its_authority_and_that_name() {
     let folder = Folder::new();
     folder.create("impostor", RSA, "authority", "");
     for (key, extension) in [(RSA, ""), (P256, ""), (P256, "basicConstraints=CA:FALSE")] {
@@ -115,7 +115,7 @@ async fn case_100_a_certificate_with_only_a_common_name_needs_its_authority_and_
 }
 
 #[tokio::test]
-async fn case_100_a_self_signed_certificate_is_accepted_only_from_a_file() {
+async fn a_self_signed_certificate_is_accepted_only_from_a_file() {
     let folder = Folder::new();
     for more in ["", "-addext subjectAltName=DNS:localhost"] {
         folder.create("server", P256, "localhost", more);
@@ -184,7 +184,7 @@ async fn a_trusted_certificate_that_is_no_authority_issues_no_others() {
 }
 
 #[tokio::test]
-async fn case_100_an_unsupported_key_is_named_with_the_command_that_repairs_it() {
+async fn an_unsupported_key_is_named_with_the_command_that_repairs_it() {
     let folder = Folder::new();
     let name = "subjectAltName=DNS:localhost";
     folder.issue("server", P521, "localhost", "ca", name);
@@ -198,7 +198,7 @@ async fn case_100_an_unsupported_key_is_named_with_the_command_that_repairs_it()
 }
 
 #[tokio::test]
-async fn case_100_a_client_certificate_of_version_1_is_used() {
+async fn a_client_certificate_of_version_1_is_used() {
     let folder = Folder::new();
     folder.issue("server", P256, "localhost", "ca", "");
     let authority = folder.files("ca").certificate;

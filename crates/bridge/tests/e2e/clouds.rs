@@ -244,7 +244,7 @@ async fn burst(cloud_line: &str) -> (LimitedBroker, BridgeProcess, impl Sized) {
 }
 
 #[tokio::test]
-async fn case_95_a_burst_of_live_messages_is_sent_at_the_declared_rate() {
+async fn a_burst_of_live_messages_is_sent_at_the_declared_rate() {
     let (unlimited, _bridge, _kept) = burst("keep_alive: 30s").await;
     wait_until("without a limit, the broker discards", TIMEOUT, || {
         !unlimited.violations().is_empty()

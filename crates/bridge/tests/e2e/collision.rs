@@ -191,7 +191,7 @@ async fn i17_two_bridges_with_one_client_id_at_a_broker_that_says_so_do_little_h
     collide(Manner::SaysSo, [source.port, destination.port]).await;
 }
 
-/// The destinations of [`case_101_a_collision_on_a_busy_line_with_latency_is_named_and_damped`]: the
+/// The destinations of [`a_collision_on_a_busy_line_with_latency_is_named_and_damped`]: the
 /// name, the protocol, and the QoS.
 const BUSY: [(&str, &str, u8); 5] = [
     ("v5", "5", 1),
@@ -238,7 +238,7 @@ routes:
 }
 
 #[tokio::test]
-async fn case_101_a_collision_on_a_busy_line_with_latency_is_named_and_damped() {
+async fn a_collision_on_a_busy_line_with_latency_is_named_and_damped() {
     let (plant, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
     let line = Proxy::start(cloud.port()).await;
     line.delay(Duration::from_millis(20));

@@ -144,13 +144,13 @@ async fn long_and_unusual_topics_cross() {
 }
 
 #[tokio::test]
-async fn case_14_the_same_message_again_and_again_is_as_many_messages() {
+async fn the_same_message_again_and_again_is_as_many_messages() {
     let sent = vec![RawPublish::new("beat", "ten bytes!"); 12];
     assert_eq!(cross(&sent).await.len(), 12);
 }
 
 #[tokio::test]
-async fn case_28_what_belongs_to_the_source_connection_is_never_forwarded() {
+async fn what_belongs_to_the_source_connection_is_never_forwarded() {
     let line = Line::start(|config| config).await;
     let mut subscriber = line.subscriber().await;
     let aliased = RawPublish::new("aliased/topic", "1").with(RawProperty::TopicAlias(1));
@@ -167,7 +167,7 @@ async fn case_28_what_belongs_to_the_source_connection_is_never_forwarded() {
 }
 
 #[tokio::test]
-async fn case_28_alias_and_subscription_identifier_stay_behind_and_all_else_crosses_in_order() {
+async fn alias_and_subscription_identifier_stay_behind_and_all_else_crosses_in_order() {
     let kept = [
         RawProperty::PayloadFormat(1),
         RawProperty::ContentType("text/plain".into()),

@@ -48,7 +48,7 @@ async fn every_message_crosses_while_the_destination_is_stopped() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_11_every_message_crosses_while_the_destination_is_halted_beyond_the_keep_alive() {
+async fn every_message_crosses_while_the_destination_is_halted_beyond_the_keep_alive() {
     let paused = Disturbance::DestinationPaused(Duration::from_secs(3));
     crossing(10_000, "store_and_forward", paused)
         .await
@@ -90,7 +90,7 @@ async fn killed(delivery: &'static str) {
 }
 
 #[tokio::test]
-async fn case_61_a_backlog_crosses_a_long_line_that_is_cut_ten_times() {
+async fn a_backlog_crosses_a_long_line_that_is_cut_ten_times() {
     const BACKLOG: u64 = 500;
     const WINDOW: u64 = 20;
     const CUTS: u64 = 10;

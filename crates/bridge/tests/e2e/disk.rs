@@ -210,7 +210,7 @@ async fn mount(installation: &Installation, size_mib: u64) -> Child {
 }
 
 #[tokio::test]
-async fn i34_case_114_a_dead_binding_drops_at_its_share_and_healthy_routes_go_on() {
+async fn i34_a_dead_binding_drops_at_its_share_and_healthy_routes_go_on() {
     const SENT: u64 = 2_000;
     let mut site = TwoRoutes::start(Variant {
         top: BUDGET,
@@ -234,7 +234,7 @@ async fn i34_case_114_a_dead_binding_drops_at_its_share_and_healthy_routes_go_on
 }
 
 #[tokio::test]
-async fn case_114_expired_messages_give_their_space_back_while_the_destination_is_away() {
+async fn expired_messages_give_their_space_back_while_the_destination_is_away() {
     let site = TwoRoutes::start(Variant {
         top: BUDGET,
         queue: "max_age: 2s",
@@ -250,7 +250,7 @@ async fn case_114_expired_messages_give_their_space_back_while_the_destination_i
 }
 
 #[tokio::test]
-async fn case_114_deleting_purging_and_expiry_give_space_back_on_a_full_volume() {
+async fn deleting_purging_and_expiry_give_space_back_on_a_full_volume() {
     let frees = async |edits: &[(&str, &str)], command: Option<&str>| {
         let mut site = TwoRoutes::start(Variant {
             volume_mib: Some(32),
@@ -305,7 +305,7 @@ async fn i34_a_lowered_budget_costs_no_stored_message_and_no_binding_its_share()
 }
 
 #[tokio::test]
-async fn i34_case_115_the_trail_gives_way_to_the_messages_of_an_outage() {
+async fn i34_the_trail_gives_way_to_the_messages_of_an_outage() {
     let mut site = TwoRoutes::start(Variant {
         top: BUDGET,
         ..Variant::default()
@@ -342,7 +342,7 @@ async fn i34_case_115_the_trail_gives_way_to_the_messages_of_an_outage() {
 }
 
 #[tokio::test]
-async fn case_115_the_trail_gives_way_on_a_volume_that_another_program_has_filled() {
+async fn the_trail_gives_way_on_a_volume_that_another_program_has_filled() {
     let mut site = TwoRoutes::start(Variant {
         volume_mib: Some(24),
         ..Variant::default()
@@ -389,7 +389,7 @@ async fn syncs_in_an_outage(variant: Variant) -> u64 {
 }
 
 #[tokio::test]
-async fn case_116_an_outage_syncs_as_rarely_as_the_window_of_the_source_allows() {
+async fn an_outage_syncs_as_rarely_as_the_window_of_the_source_allows() {
     let on_3_1_1 = |window| Variant {
         protocol: Some("3.1.1"),
         window,

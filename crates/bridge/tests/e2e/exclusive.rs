@@ -86,7 +86,7 @@ async fn i18_a_standby_delivers_soon_after_the_active_was_killed_with_postgresql
 
 /// Changes the sessions of both replicas, and then restarts one after the other.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_53_a_pair_goes_over_to_another_file_and_rolls_and_nothing_is_lost() {
+async fn a_pair_goes_over_to_another_file_and_rolls_and_nothing_is_lost() {
     const MESSAGES: u64 = 20_000;
     let mut pair = Pair::start(Store::file(), Destination::OfEach).await;
     let active = pair.active().await;

@@ -52,7 +52,7 @@ pub(crate) fn installation(plant: &str, destinations: &[To<'_>]) -> Installation
 }
 
 #[tokio::test]
-async fn case_25_one_destination_dead_one_slow_one_healthy_each_has_its_own_pace_and_policy() {
+async fn one_destination_dead_one_slow_one_healthy_each_has_its_own_pace_and_policy() {
     const SENT: u64 = 1_000;
     const ROOM: u64 = 100;
     let source = Mosquitto::start().await;

@@ -130,7 +130,7 @@ async fn until_delivered(judged: &Judged, messages: u64) {
 }
 
 #[tokio::test]
-async fn case_64_long_reasons_of_many_refusals_fill_neither_the_journal_nor_the_log() {
+async fn long_reasons_of_many_refusals_fill_neither_the_journal_nor_the_log() {
     const REFUSED: u64 = 2_000;
     const MIB: u64 = 1 << 20;
     let reason = RawProperty::ReasonString("because ".repeat(7_500));

@@ -111,7 +111,7 @@ async fn refusing_a_forgery(log_format: &str) -> Neighbourhood {
 }
 
 #[tokio::test]
-async fn case_88_a_refused_message_forges_nothing_in_the_log_in_commands_and_in_exports() {
+async fn a_refused_message_forges_nothing_in_the_log_in_commands_and_in_exports() {
     let mut site = refusing_a_forgery("text").await;
     let admin = Admin(site.admin.port());
     for path in ["/dead-letters", "/dead-letters/export", "/events"] {
@@ -154,7 +154,7 @@ async fn case_88_a_refused_message_forges_nothing_in_the_log_in_commands_and_in_
 }
 
 #[tokio::test]
-async fn case_88_the_log_as_json_escapes_a_text_and_keeps_its_value() {
+async fn the_log_as_json_escapes_a_text_and_keeps_its_value() {
     let site = refusing_a_forgery("json").await;
     let logged = || site.bridge.stderr().contains("\"event\":\"refused\"");
     wait_until("the refusal is logged", TIMEOUT, logged).await;
@@ -190,7 +190,7 @@ const IDLE: [&[u8]; 3] = [
 ];
 
 #[tokio::test]
-async fn case_89_idle_connections_starve_neither_a_probe_nor_an_operator_nor_a_tap() {
+async fn idle_connections_starve_neither_a_probe_nor_an_operator_nor_a_tap() {
     let site = Neighbourhood::start(Behaviour::new(), ("", &[]), |config| config).await;
     let mut tap = TcpStream::connect(("127.0.0.1", site.admin.port()))
         .await
@@ -223,7 +223,7 @@ async fn case_89_idle_connections_starve_neither_a_probe_nor_an_operator_nor_a_t
 }
 
 #[tokio::test]
-async fn case_89_connections_that_stop_in_the_tls_handshake_do_not_starve_an_operator() {
+async fn connections_that_stop_in_the_tls_handshake_do_not_starve_an_operator() {
     let authority = CertificateAuthority::new();
     let files = authority.server();
     let (certificate, key) = (files.certificate.display(), files.key.display());
@@ -244,7 +244,7 @@ async fn case_89_connections_that_stop_in_the_tls_handshake_do_not_starve_an_ope
 
 #[cfg(feature = "http")]
 #[tokio::test]
-async fn case_89_bodies_that_never_end_do_not_starve_an_http_source() {
+async fn bodies_that_never_end_do_not_starve_an_http_source() {
     let (port, destination) = (PortLease::take(), ScriptedBroker::accepting().await);
     let installation = Installation::with(|monitor| {
         format!(

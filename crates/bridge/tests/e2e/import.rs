@@ -152,7 +152,7 @@ macro_rules! one {
 }
 
 #[tokio::test]
-async fn case_102_out_does_not_send_qos_0_after_an_outage() {
+async fn out_does_not_send_qos_0_after_an_outage() {
     let case = one!(
         "topic s/# out 2\ntopic low/+ out 1\ntopic default",
         ["s/1", "low/1", "default", "other"],
@@ -167,7 +167,7 @@ async fn case_102_out_does_not_send_qos_0_after_an_outage() {
 }
 
 #[tokio::test]
-async fn case_102_queue_qos0_messages_sends_qos_0_after_an_outage() {
+async fn queue_qos0_messages_sends_qos_0_after_an_outage() {
     let broker = "queue_qos0_messages true";
     let case = BridgeCase {
         broker,
@@ -187,7 +187,7 @@ async fn in_with_prefixes() {
 }
 
 #[tokio::test]
-async fn case_92_both_on_mqtt_3_1_1() {
+async fn both_on_mqtt_3_1_1() {
     let case = one!("topic # both 2", ["a/1"], ["a/2"]);
     let differences = ["only we: local retains an old value of a/2"];
     compare(
@@ -199,7 +199,7 @@ async fn case_92_both_on_mqtt_3_1_1() {
 }
 
 #[tokio::test]
-async fn case_92_both_with_the_default_qos_0() {
+async fn both_with_the_default_qos_0() {
     let case = one!("topic # both", ["a/1"], ["a/2"]);
     compare(
         two_way(case),
@@ -210,7 +210,7 @@ async fn case_92_both_with_the_default_qos_0() {
 }
 
 #[tokio::test]
-async fn case_92_both_with_prefixes_on_mqtt_5() {
+async fn both_with_prefixes_on_mqtt_5() {
     let case = one!(
         "bridge_protocol_version mqttv50\ntopic # both 1 l/ r/",
         ["l/1", "r/3"],
@@ -246,7 +246,7 @@ async fn empty_patterns_and_prefixes_that_are_no_whole_levels() {
 }
 
 #[tokio::test]
-async fn case_94_the_first_of_overlapping_lines_decides() {
+async fn the_first_of_overlapping_lines_decides() {
     let case = one!(
         "topic # out 1\ntopic s/+/alarm out 1 \"\" first/\ntopic s/line1/# out 1 \"\" second/",
         ["s/line1/alarm", "s/line1/t", "other"],

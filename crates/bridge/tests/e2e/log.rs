@@ -43,17 +43,17 @@ async fn works_after(redirect: &str, loses_lines: bool) {
 }
 
 #[tokio::test]
-async fn case_79_a_log_on_a_full_disk_stops_nothing() {
+async fn a_log_on_a_full_disk_stops_nothing() {
     works_after("exec >/dev/full 2>&1", true).await;
 }
 
 #[tokio::test]
-async fn case_79_a_log_whose_reader_has_gone_stops_nothing() {
+async fn a_log_whose_reader_has_gone_stops_nothing() {
     works_after(r#"exec 3<>"$PIPE" >"$PIPE" 2>&1 3<&-"#, true).await;
 }
 
 #[tokio::test]
-async fn case_79_a_log_whose_reader_hangs_stops_nothing() {
+async fn a_log_whose_reader_hangs_stops_nothing() {
     // `dd` fills the pipe, so the first line already blocks. The others wait in the buffer.
     let full = r#"exec 1<>"$PIPE"; dd if=/dev/zero of="$PIPE" oflag=nonblock; exec 2>&1"#;
     works_after(full, false).await;

@@ -5,7 +5,7 @@ use bridge_testkit::{Mosquitto, RawPublish};
 use crate::setup::{Line, TIMEOUT, publish};
 
 #[tokio::test]
-async fn case_04_retained_queued_and_live_messages_are_mapped_alike() {
+async fn retained_queued_and_live_messages_are_mapped_alike() {
     let source = Mosquitto::start().await;
     let destination = Mosquitto::builder().persistence(true).start().await;
     publish(
@@ -37,7 +37,7 @@ async fn case_04_retained_queued_and_live_messages_are_mapped_alike() {
 }
 
 #[tokio::test]
-async fn case_69_what_a_route_leaves_out_is_acknowledged_and_goes_nowhere() {
+async fn what_a_route_leaves_out_is_acknowledged_and_goes_nowhere() {
     let line = Line::start(|config| config.topics(&["a/#"]).except(&["a/not/#", "a/+/not"])).await;
     let mut subscriber = line.subscriber().await;
     let topics = ["a/1", "a/not/1", "a/not", "a/x/not", "a/x/2"];
@@ -53,7 +53,7 @@ async fn case_69_what_a_route_leaves_out_is_acknowledged_and_goes_nowhere() {
 }
 
 #[tokio::test]
-async fn case_05_every_message_of_a_topic_is_mapped_not_only_the_first() {
+async fn every_message_of_a_topic_is_mapped_not_only_the_first() {
     let line = Line::start(|config| {
         config
             .topics(&["sensors/+/#", "other/#"])

@@ -271,12 +271,12 @@ async fn large_messages(database: Option<&Postgres>, name: &str) {
 }
 
 #[tokio::test]
-async fn case_112_a_queue_of_large_messages_is_sent_within_the_budget() {
+async fn a_queue_of_large_messages_is_sent_within_the_budget() {
     large_messages(None, "1 MiB").await;
 }
 
 #[tokio::test]
-async fn case_112_a_queue_of_large_messages_in_postgresql_is_sent_within_the_budget() {
+async fn a_queue_of_large_messages_in_postgresql_is_sent_within_the_budget() {
     large_messages(Some(&Postgres::start().await), "1 MiB, PostgreSQL").await;
 }
 
@@ -295,7 +295,7 @@ async fn many_routes(routes: u64, each: u64, size: usize) {
 }
 
 #[tokio::test]
-async fn case_112_many_routes_in_an_outage_share_the_budget() {
+async fn many_routes_in_an_outage_share_the_budget() {
     many_routes(100, sized(50, 250), 16_000).await;
 }
 
@@ -332,12 +332,12 @@ async fn deferred_topics(name: &str, count: u64, length: usize) {
 }
 
 #[tokio::test]
-async fn case_112_refused_topics_beyond_the_budget_become_dead_letters_and_none_is_lost() {
+async fn refused_topics_beyond_the_budget_become_dead_letters_and_none_is_lost() {
     deferred_topics("refused topics", sized(6_000, 1_000_000), 8).await;
 }
 
 #[tokio::test]
-async fn case_112_topics_that_a_larger_budget_has_deferred_are_sent_within_a_small_one() {
+async fn topics_that_a_larger_budget_has_deferred_are_sent_within_a_small_one() {
     let (count, budget, large) = (sized(9_000, 1_000_000), sized(64, 128), 32 << 10);
     let mut gateway = Gateway::start(GatewayOptions {
         binding: "deferred: { window: 2h, retry_interval: 1h }",
@@ -397,7 +397,7 @@ async fn i34_messages_of_qos_0_and_2_stay_within_the_budget() {
 }
 
 #[tokio::test]
-async fn case_112_refused_topics_in_postgresql_stay_within_the_budget() {
+async fn refused_topics_in_postgresql_stay_within_the_budget() {
     let (database, count) = (Postgres::start().await, sized(400, 200_000));
     let mut gateway = Gateway::start(GatewayOptions {
         database: Some(&database),
@@ -437,7 +437,7 @@ fn with_empty_properties(number: u64) -> RawPublish {
 }
 
 #[tokio::test]
-async fn case_113_empty_user_properties_take_no_more_memory_than_they_count() {
+async fn empty_user_properties_take_no_more_memory_than_they_count() {
     let count = sized(80, 500);
     let gateway = Gateway::start(GatewayOptions::default()).await;
     gateway.queue(count, with_empty_properties).await;
@@ -445,7 +445,7 @@ async fn case_113_empty_user_properties_take_no_more_memory_than_they_count() {
 }
 
 #[tokio::test]
-async fn case_113_max_bytes_counts_empty_user_properties() {
+async fn max_bytes_counts_empty_user_properties() {
     let binding = "queue: { max_bytes: 1 MiB }";
     let mut gateway = Gateway::start(GatewayOptions {
         binding,

@@ -188,7 +188,7 @@ async fn restricted_sites(protocol: &str) -> [Site; 2] {
 }
 
 #[tokio::test]
-async fn case_91_both_directions_flow_where_a_broker_allows_one_connection_or_one_client_id() {
+async fn both_directions_flow_where_a_broker_allows_one_connection_or_one_client_id() {
     for protocol in ["5", "3.1.1"] {
         for site in restricted_sites(protocol).await {
             let bridge = site.start().await;
@@ -202,7 +202,7 @@ async fn case_91_both_directions_flow_where_a_broker_allows_one_connection_or_on
 }
 
 #[tokio::test]
-async fn case_91_a_check_neither_evicts_a_bridge_nor_takes_its_messages() {
+async fn a_check_neither_evicts_a_bridge_nor_takes_its_messages() {
     for protocol in ["5", "3.1.1"] {
         for site in restricted_sites(protocol).await {
             let first = site.check(&["--publish"]).await;

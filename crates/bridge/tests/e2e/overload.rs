@@ -34,7 +34,7 @@ async fn check(
 
 /// The runs mostly wait, so they share one test.
 #[tokio::test]
-async fn i31_case_71_case_72_a_slow_or_halted_destination_costs_no_message() {
+async fn i31_a_slow_or_halted_destination_costs_no_message() {
     use SourceProtocol::{V5, V311};
     let far = async {
         if cfg!(feature = "http") {

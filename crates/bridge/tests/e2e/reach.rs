@@ -139,7 +139,7 @@ async fn messages_cross_by_unix_socket() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_23_messages_cross_by_ipv6() {
+async fn messages_cross_by_ipv6() {
     let broker = || Mosquitto::builder().ipv6();
     let (source, destination) = (broker().start().await, broker().start().await);
     let url = |broker: &Mosquitto| format!("\"mqtt://[::1]:{}\"", broker.ipv6_port());
@@ -161,7 +161,7 @@ async fn messages_cross_by_mqtt_3_1_1() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_12_the_next_broker_of_a_list_is_used_at_once_and_the_first_when_it_is_back() {
+async fn the_next_broker_of_a_list_is_used_at_once_and_the_first_when_it_is_back() {
     let source = Mosquitto::start().await;
     let (mut first, second) = (Mosquitto::start().await, Mosquitto::start().await);
     first.stop().await;
@@ -282,7 +282,7 @@ async fn a_password_is_renewed_under_load_and_nothing_is_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_08_a_status_topic_says_whether_the_session_is_there() {
+async fn a_status_topic_says_whether_the_session_is_there() {
     let topic = "bridges/test/status";
     let line = Line::start(|config| config.cloud(format!("status: {{ topic: {topic} }}"))).await;
     let mut watcher = line.subscriber().await;
@@ -310,7 +310,7 @@ async fn case_08_a_status_topic_says_whether_the_session_is_there() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_24_a_certificate_is_renewed_one_file_after_the_other_and_nothing_is_lost() {
+async fn a_certificate_is_renewed_one_file_after_the_other_and_nothing_is_lost() {
     let load = FeedLoad {
         messages: 4_000,
         size: 64,

@@ -19,7 +19,7 @@ async fn refused(installation: &Installation) -> String {
 
 /// With two connections, No Local cannot stop the echoes.
 #[tokio::test]
-async fn case_10_everything_in_both_directions_is_refused_before_anything_connects() {
+async fn everything_in_both_directions_is_refused_before_anything_connects() {
     let one = ScriptedBroker::accepting().await;
     let other = ScriptedBroker::accepting().await;
     let installation = Installation::with(|_| {
@@ -48,7 +48,7 @@ async fn case_10_everything_in_both_directions_is_refused_before_anything_connec
 }
 
 #[tokio::test]
-async fn case_33_a_password_of_any_characters_works_and_is_never_shown() {
+async fn a_password_of_any_characters_works_and_is_never_shown() {
     const PLANT: &str = "s3cret@:/%#?&=+~'\"\\{}plant";
     const CLOUD: &str = "s3cret@:/%#[]!cloud ключ";
     let source = Mosquitto::builder()
@@ -97,7 +97,7 @@ async fn case_33_a_password_of_any_characters_works_and_is_never_shown() {
 }
 
 #[tokio::test]
-async fn case_33_a_wrong_password_is_not_shown_either() {
+async fn a_wrong_password_is_not_shown_either() {
     let source = Mosquitto::builder()
         .users([("plant", "right")])
         .start()
@@ -129,7 +129,7 @@ async fn case_33_a_wrong_password_is_not_shown_either() {
 }
 
 #[tokio::test]
-async fn case_33_a_url_with_user_info_is_refused_with_the_remedy_and_not_shown() {
+async fn a_url_with_user_info_is_refused_with_the_remedy_and_not_shown() {
     let config = TestConfig::between(
         "\"mqtt://plant:s3cret%40x@127.0.0.1:1883\"",
         "mqtt://127.0.0.1:1884",

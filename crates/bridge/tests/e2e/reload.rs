@@ -98,7 +98,7 @@ fn route(name: &str, filter: &str, binding: &str) -> String {
 }
 
 #[tokio::test]
-async fn case_53_a_route_is_added_changed_and_removed_and_no_session_connects_anew() {
+async fn a_route_is_added_changed_and_removed_and_no_session_connects_anew() {
     let one = route("one", "one/#", "{ session: cloud }");
     let site = Site::start(&one).await;
     let mut subscriber = subscriber(site.destination.port()).await;
@@ -169,7 +169,7 @@ async fn i25_a_file_that_cannot_be_used_changes_nothing_and_everyone_is_told_unt
 
 /// Replaces a subscription by a wider one and back, while messages arrive through it.
 #[tokio::test]
-async fn case_53_another_topic_filter_of_a_session_loses_no_message_of_its_other_routes() {
+async fn another_topic_filter_of_a_session_loses_no_message_of_its_other_routes() {
     let site = Site::start(&route("one", "t/#", "{ session: cloud }")).await;
     let collector = MessageCollector::start(site.destination.port(), "t/#").await;
     let narrow = site.yaml();

@@ -68,12 +68,12 @@ async fn what_waits_survives(killed: bool) {
 }
 
 #[tokio::test]
-async fn case_03_a_bridge_restarted_while_the_destination_is_away_delivers_all_that_waited() {
+async fn a_bridge_restarted_while_the_destination_is_away_delivers_all_that_waited() {
     what_waits_survives(false).await;
 }
 
 #[tokio::test]
-async fn case_03_a_bridge_killed_while_the_destination_is_away_delivers_all_that_waited() {
+async fn a_bridge_killed_while_the_destination_is_away_delivers_all_that_waited() {
     what_waits_survives(true).await;
 }
 

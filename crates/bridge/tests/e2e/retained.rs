@@ -36,7 +36,7 @@ fn value(topic: &str, value: &str) -> (String, String) {
 }
 
 #[tokio::test]
-async fn case_50_the_newest_value_is_retained_though_the_one_before_it_has_a_higher_qos() {
+async fn the_newest_value_is_retained_though_the_one_before_it_has_a_higher_qos() {
     for away in [true, false] {
         let mut line = Line::start(|config| config).await;
         if away {
@@ -66,7 +66,7 @@ async fn case_50_the_newest_value_is_retained_though_the_one_before_it_has_a_hig
 }
 
 #[tokio::test]
-async fn case_01_a_value_cleared_while_the_destination_is_away_is_cleared_there_too() {
+async fn a_value_cleared_while_the_destination_is_away_is_cleared_there_too() {
     let mut line = Line::start(|config| config).await;
     line.publish([
         RawPublish::new("status/pump", "on").retained(),
@@ -110,7 +110,7 @@ async fn a_value_cleared_while_the_destination_is_there_is_cleared_there_too() {
 }
 
 #[tokio::test]
-async fn case_16_a_late_subscriber_gets_what_was_retained() {
+async fn a_late_subscriber_gets_what_was_retained() {
     let line = Line::start(|config| config).await;
     let mut early = line.subscriber().await;
     line.publish([
@@ -144,7 +144,7 @@ async fn a_binding_may_retain_always_or_never() {
 }
 
 #[tokio::test]
-async fn case_66_a_binding_that_is_new_gets_the_values_that_its_source_has_retained() {
+async fn a_binding_that_is_new_gets_the_values_that_its_source_has_retained() {
     let (source, destination) = (Mosquitto::start().await, Mosquitto::start().await);
     let values = ["a", "b"].map(|topic| RawPublish::new(topic, "1").retained());
     publish(source.port(), values).await;
@@ -181,7 +181,7 @@ async fn case_66_a_binding_that_is_new_gets_the_values_that_its_source_has_retai
 /// With `bridge_bit`, the session tells the broker that it is a bridge, as Mosquitto's own bridges
 /// do. Then the broker keeps the retain flag.
 #[tokio::test]
-async fn case_67_a_source_on_mqtt_3_1_1_keeps_the_flag_for_a_bridge() {
+async fn a_source_on_mqtt_3_1_1_keeps_the_flag_for_a_bridge() {
     for (bit, expected) in [
         (true, vec![value("s", "new")]),
         (false, vec![value("s", "old")]),

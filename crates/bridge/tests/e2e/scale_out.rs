@@ -309,7 +309,7 @@ async fn one_of_three_is_stopped_amid(delivery: &str, queues: bool) {
 /// A `ConfigMap` changes. Each replica applies the change by itself, and then all are restarted one
 /// after the other.
 #[tokio::test]
-async fn case_53_replicas_go_over_to_another_file_and_roll_and_nothing_is_lost() {
+async fn replicas_go_over_to_another_file_and_roll_and_nothing_is_lost() {
     let broker = Mosquitto::builder().terse().start().await;
     let file = file(&broker, "client_id_suffix: nonce");
     let mut replicas = Replicas::start(&file, plain).await;
@@ -360,16 +360,16 @@ async fn case_53_replicas_go_over_to_another_file_and_roll_and_nothing_is_lost()
 }
 
 #[tokio::test]
-async fn case_35_a_replica_that_is_stopped_in_order_loses_nothing_of_a_session_that_is_not_kept() {
+async fn a_replica_that_is_stopped_in_order_loses_nothing_of_a_session_that_is_not_kept() {
     one_of_three_is_stopped_amid("store_and_forward", false).await;
 }
 
 #[tokio::test]
-async fn case_35_nor_does_one_that_has_nowhere_to_keep_it() {
+async fn nor_does_one_that_has_nowhere_to_keep_it() {
     one_of_three_is_stopped_amid("direct_hold", false).await;
 }
 
 #[tokio::test]
-async fn case_35_nor_does_one_that_keeps_all_of_it() {
+async fn nor_does_one_that_keeps_all_of_it() {
     one_of_three_is_stopped_amid("outbox", true).await;
 }

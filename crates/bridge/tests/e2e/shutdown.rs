@@ -57,7 +57,7 @@ async fn sigint_ends_the_service_in_good_order() {
 }
 
 #[tokio::test]
-async fn case_53_sighup_stops_nothing_and_has_the_configuration_read_again() {
+async fn sighup_stops_nothing_and_has_the_configuration_read_again() {
     let line = Line::start(|config| config).await;
     for number in 1..=2 {
         line.bridge.sighup();
@@ -155,7 +155,7 @@ fn message(number: u64) -> RawPublish {
 }
 
 #[tokio::test]
-async fn case_35_what_is_under_way_settles_before_the_end_and_the_rest_stays_at_the_source() {
+async fn what_is_under_way_settles_before_the_end_and_the_rest_stays_at_the_source() {
     let mut busy = Busy::start("20s").await;
     busy.bridge.sigterm();
     wait_for("readiness falls", TIMEOUT, async || {
@@ -188,7 +188,7 @@ async fn case_35_what_is_under_way_settles_before_the_end_and_the_rest_stays_at_
 }
 
 #[tokio::test]
-async fn case_35_what_does_not_settle_in_time_stays_at_the_source() {
+async fn what_does_not_settle_in_time_stays_at_the_source() {
     let mut busy = Busy::start("1s").await;
     let asked = Instant::now();
     busy.bridge.sigterm();

@@ -55,7 +55,7 @@ impl Scripted {
 }
 
 #[tokio::test]
-async fn case_18_a_large_retained_message_crosses_and_the_limit_is_declared() {
+async fn a_large_retained_message_crosses_and_the_limit_is_declared() {
     let source = Mosquitto::start().await;
     publish(
         source.port(),
@@ -81,7 +81,7 @@ async fn case_18_a_large_retained_message_crosses_and_the_limit_is_declared() {
 }
 
 #[tokio::test]
-async fn case_51_a_message_over_the_limit_is_reported_with_its_topic_and_size() {
+async fn a_message_over_the_limit_is_reported_with_its_topic_and_size() {
     let line = Line::between(
         Mosquitto::start().await,
         Mosquitto::start().await,
@@ -103,7 +103,7 @@ async fn case_51_a_message_over_the_limit_is_reported_with_its_topic_and_size() 
 }
 
 #[tokio::test]
-async fn case_18_a_message_over_the_limit_is_no_endless_redelivery() {
+async fn a_message_over_the_limit_is_no_endless_redelivery() {
     let source = Mosquitto::start().await;
     publish(
         source.port(),
@@ -124,7 +124,7 @@ async fn case_18_a_message_over_the_limit_is_no_endless_redelivery() {
 }
 
 #[tokio::test]
-async fn case_19_ready_is_said_after_the_broker_has_granted_the_subscriptions() {
+async fn ready_is_said_after_the_broker_has_granted_the_subscriptions() {
     let granting = watch::Sender::new(false);
     let may_grant = granting.subscribe();
     let source = ScriptedBroker::start(move |mut connection| {
@@ -169,7 +169,7 @@ async fn case_19_ready_is_said_after_the_broker_has_granted_the_subscriptions() 
 }
 
 #[tokio::test]
-async fn case_19_a_source_that_has_forgotten_us_is_subscribed_again_and_that_is_counted() {
+async fn a_source_that_has_forgotten_us_is_subscribed_again_and_that_is_counted() {
     const LOST: &str = "bridge_session_lost_total";
     let source = Mosquitto::start().await;
     let mut line = Line::between(source, Mosquitto::start().await, |config| config).await;
@@ -200,7 +200,7 @@ async fn case_19_a_source_that_has_forgotten_us_is_subscribed_again_and_that_is_
 }
 
 #[tokio::test]
-async fn case_30_everything_is_not_what_a_broker_says_of_itself() {
+async fn everything_is_not_what_a_broker_says_of_itself() {
     for filter in ["#", "$share/g/#", "+/#"] {
         let source = Mosquitto::builder()
             .config_line("sys_interval 1")
@@ -239,7 +239,7 @@ async fn case_30_everything_is_not_what_a_broker_says_of_itself() {
 }
 
 #[tokio::test]
-async fn case_30_a_broker_that_sends_it_all_the_same_is_acknowledged_and_nothing_is_forwarded() {
+async fn a_broker_that_sends_it_all_the_same_is_acknowledged_and_nothing_is_forwarded() {
     let sent = [
         RawPublish::new("$SYS/broker/uptime", "1").id(1),
         RawPublish::new("$internal", "2").id(2),
@@ -269,7 +269,7 @@ fn publish_bytes(id: u16, topic: &[u8], payload: &[u8]) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn case_31_a_topic_that_is_none_is_set_aside_and_what_is_behind_it_crosses() {
+async fn a_topic_that_is_none_is_set_aside_and_what_is_behind_it_crosses() {
     const INVALID: &str = "bridge_session_invalid_topics_total";
     const BROKEN: [&[u8]; 6] = [
         b"nul\0nul",

@@ -30,7 +30,7 @@ fn others(judged: &Judged) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn case_13_what_an_older_broker_closes_on_is_found_out_and_the_rest_flows() {
+async fn what_an_older_broker_closes_on_is_found_out_and_the_rest_flows() {
     let mut judged = Judged::start(closing_on_bad(), |config| {
         config
             .cloud("protocol: 3.1.1")
@@ -92,7 +92,7 @@ async fn i06_live_what_a_broker_of_either_version_closes_on_is_found_out_and_the
 }
 
 #[tokio::test]
-async fn case_13_an_outage_with_the_same_head_condemns_nobody() {
+async fn an_outage_with_the_same_head_condemns_nobody() {
     let away = Arc::new(AtomicBool::new(true));
     let asked_for = Arc::clone(&away);
     let behaviour = Behaviour::new().reply(move |_: &ReceivedPublish| {

@@ -203,7 +203,7 @@ async fn expect_each_message_once(site: &mut Site, case: &str) {
 }
 
 #[tokio::test]
-async fn case_92_each_message_appears_once_at_each_broker_and_crosses_the_line_once() {
+async fn each_message_appears_once_at_each_broker_and_crosses_the_line_once() {
     for protocol in PROTOCOLS {
         for routes in [BOTH, BY_HAND, PREFIXED] {
             let mut site = Site::start(protocol, routes).await;
@@ -214,7 +214,7 @@ async fn case_92_each_message_appears_once_at_each_broker_and_crosses_the_line_o
 
 /// Mosquitto keeps the options of a subscription that exists.
 #[tokio::test]
-async fn case_92_a_route_that_becomes_two_way_has_no_echo_and_loses_nothing() {
+async fn a_route_that_becomes_two_way_has_no_echo_and_loses_nothing() {
     for protocol in PROTOCOLS {
         let mut site = Site::start(protocol, FORWARD).await;
         site.stop().await;
@@ -233,7 +233,7 @@ async fn case_92_a_route_that_becomes_two_way_has_no_echo_and_loses_nothing() {
 
 /// The bridge does not know the options of the subscriptions, so it makes them again.
 #[tokio::test]
-async fn case_92_after_a_lost_data_folder_no_old_value_returns_and_a_new_filter_gets_its_values() {
+async fn after_a_lost_data_folder_no_old_value_returns_and_a_new_filter_gets_its_values() {
     let values = ["xyz/up", "more/kept"].map(|topic| (PLANT, RawPublish::new(topic, "1")));
     let mut site = Site::with_retained("protocol: 5", BOTH, values).await;
     site.seen().await;
@@ -251,7 +251,7 @@ async fn case_92_after_a_lost_data_folder_no_old_value_returns_and_a_new_filter_
 }
 
 #[tokio::test]
-async fn case_92_a_reload_that_removes_the_way_back_repeats_no_value_and_stops_that_direction() {
+async fn a_reload_that_removes_the_way_back_repeats_no_value_and_stops_that_direction() {
     let value = (PLANT, RawPublish::new("xyz/kept", "1"));
     let mut site = Site::with_retained("protocol: 5", BOTH, [value]).await;
     site.seen().await;
@@ -273,7 +273,7 @@ async fn case_92_a_reload_that_removes_the_way_back_repeats_no_value_and_stops_t
 }
 
 #[tokio::test]
-async fn case_92_messages_of_qos_2_cross_once_in_each_direction_and_keep_their_qos() {
+async fn messages_of_qos_2_cross_once_in_each_direction_and_keep_their_qos() {
     for protocol in PROTOCOLS {
         let mut site = Site::start(protocol, &BOTH.replace("#]", "#], qos: 2")).await;
         let messages = |side, name| -> Vec<_> {
@@ -328,7 +328,7 @@ async fn i33_a_reload_to_both_directions_loses_no_message_of_a_busy_topic() {
 }
 
 #[tokio::test]
-async fn case_92_retained_values_do_not_go_back_after_a_reconnect() {
+async fn retained_values_do_not_go_back_after_a_reconnect() {
     for protocol in PROTOCOLS {
         for mode in ["ephemeral", "persistent"] {
             let case = format!("{protocol}, session_mode: {mode}");
@@ -519,7 +519,7 @@ async fn a_binding_that_is_changed_during_a_stop_gets_the_values_and_one_way_rou
 }
 
 #[tokio::test]
-async fn case_92_values_that_are_restored_at_one_broker_do_not_appear_again_at_the_other() {
+async fn values_that_are_restored_at_one_broker_do_not_appear_again_at_the_other() {
     for protocol in PROTOCOLS {
         let values = [(PLANT, "xyz/up"), (CLOUD, "xyz/down")];
         let values = values.map(|(side, topic)| (side, RawPublish::new(topic, "1")));
@@ -563,7 +563,7 @@ async fn a_broker_that_refuses_the_bridge_bit_is_named_with_the_remedy() {
 }
 
 #[tokio::test]
-async fn case_92_aedes_sends_no_echo_to_a_session_with_the_bridge_bit() {
+async fn aedes_sends_no_echo_to_a_session_with_the_bridge_bit() {
     let (plant, cloud) = (Mosquitto::start().await, Aedes::denying("denied").await);
     let config = TestConfig::between(plant.url(), format!("mqtt://127.0.0.1:{}", cloud.port()))
         .topics(&["xyz/#"])
@@ -597,7 +597,7 @@ fn response_topic(message: &RawPublish) -> &str {
 }
 
 #[tokio::test]
-async fn case_93_responses_arrive_across_a_prefix_in_both_directions_also_after_an_outage() {
+async fn responses_arrive_across_a_prefix_in_both_directions_also_after_an_outage() {
     let mut site = Site::start("protocol: 5", PREFIXED).await;
     for (requester, responder, has_outage) in [
         (PLANT, CLOUD, false),
@@ -659,7 +659,7 @@ fn route(name: &str, filters: &str, qos: u8, prefix: &str) -> String {
 const OVERLAPPING: &str = "xyz/line1/#, xyz/+/alarm";
 
 #[tokio::test]
-async fn case_94_overlapping_filters_deliver_once_for_each_binding() {
+async fn overlapping_filters_deliver_once_for_each_binding() {
     let one = route("one", OVERLAPPING, 1, "");
     let two = [
         route("line", "xyz/line1/#", 1, ""),
@@ -693,7 +693,7 @@ async fn case_94_overlapping_filters_deliver_once_for_each_binding() {
 }
 
 #[tokio::test]
-async fn case_94_messages_that_waited_for_other_subscriptions_are_not_lost() {
+async fn messages_that_waited_for_other_subscriptions_are_not_lost() {
     let mut site = Site::start("protocol: 5", &route("r", "xyz/line1/#", 1, "")).await;
     // Each new filter comes before the others, and the last step removes the first one again.
     for (filters, at_most) in [
@@ -719,8 +719,7 @@ async fn case_94_messages_that_waited_for_other_subscriptions_are_not_lost() {
 }
 
 #[tokio::test]
-async fn case_94_a_reload_that_adds_an_overlapping_route_gives_it_the_retained_value_and_one_copy()
-{
+async fn a_reload_that_adds_an_overlapping_route_gives_it_the_retained_value_and_one_copy() {
     let alarms = route("alarms", "xyz/+/alarm", 1, "all/");
     let value = (PLANT, RawPublish::new("xyz/line1/alarm", "kept"));
     let mut site = Site::with_retained("protocol: 5", &alarms, [value]).await;
@@ -740,7 +739,7 @@ async fn case_94_a_reload_that_adds_an_overlapping_route_gives_it_the_retained_v
 }
 
 #[tokio::test]
-async fn case_94_without_subscription_identifiers_the_log_warns_and_nothing_is_lost() {
+async fn without_subscription_identifiers_the_log_warns_and_nothing_is_lost() {
     let mut site = Site::start("protocol: 3.1.1", &route("r", OVERLAPPING, 1, "")).await;
     let alarms = (0..20).map(|n| site.message(PLANT, "line1/alarm", n));
     site.publish(PLANT, alarms).await;
@@ -766,7 +765,7 @@ async fn case_94_without_subscription_identifiers_the_log_warns_and_nothing_is_l
 }
 
 #[tokio::test]
-async fn case_94_a_new_filter_that_another_route_covers_gets_its_retained_value() {
+async fn a_new_filter_that_another_route_covers_gets_its_retained_value() {
     let routes = |filters| {
         [
             route("wide", "xyz/#", 1, ""),

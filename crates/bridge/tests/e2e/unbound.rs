@@ -128,7 +128,7 @@ impl Site {
 }
 
 #[tokio::test]
-async fn case_104_a_queue_without_a_binding_is_shown_and_another_binding_sends_it() {
+async fn a_queue_without_a_binding_is_shown_and_another_binding_sends_it() {
     for is_offline in [false, true] {
         let mut site = Site::with_backlog("keep", 1_002).await;
         let collector = MessageCollector::start(site.new.port(), "t/n/#").await;

@@ -171,7 +171,7 @@ async fn i05_what_this_broker_can_never_take_is_decided_without_asking_it() {
 }
 
 #[tokio::test]
-async fn case_02_a_destination_that_pings_and_never_answers_a_message_is_noticed() {
+async fn a_destination_that_pings_and_never_answers_a_message_is_noticed() {
     let deaf = Behaviour::new().reply(|received: &ReceivedPublish| {
         if received.connection == 0 {
             PublishReply::Silence
@@ -203,7 +203,7 @@ async fn case_02_a_destination_that_pings_and_never_answers_a_message_is_noticed
 }
 
 #[tokio::test]
-async fn case_27_an_expiry_counts_down_in_the_queue_and_what_is_expired_is_counted() {
+async fn an_expiry_counts_down_in_the_queue_and_what_is_expired_is_counted() {
     let mut judged = Judged::start(Behaviour::new(), |config| config).await;
     judged.publish_to_the_queue(&[]).await;
     let messages = [4, 60].map(|s| RawPublish::new("t", "x").with(RawProperty::MessageExpiry(s)));

@@ -16,7 +16,7 @@ use crate::setup::{
 };
 
 #[tokio::test]
-async fn case_17_never_more_is_open_than_allowed_in_the_first_burst_of_a_backlog_too() {
+async fn never_more_is_open_than_allowed_in_the_first_burst_of_a_backlog_too() {
     const BACKLOG: usize = 50;
     const ALLOWED: [u16; 2] = [5, 2];
     // The unanswered messages on the second connection, which are answered all at once later. The
@@ -119,7 +119,7 @@ async fn where_nothing_is_retained(policy: &str) -> Judged {
 }
 
 #[tokio::test]
-async fn case_15_a_retained_message_goes_without_its_flag_and_is_counted_where_that_is_wanted() {
+async fn a_retained_message_goes_without_its_flag_and_is_counted_where_that_is_wanted() {
     let judged = where_nothing_is_retained("strip").await;
     let expected = ["before", "retained", "behind"].repeat(2);
     assert_eq!(judged.arrived(), expected);
@@ -132,14 +132,14 @@ async fn case_15_a_retained_message_goes_without_its_flag_and_is_counted_where_t
 }
 
 #[tokio::test]
-async fn case_15_a_retained_message_is_a_dead_letter_where_nothing_else_is_wanted() {
+async fn a_retained_message_is_a_dead_letter_where_nothing_else_is_wanted() {
     let judged = where_nothing_is_retained("refuse").await;
     assert_eq!(judged.arrived(), ["before", "behind"].repeat(2));
     assert_eq!(judged.dead_lettered("retain_unavailable").await, Some(2));
 }
 
 #[tokio::test]
-async fn case_26_a_long_backlog_drains_by_the_window_while_live_traffic_joins_its_tail() {
+async fn a_long_backlog_drains_by_the_window_while_live_traffic_joins_its_tail() {
     const BACKLOG: u64 = 20_000;
     let source = Mosquitto::start().await;
     let destination = Mosquitto::start().await;

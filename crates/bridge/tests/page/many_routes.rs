@@ -50,7 +50,7 @@ async fn fits_a_phone(desk: &Desk) {
 }
 
 #[tokio::test]
-async fn case_83_one_destination_of_40_routes_is_one_entry_on_the_first_screen_of_a_phone() {
+async fn one_destination_of_40_routes_is_one_entry_on_the_first_screen_of_a_phone() {
     let mut stage = stage_with(40, |_| "historian").await;
     let desk = Desk::logged_in(&stage).await;
     let browser = &desk.browser;

@@ -148,7 +148,7 @@ async fn what_is_refused_again_and_what_somebody_else_moved_is_told_for_each() {
 }
 
 #[tokio::test]
-async fn case_37_what_is_refused_again_is_told_with_its_reason_and_the_new_dead_letter() {
+async fn what_is_refused_again_is_told_with_its_reason_and_the_new_dead_letter() {
     let stage = Stage::start().await;
     let large = "long ".repeat(TOO_LARGE / 5);
     stage

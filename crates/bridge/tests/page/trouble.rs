@@ -20,7 +20,7 @@ async fn guess(stage: &Stage) {
 }
 
 #[tokio::test]
-async fn case_89_the_page_logs_in_while_wrong_tokens_come_from_its_address() {
+async fn the_page_logs_in_while_wrong_tokens_come_from_its_address() {
     let stage = Stage::start().await;
     let desk = Desk::at(&stage).await;
     let browser = &desk.browser;

@@ -13,7 +13,7 @@ async fn command(words: &str) -> (i32, String) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_87_any_replica_says_who_deleted_and_a_checkpoint_shows_a_deleted_chain() {
+async fn any_replica_says_who_deleted_and_a_checkpoint_shows_a_deleted_chain() {
     let auditor = tempfile::tempdir().unwrap();
     let [key, public, kept] = ["key", "public", "kept"].map(|name| auditor.path().join(name));
     let (key, public) = (key.display(), public.display());

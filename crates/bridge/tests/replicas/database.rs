@@ -28,7 +28,7 @@ impl Group {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_106_a_replica_that_loses_its_queue_keeps_its_ephemeral_session() {
+async fn a_replica_that_loses_its_queue_keeps_its_ephemeral_session() {
     const WAITING: u64 = 400;
     const ALL: u64 = 3_000;
     let mut group = Group::start(2, Reading::Ephemeral).await;
@@ -52,7 +52,7 @@ async fn case_106_a_replica_that_loses_its_queue_keeps_its_ephemeral_session() {
 
 /// The connection that publishes is also the one that reads.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_106_a_halt_does_not_end_an_ephemeral_session_that_also_publishes() {
+async fn a_halt_does_not_end_an_ephemeral_session_that_also_publishes() {
     const MESSAGES: u64 = 1_000;
     let database = Postgres::start().await;
     let broker = Mosquitto::builder().max_queued_messages(1_000_000).terse();
@@ -156,24 +156,23 @@ async fn goes_back_in_time(reading: Reading, loss: Loss) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_107_after_a_failover_to_a_standby_that_lags_the_loss_is_reported_and_delivery_goes_on()
- {
+async fn after_a_failover_to_a_standby_that_lags_the_loss_is_reported_and_delivery_goes_on() {
     goes_back_in_time(Reading::Ephemeral, Loss::Failover).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_107_a_pair_goes_on_in_order_after_a_failover_to_a_standby_that_lags() {
+async fn a_pair_goes_on_in_order_after_a_failover_to_a_standby_that_lags() {
     goes_back_in_time(Reading::Exclusive, Loss::Failover).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_107_after_a_backup_was_restored_the_loss_is_reported_and_delivery_goes_on() {
+async fn after_a_backup_was_restored_the_loss_is_reported_and_delivery_goes_on() {
     goes_back_in_time(Reading::Shared, Loss::Restore).await;
 }
 
 /// The backup is older than the tables.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_107_a_replica_goes_on_with_a_database_that_has_become_empty() {
+async fn a_replica_goes_on_with_a_database_that_has_become_empty() {
     let mut group = Group::prepare(Reading::Shared).await;
     group.route = "delivery: outbox";
     group.database.back_up().await;
@@ -188,7 +187,7 @@ async fn case_107_a_replica_goes_on_with_a_database_that_has_become_empty() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_107_a_search_names_the_records_that_the_trail_has_lost() {
+async fn a_search_names_the_records_that_the_trail_has_lost() {
     let group = Group::start(1, Reading::Shared).await;
     let until_found = async |count: usize| {
         wait_for("the trail has the messages", TIMEOUT, async || {
@@ -209,7 +208,7 @@ async fn case_107_a_search_names_the_records_that_the_trail_has_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_108_a_replica_that_starts_does_not_use_the_former_primary() {
+async fn a_replica_that_starts_does_not_use_the_former_primary() {
     let mut group = Group::with_follower(1, Reading::Exclusive).await;
     let collector = group.collector().await;
     group.active().await;
@@ -255,7 +254,7 @@ async fn check(installation: &Installation) -> (bool, String) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_110_a_replica_without_its_login_or_its_rights_is_not_ready_and_says_why() {
+async fn a_replica_without_its_login_or_its_rights_is_not_ready_and_says_why() {
     // This replica has made the tables.
     let group = Group::start(1, Reading::Shared).await;
     let database = &group.database;
@@ -308,7 +307,7 @@ async fn case_110_a_replica_without_its_login_or_its_rights_is_not_ready_and_say
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_111_space_is_freed_although_a_publication_has_all_tables() {
+async fn space_is_freed_although_a_publication_has_all_tables() {
     let mut group = Group::start(1, Reading::Shared).await;
     let collector = group.collector().await;
     // An older program has made the table like this.
@@ -332,7 +331,7 @@ async fn case_111_space_is_freed_although_a_publication_has_all_tables() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_111_a_table_that_cannot_be_dropped_is_reported() {
+async fn a_table_that_cannot_be_dropped_is_reported() {
     let mut group = Group::start(1, Reading::Shared).await;
     let collector = group.collector().await;
     group.destination.stop().await;

@@ -46,7 +46,7 @@ async fn a_replica_that_stops_leaves_its_queue_to_the_others() {
 
 /// Both files are in use at once, and each replica takes over a queue with the name of the other file.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_104_replicas_with_the_old_and_the_new_name_send_each_others_queues() {
+async fn replicas_with_the_old_and_the_new_name_send_each_others_queues() {
     for survivor in [0, 1] {
         let mut group = Group::start(2, Reading::Shared).await;
         let collector = group.collector().await;

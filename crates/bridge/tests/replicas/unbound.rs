@@ -60,7 +60,7 @@ impl Group {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_104_a_queue_is_reassigned_at_all_replicas_but_not_during_the_rollout() {
+async fn a_queue_is_reassigned_at_all_replicas_but_not_during_the_rollout() {
     let group = with_backlog().await;
     let collector =
         bridge_testkit::MessageCollector::start(group.destination.port(), "next/t/+").await;

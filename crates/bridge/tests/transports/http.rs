@@ -59,7 +59,7 @@ async fn templates_make_the_request_and_a_publisher_cannot_change_its_login() {
         ["Basic bWU6cHc=", "ours", "ä"]
     );
     assert!(head.header("idempotency-key").is_some());
-    assert_eq!(head.header("bridge-topic"), Some("a b"), "case 123");
+    assert_eq!(head.header("bridge-topic"), Some("a b"));
     assert!(
         head.headers.iter().all(|(_, value)| !value.ends_with('x')),
         "{head:?}"

@@ -45,7 +45,7 @@ async fn shows(site: &ConformanceSetup, words: &str) {
 }
 
 #[tokio::test]
-async fn i35_case_118_a_server_that_gives_every_request_the_same_error_makes_no_dead_letter() {
+async fn i35_a_server_that_gives_every_request_the_same_error_makes_no_dead_letter() {
     let (app, site) = to_app("max_attempts: 1, batch: { max_messages: 50 }").await;
     app.answer(|_, _| "404 No".to_owned());
     site.publish(numbers(0..2_000, 100)).await;
@@ -62,7 +62,7 @@ async fn i35_case_118_a_server_that_gives_every_request_the_same_error_makes_no_
 }
 
 #[tokio::test]
-async fn i35_case_118_paths_from_the_messages_are_retried_soon_after_a_deployment() {
+async fn i35_paths_from_the_messages_are_retried_soon_after_a_deployment() {
     let (app, site) = to_app("path: '{topic}'").await;
     app.answer(|_, _| "404 No".to_owned());
     site.publish(numbers(0..300, 10)).await;
@@ -75,7 +75,7 @@ async fn i35_case_118_paths_from_the_messages_are_retried_soon_after_a_deploymen
 }
 
 #[tokio::test]
-async fn i35_case_119_a_message_that_always_gets_502_and_chance_failures_delay_only_their_keys() {
+async fn i35_a_message_that_always_gets_502_and_chance_failures_delay_only_their_keys() {
     for (binding, topics) in [("", 10), ("batch: {},", 10), ("", 1)] {
         let (app, site) = to_app(&format!("{binding} max_attempts: 4")).await;
         let mut requests = 0;
@@ -93,7 +93,7 @@ async fn i35_case_119_a_message_that_always_gets_502_and_chance_failures_delay_o
 }
 
 #[tokio::test]
-async fn i35_case_119_a_binding_that_has_to_wait_does_not_delay_another_one_of_its_session() {
+async fn i35_a_binding_that_has_to_wait_does_not_delay_another_one_of_its_session() {
     let app = HttpApp::start().await;
     app.answer(|head, _| match head.target.as_str() {
         "/busy" => "429 No\nretry-after: 3600".to_owned(),
@@ -111,7 +111,7 @@ async fn i35_case_119_a_binding_that_has_to_wait_does_not_delay_another_one_of_i
 
 /// One request at a time would need five minutes.
 #[tokio::test]
-async fn case_120_a_distant_server_gets_500_messages_a_second_from_100_topics_each_in_order() {
+async fn a_distant_server_gets_500_messages_a_second_from_100_topics_each_in_order() {
     let (app, site) = to_app("").await;
     app.set_latency(50..100);
     let mut client = RawClient::connect(site.broker.port(), "paced")
@@ -158,7 +158,7 @@ async fn a_json_array_has_only_json_and_a_status_can_get_another_meaning() {
 }
 
 #[tokio::test]
-async fn case_120_influxdb_gets_compressed_batches_and_a_bad_line_is_one_dead_letter() {
+async fn influxdb_gets_compressed_batches_and_a_bad_line_is_one_dead_letter() {
     let influx = InfluxDb::start().await;
     let session = format!("url: '{}'", influx.url());
     let site = ConformanceSetup::sending(PROGRAM, &session, "batch: {}, compression: gzip").await;

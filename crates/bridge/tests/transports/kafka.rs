@@ -73,7 +73,7 @@ async fn check_connect_fails_for_a_missing_topic_or_partition() {
 }
 
 #[tokio::test]
-async fn case_123_a_record_keeps_key_and_timestamp_and_its_key_can_be_a_topic() {
+async fn a_record_keeps_key_and_timestamp_and_its_key_can_be_a_topic() {
     let kafka = Tansu::in_memory().await;
     kafka.create("in", 1).await;
     kafka.create("in.copy", 1).await;
@@ -109,7 +109,7 @@ async fn case_123_a_record_keeps_key_and_timestamp_and_its_key_can_be_a_topic() 
 }
 
 #[tokio::test]
-async fn case_123_levels_become_a_kafka_topic_and_a_publisher_cannot_choose_the_key() {
+async fn levels_become_a_kafka_topic_and_a_publisher_cannot_choose_the_key() {
     let kafka = Tansu::in_memory().await;
     kafka.create("a.b", 1).await;
     let route = r#"from: { session: mqtt, topics: ['a/#'] }, bindings: { out: { session: other, topic: "{topic|replace('/', '.')}", timestamp: "{json[/at]}" } }"#;
@@ -130,7 +130,7 @@ async fn case_123_levels_become_a_kafka_topic_and_a_publisher_cannot_choose_the_
 
 /// With small batches, librdkafka has many behind the refused one, as on a busy machine.
 #[tokio::test]
-async fn case_124_no_record_overtakes_a_batch_that_kafka_refuses() {
+async fn no_record_overtakes_a_batch_that_kafka_refuses() {
     let kafka = Tansu::start().await;
     let session = format!(
         "url: '{}', properties: {{ batch.num.messages: '10' }}",

@@ -42,7 +42,7 @@ async fn receives(url: &str, timeouts: &str) {
 }
 
 #[tokio::test]
-async fn case_74_a_large_message_crosses_a_narrow_line_to_redis_and_back() {
+async fn a_large_message_crosses_a_narrow_line_to_redis_and_back() {
     let redis = RedisServer::start().await;
     let (url, proxy) = redis.destination();
     sends(&url, proxy, RedisServer::BINDING).await;
@@ -51,7 +51,7 @@ async fn case_74_a_large_message_crosses_a_narrow_line_to_redis_and_back() {
 
 #[cfg(feature = "kafka")]
 #[tokio::test]
-async fn case_74_a_large_message_crosses_a_narrow_line_to_kafka_and_back() {
+async fn a_large_message_crosses_a_narrow_line_to_kafka_and_back() {
     let kafka = bridge_testkit::systems::Tansu::start().await;
     kafka.create("large", 1).await;
     let (url, proxy) = kafka.destination();
@@ -62,7 +62,7 @@ async fn case_74_a_large_message_crosses_a_narrow_line_to_kafka_and_back() {
 }
 
 #[tokio::test]
-async fn case_74_a_large_request_crosses_a_narrow_line_to_an_http_server() {
+async fn a_large_request_crosses_a_narrow_line_to_an_http_server() {
     let app = HttpApp::start().await;
     let proxy = Proxy::start(app.port()).await;
     sends(
@@ -75,7 +75,7 @@ async fn case_74_a_large_request_crosses_a_narrow_line_to_an_http_server() {
 }
 
 #[tokio::test]
-async fn case_74_an_http_source_waits_for_a_body_unless_it_only_trickles() {
+async fn an_http_source_waits_for_a_body_unless_it_only_trickles() {
     let port = PortLease::take();
     let session = format!("url: 'http://127.0.0.1:{}', {TIMEOUTS}", port.port());
     let site = receiving(&session, "[t]", "outbox").await;

@@ -18,7 +18,7 @@ async fn logs(site: &ConformanceSetup, words: &str) {
 
 /// With two replicas, the one that is not promoted still confirms entries of the old primary.
 #[tokio::test]
-async fn case_121_a_failover_by_a_sentinel_loses_no_delivered_message() {
+async fn a_failover_by_a_sentinel_loses_no_delivered_message() {
     let old = RedisServer::start().await;
     let replicas = [old.replica().await, old.replica().await];
     let (sentinel, away) = (RedisSentinel::start(&old, 2).await, PortLease::take());
@@ -72,7 +72,7 @@ fn pairs_value(list: &serde_json::Value, name: &str) -> String {
 }
 
 #[tokio::test]
-async fn case_121_a_url_that_names_a_sentinel_or_a_replica_makes_no_dead_letters() {
+async fn a_url_that_names_a_sentinel_or_a_replica_makes_no_dead_letters() {
     let primary = RedisServer::start().await;
     let replica = primary.replica().await;
     let sentinel = RedisSentinel::start(&primary, 1).await;
@@ -97,7 +97,7 @@ async fn case_121_a_url_that_names_a_sentinel_or_a_replica_makes_no_dead_letters
 }
 
 #[tokio::test]
-async fn case_121_nothing_is_delivered_or_repeated_while_a_replica_is_missing() {
+async fn nothing_is_delivered_or_repeated_while_a_replica_is_missing() {
     let primary = RedisServer::start().await;
     let mut replica = primary.replica().await;
     let session = format!(
@@ -127,7 +127,7 @@ async fn case_121_nothing_is_delivered_or_repeated_while_a_replica_is_missing() 
 }
 
 #[tokio::test]
-async fn case_122_entries_that_redis_trims_unread_are_counted_once() {
+async fn entries_that_redis_trims_unread_are_counted_once() {
     let mut redis = RedisServer::start().await;
     let mut site = receiving(&format!("url: '{}'", redis.source().0), "[s]", "outbox").await;
     let burst = format!("MULTI\n{}EXEC", "XADD s MAXLEN 10 * payload 1\n".repeat(50));

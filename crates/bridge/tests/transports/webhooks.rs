@@ -22,7 +22,7 @@ async fn post(port: &PortLease, headers: &[(&str, &str)], body: &str) -> u16 {
 }
 
 #[tokio::test]
-async fn case_125_a_key_survives_a_kill_if_and_only_if_its_message_has_settled() {
+async fn a_key_survives_a_kill_if_and_only_if_its_message_has_settled() {
     let (port, mut site) = listening("settle_timeout: 2s", "direct_hold").await;
     let mut subscriber = site.subscriber().await;
     let send = async |key, body| post(&port, &[("idempotency-key", key)], body).await;
@@ -43,7 +43,7 @@ async fn case_125_a_key_survives_a_kill_if_and_only_if_its_message_has_settled()
 
 /// The secret, the body and the signature are the example in the documentation of GitHub.
 #[tokio::test]
-async fn case_125_a_source_takes_only_signed_requests() {
+async fn a_source_takes_only_signed_requests() {
     let (port, site) = listening(
         "signature: { secret: \"It's a Secret to Everybody\" }",
         "outbox",
@@ -76,7 +76,7 @@ async fn case_125_a_source_takes_only_signed_requests() {
 }
 
 #[tokio::test]
-async fn case_126_one_bridge_signs_what_another_one_checks_and_a_publisher_cannot_choose_the_id() {
+async fn one_bridge_signs_what_another_one_checks_and_a_publisher_cannot_choose_the_id() {
     let signature = "signature: { secret: whsec_c2VjcmV0, format: standard_webhooks }";
     let (port, far) = listening(signature, "outbox").await;
     let session = format!("url: 'http://127.0.0.1:{}', {signature}", port.port());
@@ -87,7 +87,7 @@ async fn case_126_one_bridge_signs_what_another_one_checks_and_a_publisher_canno
 }
 
 #[tokio::test]
-async fn case_125_a_web_page_cannot_send_a_message_unless_it_is_allowed() {
+async fn a_web_page_cannot_send_a_message_unless_it_is_allowed() {
     let (port, site) = listening("allowed_origins: ['https://app.example']", "outbox").await;
     let rebound = format!("http://127.0.0.1:{}", port.port());
     for (name, value, status) in [
@@ -109,7 +109,7 @@ async fn case_125_a_web_page_cannot_send_a_message_unless_it_is_allowed() {
 }
 
 #[tokio::test]
-async fn case_125_wrong_tokens_are_logged_and_slowed_and_the_right_one_still_works() {
+async fn wrong_tokens_are_logged_and_slowed_and_the_right_one_still_works() {
     let (port, site) = listening("token: the-right-token", "outbox").await;
     let began = Instant::now();
     for _ in 0..40 {
@@ -133,7 +133,7 @@ async fn case_125_wrong_tokens_are_logged_and_slowed_and_the_right_one_still_wor
 }
 
 #[tokio::test]
-async fn case_126_no_spelling_lets_a_publisher_set_a_header_of_the_session_or_the_binding() {
+async fn no_spelling_lets_a_publisher_set_a_header_of_the_session_or_the_binding() {
     let app = HttpApp::start().await;
     let session = format!(
         "url: 'http://127.0.0.1:{}', headers: {{ X-Tenant: ours }}",
@@ -171,7 +171,7 @@ async fn case_126_no_spelling_lets_a_publisher_set_a_header_of_the_session_or_th
 }
 
 #[tokio::test]
-async fn case_126_a_token_that_the_server_repeats_with_escapes_is_not_shown() {
+async fn a_token_that_the_server_repeats_with_escapes_is_not_shown() {
     let app = HttpApp::start().await;
     app.answer(|head, _| {
         let echo = head.header("authorization").unwrap().replace('/', "\\/");

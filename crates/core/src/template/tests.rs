@@ -34,7 +34,7 @@ fn value(template: &str, payload: impl Into<Bytes>) -> Result<TemplateValue, Ren
 }
 
 #[test]
-fn case_123_a_topic_can_have_headers_json_values_and_other_separators() {
+fn a_topic_can_have_headers_json_values_and_other_separators() {
     use RenderError::{ControlCharacter, MissingValue};
     for (template, expected) in [
         ("keys/{header[KEY]}", Ok("keys/a/b")),

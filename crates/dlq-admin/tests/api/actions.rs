@@ -66,7 +66,7 @@ async fn whereabouts(fixture: &Fixture, query: &str) -> String {
 }
 
 #[tokio::test]
-async fn case_87_each_action_is_in_the_trail_and_a_search_names_who_acted() {
+async fn each_action_is_in_the_trail_and_a_search_names_who_acted() {
     let folder = tempfile::tempdir().unwrap();
     let (trail, _thread) = open(folder.path(), false);
     let (fixture, ids) = with_dead_letters(trail, 3).await;

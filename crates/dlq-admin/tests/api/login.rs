@@ -40,7 +40,7 @@ async fn without_with_a_wrong_and_with_the_right_token() {
 }
 
 #[tokio::test]
-async fn case_89_wrong_tokens_are_slowed_and_never_lock_out_the_right_one() {
+async fn wrong_tokens_are_slowed_and_never_lock_out_the_right_one() {
     let fixture = Fixture::start().await;
     let began = Instant::now();
     let mut guessing = tokio::task::JoinSet::new();

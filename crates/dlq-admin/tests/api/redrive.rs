@@ -75,7 +75,7 @@ async fn i23_not_all_moved_is_207_with_a_reason_for_each() {
 }
 
 #[tokio::test]
-async fn case_37_a_redrive_that_is_refused_again_says_so_and_names_the_new_entry() {
+async fn a_redrive_that_is_refused_again_says_so_and_names_the_new_entry() {
     let fixture = with_dead_letters(&[("a", "1")]).await;
     let id = ids(&fixture).await.remove(0);
     let body = json!({ "ids": [id] }).to_string();

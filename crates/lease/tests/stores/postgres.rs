@@ -302,7 +302,7 @@ async fn i18_a_lease_that_went_back_in_time_is_not_free_and_repeats_no_token() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_108_a_lease_is_never_taken_from_a_former_primary() {
+async fn a_lease_is_never_taken_from_a_former_primary() {
     let old = Postgres::start().await;
     let mut new = old.follower().await;
     let url = old.url_with(&new);
@@ -417,8 +417,8 @@ async fn waits_for_the_synchronous_standby(weak: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_12_of_several_hosts_a_silent_one_costs_its_share_and_one_that_cannot_be_written_is_passed_by()
- {
+async fn of_several_hosts_a_silent_one_costs_its_share_and_one_that_cannot_be_written_is_passed_by()
+{
     let server = Postgres::start().await;
     // This host accepts connections, like the kernel for a process that hangs, but never answers.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
@@ -449,7 +449,7 @@ async fn case_12_of_several_hosts_a_silent_one_costs_its_share_and_one_that_cann
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_12_an_attempt_that_was_given_up_at_a_silent_host_is_made_anew_at_the_next() {
+async fn an_attempt_that_was_given_up_at_a_silent_host_is_made_anew_at_the_next() {
     let server = Postgres::start().await;
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!(

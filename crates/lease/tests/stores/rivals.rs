@@ -218,7 +218,7 @@ async fn i18_who_loses_its_line_to_the_store_steps_down_before_another_is_active
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_35_a_stop_in_order_hands_the_lease_over_at_once() {
+async fn a_stop_in_order_hands_the_lease_over_at_once() {
     let folder = FileBackend::new();
     let rivals = Rivals::start(&folder, 2, long());
     let first = rivals.one_is_active().await;

@@ -82,7 +82,7 @@ mod tests {
 
     #[tokio::test]
     #[ignore = "needs IPv6: `cargo xtask test` runs it"]
-    async fn case_23_an_ipv6_address_has_no_brackets() {
+    async fn an_ipv6_address_has_no_brackets() {
         let listener = TcpListener::bind("[::1]:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         connect(&address("::1", port), &Resolver::default(), &deadline())
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn case_23_a_scope_says_by_which_interface() {
+    async fn a_scope_says_by_which_interface() {
         for scope in ["lo", "1"] {
             let found = Resolver::default()
                 .resolve(&address(&format!("fe80::1%{scope}"), 8883))

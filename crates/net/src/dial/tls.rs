@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn case_23_the_server_name_has_no_brackets_no_scope_and_no_trailing_dot() {
+    fn the_server_name_has_no_brackets_no_scope_and_no_trailing_dot() {
         assert_eq!(name("::1", None), "::1");
         assert_eq!(name("fe80::1%eth0", None), "fe80::1");
         assert_eq!(name("10.0.0.7", None), "10.0.0.7");

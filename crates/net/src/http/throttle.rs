@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn case_89_the_right_token_waits_only_for_the_wrong_ones_before_it() {
+    async fn the_right_token_waits_only_for_the_wrong_ones_before_it() {
         let (throttle, began) = (Throttle::default(), Instant::now());
         let right = async {
             let found = throttle.check(HERE, Duration::ZERO, || Some(())).await;

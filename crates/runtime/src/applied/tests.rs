@@ -59,7 +59,7 @@ fn queues(files: &[&str]) -> String {
 const OLD: &str = "r/a:plant:s/#:cloud";
 
 #[test]
-fn case_104_a_queue_follows_an_unambiguous_rename() {
+fn a_queue_follows_an_unambiguous_rename() {
     for (new, expected) in [
         ("r/b:plant:s/#:cloud", "r/b=r/b+r/a"),
         ("q/a:plant:s/#:cloud", "q/a=q/a+r/a"),

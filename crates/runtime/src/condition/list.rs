@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn case_83_one_cause_is_one_entry_however_many_bindings_it_affects() {
+    fn one_cause_is_one_entry_however_many_bindings_it_affects() {
         let mut list = ConditionList::default();
         list.update(vec![refusing(7, "a")], at(1));
         let symptoms = (0..40).map(|route| refusing(route, ["a", "b"][route % 2]));

@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn case_116_steady_traffic_shares_its_syncs() {
+    fn steady_traffic_shares_its_syncs() {
         for (window, rate, most) in [(256, 10, 2), (256, 100, 2), (20, 10, 2), (20, 100, 11)] {
             let run = run(source(window, window as u64, 500), rate);
             let at_the_start = rate * PERIOD.as_secs();
@@ -361,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn case_116_the_pauses_of_irregular_traffic_are_not_taken_for_a_full_window() {
+    fn the_pauses_of_irregular_traffic_are_not_taken_for_a_full_window() {
         for (rate, most_percent) in [(5.0, 75), (10.0, 20), (100.0, 3)] {
             let (mut pacer, mut seconds, mut random) = (SyncPacer::default(), 1_000.0, 1_u32);
             let mut syncs = 0;

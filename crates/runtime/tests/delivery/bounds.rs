@@ -41,7 +41,7 @@ async fn i13_drop_newest_counts_what_it_drops() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_6_drop_oldest_holds_its_limit_from_the_first_moment() {
+async fn drop_oldest_holds_its_limit_from_the_first_moment() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .queue(10, OnFull::DropOldest)
         .start();
@@ -129,7 +129,7 @@ fn at_most_once(message: &mut Message) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_102_qos_0_is_dropped_and_counted_during_an_outage_unless_it_is_retained() {
+async fn qos_0_is_dropped_and_counted_during_an_outage_unless_it_is_retained() {
     for mode in [DeliveryMode::StoreAndForward, DeliveryMode::Outbox] {
         let fixture = Setup::new(mode)
             .adjust(|spec| spec.queue.qos0 = Qos0Policy::Drop)
@@ -155,7 +155,7 @@ async fn case_102_qos_0_is_dropped_and_counted_during_an_outage_unless_it_is_ret
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_102_qos_0_that_is_already_queued_does_not_outlast_an_outage() {
+async fn qos_0_that_is_already_queued_does_not_outlast_an_outage() {
     let clock = Arc::new(ManualClock::new(SystemClock::new().wall()));
     let setup = || Setup::new(DeliveryMode::StoreAndForward).clock(&clock);
     let first = setup().start();

@@ -42,12 +42,12 @@ async fn is_emptied(mode: DeliveryMode) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_35_a_source_that_would_lose_it_is_emptied_and_what_it_gave_settles() {
+async fn a_source_that_would_lose_it_is_emptied_and_what_it_gave_settles() {
     is_emptied(DeliveryMode::StoreAndForward).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_35_so_is_one_whose_messages_are_never_queued() {
+async fn so_is_one_whose_messages_are_never_queued() {
     is_emptied(DeliveryMode::DirectHold {
         send_retry_budget: BUDGET,
     })

@@ -21,7 +21,7 @@ const fn holding(budget: Duration) -> DeliveryMode {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_46_nothing_is_left_with_a_source_that_would_lose_it() {
+async fn nothing_is_left_with_a_source_that_would_lose_it() {
     let clock = Arc::new(ManualClock::new(START));
     let fixture = Setup::new(holding(Duration::from_secs(5)))
         .clock(&clock)
@@ -38,7 +38,7 @@ async fn case_46_nothing_is_left_with_a_source_that_would_lose_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_47_a_destination_that_is_away_neither_doubles_nor_holds_up_the_other_one() {
+async fn a_destination_that_is_away_neither_doubles_nor_holds_up_the_other_one() {
     let clock = Arc::new(ManualClock::new(START));
     let fixture = Setup::new(holding(Duration::from_secs(60)))
         .clock(&clock)
@@ -69,7 +69,7 @@ async fn case_47_a_destination_that_is_away_neither_doubles_nor_holds_up_the_oth
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_48_messages_that_are_refused_for_now_together_are_one_attempt() {
+async fn messages_that_are_refused_for_now_together_are_one_attempt() {
     let fixture = Setup::new(DeliveryMode::Outbox).start();
     fixture.source.arrive_many(50, "t");
     fixture.acknowledges(50).await;
@@ -109,7 +109,7 @@ async fn i12_a_later_message_that_is_accepted_does_not_hide_why_the_first_one_wa
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_49_a_refused_message_at_the_head_does_not_keep_the_oldest_from_being_dropped() {
+async fn a_refused_message_at_the_head_does_not_keep_the_oldest_from_being_dropped() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(|spec| {
             spec.queue.max_entries = 10;
@@ -151,7 +151,7 @@ fn deny(fixture: &Fixture) -> Arc<AtomicBool> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_59_a_redrive_has_the_deferred_ones_before_it_offered_at_once() {
+async fn a_redrive_has_the_deferred_ones_before_it_offered_at_once() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     let denied = deny(&fixture);
     fixture.source.arrive("t");
@@ -184,7 +184,7 @@ async fn case_59_a_redrive_has_the_deferred_ones_before_it_offered_at_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_63_a_message_that_is_never_answered_holds_up_no_other() {
+async fn a_message_that_is_never_answered_holds_up_no_other() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive("silent");
     fixture.source.arrive_many(20, "t");
@@ -207,7 +207,7 @@ async fn case_63_a_message_that_is_never_answered_holds_up_no_other() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_68_a_clock_that_is_corrected_by_hours_expires_nothing() {
+async fn a_clock_that_is_corrected_by_hours_expires_nothing() {
     let clock = Arc::new(ManualClock::new(START));
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .clock(&clock)
@@ -246,7 +246,7 @@ impl Clock for Restarted {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_80_a_restart_after_a_correction_of_the_clock_expires_nothing() {
+async fn a_restart_after_a_correction_of_the_clock_expires_nothing() {
     let after = |seconds| START.after(Duration::from_secs(seconds));
     let setup = || {
         Setup::new(DeliveryMode::StoreAndForward)
@@ -273,7 +273,7 @@ async fn case_80_a_restart_after_a_correction_of_the_clock_expires_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_65_what_has_waited_too_long_is_as_good_as_expired() {
+async fn what_has_waited_too_long_is_as_good_as_expired() {
     let hour = Duration::from_secs(3_600);
     let clock = Arc::new(ManualClock::new(START));
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
@@ -306,7 +306,7 @@ async fn case_65_what_has_waited_too_long_is_as_good_as_expired() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_65_what_has_waited_too_long_gives_its_room_to_what_arrives() {
+async fn what_has_waited_too_long_gives_its_room_to_what_arrives() {
     for on_full in [OnFull::DropNewest, OnFull::Backpressure, OnFull::DropOldest] {
         let clock = Arc::new(ManualClock::new(START));
         let hour = Duration::from_secs(3_600);

@@ -109,7 +109,7 @@ async fn a_refusal_for_now_on_the_live_path_is_queued_and_offered_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_25_each_binding_of_a_fan_out_has_its_own_pace() {
+async fn each_binding_of_a_fan_out_has_its_own_pace() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(4)
         .stopped_clock()
@@ -166,7 +166,7 @@ async fn a_message_that_came_expired_is_dropped_or_kept_by_policy() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_14_equal_payloads_are_never_taken_for_a_loop() {
+async fn equal_payloads_are_never_taken_for_a_loop() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(|spec| spec.retain = RetainPolicy::Never)
         .start();

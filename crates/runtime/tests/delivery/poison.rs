@@ -119,7 +119,7 @@ async fn i06_what_kills_live_is_found_out_as_well() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_13_a_plain_outage_with_the_same_head_condemns_nobody() {
+async fn a_plain_outage_with_the_same_head_condemns_nobody() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive("head");
     fixture.source.arrive_many(20, "other");

@@ -206,7 +206,7 @@ async fn i13_a_redrive_is_not_refused_for_room_that_is_counted_twice() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_37_a_redrive_that_is_refused_again_says_so() {
+async fn a_redrive_that_is_refused_again_says_so() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 1).await;
     let control = fixture.runtime.control();

@@ -168,7 +168,7 @@ async fn an_outbox_stores_everything_and_acknowledges_what_is_durable() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_26_a_queue_drains_in_order_under_steady_traffic_and_becomes_live() {
+async fn a_queue_drains_in_order_under_steady_traffic_and_becomes_live() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(2_000, "t");
     fixture.acknowledges(2_000).await;

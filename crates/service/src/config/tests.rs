@@ -388,7 +388,7 @@ fn the_reference_sample_shows_every_field_with_its_default() {
 }
 
 #[test]
-fn case_70_defaults_are_merged_from_a_field_that_is_no_field() {
+fn defaults_are_merged_from_a_field_that_is_no_field() {
     let config = good(
         r#"
 x-session: &session { username: plant, keep_alive: 20s, connect_timeout: 3s }
@@ -417,7 +417,7 @@ routes:
 }
 
 #[test]
-fn case_69_two_brokers_are_bridged_both_ways_without_what_came_from_the_other() {
+fn two_brokers_are_bridged_both_ways_without_what_came_from_the_other() {
     let both = |east: &str, west: &str| {
         format!(
             r##"
@@ -531,7 +531,7 @@ fn an_error_in_a_text_that_is_sent_shows_no_value_of_a_variable() {
 }
 
 #[test]
-fn case_92_both_directions_are_the_two_routes_that_one_would_write() {
+fn both_directions_are_the_two_routes_that_one_would_write() {
     let routes = |routes: &str| {
         let sessions =
             "sessions:\n  a: { url: mqtt://a, client_id: x }\n  b: { url: mqtt://b, client_id: x }";

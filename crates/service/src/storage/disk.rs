@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn case_115_a_volume_that_is_full_for_a_moment_costs_the_trail_only_the_margin() {
+    fn a_volume_that_is_full_for_a_moment_costs_the_trail_only_the_margin() {
         let full = DiskBudget {
             limit: None,
             free: 0,

@@ -142,7 +142,7 @@ fn backlog<S: SystemUnderTest>() -> impl Iterator<Item = RawPublish> {
         .map(|(message, key)| message.with(key))
 }
 
-pub async fn i35_case_118_a_missing_address_holds_the_binding_and_makes_no_dead_letter<
+pub async fn i35_a_missing_address_holds_the_binding_and_makes_no_dead_letter<
     S: SystemUnderTest,
 >(
     program: &str,
@@ -171,9 +171,7 @@ pub async fn i35_case_118_a_missing_address_holds_the_binding_and_makes_no_dead_
     judge_backlog::<S>(&system.arrivals_at("late").await);
 }
 
-pub async fn i35_case_118_a_failed_login_holds_the_binding_and_makes_no_dead_letter<
-    S: SystemWithLogin,
->(
+pub async fn i35_a_failed_login_holds_the_binding_and_makes_no_dead_letter<S: SystemWithLogin>(
     program: &str,
 ) {
     let system = S::start().await;
@@ -203,7 +201,7 @@ pub async fn i35_case_118_a_failed_login_holds_the_binding_and_makes_no_dead_let
     judge_backlog::<S>(&system.arrivals().await);
 }
 
-pub async fn i35_case_119_a_missing_address_of_a_message_delays_only_its_key<S: SystemUnderTest>(
+pub async fn i35_a_missing_address_of_a_message_delays_only_its_key<S: SystemUnderTest>(
     program: &str,
 ) {
     let binding = format!("{BY_KEY}, max_attempts: 1");

@@ -38,7 +38,7 @@ fn losses(folder: &Path, query: &TrailQuery) -> Vec<TrailGap> {
 }
 
 #[test]
-fn case_86_a_start_with_a_wrong_clock_hides_no_message() {
+fn a_start_with_a_wrong_clock_hides_no_message() {
     for wrong in [DAY, 3 * DAY] {
         for has_catalog in [true, false] {
             let folder = tempfile::tempdir().unwrap();
@@ -77,7 +77,7 @@ fn a_message_that_was_redriven_while_the_clock_was_behind_is_found_by_its_first_
 }
 
 #[test]
-fn case_86_a_deleted_or_shortened_file_is_a_named_gap_also_after_a_restart() {
+fn a_deleted_or_shortened_file_is_a_named_gap_also_after_a_restart() {
     let harms: [fn(&Path); 3] = [
         |path| fs::remove_file(path).unwrap(),
         |path| fs::write(path, "").unwrap(),
@@ -104,7 +104,7 @@ fn case_86_a_deleted_or_shortened_file_is_a_named_gap_also_after_a_restart() {
 }
 
 #[test]
-fn case_86_the_chain_shows_a_deleted_file_that_the_catalog_does_not_list() {
+fn the_chain_shows_a_deleted_file_that_the_catalog_does_not_list() {
     let folder = tempfile::tempdir().unwrap();
     let all = [0, 1_000, 2_000].map(|n| run(folder.path(), n));
     fs::remove_file(file(folder.path(), START + 1_000)).unwrap();

@@ -284,7 +284,7 @@ fn manipulate(scene: &mut Scene, change: &str) {
 }
 
 #[test]
-fn case_87_verify_says_of_each_manipulation_what_the_book_says() {
+fn verify_says_of_each_manipulation_what_the_book_says() {
     let lines = BOOK
         .lines()
         .skip_while(|line| !line.starts_with("| change |"));

@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn case_95_no_second_exceeds_the_limit_and_nine_tenths_of_it_are_used() {
+    fn no_second_exceeds_the_limit_and_nine_tenths_of_it_are_used() {
         let cases: [(u64, &[u64]); 5] = [
             (1, &[1]),
             (10, &[1]),

@@ -187,7 +187,7 @@ async fn a_broker_is_trusted_if_its_certificate_comes_from_a_trusted_authority()
 }
 
 #[tokio::test]
-async fn case_23_a_trailing_dot_is_not_a_part_of_the_server_name() {
+async fn a_trailing_dot_is_not_a_part_of_the_server_name() {
     let authority = CertificateAuthority::new();
     let broker = ScriptedBroker::accepting().await;
     let front = TlsFront::start(authority.server(), broker.port()).await;
@@ -475,7 +475,7 @@ fn a_unix_socket_belongs_to_this_machine() {
 
 #[tokio::test]
 #[ignore = "needs Mosquitto and IPv6: `cargo xtask test` runs it"]
-async fn case_23_a_broker_is_reached_by_ipv6_and_by_unix_socket() {
+async fn a_broker_is_reached_by_ipv6_and_by_unix_socket() {
     let broker = Mosquitto::builder().ipv6().unix_socket().start().await;
     welcome(&at("::1", broker.ipv6_port())).await;
     let local = |path: PathBuf| Endpoint {

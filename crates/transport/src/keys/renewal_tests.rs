@@ -76,7 +76,7 @@ async fn keys_that_are_gone_or_bad_are_told_once_and_the_old_stay_in_use() {
 }
 
 #[tokio::test]
-async fn case_24_half_a_pair_is_not_used_and_the_old_stays_until_the_other_half_comes() {
+async fn half_a_pair_is_not_used_and_the_old_stays_until_the_other_half_comes() {
     let authority = CertificateAuthority::new();
     let old = authority.client_until("plant-7", 2031, 1, 1);
     let new = authority.client_until("plant-7", 2041, 1, 1);

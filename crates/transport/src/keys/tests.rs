@@ -85,7 +85,7 @@ async fn a_file_that_holds_no_password_is_told_by_its_name() {
 }
 
 #[tokio::test]
-async fn case_24_a_certificate_and_a_key_that_do_not_belong_together_are_told() {
+async fn a_certificate_and_a_key_that_do_not_belong_together_are_told() {
     let authority = CertificateAuthority::new();
     let (old, new) = (authority.client("plant-7"), authority.client("plant-7"));
     let origin = origin(Some(proving(&authority, &old)), None);
@@ -98,7 +98,7 @@ async fn case_24_a_certificate_and_a_key_that_do_not_belong_together_are_told() 
 }
 
 #[tokio::test]
-async fn case_24_the_end_of_a_certificate_is_known() {
+async fn the_end_of_a_certificate_is_known() {
     let authority = CertificateAuthority::new();
     for (year, expected) in [
         (2031, "2031-02-03T00:00:00.000Z"),

@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn case_94_no_change_of_subscriptions_loses_a_message_and_afterwards_one_copy_is_taken() {
+    fn no_change_of_subscriptions_loses_a_message_and_afterwards_one_copy_is_taken() {
         for seed in 0..500 {
             let mut random = StdRng::seed_from_u64(seed);
             let (mut broker, mut overlaps) = (Broker::default(), Overlaps::default());

@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn case_96_a_granted_filter_is_found_soon_and_served_between_the_probes() {
+    fn a_granted_filter_is_found_soon_and_served_between_the_probes() {
         let cost = Duration::from_millis(400);
         for denied in [10, 100] {
             let names = (0..denied).map(|n| format!("denied/{n}"));

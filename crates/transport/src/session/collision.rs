@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn case_101_a_long_row_of_closes_whose_messages_pass_later_is_a_collision() {
+    fn a_long_row_of_closes_whose_messages_pass_later_is_a_collision() {
         let from = |first| (first..=100).collect::<Vec<_>>();
         assert_eq!(suspected(CloseKind::Closed, |_| SECOND, busy), from(14));
         assert_eq!(suspected(CloseKind::Reset, |_| SECOND, busy), from(38));
@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn case_61_cuts_that_pause_or_leave_some_seconds_between_them_are_no_collision() {
+    fn cuts_that_pause_or_leave_some_seconds_between_them_are_no_collision() {
         let in_tens = |number| SECOND * if number % 11 == 0 { 30 } else { 1 };
         assert_eq!(suspected(CloseKind::Closed, in_tens, busy), [0; 0]);
         assert_eq!(suspected(CloseKind::Closed, |_| SECOND * 5, busy), [0; 0]);
@@ -406,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn case_101_a_client_that_returns_late_does_not_hide_a_collision_during_the_back_off() {
+    fn a_client_that_returns_late_does_not_hide_a_collision_during_the_back_off() {
         let slower = |number: u32| if number < 7 { 50 } else { 300 };
         assert_eq!(suspected_with_back_off(slower), Some(9));
         // The seventh connection survives even the longest silence.

@@ -84,7 +84,7 @@ mod tests {
     const MINUTE: Duration = Duration::from_secs(60);
 
     #[test]
-    fn case_12_the_next_broker_is_used_when_one_is_of_no_use_and_the_first_after_the_last() {
+    fn the_next_broker_is_used_when_one_is_of_no_use_and_the_first_after_the_last() {
         let mut failover = Failover::new(3, None);
         let mut tried = Vec::new();
         for _ in 0..4 {
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn case_12_the_first_is_looked_for_again_when_asked_to() {
+    fn the_first_is_looked_for_again_when_asked_to() {
         let mut failover = Failover::new(2, Some(MINUTE));
         failover.connected(MINUTE);
         assert_eq!(failover.next_failback_check(), None, "it is the first");

@@ -528,7 +528,7 @@ mod tests {
     use crate::Address;
 
     #[test]
-    fn case_22_reasons_that_alternate_or_never_repeat_are_logged_a_few_times_only() {
+    fn reasons_that_alternate_or_never_repeat_are_logged_a_few_times_only() {
         let broker = |port| {
             let host = "h".to_owned();
             Endpoint::tcp(Address { host, port })

@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn case_23_addresses_of_every_form_work() {
+    fn addresses_of_every_form_work() {
         for (url, host, port) in [
             ("mqtt://localhost", "localhost", 1883),
             ("mqtt://localhost:1884", "localhost", 1884),

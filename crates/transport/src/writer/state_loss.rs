@@ -110,14 +110,14 @@ mod tests {
     }
 
     #[test]
-    fn case_97_a_missing_session_or_another_broker_is_a_loss_and_a_reconnect_is_not() {
+    fn a_missing_session_or_another_broker_is_a_loss_and_a_reconnect_is_not() {
         assert_eq!(losses(true, 1, "a+ a+ - a+ a"), [false, false, false, true]);
         assert_eq!(losses(true, 2, "a+ a+ b+ a+"), [true, false, true, true]);
         assert_eq!(losses(false, 1, "a a - a"), [true, false, true]);
     }
 
     #[test]
-    fn case_97_a_refusal_explains_a_missing_session_only_if_the_broker_never_resumes() {
+    fn a_refusal_explains_a_missing_session_only_if_the_broker_never_resumes() {
         assert_eq!(losses(true, 1, "a a! a!"), [true, true, false]);
         assert_eq!(losses(true, 1, "a+ a! a!"), [false, true, true]);
     }

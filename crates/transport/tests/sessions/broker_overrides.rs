@@ -16,7 +16,7 @@ use crate::common::{
 use crate::logs::Lines;
 
 #[tokio::test]
-async fn case_15_a_retained_message_loses_its_flag_by_policy_and_is_counted() {
+async fn a_retained_message_loses_its_flag_by_policy_and_is_counted() {
     let lines = Lines::listen();
     let broker =
         ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::RetainAvailable(0)])).await;
@@ -39,7 +39,7 @@ async fn case_15_a_retained_message_loses_its_flag_by_policy_and_is_counted() {
 }
 
 #[tokio::test]
-async fn case_15_by_default_it_is_refused_here_and_never_a_reconnect_loop() {
+async fn by_default_it_is_refused_here_and_never_a_reconnect_loop() {
     let broker =
         ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::RetainAvailable(0)])).await;
     let writer = writer(config(broker.port(), "w"));
@@ -159,7 +159,7 @@ async fn a_client_id_of_the_brokers_making_is_known_and_asked_for_again() {
 }
 
 #[tokio::test]
-async fn case_45_a_client_id_that_nobody_asked_for_is_told_once_and_ours_stays() {
+async fn a_client_id_that_nobody_asked_for_is_told_once_and_ours_stays() {
     let lines = Lines::listen();
     // The broker assigns another client id to each connection.
     let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|connection| RawConnAck {

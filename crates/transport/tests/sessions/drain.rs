@@ -79,7 +79,7 @@ async fn goodbye(broker: &ScriptedBroker) {
 }
 
 #[tokio::test]
-async fn case_35_a_session_that_is_not_kept_unsubscribes_settles_and_says_goodbye() {
+async fn a_session_that_is_not_kept_unsubscribes_settles_and_says_goodbye() {
     // The fourth message is in flight during the UNSUBSCRIBE, and two more wait until there is room
     // for them.
     let broker = ScriptedBroker::start(|mut connection| async move {

@@ -26,7 +26,7 @@ async fn notices(reader: &MqttReader) {
 }
 
 #[tokio::test]
-async fn case_11_a_reader_that_hears_nothing_any_more_notices_and_comes_back() {
+async fn a_reader_that_hears_nothing_any_more_notices_and_comes_back() {
     let broker = Mosquitto::start().await;
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(watchful(proxy.port(), "r"), "t");

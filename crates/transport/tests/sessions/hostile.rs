@@ -214,7 +214,7 @@ async fn unexpected_but_valid_packets_are_ignored() {
         connection.accept(&[]).await;
         // These packets are unexpected, but the standard does not forbid them.
         connection.send(&[0xD0, 0]).await;
-        // The standard forbids this one, but it is harmless (case 44).
+        // The standard forbids this one, but it is harmless.
         for answer in [0x40, 0x50, 0x70, 0x90, 0xB0] {
             connection.send(&[answer, 4, 0, 9, 0, 0]).await;
         }

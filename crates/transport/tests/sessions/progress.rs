@@ -10,13 +10,13 @@ use tokio::time::{MissedTickBehavior, interval};
 use crate::common::{
     DEADLINE, admit, code, config, message, publish, reader, subscribed, take, up, within, writer,
 };
-use crate::row_11_through_the_guard::{Path, Way};
+use crate::tls_and_websocket::{Path, Way};
 
 const SECOND: Duration = Duration::from_secs(1);
 const WAYS: [Way; 4] = [Way::Plain, Way::Tls, Way::WebSocket, Way::SecureWebSocket];
 
 #[tokio::test]
-async fn case_74_a_message_may_take_longer_than_all_timeouts_to_reach_the_broker() {
+async fn a_message_may_take_longer_than_all_timeouts_to_reach_the_broker() {
     join_all(WAYS.map(async |way| {
         let broker = ScriptedBroker::accepting().await;
         let path = Path::to(broker.port(), way).await;
@@ -36,7 +36,7 @@ async fn case_74_a_message_may_take_longer_than_all_timeouts_to_reach_the_broker
 
 /// The message is a single TLS record or WebSocket message, and the SUBACK waits behind it.
 #[tokio::test]
-async fn case_74_a_message_may_take_longer_than_all_timeouts_to_come_from_the_broker() {
+async fn a_message_may_take_longer_than_all_timeouts_to_come_from_the_broker() {
     join_all(WAYS.map(async |way| {
         let broker = ScriptedBroker::start(|mut connection| async move {
             connection.accept(&[]).await;
@@ -61,7 +61,7 @@ async fn case_74_a_message_may_take_longer_than_all_timeouts_to_come_from_the_br
 }
 
 #[tokio::test]
-async fn case_74_qos_0_waits_for_a_narrow_line_and_is_confirmed_before_a_close() {
+async fn qos_0_waits_for_a_narrow_line_and_is_confirmed_before_a_close() {
     let broker = ScriptedBroker::accepting().await;
     let proxy = Proxy::start(broker.port()).await;
     proxy.bandwidth(Some(800_000));
@@ -76,7 +76,7 @@ async fn case_74_qos_0_waits_for_a_narrow_line_and_is_confirmed_before_a_close()
 }
 
 #[tokio::test]
-async fn case_75_the_half_open_line_of_a_busy_source_is_replaced_long_before_the_keep_alive() {
+async fn the_half_open_line_of_a_busy_source_is_replaced_long_before_the_keep_alive() {
     let broker = ScriptedBroker::accepting().await;
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(config(proxy.port(), "r"), "t");
@@ -94,7 +94,7 @@ async fn case_75_the_half_open_line_of_a_busy_source_is_replaced_long_before_the
 }
 
 #[tokio::test]
-async fn case_75_qos_0_that_is_lost_on_a_half_open_line_is_counted() {
+async fn qos_0_that_is_lost_on_a_half_open_line_is_counted() {
     let broker = ScriptedBroker::accepting().await;
     let proxy = Proxy::start(broker.port()).await;
     let writer = writer(config(proxy.port(), "w"));

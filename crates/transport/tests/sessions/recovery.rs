@@ -62,7 +62,7 @@ async fn a_connection_is_counted_by_the_time_at_which_it_can_be_used_and_as_long
 }
 
 #[tokio::test]
-async fn case_19_a_source_without_memory_is_subscribed_to_again_and_ready_only_then() {
+async fn a_source_without_memory_is_subscribed_to_again_and_ready_only_then() {
     let lines = Lines::listen();
     let mut broker = Mosquitto::builder().persistence(false).start().await;
     let reader = crate::common::reader(config(broker.port(), "r"), "t");
@@ -95,7 +95,7 @@ async fn case_19_a_source_without_memory_is_subscribed_to_again_and_ready_only_t
 }
 
 #[tokio::test]
-async fn case_19_a_reader_is_not_ready_before_the_suback_has_come() {
+async fn a_reader_is_not_ready_before_the_suback_has_come() {
     let broker = ScriptedBroker::start(|mut connection| async move {
         connection.accept(&[]).await;
         let subscribe = connection.expect_subscribe().await;
@@ -117,7 +117,7 @@ async fn case_19_a_reader_is_not_ready_before_the_suback_has_come() {
 }
 
 #[tokio::test]
-async fn case_20_a_refused_filter_is_named_while_the_other_runs() {
+async fn a_refused_filter_is_named_while_the_other_runs() {
     let behaviour = Behaviour::new()
         .suback(|filter| if filter == "closed/#" { 0x87 } else { 1 })
         .after_subscribe([RawPublish::new("open/1", "x").qos(1).id(7)]);
@@ -137,7 +137,7 @@ async fn case_20_a_refused_filter_is_named_while_the_other_runs() {
 }
 
 #[tokio::test]
-async fn case_21_a_broker_that_throws_out_at_once_is_not_hammered_and_other_sessions_go_on() {
+async fn a_broker_that_throws_out_at_once_is_not_hammered_and_other_sessions_go_on() {
     let taken_over = RawDisconnect {
         code: 0x8E,
         ..RawDisconnect::default()
@@ -164,7 +164,7 @@ async fn case_21_a_broker_that_throws_out_at_once_is_not_hammered_and_other_sess
 }
 
 #[tokio::test]
-async fn case_22_a_broker_that_refuses_tcp_is_one_line_and_found_when_it_is_there() {
+async fn a_broker_that_refuses_tcp_is_one_line_and_found_when_it_is_there() {
     let lines = Lines::listen();
     let mut broker = Mosquitto::start().await;
     broker.kill().await;

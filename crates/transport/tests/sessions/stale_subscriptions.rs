@@ -31,7 +31,7 @@ fn reading((config, state): (SessionConfig, SessionState), filters: &[&str]) -> 
 }
 
 #[tokio::test]
-async fn case_07_a_filter_that_is_configured_no_more_ends_at_the_broker() {
+async fn a_filter_that_is_configured_no_more_ends_at_the_broker() {
     let broker = Mosquitto::start().await;
     let settings = remembering(config(broker.port(), "r"));
     let first = reading(settings.clone(), &["kept", "dropped/#"]);

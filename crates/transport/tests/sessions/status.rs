@@ -126,7 +126,7 @@ async fn the_will_waits_a_moment_and_the_session_with_it() {
 }
 
 #[tokio::test]
-async fn case_08_after_quick_reconnects_the_status_is_online() {
+async fn after_quick_reconnects_the_status_is_online() {
     let broker = Mosquitto::start().await;
     for protocol in [Protocol::V5, Protocol::V311] {
         let proxy = Proxy::start(broker.port()).await;
@@ -166,7 +166,7 @@ async fn case_08_after_quick_reconnects_the_status_is_online() {
 }
 
 #[tokio::test]
-async fn case_08_a_client_that_takes_over_its_own_half_open_connection_is_online() {
+async fn a_client_that_takes_over_its_own_half_open_connection_is_online() {
     let broker = Mosquitto::start().await;
     let proxy = Proxy::start(broker.port()).await;
     let first = writer(with_status(config(proxy.port(), "w")));
@@ -185,7 +185,7 @@ async fn case_08_a_client_that_takes_over_its_own_half_open_connection_is_online
 }
 
 #[tokio::test]
-async fn case_08_an_old_will_that_comes_late_does_not_have_the_last_word() {
+async fn an_old_will_that_comes_late_does_not_have_the_last_word() {
     let broker = Mosquitto::start().await;
     let writer = writer(with_status(config(broker.port(), "w")));
     up(&writer, 0).await;

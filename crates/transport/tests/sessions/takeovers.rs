@@ -377,22 +377,22 @@ async fn restarts(killed: bool, busy: bool) {
 }
 
 #[tokio::test]
-async fn case_58_an_idle_broker_that_is_restarted_again_and_again_is_no_collision() {
+async fn an_idle_broker_that_is_restarted_again_and_again_is_no_collision() {
     restarts(false, false).await;
 }
 
 #[tokio::test]
-async fn case_58_a_busy_broker_that_is_restarted_again_and_again_is_no_collision() {
+async fn a_busy_broker_that_is_restarted_again_and_again_is_no_collision() {
     restarts(false, true).await;
 }
 
 #[tokio::test]
-async fn case_58_an_idle_broker_that_is_killed_again_and_again_is_no_collision() {
+async fn an_idle_broker_that_is_killed_again_and_again_is_no_collision() {
     restarts(true, false).await;
 }
 
 #[tokio::test]
-async fn case_58_a_busy_broker_that_is_killed_again_and_again_is_no_collision() {
+async fn a_busy_broker_that_is_killed_again_and_again_is_no_collision() {
     restarts(true, true).await;
 }
 

@@ -13,12 +13,12 @@ use bridge_testkit::{
 use bridge_transport::{MqttReader, Protocol, SessionConfig};
 use futures_util::future::join_all;
 
+use crate::acknowledgements::comes_to_the_restarted_process;
 use crate::common::{
     DEADLINE, admit, clock, code, config, gone, message, next, publish, reader, subscribed,
     subscription, take, up, within, writer,
 };
 use crate::resuming::{leaves_nothing_behind, restarts_and_loses_nothing};
-use crate::row_07_acknowledgements::comes_to_the_restarted_process;
 
 const ALL: [QoS; 3] = [QoS::AtMostOnce, QoS::AtLeastOnce, QoS::ExactlyOnce];
 
@@ -103,7 +103,7 @@ async fn a_broker_that_restarts_with_its_memory_loses_nothing() {
 }
 
 #[tokio::test]
-async fn case_07_filters_that_are_configured_no_more_end_at_the_broker() {
+async fn filters_that_are_configured_no_more_end_at_the_broker() {
     let state = bridge_transport::SessionState::default();
     let broker = Mosquitto::start().await;
     let settings = config_311(broker.port(), "r");

@@ -28,7 +28,7 @@ fn actions(listed: &Said) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn case_87_actions_have_names_and_a_published_checkpoint_shows_that_they_were_removed() {
+async fn actions_have_names_and_a_published_checkpoint_shows_that_they_were_removed() {
     let auditor = tempfile::tempdir().unwrap();
     let [key, public, kept] = ["key", "public", "kept"].map(|name| path(auditor.path(), name));
     assert_eq!(

@@ -87,7 +87,7 @@ async fn a_waiting_message_is_found_shown_tried_and_given_up() {
 }
 
 #[tokio::test]
-async fn case_59_a_redriven_message_says_behind_what_it_waits() {
+async fn a_redriven_message_says_behind_what_it_waits() {
     let site = Site::plain().await;
     let ids = site.refused(&["bad/1"]).await;
     let pause = "bindings pause all/out";

@@ -30,7 +30,7 @@ async fn i18_a_pair_loses_nothing_when_the_active_is_killed_or_the_api_server_is
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the programs that `cargo xtask kubernetes` installs"]
-async fn case_109_a_pod_with_an_empty_data_folder_knows_the_subscriptions_by_the_lease() {
+async fn a_pod_with_an_empty_data_folder_knows_the_subscriptions_by_the_lease() {
     let store = Store::kubernetes().await;
     let (source, destination) = (Mosquitto::start().await, Mosquitto::start().await);
     let collector = MessageCollector::start(destination.port(), "#").await;

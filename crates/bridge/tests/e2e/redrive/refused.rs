@@ -7,7 +7,7 @@ use crate::admin::{Admin, put_token};
 use crate::setup::{BRIDGE, ledger, publish, until};
 
 #[tokio::test]
-async fn case_37_a_redrive_that_the_broker_refuses_again_says_so_and_names_the_new_dead_letter() {
+async fn a_redrive_that_the_broker_refuses_again_says_so_and_names_the_new_dead_letter() {
     let source = Mosquitto::start().await;
     // This broker refuses larger messages with 0x95.
     let narrow = Mosquitto::builder().message_size_limit(100).start().await;

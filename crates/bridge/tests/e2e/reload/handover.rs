@@ -353,7 +353,7 @@ const RENAMES: &[Layout<'_>] = &[
 ];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_103_a_reload_moves_a_route_while_5000_wait_at_the_source() {
+async fn a_reload_moves_a_route_while_5000_wait_at_the_source() {
     let mut plant = Plant::start(large_broker().await, "protocol: 5", "", AT_FIRST).await;
     let repeats = plant.change(By::Reload, 5_000, (&[A, B], &[ON_B])).await;
     assert!(repeats < 500, "{repeats} repeats");
@@ -367,7 +367,7 @@ async fn case_103_a_reload_moves_a_route_while_5000_wait_at_the_source() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_103_a_stock_broker_drops_nothing_meanwhile() {
+async fn a_stock_broker_drops_nothing_meanwhile() {
     let source = Mosquitto::builder().stock().start().await;
     let mut plant = Plant::start(source, "protocol: 3.1.1", "", AT_FIRST).await;
     plant.change(By::Reload, 500, (&[B], &[ON_B])).await;
@@ -622,7 +622,7 @@ async fn replicas_replace_one_another(top: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_109_a_replica_with_an_empty_data_folder_knows_the_subscriptions_by_the_lease_file() {
+async fn a_replica_with_an_empty_data_folder_knows_the_subscriptions_by_the_lease_file() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("bridge.lease");
     let lease = format!("lease: {{ store: file, path: \"{}\" }}", path.display());
@@ -630,8 +630,7 @@ async fn case_109_a_replica_with_an_empty_data_folder_knows_the_subscriptions_by
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_109_a_replica_with_an_empty_data_folder_knows_the_subscriptions_by_the_shared_queue()
-{
+async fn a_replica_with_an_empty_data_folder_knows_the_subscriptions_by_the_shared_queue() {
     let server = Postgres::start().await;
     replicas_replace_one_another(&shared_queue(&server)).await;
 }

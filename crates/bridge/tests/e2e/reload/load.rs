@@ -114,7 +114,7 @@ fn feed(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn case_53_reloads_under_load_cost_no_message_and_the_other_routes_nothing() {
+async fn reloads_under_load_cost_no_message_and_the_other_routes_nothing() {
     let (reloads, rate) = (
         number("BRIDGE_RELOADS", 20),
         number("BRIDGE_RELOAD_RATE", 1_000),

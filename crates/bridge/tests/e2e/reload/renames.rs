@@ -111,7 +111,7 @@ impl Backlog {
 }
 
 #[tokio::test]
-async fn case_104_a_queue_follows_a_rename_in_its_order_also_through_a_second_one_and_a_kill() {
+async fn a_queue_follows_a_rename_in_its_order_also_through_a_second_one_and_a_kill() {
     for by in [By::Reload, By::Kill] {
         let mut site = Backlog::start().await;
         site.edit("old:", "new:");

@@ -27,7 +27,7 @@ fn two_routes() -> (String, String) {
 }
 
 #[tokio::test]
-async fn case_105_an_editor_that_stalls_in_the_middle_of_the_file_costs_no_message() {
+async fn an_editor_that_stalls_in_the_middle_of_the_file_costs_no_message() {
     let (both, two) = two_routes();
     let site = Site::start(&both).await;
     let collector = MessageCollector::start(site.destination.port(), "two/#").await;

@@ -72,7 +72,7 @@ impl Refused {
 }
 
 #[tokio::test]
-async fn case_99_a_redriven_value_is_retained_only_if_it_is_the_newest_also_after_a_restart() {
+async fn a_redriven_value_is_retained_only_if_it_is_the_newest_also_after_a_restart() {
     for how in ["running", "restarted", "killed", "offline"] {
         let old = [("door", "OPEN"), ("alarm", "ON"), ("pump", "RUNS")];
         let mut site = Refused::start("", &old).await;
@@ -114,7 +114,7 @@ async fn case_99_a_redriven_value_is_retained_only_if_it_is_the_newest_also_afte
 }
 
 #[tokio::test]
-async fn case_99_a_redrive_does_not_replace_a_newer_value_that_is_still_queued() {
+async fn a_redrive_does_not_replace_a_newer_value_that_is_still_queued() {
     // Both source topics have the same topic at the destination.
     let mut site = Refused::start("topic: door,", &[("a/door", "OPEN")]).await;
     site.ask("bindings pause all/out").await;
@@ -127,7 +127,7 @@ async fn case_99_a_redrive_does_not_replace_a_newer_value_that_is_still_queued()
 }
 
 #[tokio::test]
-async fn case_99_the_newest_of_a_burst_wins_in_whatever_order_it_is_redriven() {
+async fn the_newest_of_a_burst_wins_in_whatever_order_it_is_redriven() {
     let burst = ["0", "1", "2", "3", "4"].map(|text| ("door", text));
     let mut site = Refused::start("", &burst).await;
     let mut ids = ids(&site.rig.ask("dead-letters list --json").await.json());

@@ -9,7 +9,7 @@ const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
 
 #[tokio::test]
-async fn case_97_values_return_when_the_destination_has_lost_them_and_only_then() {
+async fn values_return_when_the_destination_has_lost_them_and_only_then() {
     for protocol in PROTOCOLS {
         let (source, mut cloud) = (Mosquitto::start().await, Mosquitto::start().await);
         let (line, other) = (Proxy::start(cloud.port()).await, Mosquitto::start().await);
@@ -54,7 +54,7 @@ async fn case_97_values_return_when_the_destination_has_lost_them_and_only_then(
 }
 
 #[tokio::test]
-async fn case_97_values_reach_the_next_broker_after_a_failover_and_wait_for_the_source() {
+async fn values_reach_the_next_broker_after_a_failover_and_wait_for_the_source() {
     let source = Mosquitto::start().await;
     let (mut first, second) = (Mosquitto::start().await, Mosquitto::start().await);
     let mut line = Proxy::start(source.port()).await;
@@ -79,7 +79,7 @@ async fn case_97_values_reach_the_next_broker_after_a_failover_and_wait_for_the_
 }
 
 #[tokio::test]
-async fn case_97_a_restored_value_of_a_two_way_route_neither_returns_nor_replaces_a_newer_one() {
+async fn a_restored_value_of_a_two_way_route_neither_returns_nor_replaces_a_newer_one() {
     for protocol in [PROTOCOLS[0], PROTOCOLS[2]] {
         let (plant, mut cloud) = (Mosquitto::start().await, Mosquitto::start().await);
         let mut line = Proxy::start(cloud.port()).await;
@@ -122,7 +122,7 @@ async fn case_97_a_restored_value_of_a_two_way_route_neither_returns_nor_replace
 }
 
 #[tokio::test]
-async fn case_97_all_values_cross_although_a_stock_source_queues_only_a_thousand() {
+async fn all_values_cross_although_a_stock_source_queues_only_a_thousand() {
     const VALUES: usize = 12_500;
     let source = Mosquitto::builder().stock().start().await;
     retain(source.port(), "v", VALUES, "1").await;
@@ -232,7 +232,7 @@ async fn resync_says_why_a_route_has_no_values_to_fetch() {
 
 /// The source replays its values by itself, but a two-way route leaves out the known ones.
 #[tokio::test]
-async fn case_97_a_two_way_route_restores_values_after_both_connections_were_lost() {
+async fn a_two_way_route_restores_values_after_both_connections_were_lost() {
     for (session, replays) in [
         ("session_mode: ephemeral", "forward"),
         (PROTOCOLS[2], "always"),
@@ -258,7 +258,7 @@ async fn case_97_a_two_way_route_restores_values_after_both_connections_were_los
 
 /// Without the bridge bit, a live message does not show that the source has retained it.
 #[tokio::test]
-async fn case_97_values_are_restored_from_a_source_that_was_empty_at_first() {
+async fn values_are_restored_from_a_source_that_was_empty_at_first() {
     let (plant, mut cloud) = (Mosquitto::start().await, Mosquitto::start().await);
     let sessions = [
         mqtt("plant", &plant.url(), PROTOCOLS[1]),

@@ -101,7 +101,7 @@ impl SlowLink {
 }
 
 #[test]
-fn case_74_large_messages_cross_a_busy_narrow_line_whose_buffer_takes_them_at_once() {
+fn large_messages_cross_a_busy_narrow_line_whose_buffer_takes_them_at_once() {
     for qos in [QoS::AtMostOnce, QoS::AtLeastOnce] {
         for (kbit, bytes) in [(256, 1_000_000), (128, 2_000_000), (16, 100_000)] {
             let mut line = SlowLink::of_kbit(kbit);
@@ -115,7 +115,7 @@ fn case_74_large_messages_cross_a_busy_narrow_line_whose_buffer_takes_them_at_on
 }
 
 #[test]
-fn case_74_qos_0_fills_the_line_and_not_its_buffers() {
+fn qos_0_fills_the_line_and_not_its_buffers() {
     for (kbit, seconds) in [(128, 130), (8_000, 10)] {
         let mut line = SlowLink::of_kbit(kbit);
         assert_eq!(line.run(seconds, SlowLink::flood), None);
@@ -126,7 +126,7 @@ fn case_74_qos_0_fills_the_line_and_not_its_buffers() {
 }
 
 #[test]
-fn case_74_each_written_part_of_the_next_message_is_progress_until_the_writes_stall() {
+fn each_written_part_of_the_next_message_is_progress_until_the_writes_stall() {
     let mut line = SlowLink::of_kbit(0);
     line.publish(QoS::AtLeastOnce, 4 << 20);
     let client = &mut line.talk.client;
@@ -172,7 +172,7 @@ fn a_broker_that_halts_before_or_after_reading_a_message_is_an_outage() {
 }
 
 #[test]
-fn case_75_a_busy_source_that_falls_silent_is_dead_after_seven_seconds() {
+fn a_busy_source_that_falls_silent_is_dead_after_seven_seconds() {
     let mut line = SlowLink::of_kbit(0);
     assert_eq!(
         (line.run(5, |line| line.receive(10)), line.pings),
@@ -185,7 +185,7 @@ fn case_75_a_busy_source_that_falls_silent_is_dead_after_seven_seconds() {
 }
 
 #[test]
-fn case_75_writes_into_a_dead_line_are_no_progress_and_stay_unconfirmed() {
+fn writes_into_a_dead_line_are_no_progress_and_stay_unconfirmed() {
     let mut line = SlowLink::of_kbit(128);
     let publish = |line: &mut SlowLink| line.publish(QoS::AtMostOnce, 10);
     line.run(5, publish);
@@ -255,7 +255,7 @@ fn i28_a_busy_source_that_is_not_read_only_seems_silent() {
 }
 
 #[test]
-fn case_74_a_ping_may_wait_behind_a_large_message_that_follows_an_unanswered_one() {
+fn a_ping_may_wait_behind_a_large_message_that_follows_an_unanswered_one() {
     let mut line = SlowLink::of_kbit(256);
     line.answers_messages = false;
     line.receive(100);

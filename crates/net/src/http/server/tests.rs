@@ -213,7 +213,7 @@ async fn is_served(address: SocketAddr, beside: &str) {
 }
 
 #[tokio::test]
-async fn case_89_a_stranger_loses_its_slot_wherever_it_stops() {
+async fn a_stranger_loses_its_slot_wherever_it_stops() {
     for request in [
         "",
         "GET / HTT",
@@ -230,7 +230,7 @@ async fn case_89_a_stranger_loses_its_slot_wherever_it_stops() {
 }
 
 #[tokio::test]
-async fn case_89_only_the_first_request_of_a_stranger_keeps_its_slot() {
+async fn only_the_first_request_of_a_stranger_keeps_its_slot() {
     let slow = get(|| async {
         sleep(SHORT * 3).await;
         "slow"
@@ -246,7 +246,7 @@ async fn case_89_only_the_first_request_of_a_stranger_keeps_its_slot() {
 }
 
 #[tokio::test]
-async fn case_89_a_protected_response_keeps_its_slot_until_its_last_byte_is_sent() {
+async fn a_protected_response_keeps_its_slot_until_its_last_byte_is_sent() {
     let serving = evicting(2, routes()).await;
     let ask = "GET /protected HTTP/1.1\r\nhost: x\r\n\r\n";
     let mut operator = sending(serving.address, ask).await;
@@ -264,7 +264,7 @@ async fn case_89_a_protected_response_keeps_its_slot_until_its_last_byte_is_sent
 
 #[cfg(target_os = "linux")]
 #[tokio::test]
-async fn case_89_a_crowd_from_one_address_does_not_cost_a_slow_client_elsewhere_its_slot() {
+async fn a_crowd_from_one_address_does_not_cost_a_slow_client_elsewhere_its_slot() {
     let serving = evicting(8, routes()).await;
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.2:0".parse().unwrap()).unwrap();
@@ -279,7 +279,7 @@ async fn case_89_a_crowd_from_one_address_does_not_cost_a_slow_client_elsewhere_
 }
 
 #[tokio::test]
-async fn case_89_strangers_cannot_fill_the_listener_with_requests_that_the_handler_delays() {
+async fn strangers_cannot_fill_the_listener_with_requests_that_the_handler_delays() {
     let delayed = routes().route("/delayed", get(std::future::pending::<()>));
     let serving = evicting(2, delayed).await;
     let ask = "GET /delayed HTTP/1.1\r\nhost: x\r\n\r\n";

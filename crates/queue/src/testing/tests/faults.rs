@@ -20,7 +20,7 @@ fn fill(disk: &SimDisk, journal: &Journal, room: u64) -> Vec<(u64, Seq)> {
 }
 
 #[test]
-fn case_115_a_write_that_finds_the_disk_full_asks_for_space() {
+fn a_write_that_finds_the_disk_full_asks_for_space() {
     struct Sends(std::sync::mpsc::Sender<()>);
     impl std::task::Wake for Sends {
         fn wake(self: Arc<Self>) {

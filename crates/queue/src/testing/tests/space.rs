@@ -318,7 +318,7 @@ fn i34_the_files_stay_within_the_budget_however_the_messages_of_two_bindings_are
 }
 
 #[test]
-fn case_114_deleted_dead_letters_give_their_space_back_also_on_a_full_disk() {
+fn deleted_dead_letters_give_their_space_back_also_on_a_full_disk() {
     let disk = SimDisk::default();
     let mut life = with_budget(&disk);
     let mut dead = Vec::new();

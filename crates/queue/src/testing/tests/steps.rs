@@ -307,7 +307,7 @@ fn i07_random_lives_in_one_thread_agree_with_a_model_and_can_be_had_again() {
 }
 
 #[test]
-fn i07_case_116_delayed_puts_and_settles_share_one_sync_and_are_answered_only_after_it() {
+fn i07_delayed_puts_and_settles_share_one_sync_and_are_answered_only_after_it() {
     let (mut life, _) = Life::with(&SimDisk::default(), JournalOptions::default());
     let first = life.journal.put(message(0), vec![queue(0)]);
     let (first, session) = (life.hear(first).unwrap(), message(0).session.clone());

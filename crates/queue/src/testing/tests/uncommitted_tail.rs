@@ -33,7 +33,7 @@ fn with_little_alive(disk: &SimDisk) -> (Life, Vec<u64>) {
 /// A sync fails, and the process is killed. The next process finds all data in the memory of the
 /// operating system, copies some of it, and deletes the old segments. Then the power fails.
 #[test]
-fn case_56_what_a_failed_sync_left_is_written_again_before_it_is_trusted() {
+fn what_a_failed_sync_left_is_written_again_before_it_is_trusted() {
     let mut failures = 0;
     for syncs in 0..6 {
         for seed in 0..4 {
@@ -87,7 +87,7 @@ fn i07_the_name_of_a_segment_is_durable_before_anything_in_it_is_trusted() {
 
 /// There is no quarantine folder and no lock file, and the disk has no space for them.
 #[test]
-fn case_55_a_damaged_journal_opens_on_a_full_disk_and_loses_nothing_more() {
+fn a_damaged_journal_opens_on_a_full_disk_and_loses_nothing_more() {
     type Damage = fn(&mut Vec<u8>);
     let damages: [(&str, Damage); 4] = [
         ("a byte in a record", |bytes| bytes[9_000] ^= 1),

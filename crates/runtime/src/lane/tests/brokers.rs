@@ -267,7 +267,7 @@ fn mixed(denied: u64) -> impl Fn(&mut LaneScenario) {
 }
 
 #[test]
-fn case_76_permitted_messages_keep_their_pace_while_each_denied_topic_is_new() {
+fn permitted_messages_keep_their_pace_while_each_denied_topic_is_new() {
     for refusal in [ModelReply::Close, ModelReply::CodeAndClose(0x87)] {
         let mut scene = LaneScenario::new(100, denying(refusal));
         scene.run(300, mixed(u64::MAX));
@@ -294,7 +294,7 @@ fn case_76_permitted_messages_keep_their_pace_while_each_denied_topic_is_new() {
 }
 
 #[test]
-fn case_76_probes_stay_within_the_connects_that_the_broker_allows() {
+fn probes_stay_within_the_connects_that_the_broker_allows() {
     for refusal in [ModelReply::Close, ModelReply::CodeAndClose(0x87)] {
         let mut scene = LaneScenario::new(20, denying(refusal));
         scene.connects_per_minute = 5;
@@ -316,7 +316,7 @@ fn case_76_probes_stay_within_the_connects_that_the_broker_allows() {
 }
 
 #[test]
-fn case_77_a_message_that_is_too_large_does_not_hold_up_its_topic() {
+fn a_message_that_is_too_large_does_not_hold_up_its_topic() {
     let beginnings: [&[usize]; 4] = [
         &[6_000, 20_000],
         &[20_000],
@@ -380,7 +380,7 @@ fn i10_a_large_message_is_deferred_if_the_broker_closes_on_a_small_one_of_its_to
 }
 
 #[test]
-fn case_73_a_message_that_is_never_answered_costs_one_message() {
+fn a_message_that_is_never_answered_costs_one_message() {
     let mut scene = LaneScenario::new(10, |message, _| {
         if message.payload.len() == 11 {
             ModelReply::Silence
@@ -409,7 +409,7 @@ fn case_73_a_message_that_is_never_answered_costs_one_message() {
 }
 
 #[test]
-fn case_78_a_broker_with_a_quota_gets_few_repeats_and_the_right_order() {
+fn a_broker_with_a_quota_gets_few_repeats_and_the_right_order() {
     // The quota of 100 per second is renewed once a second, or continuously.
     for (round_trip, period) in [(10, 1_000), (10, 10), (100, 1_000), (100, 10)] {
         let (mut left, mut renewed) = (50, 0);
@@ -557,7 +557,7 @@ fn i06_permitted_topics_flow_when_a_hundred_accepted_topics_lose_their_permissio
 }
 
 #[test]
-fn case_73_messages_of_several_topics_that_are_never_answered_stop_none_of_them() {
+fn messages_of_several_topics_that_are_never_answered_stop_none_of_them() {
     let mut scene = LaneScenario::new(10, |message, _| {
         if message.payload.len() == 11 {
             ModelReply::Silence
@@ -579,7 +579,7 @@ fn case_73_messages_of_several_topics_that_are_never_answered_stop_none_of_them(
 }
 
 #[test]
-fn case_80_one_refusal_after_the_window_ends_all_overdue_messages_of_its_topic() {
+fn one_refusal_after_the_window_ends_all_overdue_messages_of_its_topic() {
     for refusal in [ModelReply::Close, ModelReply::CodeAndClose(0x87)] {
         let mut scene = LaneScenario::new(10, denying(refusal));
         let traffic = |scene: &mut LaneScenario| {

@@ -219,7 +219,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 600, ..ProptestConfig::default() })]
 
     #[test]
-    fn case_10_what_goes_round_is_found(
+    fn what_goes_round_is_found(
         routes in routes(),
         topic in prop::collection::vec(prop::sample::select(vec!["a", "b", "c"]), 1..4),
         broker in prop::sample::select(vec!["one", "two"]),

@@ -56,7 +56,7 @@ fn binary(bytes: &[u8]) -> Message {
 }
 
 #[test]
-fn case_23_the_host_has_no_scope_and_no_trailing_dot_and_the_usual_port_is_left_out() {
+fn the_host_has_no_scope_and_no_trailing_dot_and_the_usual_port_is_left_out() {
     for (host, port, expected) in [
         ("broker.", 80, "broker"),
         ("broker", 8080, "broker:8080"),

@@ -105,7 +105,7 @@ fn second_copies_are_recognised_after_a_cut_amid_them() {
 }
 
 #[test]
-fn case_98_the_rest_of_an_interrupted_replay_is_not_taken_for_a_needless_one() {
+fn the_rest_of_an_interrupted_replay_is_not_taken_for_a_needless_one() {
     for (had_messages, expected) in [(true, "live"), (false, "none")] {
         let mut tracker = ReplayTracker::new(Protocol::V311, false);
         assert_eq!(receivers(&mut tracker, "a=1/1"), "live");
@@ -163,7 +163,7 @@ fn the_rest_of_an_earlier_replay_keeps_its_receivers() {
 }
 
 #[test]
-fn case_97_a_replay_that_may_be_cut_is_completed_without_duplicates() {
+fn a_replay_that_may_be_cut_is_completed_without_duplicates() {
     let mut tracker = ReplayTracker::new(Protocol::V5, false);
     tracker.request(&all(), None, false);
     tracker.subscribed(false, NOW);

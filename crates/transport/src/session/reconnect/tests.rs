@@ -71,7 +71,7 @@ fn a_connection_that_was_thrown_out_at_once_does_not_begin_anew() {
 }
 
 #[test]
-fn case_61_a_connection_that_was_of_use_is_made_anew_after_a_moment_and_then_within_a_second() {
+fn a_connection_that_was_of_use_is_made_anew_after_a_moment_and_then_within_a_second() {
     for hint in [LossHint::Nothing, LossHint::Work] {
         let mut policy = slow_reconnect();
         for _ in 0..5 {
@@ -119,7 +119,7 @@ fn what_failed_before_a_connection_that_has_lived_is_forgotten_however_it_ends()
 }
 
 #[test]
-fn case_22_fifty_bridges_come_back_neither_as_one_nor_ever_more_slowly() {
+fn fifty_bridges_come_back_neither_as_one_nor_ever_more_slowly() {
     let mut attempts = [0_u32; 3600];
     for bridge in 0..50_u32 {
         let mut policy = slow_reconnect();
@@ -258,7 +258,7 @@ fn i17_two_connections_that_were_cut_do_not_make_a_first_takeover_cost_anything(
 }
 
 #[test]
-fn case_58_a_broker_that_restarts_or_a_network_that_is_cut_now_and_then_is_no_collision() {
+fn a_broker_that_restarts_or_a_network_that_is_cut_now_and_then_is_no_collision() {
     let mut policy = hasty();
     // A broker that crashes again and again: it is not available between the connections.
     for _ in 0..20 {
@@ -501,7 +501,7 @@ fn connects(end: LossKind, backoff: Backoff, random: fn(u32) -> u32) -> Vec<Dura
 }
 
 #[test]
-fn case_21_however_soon_the_first_comes_there_are_at_most_8_connects_a_minute() {
+fn however_soon_the_first_comes_there_are_at_most_8_connects_a_minute() {
     let slow_reconnect = Backoff::try_new(SECOND, LONGEST_BACKOFF).unwrap();
     let hasty = Backoff::try_new(MILLISECOND * 20, MILLISECOND * 200).unwrap();
     let cases = [

@@ -13,7 +13,7 @@ use crate::common::{DEADLINE, reader, session, subscribed, take, tcp, up, within
 use crate::connectivity::{deliver, message};
 
 #[tokio::test]
-async fn case_12_the_next_broker_is_used_within_a_step_when_the_first_is_away() {
+async fn the_next_broker_is_used_within_a_step_when_the_first_is_away() {
     let second = Mosquitto::start().await;
     let mut first = Proxy::start(second.port()).await;
     first.refuse().await;
@@ -34,7 +34,7 @@ async fn case_12_the_next_broker_is_used_within_a_step_when_the_first_is_away() 
 }
 
 #[tokio::test]
-async fn case_12_the_next_broker_is_used_when_the_first_refuses() {
+async fn the_next_broker_is_used_when_the_first_refuses() {
     let refusing = Behaviour::new().connacks(|_| RawConnAck {
         code: 0x88,
         ..RawConnAck::default()
@@ -53,7 +53,7 @@ async fn case_12_the_next_broker_is_used_when_the_first_refuses() {
 }
 
 #[tokio::test]
-async fn case_12_the_first_is_used_again_when_asked_to_and_nothing_is_lost() {
+async fn the_first_is_used_again_when_asked_to_and_nothing_is_lost() {
     let broker = Mosquitto::start().await;
     let mut first = Proxy::start(broker.port()).await;
     first.refuse().await;
@@ -86,7 +86,7 @@ async fn case_12_the_first_is_used_again_when_asked_to_and_nothing_is_lost() {
 }
 
 #[tokio::test]
-async fn case_12_a_reader_goes_back_to_the_first_and_misses_nothing() {
+async fn a_reader_goes_back_to_the_first_and_misses_nothing() {
     let broker = Mosquitto::start().await;
     let mut first = Proxy::start(broker.port()).await;
     first.refuse().await;
@@ -123,7 +123,7 @@ async fn case_12_a_reader_goes_back_to_the_first_and_misses_nothing() {
 }
 
 #[tokio::test]
-async fn case_12_another_broker_has_lost_no_session_and_one_that_forgot_ours_has() {
+async fn another_broker_has_lost_no_session_and_one_that_forgot_ours_has() {
     let brokers = Mosquitto::builder().persistence(false);
     let (first, mut second) = (brokers.clone().start().await, brokers.start().await);
     let mut ways = [

@@ -223,7 +223,7 @@ async fn connected(writer: &MqttWriter, reader: &MqttReader, times: u64) {
 }
 
 #[tokio::test]
-async fn case_24_a_renewed_certificate_is_shown_when_its_key_has_come_and_not_before() {
+async fn a_renewed_certificate_is_shown_when_its_key_has_come_and_not_before() {
     let authority = CertificateAuthority::new();
     let old = authority.client_until("plant-7", 2031, 1, 1);
     let new = authority.client_until("plant-7", 2041, 1, 1);

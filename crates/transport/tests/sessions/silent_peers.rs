@@ -168,7 +168,7 @@ async fn stalled(messages: impl IntoIterator<Item = RawPublish>) -> (Mosquitto, 
 }
 
 #[tokio::test]
-async fn case_43_a_flood_of_qos_0_that_nobody_takes_is_bounded_and_pings_leave_in_time() {
+async fn a_flood_of_qos_0_that_nobody_takes_is_bounded_and_pings_leave_in_time() {
     let flood = (0..10_000).map(|n: u32| RawPublish::new("t", n.to_string()).qos(0));
     let (_broker, reader) = stalled(flood).await;
     assert!(reader.stats().dropped_qos0 > 1000);

@@ -225,7 +225,7 @@ async fn refused_with(properties: Vec<RawProperty>, qos: QoS) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn case_41_a_refusal_whose_reason_ends_in_half_a_character_costs_one_message() {
+async fn a_refusal_whose_reason_ends_in_half_a_character_costs_one_message() {
     for qos in [QoS::AtLeastOnce, QoS::ExactlyOnce] {
         let reason = RawProperty::ReasonString(BROKEN.to_owned());
         let reasons = refused_with(vec![reason], qos).await;
@@ -245,7 +245,7 @@ async fn a_refusal_with_200_user_properties_and_a_reason_of_60_kb_costs_one_mess
 }
 
 #[tokio::test]
-async fn case_41_half_a_character_in_a_connack_or_suback_costs_nothing() {
+async fn half_a_character_in_a_connack_or_suback_costs_nothing() {
     let broker = ScriptedBroker::start(|mut connection| async move {
         let reason = || vec![RawProperty::ReasonString(BROKEN.to_owned())];
         connection.expect_connect().await;

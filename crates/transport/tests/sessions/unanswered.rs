@@ -215,7 +215,7 @@ async fn an_answer_that_nobody_waits_for_keeps_its_place_until_it_comes() {
 
 /// The connection ends while the window has one message in each possible state.
 #[tokio::test]
-async fn case_09_whatever_its_state_a_message_ends_once_and_nothing_of_it_is_sent_again() {
+async fn whatever_its_state_a_message_ends_once_and_nothing_of_it_is_sent_again() {
     let broker = ScriptedBroker::start(|mut connection| async move {
         let connect = connection.expect_connect().await;
         // One exchange could have been finished, but the broker has forgotten the session.
@@ -276,7 +276,7 @@ async fn case_09_whatever_its_state_a_message_ends_once_and_nothing_of_it_is_sen
 }
 
 #[tokio::test]
-async fn case_62_what_had_been_released_is_finished_on_the_next_connection_and_not_sent_again() {
+async fn what_had_been_released_is_finished_on_the_next_connection_and_not_sent_again() {
     let broker = ScriptedBroker::start(|mut connection| async move {
         let connect = connection.expect_connect().await;
         assert!(!connect.clean_start);

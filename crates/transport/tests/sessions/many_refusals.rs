@@ -6,7 +6,7 @@ use bridge_core::{QoS, ReasonCode};
 use bridge_testkit::ScriptedBroker;
 
 use crate::common::{admit, code, config, publish, within, writer};
-use crate::row_01_reason_codes::{as_asked, asking_for};
+use crate::reason_codes::{as_asked, asking_for};
 
 #[tokio::test]
 async fn i02_more_refused_qos_2_messages_than_the_window_hold_up_nothing() {
