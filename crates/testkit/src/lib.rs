@@ -46,6 +46,7 @@ mod certificates;
 mod client;
 mod collector;
 mod crossing;
+mod exceptions;
 mod failing_store;
 mod feeder;
 mod frames;
@@ -86,6 +87,7 @@ pub use codec::{
 };
 pub use collector::MessageCollector;
 pub use crossing::{Crossing, CrossingReport, Disturbance, DuplicateCauses};
+pub use exceptions::{Exception, ExceptionCounts};
 pub use failing_store::{FailingStore, WriteKind};
 pub use feeder::{FeedLoad, FeedReport, Feeder};
 pub use http_head::RequestHead;
