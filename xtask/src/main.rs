@@ -1,21 +1,17 @@
 //! Commands for developers of this project: `cargo xtask <COMMAND>`.
 
 mod bench;
+mod chaos;
 mod ci;
-mod crossing;
 mod dist;
-mod exclusive;
 mod kubernetes;
-mod overload;
 mod record;
 mod refusals;
 mod release;
-mod reload;
 mod schemathesis;
 mod screenshots;
 mod setup;
 mod simulate;
-mod soak;
 mod spec;
 mod step;
 mod test;
@@ -52,20 +48,8 @@ enum Task {
     Bench(bench::BenchArgs),
     /// Measure HTTP, Kafka, Redis Streams and PostgreSQL beside a plain client of each
     Transports(transports::TransportsArgs),
-    /// Send many messages through the bridge while a broker is stopped, halted or restarted
-    Crossing(crossing::CrossingArgs),
-    /// Send many messages through the bridge, and kill it again and again
-    Crash(crossing::CrashArgs),
-    /// Publish to a stock Mosquitto while the destination is slow, halted or far away: no message
-    /// may be lost
-    Overload(overload::OverloadArgs),
-    /// Cause random faults in a pair of bridges that share a lease: only one may be active at a
-    /// time
-    Exclusive(exclusive::ExclusiveArgs),
-    /// Change the configuration again and again under load
-    Reload(reload::ReloadArgs),
-    /// Cause all kinds of faults for a long time, and check that every message is accounted for
-    Soak(soak::SoakArgs),
+    /// Run the executable between real servers under overlapping faults, and judge it from outside
+    Chaos(chaos::ChaosArgs),
     /// Run the whole bridge in simulated worlds with faults, and check its guarantees
     Simulate(simulate::SimulateArgs),
     /// Let real brokers deny some topics, and measure the delay of the permitted messages
@@ -93,13 +77,8 @@ fn main() -> ExitCode {
         Task::Kubernetes(args) => kubernetes::run(&args),
         Task::Transports(args) => transports::run(&args),
         Task::Bench(args) => bench::run(&args),
-        Task::Crossing(args) => crossing::run(&args),
-        Task::Crash(args) => crossing::crash(&args),
-        Task::Exclusive(args) => exclusive::run(&args),
-        Task::Overload(args) => overload::run(&args),
+        Task::Chaos(args) => chaos::run(&args),
         Task::Release(args) => release::run(&args),
-        Task::Reload(args) => reload::run(&args),
-        Task::Soak(args) => soak::run(&args),
         Task::Simulate(args) => simulate::run(&args),
         Task::Refusals(args) => refusals::run(&args),
         Task::Dist(args) => dist::run(&args),

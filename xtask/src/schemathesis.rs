@@ -11,7 +11,7 @@ use bridge_testkit::{Installation, Mosquitto, PortLease, RawClient, RawPublish, 
 use serde_json::Value;
 
 use crate::setup;
-use crate::step::{cargo, root, shown, without_package_variables};
+use crate::step::{root, shown};
 
 /// A version that supports `OpenAPI` 3.1. It is fixed, because other versions may check other
 /// things.
@@ -37,30 +37,9 @@ fn program() -> PathBuf {
 /// Builds the bridge, starts it between brokers, produces some dead letters, and runs schemathesis.
 pub(crate) fn run() -> Result<()> {
     setup::python_packages(&folder(), PACKAGES)?;
-    let bridge = built()?;
+    let bridge = crate::test::program(None)?;
     let runtime = tokio::runtime::Runtime::new().context("cannot start threads")?;
     runtime.block_on(try_out(&bridge))
-}
-
-/// Builds the same binary that the tests use. For a single package, cargo would compile many crates
-/// again with other features. With this command, the crates of the tests are reused.
-pub(crate) fn built() -> Result<PathBuf> {
-    let mut build = Command::new(cargo());
-    build
-        .args([
-            "test",
-            "--workspace",
-            "--all-features",
-            "--locked",
-            "--no-run",
-        ])
-        .args(["--test", "cli"])
-        .current_dir(root());
-    without_package_variables(&mut build);
-    setup::succeed(&mut build)?;
-    let target = std::env::var_os("CARGO_TARGET_DIR");
-    let target = target.map_or_else(|| root().join("target"), PathBuf::from);
-    Ok(root().join(target).join("debug/mqtt-bridge"))
 }
 
 async fn try_out(program_of_bridge: &Path) -> Result<()> {

@@ -52,6 +52,12 @@ pub(crate) fn run() -> Result<()> {
     provide(&[BUILD, TESTS, CHECKS].concat(), Consent::Given).map(drop)
 }
 
+/// The requirements of the tests that have these names.
+pub(crate) fn named(names: &[&str]) -> Vec<Requirement> {
+    let all = TESTS.iter().copied();
+    all.filter(|one| names.contains(&one.name)).collect()
+}
+
 /// Lists and installs what is missing. Returns what is still missing, if only a few tests need it.
 pub(crate) fn provide(all: &[Requirement], consent: Consent) -> Result<Vec<Requirement>> {
     let mut missing = all.to_vec();

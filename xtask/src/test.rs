@@ -1,9 +1,12 @@
 //! Runs all tests, also those that need servers.
 
-use anyhow::Result;
+use std::path::{Path, PathBuf};
+use std::{env, fs};
+
+use anyhow::{Context as _, Result};
 
 use crate::setup::{self, Consent, Requirement, TESTS};
-use crate::step::{Report, TaskStep};
+use crate::step::{Report, TaskStep, root};
 
 /// All test programs. `--test *` includes those that plain `cargo test` leaves out.
 const TARGETS: &str = "--workspace --all-features --locked --lib --bins --test *";
@@ -41,6 +44,18 @@ pub(crate) fn steps(report: &mut Report, unmet: &[Requirement], names: &[String]
         report.skip(requirement.name, "it is missing, so its tests did not run");
     }
     Ok(())
+}
+
+/// The executable to test: `given`, or else a build with all features.
+pub(crate) fn program(given: Option<&Path>) -> Result<PathBuf> {
+    if let Some(given) = given {
+        return fs::canonicalize(given).with_context(|| format!("cannot find {}", given.display()));
+    }
+    setup::provide(setup::BUILD, Consent::Ask)?;
+    let build = "build --workspace --all-features --locked --bin mqtt-bridge";
+    Report::new(false).run(TaskStep::cargo("build", build))?;
+    let target = env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
+    Ok(root().join(target).join("debug/mqtt-bridge"))
 }
 
 /// The step that runs the tests in `filterset`. All such steps use the same build.

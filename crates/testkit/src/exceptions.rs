@@ -22,6 +22,17 @@ pub enum Exception {
     DuplicateAfterKill,
     DuplicateAfterStop,
     DuplicateRetainedReplay,
+    OrderRetainedReplay,
+    OrderByKey,
+    OrderRetainedQos2,
+    RetainedRestoreInterrupted,
+    TrailAfterKill,
+    TrailOnFullDisk,
+    DelayBackoff,
+    DelaySilentConnection,
+    KnownSourceBackoff,
+    KnownSmallBundles,
+    KnownSuspectedRefusal,
 }
 
 /// How often a judge has used each exception.
@@ -47,6 +58,12 @@ impl ExceptionCounts {
         for (exception, uses) in &other.0 {
             self.add(*exception, *uses);
         }
+    }
+
+    /// The used exceptions that are defects of the bridge.
+    pub fn known_failures(&self) -> impl Iterator<Item = Exception> {
+        let used = self.0.keys().copied();
+        used.filter(|exception| exception.to_string().starts_with("known-"))
     }
 
     /// How often `exception` was used.

@@ -3,8 +3,11 @@
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 
 use tempfile::TempDir;
+use tokio::io::AsyncReadExt as _;
+use tokio::process::{Child, Command};
 
 use crate::port::PortLease;
 use crate::process::{BridgeProcess, BridgeProcessBuilder};
@@ -184,6 +187,26 @@ impl Installation {
     /// The folder of the journal.
     pub fn data_dir(&self) -> PathBuf {
         self.folder.path().join("data")
+    }
+
+    /// Makes the data folder a small volume, which exists as long as the returned process.
+    pub async fn mount_volume(&self, size_mib: u64) -> Child {
+        let point = self.data_dir().with_file_name("volume");
+        fs::create_dir(&point).unwrap();
+        let script = format!("mount -t tmpfs -o size={size_mib}m tmpfs \"$0\" && echo && exec cat");
+        for namespace in [&["--mount"][..], &["--mount", "--user", "--map-root-user"]] {
+            let mut holder = Command::new("unshare");
+            holder.args(namespace).args(["sh", "-c", &script]);
+            holder.arg(&point).kill_on_drop(true);
+            let holder = holder.stdin(Stdio::piped()).stdout(Stdio::piped());
+            let mut holder = holder.spawn().unwrap();
+            if holder.stdout.as_mut().unwrap().read_u8().await.is_ok() {
+                let inside = format!("/proc/{}/root{}", holder.id().unwrap(), point.display());
+                std::os::unix::fs::symlink(inside, self.data_dir()).unwrap();
+                return holder;
+            }
+        }
+        panic!("this machine does not allow to mount a file system");
     }
 
     /// A builder for `program run` with this configuration.

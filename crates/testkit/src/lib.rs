@@ -12,8 +12,7 @@
 //! - **Client:** [`RawClient`] is an MQTT client on the same small [`codec`]. So no test checks a
 //!   client library with itself.
 //! - **The bridge:** [`BridgeProcess`] runs the program under test in its own [`Installation`], and
-//!   a [`Browser`](browser::Browser) opens its page. A [`Crossing`] sends numbered messages through
-//!   the bridge. [`overload`] does so while the destination cannot keep up.
+//!   a [`Browser`](browser::Browser) opens its page.
 //! - **Stores and sinks:** [`store_conformance`] has the tests that every implementation of the
 //!   store contract has to pass. [`MemoryStore`] is a simple store; [`FailingStore`] and
 //!   [`SteadySink`] are for tests of the runtime.
@@ -34,7 +33,6 @@
 pub mod browser;
 pub mod codec;
 pub mod http;
-pub mod overload;
 pub mod store_conformance;
 pub mod systems;
 pub mod transport_conformance;
@@ -45,7 +43,6 @@ mod api_server;
 mod certificates;
 mod client;
 mod collector;
-mod crossing;
 mod exceptions;
 mod failing_store;
 mod feeder;
@@ -86,10 +83,9 @@ pub use codec::{
     RawProperty, RawPublish, RawSubAck, RawSubscribe, RawUnsubscribe,
 };
 pub use collector::MessageCollector;
-pub use crossing::{Crossing, CrossingReport, Disturbance, DuplicateCauses};
 pub use exceptions::{Exception, ExceptionCounts};
 pub use failing_store::{FailingStore, WriteKind};
-pub use feeder::{FeedLoad, FeedReport, Feeder};
+pub use feeder::{FeedLoad, Feeder};
 pub use http_head::RequestHead;
 pub use http_proxy::TunnelProxy;
 pub use installation::{Installation, TestConfig};

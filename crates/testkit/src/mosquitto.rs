@@ -412,6 +412,14 @@ impl Mosquitto {
         self.end(Signal::KILL).await;
     }
 
+    /// Deletes what the broker has saved, so that its next start has no sessions and no values.
+    pub fn delete_saved_data(&self) {
+        let file = self.folder.path().join("mosquitto.db");
+        if file.exists() {
+            fs::remove_file(file).expect("the saved data can be deleted");
+        }
+    }
+
     /// Halts the broker (SIGSTOP): its connections stay open, and nothing answers.
     pub fn pause(&self) {
         signal::send(self.running(), Signal::STOP);

@@ -11,7 +11,7 @@ use crate::RawClient;
 use crate::codec::RawPublish;
 
 /// The number of digits at the start of a payload.
-pub(crate) const DIGITS: usize = 12;
+const DIGITS: usize = 12;
 /// The messages use this many topics in turn, so that the order is also checked across topics.
 const TOPICS: u64 = 8;
 

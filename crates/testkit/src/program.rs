@@ -68,6 +68,11 @@ impl Server {
         crate::signal::send(&self.child, signal);
     }
 
+    /// Halts the program (SIGSTOP), or resumes it.
+    pub(crate) fn set_halted(&self, halted: bool) {
+        self.signal(if halted { Signal::STOP } else { Signal::CONT });
+    }
+
     /// Kills the program, and waits for its end.
     pub(crate) async fn kill(&mut self) {
         self.child.kill().await.expect("the child can be killed");

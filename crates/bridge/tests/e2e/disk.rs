@@ -89,7 +89,7 @@ routes:
         });
         fs::write(installation.config_path().with_file_name("token"), TOKEN).unwrap();
         let volume = match variant.volume_mib {
-            Some(size) => Some(mount(&installation, size).await),
+            Some(size) => Some(installation.mount_volume(size).await),
             None => None,
         };
         let bridge = installation.bridge(BRIDGE).start().await;
@@ -187,26 +187,6 @@ routes:
         let missing = self.far.tally().missing(numbers.end);
         assert_eq!(missing, (0..numbers.start).collect::<Vec<_>>());
     }
-}
-
-/// Makes the data folder a small volume, which exists as long as the returned process.
-async fn mount(installation: &Installation, size_mib: u64) -> Child {
-    let point = installation.data_dir().with_file_name("volume");
-    fs::create_dir(&point).unwrap();
-    let script = format!("mount -t tmpfs -o size={size_mib}m tmpfs \"$0\" && echo && exec cat");
-    for namespace in [&["--mount"][..], &["--mount", "--user", "--map-root-user"]] {
-        let mut holder = Command::new("unshare");
-        holder.args(namespace).args(["sh", "-c", &script]);
-        holder.arg(&point).kill_on_drop(true);
-        let holder = holder.stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut holder = holder.spawn().unwrap();
-        if holder.stdout.as_mut().unwrap().read_u8().await.is_ok() {
-            let inside = format!("/proc/{}/root{}", holder.id().unwrap(), point.display());
-            std::os::unix::fs::symlink(inside, installation.data_dir()).unwrap();
-            return holder;
-        }
-    }
-    panic!("this machine does not allow to mount a file system");
 }
 
 #[tokio::test]

@@ -7,13 +7,10 @@ mod pair;
 mod record;
 mod store;
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bridge_core::{Clock as _, SystemClock};
-use bridge_testkit::{SeededRng, numbered, trickle, wait_for, wait_until};
-use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep};
+use bridge_testkit::{numbered, wait_for, wait_until};
+use tokio::time::Instant;
 
 use crate::setup::{TIMEOUT, publish};
 use pair::{Destination, Pair};
@@ -25,8 +22,6 @@ use store::{Away, Store};
 const LEASE_TTL: Duration = Duration::from_secs(5);
 /// A lease so long that no test waits for its end.
 const LONG_TTL: Duration = Duration::from_secs(90);
-
-// === single faults ===
 
 /// Publishes 100 more messages, which the replica that was active cannot have received.
 async fn some_more(pair: &Pair, messages: u64) -> u64 {
@@ -285,130 +280,4 @@ async fn i18_at_a_stop_in_order_the_standby_takes_over_at_once() {
         ended.elapsed()
     );
     pair.never_two_at_once();
-}
-
-// === many random faults ===
-
-/// The number of rounds with random faults.
-fn rounds() -> u64 {
-    let asked = std::env::var("BRIDGE_EXCLUSIVE_ROUNDS").ok();
-    asked.map_or(4, |rounds| {
-        rounds.parse().expect("BRIDGE_EXCLUSIVE_ROUNDS is a number")
-    })
-}
-
-/// The seed from the environment, to repeat a run, or else a new one.
-fn seed() -> u64 {
-    match std::env::var("BRIDGE_EXCLUSIVE_SEED") {
-        Ok(seed) => seed.parse().expect("BRIDGE_EXCLUSIVE_SEED is a number"),
-        Err(_) => SystemClock::new().wall().as_millis(),
-    }
-}
-
-/// A random time up to `most`.
-fn at_most(chance: &mut SeededRng, most: Duration) -> Duration {
-    most.mul_f64(f64::from(u32::try_from(chance.below(1_000)).unwrap()) / 1_000.0)
-}
-
-async fn a_fault(pair: &mut Pair, chance: &mut SeededRng) -> &'static str {
-    for who in Who::BOTH {
-        pair.bridge_mut(who).ready().await;
-    }
-    let active = pair.active().await;
-    let who = if chance.below(4) == 0 {
-        active.other()
-    } else {
-        active
-    };
-    match chance.below(5) {
-        0 => {
-            pair.kill(who).await;
-            sleep(at_most(chance, LEASE_TTL)).await;
-            pair.bridge_mut(who).relaunch();
-            "killed"
-        }
-        1 => {
-            pair.halt(who);
-            sleep(at_most(chance, LEASE_TTL * 2)).await;
-            pair.resume(who);
-            "halted"
-        }
-        2 => {
-            pair.terminate(who).await;
-            sleep(at_most(chance, LEASE_TTL)).await;
-            pair.bridge_mut(who).relaunch();
-            "stopped"
-        }
-        3 => {
-            let instance = &pair.instances[&who];
-            instance.source.cut();
-            instance.destination.cut();
-            "cut off from the brokers"
-        }
-        _ => {
-            let (how, name) = if chance.below(2) == 0 {
-                (Away::Gone, "with the store gone")
-            } else {
-                (Away::Silent, "with the store silent")
-            };
-            pair.store.take_away(how).await;
-            sleep(at_most(chance, LEASE_TTL * 2)).await;
-            pair.store.bring_back(how).await;
-            name
-        }
-    }
-}
-
-async fn rounds_of_faults(store: Store) {
-    let mut pair = Pair::start(store, Destination::Exclusive).await;
-    let (rounds, mut chance) = (rounds(), SeededRng::new(seed()));
-    println!("{chance:?}");
-    // After this, the source broker has a session, and keeps messages for it.
-    pair.active().await;
-    let began = Instant::now();
-    let (stop, stopped) = oneshot::channel();
-    let trickle = tokio::spawn(trickle(pair.source.port(), stopped));
-    let mut faults = BTreeMap::<&str, u32>::new();
-    let mut longest = Duration::ZERO;
-    for _ in 0..rounds {
-        let fault = a_fault(&mut pair, &mut chance).await;
-        *faults.entry(fault).or_default() += 1;
-        let over = Instant::now();
-        pair.active().await;
-        longest = longest.max(over.elapsed());
-        // Wait until messages are delivered again before the next fault.
-        let before = pair.collector.distinct();
-        wait_until("it delivers", TIMEOUT, || {
-            pair.collector.distinct() > before + 50
-        })
-        .await;
-    }
-    stop.send(()).unwrap();
-    let published = trickle.await.unwrap();
-    for who in Who::BOTH {
-        pair.bridge_mut(who).ready().await;
-    }
-    pair.both_drained().await;
-    pair.collector.until(published, TIMEOUT).await;
-    let tally = pair.collector.tally();
-    let terms = pair.never_two_at_once();
-    println!(
-        "{rounds} rounds in {:.0?}: {faults:?}; {terms} tenures, never two at once; someone was \
-         active again {longest:.1?} after a fault at the latest; {} messages, {} duplicates",
-        began.elapsed(),
-        tally.distinct(),
-        tally.duplicates(),
-    );
-    assert_eq!(tally.missing(published), Vec::<u64>::new());
-    assert_eq!(tally.damaged(), 0);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn i18_never_two_at_once_whatever_happens_with_a_file() {
-    rounds_of_faults(Store::file()).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn i18_never_two_at_once_whatever_happens_with_postgresql() {
-    rounds_of_faults(Store::postgres().await).await;
 }

@@ -146,6 +146,11 @@ pub struct Nginx {
 }
 
 impl Nginx {
+    /// Halts the server (SIGSTOP), or resumes it.
+    pub fn set_halted(&self, halted: bool) {
+        self.server.set_halted(halted);
+    }
+
     /// The port of the server itself.
     pub const fn port(&self) -> u16 {
         self.port.port()

@@ -1,4 +1,4 @@
-"""A Kafka client for tests: ADDRESS TOPIC (write | write-keys | show | prefixes N | time-write N | time-read N)."""
+"""A Kafka client for tests: ADDRESS TOPIC (write | write-each | write-keys | show | time-write N | time-read N)."""
 
 import json
 import sys
@@ -35,7 +35,7 @@ def read():
 
 
 END = f"-{time.time_ns()}".encode()
-if action in ("show", "prefixes", "time-read"):
+if action in ("show", "time-read"):
     producer = Producer(settings)
     for number in producer.list_topics(topic, 60).topics[topic].partitions:
         producer.produce(topic, END, partition=number)
@@ -56,9 +56,11 @@ elif action == "show":
             key = None if record.key() is None else record.key().decode("latin-1")
             fields = {"partition": record.partition(), "key": key, "timestamp": record.timestamp()[1]}
             print(json.dumps({**fields, "payload": record.value().decode(), "headers": headers}))
-elif action == "prefixes":
-    for record in read():
-        print(record.value()[: int(count[0])].decode())
+elif action == "write-each":
+    producer = Producer({**settings, "retries": 0, "message.timeout.ms": 3000, "reconnect.backoff.max.ms": 500, "log_level": 0})
+    for line in sys.stdin:
+        producer.produce(topic, line.strip(), on_delivery=lambda error, _: print("n" if error else "y", end="", flush=True))
+        producer.flush()
 elif action == "time-write":
     print(write([b"1" * 256] * int(count[0]), **{"enable.idempotence": True, "delivery.report.only.error": True}))
 elif action == "time-read":

@@ -6,10 +6,11 @@
 use std::fs;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 
 use serde_json::Value;
 use tempfile::TempDir;
-use tokio::process::Command;
+use tokio::process::{Child, Command};
 
 use super::{ServerMessage, SystemUnderTest, SystemWithLogin};
 use crate::program::{Server, run_client};
@@ -48,7 +49,7 @@ fn tansu() -> Command {
 /// A running broker. It refuses records of the topic `numbers` that are not a number.
 #[derive(Debug)]
 pub struct Tansu {
-    pub(crate) server: Server,
+    server: Server,
     command: Command,
     port: PortLease,
     proxy: Proxy,
@@ -63,9 +64,12 @@ impl Tansu {
         Self::launch(TempDir::new().unwrap(), None, false).await
     }
 
-    /// A broker that keeps its records in memory, and is reached through the proxy.
-    pub async fn in_memory_behind_proxy() -> Self {
-        Self::launch(TempDir::new().unwrap(), None, true).await
+    /// A broker that keeps its records in memory, and the proxy through which all clients reach it.
+    pub async fn in_memory_behind_proxy() -> (Self, Proxy) {
+        let mut broker = Self::launch(TempDir::new().unwrap(), None, true).await;
+        let unused = Proxy::start(broker.port.port()).await;
+        let advertised = std::mem::replace(&mut broker.proxy, unused);
+        (broker, advertised)
     }
 
     async fn launch(
@@ -118,6 +122,11 @@ impl Tansu {
         }
     }
 
+    /// Halts the server (SIGSTOP), or resumes it.
+    pub fn set_halted(&self, halted: bool) {
+        self.server.set_halted(halted);
+    }
+
     /// The host and the port of the broker itself.
     pub fn address(&self) -> String {
         format!("127.0.0.1:{}", self.port.port())
@@ -134,11 +143,26 @@ impl Tansu {
 
     /// Runs the client in `kafka.py` with these arguments and this input, and returns its output.
     pub async fn client(&self, arguments: &str, input: &str) -> String {
+        run_client(&mut self.python(arguments), input.as_bytes()).await
+    }
+
+    /// Starts a client that sends each line of its input once. It answers each one with the byte
+    /// `y` if the broker has acknowledged it, and otherwise with `n`.
+    pub fn producer(&self, topic: &str) -> Child {
+        let mut python = self.python(&format!("{topic} write-each"));
+        python.stdin(Stdio::piped()).stdout(Stdio::piped());
+        python
+            .kill_on_drop(true)
+            .spawn()
+            .expect("the client starts")
+    }
+
+    fn python(&self, arguments: &str) -> Command {
         let mut python = Command::new(kafka_folder().join("bin/python"));
         python
             .args(["-c", include_str!("kafka.py"), &self.address()])
             .args(arguments.split(' '));
-        run_client(&mut python, input.as_bytes()).await
+        python
     }
 
     /// All records of a topic, each with `partition`, `key`, `timestamp`, `payload` and `headers`.

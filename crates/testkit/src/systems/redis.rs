@@ -16,7 +16,7 @@ use crate::{PortLease, Proxy, RawPublish, wait_for};
 /// A running Redis with an append-only file. It is killed on drop.
 #[derive(Debug)]
 pub struct RedisServer {
-    pub(crate) server: Server,
+    server: Server,
     command: Command,
     port: PortLease,
     proxy: Proxy,
@@ -45,6 +45,11 @@ impl RedisServer {
         redis.loaded().await;
         redis.call("SET text 'not a stream'").await;
         redis
+    }
+
+    /// Halts the server (SIGSTOP), or resumes it.
+    pub fn set_halted(&self, halted: bool) {
+        self.server.set_halted(halted);
     }
 
     /// The port of the server itself.

@@ -1,4 +1,4 @@
-//! Many reloads under load. `cargo xtask reload` has many more of them, with a release build.
+//! Many reloads under load.
 
 use std::env;
 use std::sync::Arc;

@@ -1,0 +1,86 @@
+//! The scenarios in `crates/chaos/scenarios`, and one short random plan for each profile.
+//! `cargo xtask chaos` searches with new seeds.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use bridge_chaos::{ChaosPlan, FaultKind, Profile};
+
+use crate::setup::BRIDGE;
+
+const SCENARIOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../chaos/scenarios");
+
+async fn passes(name: &str, plan: &ChaosPlan) {
+    let evidence = Path::new(env!("CARGO_TARGET_TMPDIR"))
+        .join("chaos")
+        .join(name);
+    let judgement = bridge_chaos::run(Path::new(BRIDGE), plan, &evidence).await;
+    println!("{judgement}\n{}", judgement.exceptions);
+    assert!(
+        judgement.passed(),
+        "{plan}history and log are in {}",
+        evidence.display()
+    );
+}
+
+macro_rules! scenarios {
+    ($($name:ident)*) => {
+        $(#[tokio::test]
+        async fn $name() {
+            let text = fs::read_to_string(format!("{SCENARIOS}/{}.txt", stringify!($name)));
+            passes(stringify!($name), &text.unwrap().parse().unwrap()).await;
+        })*
+
+        #[test]
+        fn each_scenario_is_a_test() {
+            assert_eq!(fs::read_dir(SCENARIOS).unwrap().count(), [$(stringify!($name)),*].len());
+        }
+    };
+}
+
+scenarios! {
+    i07_kills_of_the_bridge_lose_no_message
+    i07_kills_of_a_bridge_with_an_outbox_lose_no_message
+    i08_restarts_of_brokers_and_bridge_under_load_keep_the_order
+    i11_a_queue_is_sent_after_a_silent_connection
+    i14_a_full_disk_makes_the_source_wait_and_loses_nothing
+    i24_the_ledger_balances_through_refusals_cuts_restarts_and_kills
+    i31_a_halted_destination_costs_no_message_and_delays_no_other
+    i31_a_slow_destination_costs_no_message_with_mqtt_3_1_1
+    i31_a_slow_http_server_costs_no_message
+    i18_replicas_keep_the_order_through_a_halt_and_a_lost_database
+    a_source_line_that_flaps
+    bundles_on_a_long_line_that_flaps
+    a_large_message_on_a_narrow_line_that_flaps
+}
+
+macro_rules! random_plans {
+    ($($(#[$condition:meta])* $name:ident: $profile:ident)*) => {$(
+        $(#[$condition])*
+        #[tokio::test]
+        async fn $name() {
+            // Not every machine can mount a small volume, and a silent line takes long.
+            let without = [FaultKind::DiskFull, FaultKind::HalfOpen];
+            let profile = Profile::$profile;
+            let plan = ChaosPlan::random(profile, profile as u64, Duration::from_secs(10), &without);
+            passes(stringify!($name), &plan).await;
+        }
+    )*};
+}
+
+random_plans! {
+    random_faults_with_mqtt_5: Plain
+    random_faults_with_mqtt_3_1_1: Mqtt311
+    random_faults_with_qos_2: Qos2
+    random_faults_with_fan_out: FanOut
+    random_faults_with_both_directions: TwoWay
+    random_faults_with_steps: Steps
+    random_faults_with_bundles: Bundles
+    random_faults_with_replicas: Replicas
+    random_faults_with_http: Http
+    #[cfg(feature = "kafka")]
+    random_faults_with_kafka: Kafka
+    random_faults_with_redis: Redis
+    random_faults_with_postgresql: Postgres
+}

@@ -1,0 +1,56 @@
+//! A backlog on a long line that breaks again and again.
+
+use std::time::{Duration, Instant};
+
+use bridge_testkit::{
+    CutMode, Installation, MessageCollector, Mosquitto, Proxy, TestConfig, numbered,
+};
+
+use crate::setup::{BRIDGE, TIMEOUT, publish, until_drained, until_queued};
+
+#[tokio::test]
+async fn a_backlog_crosses_a_long_line_that_is_cut_ten_times() {
+    const BACKLOG: u64 = 500;
+    const WINDOW: u64 = 20;
+    const CUTS: u64 = 10;
+    let source = Mosquitto::start().await;
+    let destination = Mosquitto::start().await;
+    let collector = MessageCollector::start(destination.port(), "t/#").await;
+    let mut line = Proxy::start(destination.port()).await;
+    line.refuse().await;
+    // Half of a round trip.
+    line.delay(Duration::from_millis(75));
+    let config =
+        TestConfig::between(source.url(), line.url()).cloud(format!("max_in_flight: {WINDOW}"));
+    let installation = Installation::with(|port| {
+        let (yaml, quick) = (config.to_yaml(port), "{ min: 20ms, max: 200ms }");
+        assert!(yaml.contains(quick));
+        // The default delays.
+        yaml.replace(quick, "{}")
+    });
+    let bridge = installation.bridge(BRIDGE).start().await;
+    publish(source.port(), (0..BACKLOG).map(|n| numbered("t", n, 64))).await;
+    until_queued(&bridge, BACKLOG).await;
+
+    line.accept().await;
+    for cut in 1..=CUTS {
+        collector.until(cut * 2 * WINDOW, TIMEOUT).await;
+        line.cut(CutMode::Reset);
+        let (before, began) = (collector.distinct(), Instant::now());
+        collector.until(before + 1, TIMEOUT).await;
+        let waited = began.elapsed();
+        assert!(waited < Duration::from_secs(3), "{cut}: {waited:?}");
+    }
+    until_drained(&bridge, BACKLOG).await;
+    collector.barrier().await;
+    let tally = collector.tally();
+    assert_eq!((tally.distinct(), tally.out_of_order()), (BACKLOG, 0));
+    let again = tally.duplicates();
+    assert!(again <= CUTS * WINDOW, "{again} arrived again");
+    let log = bridge.output();
+    let mut errors = log.lines().filter(|line| line.contains("ERROR"));
+    assert!(
+        errors.all(|line| line.contains("destination_down")),
+        "{log}"
+    );
+}

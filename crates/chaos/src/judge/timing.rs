@@ -1,0 +1,135 @@
+//! Judges how soon the bridge reports a fault, and how soon it recovers.
+
+use std::time::Duration;
+
+use bridge_testkit::Exception;
+
+use super::{Anomaly, Judgement};
+use crate::history::RunHistory;
+use crate::plan::{ChaosPlan, FaultKind, TimedFault};
+use crate::profile::{Node, Profile};
+
+/// The time to catch up after the last fault. It includes 22 s to give up a silent destination, or
+/// 20 s for a takeover.
+const RECOVERY: Duration = Duration::from_secs(45);
+/// The longest back-off: the default of `reconnect.max`, with its jitter.
+const BACKOFF: Duration = Duration::from_secs(75);
+/// How long a large message or a fetch from Kafka may keep a silent connection open.
+const SILENT_CONNECTION: Duration = Duration::from_secs(180);
+/// The time to report an outage: 7 s to notice a silent source, and the 5 s of I32.
+const REPORT: Duration = Duration::from_secs(12);
+/// A source may wait for 2 s (I36).
+const SOURCE_WAIT: Duration = Duration::from_secs(2);
+
+/// The latest time at which any exception allows the bridge to recover.
+pub(crate) fn recovery_deadline(plan: &ChaosPlan, history: &RunHistory) -> Duration {
+    let delays = delays(plan, history).map(|(until, _)| until);
+    delays.fold(history.end_of_faults(), Duration::max) + RECOVERY
+}
+
+/// The times at which the bridge has said that it lets a source wait for longer than I36 allows.
+pub(super) fn long_source_waits(
+    history: &RunHistory,
+) -> impl Iterator<Item = (Duration, Duration)> {
+    history
+        .waits("source_down")
+        .filter(|(from, until)| *from + SOURCE_WAIT < *until)
+}
+
+pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judgement) {
+    if let Some(recovered) = history.recovered {
+        let took = recovered.saturating_sub(history.end_of_faults());
+        judgement.recovery = Some(took);
+        if took > RECOVERY {
+            let excuse = delays(plan, history).find(|(until, _)| recovered <= *until + RECOVERY);
+            let excuse = excuse.map(|(_, exception)| exception);
+            judgement.record(
+                Anomaly::Slow,
+                excuse,
+                format_args!("the recovery took {took:.1?}"),
+            );
+        }
+    } else {
+        let excuse = has_small_bundles(plan, history).then_some(Exception::KnownSmallBundles);
+        judgement.record(
+            Anomaly::Slow,
+            excuse,
+            "the receivers have not caught up after the faults",
+        );
+    }
+
+    let outages = history
+        .faults
+        .iter()
+        .filter(|fault| fault.kind.is_outage() && !fault.node.is_bridge());
+    for outage in outages {
+        // With two bridges, one report is enough. So each of them has to be running.
+        let (from, until) = (
+            outage.start + REPORT,
+            outage.start + REPORT + Duration::from_secs(3),
+        );
+        let away = |fault: &TimedFault| {
+            (fault.node.is_bridge() || fault.node == Node::Database && fault != outage)
+                && fault.start < until
+                && outage.start < fault.end + REPORT
+        };
+        let statuses = history
+            .statuses
+            .iter()
+            .filter(|status| (from..outage.end).contains(&status.at));
+        let is_silent = statuses
+            .flat_map(|status| &status.conditions)
+            .next()
+            .is_none();
+        if until < outage.end && is_silent && !history.faults.iter().any(away) {
+            judgement.record(
+                Anomaly::Unreported,
+                None,
+                format_args!("no condition for `{outage}`"),
+            );
+        }
+    }
+}
+
+/// Until when each exception may delay the recovery.
+fn delays(plan: &ChaosPlan, history: &RunHistory) -> impl Iterator<Item = (Duration, Exception)> {
+    let is_slow_to_notice = plan.profile == Profile::Kafka
+        || history
+            .faults
+            .iter()
+            .any(|fault| fault.kind == FaultKind::Large);
+    let silent = history
+        .faults
+        .iter()
+        .filter(move |fault| fault.kind == FaultKind::HalfOpen && is_slow_to_notice);
+    let latest = history.end_of_faults() + BACKOFF;
+    let until = move |(_, until): (Duration, Duration)| until.min(latest);
+    (history
+        .waits("destination_down")
+        .map(move |wait| (until(wait), Exception::DelayBackoff)))
+    .chain(silent.map(|fault| {
+        (
+            fault.start + SILENT_CONNECTION,
+            Exception::DelaySilentConnection,
+        )
+    }))
+    .chain(long_source_waits(history).map(move |wait| (until(wait), Exception::KnownSourceBackoff)))
+}
+
+/// Whether bundles still arrived in the time before the operator gave up, but with few messages each.
+fn has_small_bundles(plan: &ChaosPlan, history: &RunHistory) -> bool {
+    if plan.profile != Profile::Bundles {
+        return false;
+    }
+    let last = history.servers[&Node::Plant].published.last();
+    let end = last.map(|sent| sent.at).unwrap_or_default();
+    let period = end.saturating_sub(REPORT)..end;
+    let [bundles, messages] = [Node::Cloud, Node::Mirror].map(|node| {
+        let times = history.servers[&node]
+            .receipts
+            .iter()
+            .filter_map(|receipt| receipt.at);
+        times.filter(|at| period.contains(at)).count() as u64
+    });
+    messages > 0 && 2 * messages < bundles * plan.profile.window(Node::Cloud)
+}

@@ -1,0 +1,213 @@
+//! Runs the fault test of `crates/chaos`, many plans side by side.
+
+use std::fs;
+use std::hash::{BuildHasher as _, RandomState};
+use std::num::NonZeroUsize;
+use std::panic::{self, AssertUnwindSafe};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, mpsc};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use bridge_chaos::{ChaosPlan, FaultKind, Judgement, Profile};
+use bridge_testkit::ExceptionCounts;
+use clap::{ValueEnum as _, value_parser};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::watch;
+
+use crate::setup::{self, Consent};
+use crate::step::root;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ChaosArgs {
+    /// Run these scenarios instead of random plans
+    #[arg(value_name = "SCENARIO", conflicts_with_all = ["profile", "seed", "seconds", "length", "without"])]
+    scenarios: Vec<PathBuf>,
+    /// Use only these profiles
+    #[arg(long, value_delimiter = ',')]
+    profile: Vec<Profile>,
+    /// The seed of the first plan; the next plans count up from it. The default is a new one
+    #[arg(long)]
+    seed: Option<u32>,
+    /// Keep starting runs for this long. The default is one run for each profile
+    #[arg(long)]
+    seconds: Option<u64>,
+    /// For how many seconds each run has faults
+    #[arg(long, default_value_t = 60, value_parser = value_parser!(u64).range(5..=1_800))]
+    length: u64,
+    /// Leave out these faults
+    #[arg(long, value_delimiter = ',')]
+    without: Vec<FaultKind>,
+    /// How many runs go on at a time. The default is four for each core
+    #[arg(long, short)]
+    jobs: Option<NonZeroUsize>,
+    /// Let the known failures of the book fail too
+    #[arg(long)]
+    strict: bool,
+    /// Test this executable instead of building one
+    #[arg(long, value_name = "FILE")]
+    bridge: Option<PathBuf>,
+}
+
+pub(crate) fn run(args: &ChaosArgs) -> Result<()> {
+    let scenarios = args.scenarios.iter().map(|path| scenario(path));
+    let scenarios: Vec<_> = scenarios.collect::<Result<_>>()?;
+    let mut profiles = args.profile.clone();
+    profiles.extend(scenarios.iter().map(|(_, plan)| plan.profile));
+    if profiles.is_empty() {
+        profiles = Profile::value_variants().to_vec();
+    }
+    let mut without = args.without.clone();
+    let needed: Vec<_> = profiles
+        .iter()
+        .flat_map(|profile| servers(*profile))
+        .copied()
+        .collect();
+    if !setup::provide(
+        &setup::named(&[&["Mosquitto", "namespaces"], &*needed].concat()),
+        Consent::Ask,
+    )?
+    .is_empty()
+    {
+        println!("this machine cannot mount a small volume, so no disk gets full");
+        without.push(FaultKind::DiskFull);
+    }
+    let program = crate::test::program(args.bridge.as_deref())?;
+    if !scenarios.is_empty() {
+        return run_all(args, &program, scenarios.into_iter());
+    }
+
+    let first = args
+        .seed
+        .map_or_else(|| RandomState::new().hash_one(0) >> 33, u64::from);
+    let (began, length) = (Instant::now(), Duration::from_secs(args.length));
+    let goes_on = |seed: &u64| match args.seconds {
+        Some(seconds) => *seed == first || began.elapsed().as_secs() < seconds,
+        None => seed - first < profiles.len() as u64,
+    };
+    println!("--seed {first}: each run has {length:?} of faults, and then waits for the recovery");
+    let plans = (first..).take_while(goes_on).zip(profiles.iter().cycle());
+    let plans = plans.map(|(seed, profile)| {
+        (
+            format!("{profile}-{seed}"),
+            ChaosPlan::random(*profile, seed, length, &without),
+        )
+    });
+    run_all(args, &program, plans)
+}
+
+fn run_all(
+    args: &ChaosArgs,
+    program: &Path,
+    plans: impl Iterator<Item = (String, ChaosPlan)> + Send,
+) -> Result<()> {
+    let jobs = args.jobs.map_or(
+        4 * thread::available_parallelism()?.get(),
+        NonZeroUsize::get,
+    );
+    let (plans, interrupted) = (&Mutex::new(plans), &watch::Sender::new(false));
+    let next = || plans.lock().ok()?.next().filter(|_| !*interrupted.borrow());
+    let (mut passed, mut failed, mut exceptions) = (0, 0, ExceptionCounts::default());
+    thread::scope(|scope| {
+        let (sender, results) = mpsc::channel();
+        for sender in vec![sender; jobs] {
+            scope.spawn(move || {
+                while let Some((name, plan)) = next() {
+                    println!("started {name}, with {} faults", plan.fault_count());
+                    let folder = root().join("target/chaos").join(&name);
+                    let judgement = play(program, &plan, &folder, interrupted);
+                    // The receiver lives until the last sender is gone.
+                    let _ = sender.send((name, folder, judgement));
+                }
+            });
+        }
+        for (name, folder, judgement) in results {
+            let known: Vec<_> = judgement
+                .iter()
+                .flat_map(|it| it.exceptions.known_failures())
+                .collect();
+            let has_passed = judgement.as_ref().is_ok_and(Judgement::passed)
+                && (known.is_empty() || !args.strict);
+            let (word, count) = if has_passed {
+                ("passed ", &mut passed)
+            } else {
+                ("FAILED ", &mut failed)
+            };
+            *count += 1;
+            match judgement {
+                Ok(judgement) => {
+                    println!("{word} {name}: {judgement}");
+                    exceptions.merge(&judgement.exceptions);
+                }
+                Err(error) => println!("{word} {name}: {error:#}"),
+            }
+            for failure in &known {
+                println!("  a known failure: docs/src/guarantees.md#{failure}");
+            }
+            if has_passed && known.is_empty() {
+                // A folder that stays costs only space.
+                let _ = fs::remove_dir_all(folder);
+            } else {
+                println!(
+                    "  history and log are in target/chaos/{name}; repeat: cargo xtask chaos target/chaos/{name}/scenario.txt"
+                );
+            }
+        }
+    });
+    println!("\n{exceptions}chaos: {passed} passed, {failed} failed");
+    ensure!(failed == 0, "{failed} of {} runs failed", passed + failed);
+    Ok(())
+}
+
+/// Runs one plan. A signal ends it together with its processes, of which some may be halted.
+fn play(
+    program: &Path,
+    plan: &ChaosPlan,
+    folder: &Path,
+    interrupted: &watch::Sender<bool>,
+) -> Result<Judgement> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    let run = async {
+        let (mut terminate, mut others) =
+            (signal(SignalKind::terminate())?, interrupted.subscribe());
+        tokio::select! {
+            biased;
+            _ = tokio::signal::ctrl_c() => {}
+            _ = terminate.recv() => {}
+            _ = others.wait_for(|interrupted| *interrupted) => {}
+            judgement = bridge_chaos::run(program, plan, folder) => return Ok(judgement),
+        }
+        interrupted.send_replace(true);
+        bail!("interrupted")
+    };
+    panic::catch_unwind(AssertUnwindSafe(|| runtime.block_on(run)))
+        .map_err(|_| anyhow!("the run could not be finished; the reason is above"))?
+}
+
+/// Reads a scenario. A saved plan keeps the name of its folder, so that its first history stays.
+fn scenario(path: &Path) -> Result<(String, ChaosPlan)> {
+    let context = || format!("cannot use the scenario {}", path.display());
+    let plan = fs::read_to_string(path)
+        .with_context(context)?
+        .parse()
+        .with_context(context)?;
+    let name = match path.parent().and_then(Path::file_name) {
+        Some(folder) if path.ends_with("scenario.txt") => format!("{}-again", folder.display()),
+        _ => path.file_stem().unwrap_or_default().display().to_string(),
+    };
+    Ok((name, plan))
+}
+
+/// The requirements of a profile beside Mosquitto.
+const fn servers(profile: Profile) -> &'static [&'static str] {
+    match profile {
+        Profile::Replicas | Profile::Postgres => &["PostgreSQL"],
+        Profile::Http => &["nginx"],
+        Profile::Kafka => &["Python", "Tansu"],
+        Profile::Redis => &["Redis"],
+        _ => &[],
+    }
+}
