@@ -267,7 +267,7 @@ fn every_test_that_a_page_names_exists() {
     let pages = pages.map(|page| std::fs::read_to_string(root().join(page)).unwrap());
     let lines = pages.iter().flat_map(|page| page.lines());
     let quoted = lines.flat_map(|line| line.split('`').skip(1).step_by(2));
-    let is_test = |name: &&str| name.starts_with("case_") || name.matches('_').count() >= 4;
+    let is_test = |name: &&str| name.matches('_').count() >= 4;
     let named: BTreeSet<_> = quoted.filter(is_test).collect();
     assert!(named.len() > 10, "found only {named:?}");
     let rust = rust_below(&root().join("crates"));

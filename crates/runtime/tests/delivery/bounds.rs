@@ -2,9 +2,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Clock as _, ManualClock, Message, QoS, SystemClock};
-use bridge_runtime::{DeliveryMode, OnFull, Qos0Policy};
+use bridge_runtime::{DeliveryMode, OnDeadLettersFull, OnFull, Qos0Policy};
 
-use crate::fixture::{Setup, wait_until};
+use crate::fixture::{Setup, SinkReply, wait_until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i13_a_full_queue_holds_the_source_back() {
@@ -174,4 +174,32 @@ async fn qos_0_that_is_already_queued_does_not_outlast_an_outage() {
     let policy = Some(("policy", "drop_qos0"));
     assert_eq!(second.metric("dropped_total", 0, policy), 1);
     second.ledger_balances(0).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_refused_message_at_the_head_does_not_keep_the_oldest_from_being_dropped() {
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .adjust(|spec| {
+            spec.queue.max_entries = 10;
+            spec.queue.on_full = OnFull::DropOldest;
+            spec.dead_letters.max_entries = 1;
+            spec.dead_letters.on_full = OnDeadLettersFull::Hold;
+        })
+        .start();
+    fixture.sink().policy(|_| SinkReply::Refuse(0x99));
+    fixture.source.arrive_many(2, "bad");
+    fixture.acknowledges(2).await;
+    fixture.sink().connect();
+    fixture.waits(0, (1, 0, 1)).await;
+    fixture.sink().cut();
+    fixture.is_in(0, "link_down").await;
+    fixture.source.arrive_many(40, "t");
+    fixture.acknowledges(42).await;
+    assert_eq!(fixture.waiting(0), (10, 0, 1));
+    let policy = Some(("policy", "drop_oldest"));
+    assert_eq!(fixture.metric("dropped_total", 0, policy), 31);
+    fixture.sink().policy(|_| SinkReply::Accept);
+    fixture.sink().connect();
+    wait_until("the newest", || fixture.sink().accepted().len() == 9).await;
+    assert_eq!(fixture.sink().accepted(), (33..42).collect::<Vec<_>>());
 }

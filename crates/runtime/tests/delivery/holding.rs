@@ -91,3 +91,51 @@ async fn what_a_source_that_is_left_delivers_again_is_not_sent_twice() {
     wait_until("they are left", || fixture.binding(0).open == 0).await;
     assert_eq!(fixture.sink().accepted(), [0_u64; 0]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nothing_is_left_with_a_source_that_would_lose_it() {
+    let clock = Arc::new(ManualClock::new(START));
+    let fixture = holding(Duration::from_secs(5))
+        .clock(&clock)
+        .ephemeral()
+        .start();
+    fixture.source.arrive_many(100, "t");
+    wait_until("held", || fixture.binding(0).open == 100).await;
+    clock.advance(Duration::from_secs(12));
+    fixture.sink().connect();
+    fixture.acknowledges(100).await;
+    assert_eq!(fixture.sink().accepted(), (0..100).collect::<Vec<_>>());
+    assert!(fixture.source.left().is_empty());
+    fixture.ledger_balances(0).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_destination_that_is_away_neither_doubles_nor_holds_up_the_other_one() {
+    let clock = Arc::new(ManualClock::new(START));
+    let fixture = holding(Duration::from_secs(60))
+        .clock(&clock)
+        .bindings(2)
+        .start();
+    fixture.sinks[0].connect();
+    fixture.is_in(0, "live").await;
+    for round in 1..=5 {
+        fixture.source.arrive_many(10, "t");
+        wait_until("the healthy one has them", || {
+            fixture.sinks[0].accepted().len() == round * 10
+        })
+        .await;
+        clock.advance(Duration::from_secs(40));
+        fixture.acknowledges(round * 10).await;
+    }
+    assert!(fixture.source.left().is_empty());
+    fixture.sinks[1].connect();
+    fixture.waits(1, (0, 0, 0)).await;
+    for sink in &fixture.sinks {
+        assert_eq!(
+            sink.accepted(),
+            (0..50).collect::<Vec<_>>(),
+            "each message once"
+        );
+    }
+    fixture.ledger_balances(1).await;
+}

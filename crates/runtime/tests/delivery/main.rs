@@ -10,7 +10,7 @@ mod bounds;
 mod catching_up;
 mod deferral;
 mod drain;
-mod field_cases;
+mod expiry;
 mod find;
 mod fixture;
 mod given_up;

@@ -371,3 +371,26 @@ async fn i06_on_the_live_path_alone_a_burst_of_a_denied_topic_costs_as_much_as_o
     assert!(connections < 10, "{connections}");
     fixture.ledger_balances(0).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_message_that_is_never_answered_holds_up_no_other() {
+    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    fixture.source.arrive("silent");
+    fixture.source.arrive_many(20, "t");
+    fixture.acknowledges(21).await;
+    // After such an end of the connection, only one message is sent at a time.
+    fixture.sink().policy(|_| SinkReply::Cut);
+    fixture.sink().connect();
+    wait_until("the cut", || fixture.sink().offered() == 1).await;
+    fixture.is_in(0, "link_down").await;
+    fixture
+        .sink()
+        .policy(|message| match message.topic.as_str() {
+            "silent" => SinkReply::Hold,
+            _ => SinkReply::Accept,
+        });
+    fixture.sink().connect();
+    wait_until("the others", || fixture.sink().accepted().len() == 20).await;
+    assert_eq!(fixture.sink().held(), 1);
+    assert_eq!(fixture.sink().connections(), 2);
+}

@@ -1,6 +1,7 @@
 //! Operations on dead letters: listing, redriving and deleting.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
@@ -582,4 +583,51 @@ async fn a_list_takes_what_its_filter_says() {
     assert!(since.contains(&"a/2".to_owned()));
     let route = Some(name("other"));
     assert!(of(DeadLetterFilter { route, ..none() }).await.is_empty());
+}
+
+/// Refuses everything as not authorized while the switch is on.
+fn deny(fixture: &Fixture) -> Arc<AtomicBool> {
+    let denied = Arc::new(AtomicBool::new(true));
+    let asked = denied.clone();
+    fixture.sink().policy(move |_| {
+        if asked.load(Ordering::SeqCst) {
+            SinkReply::Refuse(0x87)
+        } else {
+            SinkReply::Accept
+        }
+    });
+    denied
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_redrive_has_the_deferred_ones_before_it_offered_at_once() {
+    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let denied = deny(&fixture);
+    fixture.source.arrive("t");
+    fixture.acknowledges(1).await;
+    fixture.go_live().await;
+    fixture.waits(0, (0, 1, 0)).await;
+    fixture.source.arrive("t");
+    fixture.waits(0, (0, 1, 1)).await;
+    fixture.acknowledges(2).await;
+    let control = fixture.runtime.control();
+    let redrive = async || {
+        let all = Selection::Matching {
+            filter: DeadLetterFilter::default(),
+            limit: 1,
+        };
+        let options = RedriveOptions {
+            dry_run: false,
+            wait: Some(Duration::from_secs(20)),
+        };
+        let mut results = control.redrive(all, options).await.unwrap();
+        match results.remove(0).outcome {
+            EntryOutcome::Moved { verdict, .. } => verdict,
+            other => panic!("{other:?}"),
+        }
+    };
+    denied.store(false, Ordering::SeqCst);
+    assert_eq!(redrive().await, Some(RedriveVerdict::Delivered));
+    assert_eq!(fixture.sink().accepted(), [0, 1]);
+    fixture.ledger_balances(0).await;
 }

@@ -256,3 +256,43 @@ async fn a_link_that_breaks_in_the_middle_of_a_drain_resumes_at_the_head() {
     assert!(first_times(&accepted) == numbers(0..1_000), "{accepted:?}");
     fixture.ledger_balances(0).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn messages_that_are_refused_for_now_together_are_one_attempt() {
+    let fixture = Setup::new(DeliveryMode::Outbox).start();
+    fixture.source.arrive_many(50, "t");
+    fixture.acknowledges(50).await;
+    fixture.sink().policy(|_| SinkReply::Hold);
+    fixture.sink().connect();
+    wait_until("under way", || fixture.sink().held() == 50).await;
+    fixture.sink().policy(|_| SinkReply::Hold);
+    fixture.sink().refuse_held(0x97);
+    wait_until("offered again", || fixture.sink().held() == 1).await;
+    let cause = fixture.blocked().expect("the first one is held up").cause;
+    assert!(
+        cause.as_ref().is_some_and(|cause| !cause.contains("times")),
+        "{cause:?}"
+    );
+    fixture.sink().policy(|_| SinkReply::Accept);
+    fixture.sink().release();
+    fixture.waits(0, (0, 0, 0)).await;
+    assert_eq!(fixture.sink().accepted(), (0..50).collect::<Vec<_>>());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i12_a_later_message_that_is_accepted_does_not_hide_why_the_first_one_waits() {
+    let fixture = Setup::new(DeliveryMode::Outbox).start();
+    fixture.source.arrive("busy");
+    fixture.source.arrive_many(2, "t");
+    fixture.acknowledges(3).await;
+    fixture
+        .sink()
+        .policy(|message| match message.topic.as_str() {
+            "busy" => SinkReply::Refuse(0x97),
+            _ => SinkReply::Accept,
+        });
+    fixture.sink().connect();
+    wait_until("the others are through", || fixture.depth(0) == 1).await;
+    let status = fixture.binding(0);
+    assert!(status.blocked && fixture.blocked().is_some(), "{status:?}");
+}
