@@ -1,10 +1,18 @@
 //! Tests of the command line: its output for people and for scripts, and its exit status.
 #![allow(
     clippy::unwrap_used,
-    reason = "helpers of tests; what fails here fails the test"
+    clippy::expect_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    reason = "a failed unwrap or index fails the test"
 )]
 
 mod admin;
+mod bad_configs;
+#[cfg(feature = "demo")]
+mod demo;
+mod deployment;
+mod docs;
 mod import;
 mod offline;
 mod steps;

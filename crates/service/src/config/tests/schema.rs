@@ -1,6 +1,6 @@
 //! The JSON Schema and the reader agree.
 
-#[path = "../../../../bridge/tests/deployment/yaml.rs"]
+#[path = "../../../../bridge/tests/cli/deployment/yaml.rs"]
 mod yaml;
 
 use super::*;

@@ -1,0 +1,116 @@
+//! Using the page without a mouse.
+
+use bridge_testkit::RawPublish;
+use bridge_testkit::browser::{ENTER, ESCAPE, SHIFT_TAB, SPACE, TAB};
+
+use crate::page::desk::Desk;
+use crate::page::stage::{Stage, TOKEN};
+
+/// Whether the focused element is visibly marked.
+const SEEN: &str = "(e => { \
+        const of = e.type === 'radio' ? e.nextElementSibling : e; \
+        return getComputedStyle(of).outlineStyle !== 'none' })(document.activeElement)";
+
+/// Presses `key` until the element with this name has the focus.
+async fn reach(desk: &Desk, key: &str, name: &str) {
+    let mut passed = Vec::new();
+    for _ in 0..80 {
+        desk.browser.press(key).await;
+        let focused = desk.focused().await;
+        if focused != "BODY" {
+            let seen = desk.browser.is(SEEN).await;
+            assert!(seen, "one does not see that the focus is on {focused:?}");
+        }
+        if focused == name {
+            return;
+        }
+        passed.push(focused);
+    }
+    panic!("{name:?} is not reached; on the way were {passed:?}");
+}
+
+#[tokio::test]
+async fn the_night_call_needs_no_mouse() {
+    let stage = Stage::start().await;
+    stage
+        .publish([
+            RawPublish::new("sensors/boiler", "1"),
+            RawPublish::new("sensors/kiln", "2"),
+        ])
+        .await;
+    stage.dead_letters(2).await;
+    stage.mend().await;
+    let desk = Desk::at(&stage).await;
+    let browser = &desk.browser;
+
+    // The field of the token has the focus.
+    browser.press(TOKEN).await;
+    browser.press(ENTER).await;
+    desk.sees_condition("dead_letters", "telemetry/cloud").await;
+    reach(&desk, TAB, "Show dead letters").await;
+    browser.press(ENTER).await;
+    // The overview has a similar text, so check that the new view has the focus.
+    browser
+        .until("document.activeElement.innerText === 'Dead letters'")
+        .await;
+    browser.sees("2 dead letters").await;
+    reach(&desk, TAB, "search").await;
+    browser.press("sensors/kiln").await;
+    browser.press(ENTER).await;
+    browser.sees("1 dead letter found").await;
+    reach(&desk, TAB, "sensors/kiln").await;
+    browser.press(ENTER).await;
+    browser.sees("Payload").await;
+    reach(&desk, TAB, "← Dead letters").await;
+    browser.press(ENTER).await;
+    browser.sees("1 dead letter found").await;
+    reach(&desk, TAB, "Select all on this page").await;
+    browser.press(SPACE).await;
+    browser.sees("1 selected").await;
+
+    // Escape closes a dialog, and the focus returns to the button.
+    reach(&desk, SHIFT_TAB, "Redrive selected").await;
+    browser.press(ENTER).await;
+    browser.sees("Redrive 1 dead letter?").await;
+    browser.press(ESCAPE).await;
+    browser.until("!document.querySelector('dialog')").await;
+    assert_eq!(desk.focused().await, "Redrive selected");
+    browser.press(ENTER).await;
+    browser.sees("Redrive 1 dead letter?").await;
+    // The focus does not leave the dialog.
+    reach(&desk, TAB, "Cancel").await;
+    reach(&desk, TAB, "Redrive").await;
+    browser.press(ENTER).await;
+    browser.sees("1 delivered").await;
+    browser
+        .until("document.getElementById('said').textContent === '1 delivered'")
+        .await;
+    reach(&desk, TAB, "Close").await;
+    browser.press(ENTER).await;
+    browser.sees("No dead letter matches.").await;
+
+    // A link at the top of the page skips the navigation.
+    desk.go("#/").await;
+    browser.sees("Routes and their bindings").await;
+    reach(&desk, SHIFT_TAB, "Skip to content").await;
+    browser.press(ENTER).await;
+    assert!(browser.is("document.activeElement.id === 'content'").await);
+    reach(&desk, SHIFT_TAB, "Log out").await;
+    browser.press(ENTER).await;
+    browser.sees("You have logged out.").await;
+}
+
+#[tokio::test]
+async fn what_is_over_and_goes_from_the_list_does_not_take_the_focus_along() {
+    let mut stage = Stage::start().await;
+    stage.publish([RawPublish::new("sensors/kiln", "1")]).await;
+    stage.dead_letters(1).await;
+    stage.historian.stop().await;
+    let desk = Desk::logged_in(&stage).await;
+    desk.sees_condition("destination_down", "historian").await;
+    desk.sees_condition("dead_letters", "telemetry/cloud").await;
+    reach(&desk, TAB, "Show dead letters").await;
+    stage.historian.restart().await;
+    desk.sees_no_condition("destination_down").await;
+    assert_eq!(desk.focused().await, "Show dead letters");
+}

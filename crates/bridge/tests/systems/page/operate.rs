@@ -1,0 +1,182 @@
+//! Pausing a binding, sending a test message, and redriving very many dead letters.
+
+use bridge_testkit::{RawPublish, wait_for};
+use serde_json::json;
+
+use crate::page::desk::Desk;
+use crate::page::stage::{Stage, StageOptions, TIMEOUT, subscriber, until_topic};
+
+#[tokio::test]
+async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of_it() {
+    let stage = Stage::start().await;
+    let mut at_historian = subscriber(&stage.historian).await;
+    let desk = Desk::logged_in(&stage).await;
+    let browser = &desk.browser;
+    let pause = "//button[@aria-label='Pause telemetry/historian']";
+    browser.find(pause).await.click().await;
+    desk.sees_condition("binding_paused", "telemetry/historian")
+        .await;
+    stage
+        .publish([RawPublish::new("sensors/line-1/speed", "1")])
+        .await;
+    browser.sees("1 queued").await;
+
+    desk.go("#/test-message").await;
+    browser
+        .sees("all its bindings, like a message from the source")
+        .await;
+    desk.fill("topic", "sensors/boiler").await;
+    desk.fill("payload", "<b>test</b>").await;
+    desk.click("button", "Send").await;
+    browser.sees("It is stored. Its message id is").await;
+    // The cloud refuses the message, and the other binding is paused.
+    browser.sees("deferred").await;
+    browser.sees("queued").await;
+
+    // If the route does not take the topic, the page says so.
+    desk.fill("topic", "elsewhere").await;
+    desk.click("button", "Send").await;
+    browser
+        .until("document.querySelector('.result .bad') !== null")
+        .await;
+
+    desk.go("#/").await;
+    let resume = "//button[@aria-label='Resume telemetry/historian']";
+    browser.find(resume).await.click().await;
+    desk.sees_no_condition("binding_paused").await;
+    stage
+        .publish([RawPublish::new("sensors/line-1/last", "")])
+        .await;
+    let came = until_topic(&mut at_historian, "sensors/line-1/last").await;
+    let own = |topic: &str, payload: &str| (topic.to_owned(), payload.to_owned());
+    let expected = [
+        own("sensors/line-1/speed", "1"),
+        own("sensors/boiler", "<b>test</b>"),
+    ];
+    assert_eq!(came, expected);
+    assert_eq!(desk.violations().await, Vec::<String>::new());
+}
+
+#[tokio::test]
+async fn very_many_become_a_job_that_tells_how_far_it_is() {
+    // A part of a burst goes through the queue, and is deferred first.
+    let stage = Stage::with_cloud(", deferred: { window: 1s, retry_interval: 1s }").await;
+    let mut at_cloud = subscriber(&stage.cloud).await;
+    let numbers = 0..1_200_u32;
+    let denied = numbers.map(|n| RawPublish::new("sensors/boiler", n.to_string()));
+    stage.publish(denied).await;
+    stage.dead_letters(1_200).await;
+    stage.mend().await;
+    let desk = Desk::logged_in(&stage).await;
+    let browser = &desk.browser;
+    desk.go("#/dead-letters").await;
+    browser.sees("1,200 dead letters").await;
+
+    // Go to the next page and back. The newest dead letters come first.
+    let first = "document.querySelector('tbody tr').dataset.id";
+    let newest = browser.run(&format!("return {first}"), json!([])).await;
+    desk.click("button", "Older →").await;
+    browser.sees("page 2").await;
+    assert!(!browser.is(&format!("{first} === {newest}")).await);
+    desk.click("button", "← Newer").await;
+    browser.sees("page 1").await;
+    assert!(browser.is(&format!("{first} === {newest}")).await);
+
+    desk.click("button", "Redrive all 1,200").await;
+    browser.sees("as a job").await;
+    desk.click("button", "Redrive").await;
+    browser.sees("The job has started").await;
+    desk.click("a", "Show the jobs").await;
+    browser.sees("done").await;
+    browser.sees("checked 1,200 of 1,200, 1,200 match").await;
+    stage.dead_letters(0).await;
+    let came = at_cloud.collect(1_200, TIMEOUT).await.unwrap();
+    let texts: Vec<_> = came
+        .iter()
+        .map(|message| message.text().to_owned())
+        .collect();
+    let expected: Vec<_> = (0..1_200_u32).map(|n| n.to_string()).collect();
+    assert_eq!(texts, expected);
+}
+
+#[tokio::test]
+async fn a_job_that_gets_no_further_says_where_and_why_until_it_does() {
+    let bounds = ", queue: { max_entries: 4 }, dead_letters: { max_entries: 5 }";
+    let stage = Stage::with_cloud(bounds).await;
+    let denied = (0..5).map(|n| RawPublish::new("sensors/boiler", n.to_string()));
+    stage.publish(denied).await;
+    stage.dead_letters(5).await;
+    stage.mend().await;
+    let desk = Desk::logged_in(&stage).await;
+    let browser = &desk.browser;
+    let pause = "//button[@aria-label='Pause telemetry/cloud']";
+    browser.find(pause).await.click().await;
+    desk.sees_condition("binding_paused", "telemetry/cloud")
+        .await;
+    let path = "/api/v1/dead-letters/redrive";
+    let body = json!({ "filter": { "topic": "sensors/boiler" }, "job": true }).to_string();
+    let begun = stage.ask("POST", path, &body).await.unwrap();
+    assert_eq!(begun.status, 202, "{}", begun.body);
+
+    desk.go("#/jobs").await;
+    browser.sees("held up at telemetry/cloud: queue full").await;
+    browser.sees("running").await;
+    // The job leaves half of the queue free for new messages.
+    stage.dead_letters(3).await;
+
+    desk.go("#/").await;
+    let resume = "//button[@aria-label='Resume telemetry/cloud']";
+    browser.find(resume).await.click().await;
+    desk.go("#/jobs").await;
+    browser.sees("checked 5 of 5, 5 match").await;
+    browser
+        .until("document.querySelector('tbody').innerText.includes('done')")
+        .await;
+    assert!(!browser.text().await.contains("held up"));
+    stage.dead_letters(0).await;
+}
+
+#[tokio::test]
+async fn the_queues_of_removed_bindings_are_reassigned_and_purged() {
+    let routes = "  old: { from: { session: plant, topics: [old/#] }, delivery: outbox, \
+                  bindings: { a: { session: cloud }, b: { session: cloud, topic: \"b/{topic}\" } } }\n";
+    let stage = Stage::with(StageOptions {
+        routes,
+        ..StageOptions::default()
+    })
+    .await;
+    let mut at_historian = subscriber(&stage.historian).await;
+    for binding in ["a", "b"] {
+        let path = format!("/api/v1/bindings/old/{binding}/pause");
+        assert_eq!(stage.ask("POST", &path, "{}").await.unwrap().status, 200);
+    }
+    stage.publish([RawPublish::new("old/1", "x")]).await;
+    let desk = Desk::logged_in(&stage).await;
+    let browser = &desk.browser;
+    wait_for("both queues have it", TIMEOUT, async || {
+        let metrics = stage.bridge.metrics().await;
+        (metrics.whole("bridge_queue_depth", &[("route", "old")]) == Some(2)).then_some(())
+    })
+    .await;
+    let file = stage.installation.config_path();
+    let without = std::fs::read_to_string(&file).unwrap().replace(routes, "");
+    std::fs::write(file, without).unwrap();
+    stage.bridge.sighup();
+    desk.sees_condition("binding_removed", "old/a (and 1 more)")
+        .await;
+
+    desk.click("button", "Reassign").await;
+    let target = "//select[@name='to']/option[@value='telemetry/historian']";
+    browser.find(target).await.click().await;
+    desk.click("button", "Give the messages to it").await;
+    assert_eq!(until_topic(&mut at_historian, "old/1").await, []);
+    desk.sees_condition("binding_removed", "old/b is not").await;
+
+    desk.click("button", "Purge").await;
+    browser.find("//*[@id='ask-sure']").await.click().await;
+    desk.click("button", "Delete for good").await;
+    browser.sees("queue old/b").await;
+    desk.go("#/").await;
+    browser.sees("All is well").await;
+    assert_eq!(desk.violations().await, Vec::<String>::new());
+}

@@ -1,0 +1,45 @@
+//! The page shows who is logged in, and only the controls that their role may use.
+
+use bridge_testkit::RawPublish;
+
+use crate::page::desk::Desk;
+use crate::page::stage::{OPERATOR, READ_ONLY, Stage, TOKEN, VIEWER};
+
+#[tokio::test]
+async fn each_role_sees_its_name_and_only_the_controls_that_it_may_use() {
+    let stage = Stage::start().await;
+    stage
+        .publish([RawPublish::new("sensors/refused", "top-secret")])
+        .await;
+    stage.dead_letters(1).await;
+    let desk = Desk::at(&stage).await;
+    let browser = &desk.browser;
+    let all = ["top-secret", "Pause", "Redrive", "Delete", "Test message"];
+    for (token, name, allowed) in [
+        (VIEWER, "victor viewer", 0),
+        (READ_ONLY, "read-only reader", 1),
+        (OPERATOR, "olga operator", 3),
+        (TOKEN, "admin", 5),
+    ] {
+        desk.go("#/").await;
+        desk.log_in(token).await;
+        browser.sees("Routes and their bindings").await;
+        assert_eq!(browser.find("//*[@id='who']").await.text().await, name);
+        let mut seen = browser.text().await;
+        desk.click("a", "Show dead letters").await;
+        browser.sees("sensors/refused").await;
+        seen += &browser.text().await;
+        desk.click("a", "sensors/refused").await;
+        browser.sees("First refused").await;
+        seen += &browser.text().await;
+        let shown: Vec<_> = all.into_iter().filter(|text| seen.contains(text)).collect();
+        assert_eq!(shown, all[..allowed], "{name}");
+        assert_eq!(
+            seen.contains("Your role does not show payloads"),
+            allowed == 0
+        );
+        desk.click("button", "Log out").await;
+        browser.sees("You have logged out.").await;
+    }
+    assert_eq!(desk.violations().await, Vec::<String>::new());
+}

@@ -1,0 +1,97 @@
+//! The pages of several replicas.
+
+use bridge_testkit::{Installation, Mosquitto, PortLease, Postgres};
+use tempfile::tempdir;
+
+use crate::page::desk::Desk;
+use crate::page::stage::TOKEN;
+
+#[tokio::test]
+async fn an_instance_that_stands_by_says_so_and_is_in_no_trouble() {
+    let broker = Mosquitto::start().await;
+    let shared = tempdir().unwrap();
+    let lease = shared.path().join("lease");
+    let ports = [PortLease::take(), PortLease::take()];
+    let [active, standby] = ports.each_ref().map(|admin| {
+        Installation::with(|monitor| {
+            format!(
+                "bridge: {{ id: pair }}
+data_dir: data
+monitor: {{ listen: \"127.0.0.1:{monitor}\" }}
+admin: {{ listen: \"127.0.0.1:{}\", token: {TOKEN} }}
+lease: {{ store: file, path: {} }}
+sessions:
+  plant: {{ url: \"{}\", client_id: pair, session_mode: exclusive }}
+routes:
+  all:
+    from: {{ session: plant, topics: [\"in/#\"], qos: 1 }}
+    bindings:
+      out: {{ session: plant, topic: \"out/{{topic}}\" }}
+",
+                admin.port(),
+                lease.display(),
+                broker.url(),
+            )
+        })
+    });
+    let program = env!("CARGO_BIN_EXE_mqtt-bridge");
+    let _active = active.bridge(program).start().await;
+    let _standby = standby.bridge(program).ready_path("/livez").start().await;
+
+    let [first, second] = ports.map(|admin| format!("http://127.0.0.1:{}/", admin.port()));
+    let desk = Desk::at_url(&first).await;
+    desk.log_in(TOKEN).await;
+    desk.browser.sees("active").await;
+    desk.browser.sees("All is well.").await;
+    let desk = Desk::at_url(&second).await;
+    desk.log_in(TOKEN).await;
+    desk.browser.sees("This replica is on standby:").await;
+    assert!(
+        desk.browser
+            .is("!document.querySelector('main .bad:not([hidden])')")
+            .await
+    );
+}
+
+#[tokio::test]
+async fn the_page_shows_the_other_replicas_and_pauses_them_too() {
+    let (broker, database) = (Mosquitto::start().await, Postgres::start().await);
+    let ports = [PortLease::take(), PortLease::take()];
+    let names = ["north", "south"];
+    let [north, south] = [0, 1].map(|at| {
+        Installation::with(|monitor| {
+            format!(
+                "bridge: {{ id: pair, instance_id: {} }}
+data_dir: data
+monitor: {{ listen: \"127.0.0.1:{monitor}\" }}
+admin: {{ listen: \"127.0.0.1:{}\", token: {TOKEN} }}
+store: {{ postgres: {{ url: \"{}\", password_file: \"{}\" }} }}
+sessions:
+  plant: {{ url: \"{}\", client_id: pair, client_id_suffix: nonce }}
+routes:
+  all:
+    from: {{ session: plant, topics: [\"$share/pair/in/#\"], qos: 1 }}
+    bindings:
+      out: {{ session: plant, topic: \"out/{{topic}}\" }}
+",
+                names[at],
+                ports[at].port(),
+                database.url(),
+                database.password_file().display(),
+                broker.url(),
+            )
+        })
+    });
+    let program = env!("CARGO_BIN_EXE_mqtt-bridge");
+    let _north = north.bridge(program).start().await;
+    let _south = south.bridge(program).start().await;
+    let desk = Desk::at_url(&format!("http://127.0.0.1:{}/", ports[0].port())).await;
+    desk.log_in(TOKEN).await;
+    desk.browser.sees("Other replicas").await;
+    desk.browser.sees("south").await;
+    let pause = "//button[@aria-label='Pause all/out']";
+    desk.browser.find(pause).await.click().await;
+    let pill = "document.querySelector('[aria-label=\"Bindings of the other replicas\"] .pill')";
+    let follows = format!("{pill}?.textContent === '1 paused'");
+    desk.browser.until(&follows).await;
+}

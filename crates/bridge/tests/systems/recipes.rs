@@ -1,0 +1,322 @@
+//! Each recipe runs from its file in `config/`, with the commands of its page, against real servers.
+//! The tests replace only the addresses and the data folder, and add a monitor.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use bridge_testkit::systems::{HttpApp, InfluxDb};
+use bridge_testkit::{
+    BindingLedger, BridgeProcess, Installation, Mosquitto, PortLease, Postgres, RawClient,
+    RawPublish, http, wait_for, wait_until,
+};
+use serde_json::{Value, json};
+use tokio::process::Command;
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// The brokers of the recipes.
+const PLANT: &str = "localhost:1883";
+const CLOUD: &str = "localhost:1884";
+
+fn read(path: &str) -> String {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    fs::read_to_string(root.join(path)).unwrap()
+}
+
+/// The first fenced block of a language.
+fn block(page: &str, language: &str) -> String {
+    let page = read(page);
+    let (_, rest) = page.split_once(&format!("```{language}\n")).unwrap();
+    rest.split_once("```").unwrap().0.to_owned()
+}
+
+async fn output_of(command: &mut Command) -> String {
+    let output = command.output().await.unwrap();
+    assert!(output.status.success(), "{command:?}: {output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// Runs the `mosquitto_pub` lines of a page. The brokers stand for the ports 1883 and 1884.
+async fn publish_as_in(page: &str, brokers: &[&Mosquitto]) {
+    let page = read(page);
+    let lines = page.lines().filter(|it| it.starts_with("mosquitto_pub "));
+    let mut script = lines.collect::<Vec<_>>().join("\n");
+    assert!(!script.is_empty(), "the page publishes nothing");
+    for (shown, broker) in (1883..).zip(brokers) {
+        let real = format!(" -h 127.0.0.1 -p {} ", broker.port());
+        script = script.replace(&format!(" -p {shown} "), &real);
+    }
+    output_of(Command::new("sh").args(["-ec", &script])).await;
+}
+
+async fn publish<P: AsRef<str>>(broker: &Mosquitto, messages: &[(impl AsRef<str>, P)]) {
+    let mut client = RawClient::connect(broker.port(), "sensor").await.unwrap();
+    let messages = messages
+        .iter()
+        .map(|(topic, payload)| RawPublish::new(topic.as_ref(), payload.as_ref().to_owned()));
+    let messages: Vec<_> = messages.collect();
+    client.publish_all(messages, 20).await.expect_all_accepted();
+    client.disconnect().await.unwrap();
+}
+
+async fn subscriber(broker: &Mosquitto, filter: &str) -> RawClient {
+    let mut client = RawClient::connect(broker.port(), "reader").await.unwrap();
+    assert_eq!(client.subscribe(&[(filter, 1)]).await.unwrap(), [1]);
+    client
+}
+
+/// The next messages, each as `topic payload`.
+async fn next(subscriber: &mut RawClient, count: usize) -> Vec<String> {
+    let messages = subscriber.collect(count, TIMEOUT).await.unwrap();
+    let line = |it: &RawPublish| format!("{} {}", it.topic, String::from_utf8_lossy(&it.payload));
+    messages.iter().map(line).collect()
+}
+
+/// A running bridge with the file of a recipe.
+struct Recipe {
+    bridge: BridgeProcess,
+    installation: Installation,
+}
+
+impl Recipe {
+    async fn run(file: &str, ports: &[(&str, u16)]) -> Self {
+        Self::of_text(read(&format!("config/{file}")), ports).await
+    }
+
+    /// Puts a port of 127.0.0.1 in place of each address. The file must pass `check`, which runs
+    /// its `tests`, without a warning.
+    async fn of_text(mut text: String, ports: &[(&str, u16)]) -> Self {
+        for (address, port) in ports {
+            assert!(text.contains(address), "{address} is not in\n{text}");
+            text = text.replace(address, &format!("127.0.0.1:{port}"));
+        }
+        let text = text.replace("data_dir: /var/lib/bridge", "data_dir: data");
+        let installation = Installation::with(|port| {
+            format!("{text}monitor: {{ listen: \"127.0.0.1:{port}\" }}\n")
+        });
+        command(&installation, "check --deny-warnings").await;
+        Self {
+            bridge: installation.bridge(PROGRAM).start().await,
+            installation,
+        }
+    }
+
+    /// Waits until a binding has delivered and given up exactly this many messages.
+    async fn settled(&self, route: &str, binding: &str, delivered: u64, dead_letters: u64) {
+        let what = format!("{delivered} are delivered, and {dead_letters} are dead letters");
+        wait_for(&what, TIMEOUT, async || {
+            let now = BindingLedger::of(&self.bridge.metrics().await, route, binding);
+            let counts = (now.delivered, now.dead_letters);
+            (counts == (delivered, dead_letters) && now.is_drained()).then_some(())
+        })
+        .await;
+    }
+
+    /// Waits until the answer of `find` has all of these words.
+    async fn finds(&self, topic: &str, words: &[&str]) {
+        wait_for(&format!("`find` says {words:?}"), TIMEOUT, async || {
+            let answer = command(&self.installation, &format!("find {topic}")).await;
+            words.iter().all(|it| answer.contains(it)).then_some(())
+        })
+        .await;
+    }
+}
+
+async fn command(installation: &Installation, words: &str) -> String {
+    let mut command = Command::new(PROGRAM);
+    command.env("BRIDGE_CONFIG", installation.config_path());
+    output_of(command.args(words.split(' '))).await
+}
+
+#[tokio::test]
+async fn the_readme_delivers_one_message_and_says_which_step_dropped_the_other() {
+    let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let admin = PortLease::take();
+    let ports = [
+        (PLANT, plant.port()),
+        (CLOUD, cloud.port()),
+        ("127.0.0.1:8080", admin.port()),
+    ];
+    let recipe = Recipe::of_text(block("README.md", "yaml"), &ports).await;
+    let mut reader = subscriber(&cloud, "#").await;
+
+    publish_as_in("README.md", &[&plant]).await;
+
+    let expected = [r#"plants/7/sensors/boiler {"temp": 90}"#];
+    assert_eq!(next(&mut reader, 1).await, expected);
+    let words = ["delivered", "dropped", "filter"];
+    recipe.finds("sensors/#", &words).await;
+    recipe.settled("telemetry", "to-cloud", 1, 0).await;
+}
+
+#[tokio::test]
+async fn two_way_sync_shows_each_message_once_at_each_broker() {
+    let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let ports = [(PLANT, plant.port()), (CLOUD, cloud.port())];
+    let recipe = Recipe::run("two-way.yaml", &ports).await;
+    let mut readers = [
+        (subscriber(&plant, "#").await, ""),
+        (subscriber(&cloud, "#").await, "plants/7/"),
+    ];
+
+    publish_as_in("docs/src/two-way.md", &[&plant, &cloud]).await;
+
+    for (reader, prefix) in &mut readers {
+        let mut seen = next(reader, 2).await;
+        seen.sort();
+        let expected = ["command stop", "state running"];
+        assert_eq!(
+            seen,
+            expected.map(|it| format!("{prefix}devices/pump/{it}"))
+        );
+    }
+    // An echo would arrive before these.
+    publish(&plant, &[("devices/end", "up")]).await;
+    publish(&cloud, &[("plants/7/devices/end", "down")]).await;
+    for (reader, _) in &mut readers {
+        let seen = next(reader, 2).await;
+        assert!(seen.iter().all(|it| it.contains("/end ")), "{seen:?}");
+    }
+    recipe.settled("devices", "cloud", 2, 0).await;
+    recipe.settled("devices-back", "back", 2, 0).await;
+}
+
+#[tokio::test]
+async fn readings_become_rows_in_postgresql_and_a_bad_one_a_dead_letter() {
+    const PAGE: &str = "docs/src/to-postgres.md";
+    let (plant, mut database) = tokio::join!(Mosquitto::start(), Postgres::start());
+    database.require_no_password().await;
+    let table = block(PAGE, "sql");
+    database.sql(&format!("SET ROLE bridge; {table}")).await;
+    // The database of the tests has another name.
+    let text = read("config/postgres.yaml").replace(":5432/plant", ":5432/bridge");
+    let ports = [(PLANT, plant.port()), ("localhost:5432", database.port())];
+    let recipe = Recipe::of_text(text, &ports).await;
+    command(&recipe.installation, "check --connect").await;
+
+    publish(&plant, &[("sensors/oven", r#"{"value": "warm"}"#)]).await;
+    publish_as_in(PAGE, &[&plant]).await;
+
+    recipe.settled("readings", "to-database", 1, 1).await;
+    let rows = "SELECT sensor, value, extract(epoch FROM measured)::numeric(13, 3), \
+        payload->>'value' FROM readings";
+    assert_eq!(database.sql(rows).await, "boiler|21.5|1700000000.123|21.5");
+}
+
+#[tokio::test]
+async fn readings_become_points_in_influxdb_and_no_payload_adds_a_line() {
+    let (plant, influx) = tokio::join!(Mosquitto::start(), InfluxDb::start());
+    let query = async |query: &str| {
+        let path = format!("/query?db=plant&epoch=ms&q={query}");
+        let response = http::request_within(TIMEOUT, influx.port(), "POST", &path, &[], "").await;
+        serde_json::from_str::<Value>(&response.unwrap().body).unwrap()
+    };
+    query("CREATE+DATABASE+plant").await;
+    let ports = [(PLANT, plant.port()), ("localhost:8086", influx.port())];
+    let recipe = Recipe::run("influxdb.yaml", &ports).await;
+
+    for _repeated in 0..2 {
+        publish_as_in("docs/src/to-influxdb.md", &[&plant]).await;
+    }
+    let injection = r#"{"value": "1 1\nreadings,sensor=forged value=1", "time": 1}"#;
+    let others = [
+        ("sensors/oven", injection),
+        ("sensors/oven", r#"{"value": 1, "time": 1.5}"#),
+        ("sensors/a b,c=d", r#"{"value": 7, "time": 2}"#),
+    ];
+    publish(&plant, &others).await;
+
+    recipe.settled("readings", "influx", 3, 2).await;
+    assert_eq!(
+        query("SELECT+*+FROM+readings").await["results"][0]["series"][0]["values"],
+        json!([[2, "a b,c=d", 7], [1_700_000_000_123_u64, "boiler", 21.5]])
+    );
+}
+
+#[tokio::test]
+async fn a_webhook_gets_one_alarm_each_time_that_a_sensor_becomes_hot() {
+    const TOPIC: &str = "sensors/boiler/temperature";
+    let (plant, chat) = tokio::join!(Mosquitto::start(), HttpApp::start());
+    let ports = [(PLANT, plant.port()), ("localhost:8065", chat.port())];
+    let recipe = Recipe::run("webhook.yaml", &ports).await;
+
+    publish_as_in("docs/src/alarms.md", &[&plant]).await;
+    let later = ["95", r#""broken""#, "60", "81.5"];
+    let later = later.map(|temp| (TOPIC, format!(r#"{{"temp": {temp}}}"#)));
+    publish(&plant, &later).await;
+
+    recipe.settled("alarms", "chat", 2, 1).await;
+    wait_until("two requests", TIMEOUT, || chat.accepted().len() == 2).await;
+    for ((head, body), temp) in chat.accepted().iter().zip(["90", "81.5"]) {
+        assert_eq!(head.target, "/hooks/alarms");
+        assert_eq!(head.header("content-type"), Some("application/json"));
+        assert_eq!(*body, format!(r#"{{"text":"boiler is at {temp} °C"}}"#));
+    }
+    let words = ["on_change", "filter", "step_failed"];
+    recipe.finds("sensors/boiler/#", &words).await;
+}
+
+#[tokio::test]
+async fn a_metered_line_carries_every_change_in_a_tenth_of_the_bytes_of_the_readings() {
+    let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let _unpacker = Recipe::run("metered-cloud.yaml", &[(CLOUD, cloud.port())]).await;
+    let ports = [(PLANT, plant.port()), (CLOUD, cloud.port())];
+    let recipe = Recipe::run("metered-plant.yaml", &ports).await;
+    let mut reader = subscriber(&cloud, "plants/#").await;
+
+    // 33 sensors send 15 readings. Every fifth one is a change, and the others are noise.
+    let (mut readings, mut changes) = (Vec::new(), Vec::new());
+    for round in 0..15_u64 {
+        for sensor in 0..33 {
+            let (topic, time) = (format!("sensors/{sensor}"), 1_700_000_000_000 + round * 997);
+            let (whole, noise) = (sensor + round / 5, round % 5 * 3);
+            let payload = format!(r#"{{"value": {whole}.{noise:02}, "time": {time}}}"#);
+            if noise == 0 {
+                changes.push(format!("plants/7/{topic} {payload}"));
+            }
+            readings.push((topic, payload));
+        }
+    }
+    publish(&plant, &readings).await;
+    publish_as_in("docs/src/metered-line.md", &[&plant]).await;
+    changes.push(r#"plants/7/sensors/boiler {"value": 21.5, "time": 1700000000123}"#.to_owned());
+
+    assert_eq!(next(&mut reader, changes.len()).await, changes);
+    recipe.settled("readings", "cloud", 100, 0).await;
+    let metrics = recipe.bridge.metrics().await;
+    let bytes = |name| metrics.whole(name, &[("session", "cloud")]).unwrap();
+    let on_the_line =
+        bytes("bridge_session_sent_bytes_total") + bytes("bridge_session_received_bytes_total");
+    let plain: usize = readings.iter().map(|it| it.0.len() + it.1.len()).sum();
+    assert!(on_the_line * 10 < plain as u64, "{on_the_line} of {plain}");
+}
+
+#[cfg(feature = "kafka")]
+#[tokio::test]
+async fn telemetry_reaches_kafka_and_a_command_reaches_its_device() {
+    use bridge_testkit::systems::Tansu;
+
+    let (plant, kafka) = tokio::join!(Mosquitto::start(), Tansu::in_memory());
+    kafka.create("telemetry", 1).await;
+    kafka.create("commands", 1).await;
+    let port = kafka.address().rsplit(':').next().unwrap().parse().unwrap();
+    let ports = [(PLANT, plant.port()), ("localhost:9092", port)];
+    let recipe = Recipe::run("kafka.yaml", &ports).await;
+    let mut device = subscriber(&plant, "commands/#").await;
+
+    publish_as_in("docs/src/to-kafka.md", &[&plant]).await;
+    // The key is `pump-3` in hexadecimal.
+    let commands = "[null, 0, \"to nobody\"]\n[\"70756d702d33\", 0, \"stop\"]\n";
+    kafka.client("commands write-keys", commands).await;
+
+    assert_eq!(next(&mut device, 1).await, ["commands/pump-3 stop"]);
+    recipe.settled("commands", "to-plant", 1, 1).await;
+    recipe.settled("telemetry", "to-kafka", 1, 0).await;
+    let records = kafka.records("telemetry").await;
+    let records: Vec<_> = records
+        .iter()
+        .map(|it| json!([it["key"], it["payload"]]))
+        .collect();
+    assert_eq!(records, [json!(["sensors/boiler", "21.5"])]);
+}

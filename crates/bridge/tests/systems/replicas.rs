@@ -1,0 +1,13 @@
+//! Replicas that share their queue in PostgreSQL.
+
+mod audit;
+mod database;
+mod faults;
+mod finding;
+mod group;
+mod letters;
+mod moving;
+mod pair;
+mod takeover;
+mod unbound;
+mod whole;

@@ -1,0 +1,92 @@
+//! Every replica shows and changes the whole bridge.
+
+use std::time::Duration;
+
+use bridge_testkit::{RawClient, RawPublish, wait_for};
+use serde_json::Value;
+use tokio::time::Instant;
+
+use crate::replicas::group::{ALLOWED, Group, Reading, TIMEOUT};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_replica_shows_the_bindings_of_all_and_pauses_them() {
+    const MESSAGES: u64 = 1_000;
+    let mut group = Group::start(2, Reading::Shared).await;
+    let collector = group.collector().await;
+    group.ask(0, "POST", "bindings/all/out/pause", "").await;
+    let is_paused = async |group: &Group, number: usize, paused: bool| {
+        wait_for("it follows", TIMEOUT, async || {
+            let list = group.ask(number, "GET", "bindings", "").await;
+            (list["items"][0]["paused"] == paused).then_some(())
+        })
+        .await;
+    };
+    is_paused(&group, 1, true).await;
+    // A replica that starts later sends nothing either.
+    let late = group.add().await;
+    group.publish_numbers(0..MESSAGES).await;
+    group.until_queued(&[0, 1, late], MESSAGES).await;
+    assert_eq!(collector.tally().distinct(), 0);
+    for number in [0, 1, late] {
+        let own = group.ledger(number).await.queued;
+        wait_for("it shows the others", TIMEOUT, async || {
+            let list = group.ask(number, "GET", "replicas", "").await;
+            let others = list["items"].as_array()?;
+            let queued = |replica: &Value| replica["bindings"][0]["queue"]["entries"].as_u64();
+            let queued: Option<u64> = others.iter().map(queued).sum();
+            (others.len() == 2 && queued? + own == MESSAGES).then_some(())
+        })
+        .await;
+    }
+    group.ask(late, "POST", "bindings/all/out/resume", "").await;
+    is_paused(&group, 0, false).await;
+    collector.until(MESSAGES, TIMEOUT).await;
+    assert_eq!(collector.tally().duplicates(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i21_what_is_redriven_on_standby_is_sent_once_by_the_active_replica() {
+    const MESSAGES: usize = 20;
+    let group = Group::start(2, Reading::Exclusive).await;
+    let standby = 1 - group.active().await;
+    let port = group.destination.port();
+    let mut subscriber = RawClient::connect(port, "subscriber").await.unwrap();
+    subscriber.subscribe(&[("t/#", 1)]).await.unwrap();
+    let denied = format!("{ALLOWED}topic deny t/secret\n");
+    group.destination.reload(&denied).await;
+    group
+        .publish((0..MESSAGES).map(|number| RawPublish::new("t/secret", number.to_string())))
+        .await;
+    let letters = wait_for("the standby sees them all", TIMEOUT, async || {
+        let list = group.ask(standby, "GET", "dead-letters", "").await;
+        let letters = list["items"].as_array()?;
+        (letters.len() == MESSAGES).then(|| letters.clone())
+    })
+    .await;
+    assert!(letters.iter().all(|letter| letter["replica"].is_string()));
+    group.destination.reload(ALLOWED).await;
+    let delete = format!(r#"{{"ids":[{}]}}"#, letters[0]["id"]);
+    group
+        .ask(standby, "POST", "dead-letters/delete", &delete)
+        .await;
+    let body = r#"{"filter":{},"confirm":true}"#;
+    let asked = Instant::now();
+    let (one, other) = tokio::join!(
+        group.ask(standby, "POST", "dead-letters/redrive?wait=60", body),
+        group.ask(1 - standby, "POST", "dead-letters/redrive", body)
+    );
+    println!("{one} {other}");
+    // The standby does not wait for what it cannot see.
+    assert!(asked.elapsed() < Duration::from_secs(50));
+    for moved in one["results"].as_array().unwrap() {
+        let place = &moved["whereabouts"];
+        assert!(
+            moved["outcome"] != "moved" || *place == "the active replica sends it",
+            "{moved}"
+        );
+    }
+    let came = subscriber.collect(MESSAGES - 1, TIMEOUT).await;
+    assert_eq!(came.unwrap().len(), MESSAGES - 1);
+    let more = subscriber.collect_until_quiet(Duration::from_secs(6)).await;
+    assert_eq!(more.unwrap().len(), 0, "each once");
+}

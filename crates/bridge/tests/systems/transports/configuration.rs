@@ -1,0 +1,107 @@
+//! The configuration of all transports: samples, schema and errors.
+
+#[path = "../../cli/deployment/schema.rs"]
+mod schema;
+#[path = "../../cli/deployment/yaml.rs"]
+mod yaml;
+
+use std::process::Command;
+
+use bridge_config::Schema;
+use bridge_service::PostgresTransport;
+use bridge_transport_kit::{Transport, TransportProvider as _};
+
+use crate::transports::PROGRAM;
+
+const SCHEMA: &str = include_str!("../../../../../spec/configuration.json");
+
+fn check(text: &str) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("bridge.yaml"), text).unwrap();
+    let output = Command::new(PROGRAM)
+        .args(["check", "bridge.yaml"])
+        .current_dir(&folder)
+        .output();
+    String::from_utf8(output.unwrap().stdout).unwrap()
+}
+
+#[test]
+fn the_schema_is_published_as_it_is() {
+    let output = Command::new(PROGRAM).arg("schema").output().unwrap();
+    assert!(
+        output.stdout == SCHEMA.as_bytes(),
+        "spec/configuration.json is out of date: run `cargo xtask spec`"
+    );
+}
+
+/// The fields that only this transport has.
+fn own_fields<T: Transport>(_: &T) -> Schema {
+    Schema::of::<T::Options>().and(&Schema::of::<T::Binding>())
+}
+
+#[test]
+fn every_sample_is_good_matches_the_schema_and_shows_every_field() {
+    for (text, fields) in [
+        (
+            include_str!("../../../../../config/http.yaml"),
+            own_fields(&bridge_service::Http),
+        ),
+        (
+            include_str!("../../../../../config/kafka.yaml"),
+            own_fields(&bridge_service::Kafka),
+        ),
+        (
+            include_str!("../../../../../config/postgres.yaml"),
+            PostgresTransport
+                .session_schema()
+                .and(&PostgresTransport.binding_schema()),
+        ),
+        (
+            include_str!("../../../../../config/redis.yaml"),
+            own_fields(&bridge_service::Redis),
+        ),
+    ] {
+        assert!(check(text).starts_with("ok: "), "{}", check(text));
+        schema::against(SCHEMA, "", &yaml::document(text)).unwrap();
+        schema::against(
+            SCHEMA,
+            "",
+            &yaml::document(&text.replace(", client_id: ", ", x-client-id: ")),
+        )
+        .unwrap_err();
+        for field in fields.fields() {
+            assert!(text.contains(field), "{field}");
+        }
+    }
+}
+
+#[test]
+fn i25_each_mistake_has_its_place_and_its_remedy() {
+    let report = check(
+        r#"bridge: { id: b }
+data_dir: data
+sessions:
+  m: { url: "mqtt://localhost", client_id: m }
+  h: { url: "http://example.com/hook/hunter2", token: hunter2, username: me, client_id: h }
+  in: { url: "https://0.0.0.0:8443" }
+  k: { url: "kafka://k/t", properties: { acks: "0", linger: hunter2 } }
+  r: { url: "redis://localhost/first" }
+  u: { url: ["redis://:hunter2@r", "redis://s"] }
+routes:
+  out:
+    from: { session: m, topics: ["s/#"] }
+    bindings:
+      a: { session: h, path: "x?y=1", method: GET, retain: always }
+      b: { session: k, topic: "{topic}" }
+      c: { session: k, topic: t, partition: first, key: "{no}" }
+  in:
+    from: { session: in, topics: [a], qos: 2 }
+    bindings: { a: { session: u, headers: { x: "{topic[5]}" } } }
+  circle:
+    from: { session: r, topics: [a, "b/#"] }
+    bindings: { a: { session: r } }
+"#,
+    );
+    assert!(!report.contains("hunter2"), "{report}");
+    insta::assert_snapshot!(report);
+}

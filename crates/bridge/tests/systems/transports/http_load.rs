@@ -1,0 +1,178 @@
+//! HTTP with many keys: whom a fault is blamed on, parallel requests, and batches.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use bridge_testkit::systems::{HttpApp, InfluxDb};
+use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
+use bridge_testkit::{RawClient, RawPublish, wait_for};
+
+use crate::transports::PROGRAM;
+
+async fn to_app(binding: &str) -> (HttpApp, ConformanceSetup) {
+    let app = HttpApp::start().await;
+    let session = format!("url: 'http://127.0.0.1:{}'", app.port());
+    let site = ConformanceSetup::sending(PROGRAM, &session, binding).await;
+    site.is_in(&["live"]).await;
+    (app, site)
+}
+
+/// The topic of a number is its remainder.
+fn numbers(numbers: Range<u64>, topics: u64) -> impl Iterator<Item = RawPublish> {
+    numbers.map(move |number| RawPublish::new(format!("t{}", number % topics), number.to_string()))
+}
+
+/// Checks that the server has accepted so many numbers, each once, and each topic in its order.
+fn assert_in_order(app: &HttpApp, topics: u64, count: usize) {
+    let (mut latest, mut seen) = (BTreeMap::new(), 0);
+    for (_, body) in app.accepted() {
+        for number in body.lines().map(|line| line.parse::<u64>().unwrap()) {
+            let before = latest.insert(number % topics, number);
+            assert!(before < Some(number), "{number} after {before:?}");
+            seen += 1;
+        }
+    }
+    assert_eq!(seen, count);
+}
+
+async fn shows(site: &ConformanceSetup, words: &str) {
+    wait_for(&format!("a condition says {words}"), TIMEOUT, async || {
+        let conditions = site.api("GET", "conditions").await.to_string();
+        conditions.contains(words).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn i35_a_server_that_gives_every_request_the_same_error_makes_no_dead_letter() {
+    let (app, site) = to_app("max_attempts: 1, batch: { max_messages: 50 }").await;
+    app.answer(|_, _| "404 No".to_owned());
+    site.publish(numbers(0..2_000, 100)).await;
+    for status in [404, 401, 403, 302, 500, 502] {
+        app.answer(move |_, _| format!("{status} No"));
+        shows(&site, &format!("HTTP {status}")).await;
+    }
+    app.answer(|_, _| "200 OK".to_owned());
+    let ledger = site
+        .until(|ledger| ledger.delivered + ledger.dead_letters == 2_000)
+        .await;
+    assert_eq!(ledger.dead_letters, 0);
+    assert_in_order(&app, 100, 2_000);
+}
+
+#[tokio::test]
+async fn i35_paths_from_the_messages_are_retried_soon_after_a_deployment() {
+    let (app, site) = to_app("path: '{topic}'").await;
+    app.answer(|_, _| "404 No".to_owned());
+    site.publish(numbers(0..300, 10)).await;
+    site.until(|ledger| ledger.deferred == 300).await;
+    app.answer(|_, _| "200 OK".to_owned());
+    let began = Instant::now();
+    site.until(|ledger| ledger.delivered == 300).await;
+    assert!(began.elapsed() < Duration::from_secs(60));
+    assert_in_order(&app, 10, 300);
+}
+
+#[tokio::test]
+async fn i35_a_message_that_always_gets_502_and_chance_failures_delay_only_their_keys() {
+    for (binding, topics) in [("", 10), ("batch: {},", 10), ("", 1)] {
+        let (app, site) = to_app(&format!("{binding} max_attempts: 4")).await;
+        let mut requests = 0;
+        app.answer(move |_, body| {
+            requests += 1;
+            let fails = requests % 50 == 0 || body.lines().any(|line| line == "7");
+            if fails { "502 No" } else { "200 OK" }.to_owned()
+        });
+        site.publish(numbers(0..300, topics)).await;
+        site.until(|ledger| ledger.delivered == 299 && ledger.dead_letters == 1)
+            .await;
+        assert_in_order(&app, topics, 299);
+        assert!(!site.bridge.output().contains("session_connection_lost"));
+    }
+}
+
+#[tokio::test]
+async fn i35_a_binding_that_has_to_wait_does_not_delay_another_one_of_its_session() {
+    let app = HttpApp::start().await;
+    app.answer(|head, _| match head.target.as_str() {
+        "/busy" => "429 No\nretry-after: 3600".to_owned(),
+        _ => "200 OK".to_owned(),
+    });
+    let route = "from: { session: mqtt, topics: ['+'] }, \
+                 bindings: { out: { session: other }, busy: { session: other, path: busy } }";
+    let session = format!("url: 'http://127.0.0.1:{}'", app.port());
+    let site = ConformanceSetup::start(PROGRAM, &session, route).await;
+    site.subscribed().await;
+    site.publish(numbers(0..300, 10)).await;
+    site.until(|ledger| ledger.delivered == 300).await;
+    shows(&site, "destination_overloaded").await;
+}
+
+/// One request at a time would need five minutes.
+#[tokio::test]
+async fn a_distant_server_gets_500_messages_a_second_from_100_topics_each_in_order() {
+    let (app, site) = to_app("").await;
+    app.set_latency(50..100);
+    let mut client = RawClient::connect(site.broker.port(), "paced")
+        .await
+        .unwrap();
+    let mut pace = tokio::time::interval(Duration::from_millis(100));
+    for first in (0..4_000).step_by(50) {
+        pace.tick().await;
+        let answers = client
+            .publish_all(numbers(first..first + 50, 100), 50)
+            .await;
+        answers.expect_all_accepted();
+    }
+    let published = Instant::now();
+    site.until(|ledger| ledger.delivered == 4_000).await;
+    println!(
+        "done {:?} after the last publish; {} requests at a time",
+        published.elapsed(),
+        app.peak()
+    );
+    assert!((38..=100).contains(&app.peak()), "{}", app.peak());
+    assert_in_order(&app, 100, 4_000);
+}
+
+#[tokio::test]
+async fn a_json_array_has_only_json_and_a_status_can_get_another_meaning() {
+    let binding = "batch: { max_messages: 4, linger: 1m }, body: json_array, on_status: { 409: accepted, 4xx: unavailable }";
+    let (app, site) = to_app(binding).await;
+    let (sender, bodies) = std::sync::mpsc::channel();
+    app.answer(move |head, body| {
+        let content_type = head.header("content-type").unwrap();
+        sender.send(format!("{content_type} {body}")).unwrap();
+        "409 Known".to_owned()
+    });
+    let messages = [("a", "{}"), ("b", "1,2"), ("c", "\"x\""), ("a", "3")];
+    site.publish(messages.map(|(topic, payload)| RawPublish::new(topic, payload)))
+        .await;
+    site.until(|ledger| ledger.delivered == 3 && ledger.dead_letters == 1)
+        .await;
+    assert_eq!(
+        bodies.try_iter().collect::<Vec<_>>(),
+        [r#"application/json [{},"x",3]"#]
+    );
+}
+
+#[tokio::test]
+async fn influxdb_gets_compressed_batches_and_a_bad_line_is_one_dead_letter() {
+    let influx = InfluxDb::start().await;
+    let session = format!("url: '{}'", influx.url());
+    let site = ConformanceSetup::sending(PROGRAM, &session, "batch: {}, compression: gzip").await;
+    site.publish((0..10_000).map(|number| {
+        let (topic, value) = (number % 100, if number == 4_321 { "" } else { "1" });
+        RawPublish::new(
+            format!("t{topic}"),
+            format!("heat,of={topic} value={value} {number}"),
+        )
+    }))
+    .await;
+    site.until(|ledger| ledger.delivered == 9_999 && ledger.dead_letters == 1)
+        .await;
+    assert_eq!(influx.count("heat").await, 9_999);
+    let letters = site.api("GET", "dead-letters").await.to_string();
+    assert!(letters.contains("unable to parse"), "{letters}");
+}
