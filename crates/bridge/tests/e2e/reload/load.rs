@@ -1,6 +1,5 @@
 //! Many reloads under load.
 
-use std::env;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -16,10 +15,6 @@ const ROUTES: usize = 10;
 /// The time between two batches of messages.
 const BEAT: Duration = Duration::from_millis(10);
 const BEATS_A_SECOND: u64 = 100;
-
-fn number(name: &str, usual: u64) -> u64 {
-    env::var(name).map_or(usual, |text| text.parse().expect("a number"))
-}
 
 /// The messages that arrived through each route, and how long they took.
 #[derive(Default)]
@@ -115,10 +110,7 @@ fn feed(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reloads_under_load_cost_no_message_and_the_other_routes_nothing() {
-    let (reloads, rate) = (
-        number("BRIDGE_RELOADS", 20),
-        number("BRIDGE_RELOAD_RATE", 1_000),
-    );
+    let (reloads, rate): (u64, u64) = (20, 1_000);
     let routes = |round: u64| -> String {
         let routes = (0..ROUTES).map(|n| {
             let (session, topic) = if n == ROUTES - 1 {
