@@ -9,23 +9,19 @@ use tokio::time::{Instant, sleep};
 
 use crate::client::{ClientOptions, RawClient};
 use crate::codec::RawPublish;
-use crate::numbered::{ArrivalCounts, number_of};
+use crate::numbered::ArrivalCounts;
 use crate::wait::wait_until;
 
 /// The pause between two attempts to connect.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long the broker may be unreachable.
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// The time is kept for this many arrivals, so that long runs need little memory.
-const TIMED: usize = 10_000;
 /// The topic for [`MessageCollector::barrier`].
 const BARRIER: &str = "testkit/barrier";
 
 #[derive(Debug, Default)]
 struct CollectorState {
     tally: ArrivalCounts,
-    /// The number and the time of the first [`TIMED`] arrivals.
-    arrivals: Vec<(u64, Instant)>,
     barriers: u64,
     connections: u64,
 }
@@ -92,23 +88,6 @@ impl MessageCollector {
         }
     }
 
-    /// Waits until `distinct` different numbers have arrived, or no new one for `quiet`.
-    pub(crate) async fn until_quiet(&self, distinct: u64, quiet: Duration) {
-        let (mut seen, mut since) = (self.distinct(), Instant::now());
-        while seen < distinct && since.elapsed() < quiet {
-            sleep(POLL_INTERVAL).await;
-            if self.distinct() > seen {
-                (seen, since) = (self.distinct(), Instant::now());
-            }
-        }
-    }
-
-    /// The latencies of the first arrivals. `sent` says for each number when it was published.
-    pub(crate) fn latencies(&self, sent: &[Instant]) -> Vec<Duration> {
-        let latency = |&(number, at): &(u64, Instant)| at - sent[usize::try_from(number).unwrap()];
-        lock(&self.shared).arrivals.iter().map(latency).collect()
-    }
-
     /// Waits until all messages have arrived that the broker had for this subscriber before this
     /// call.
     ///
@@ -150,11 +129,6 @@ async fn collect(mut client: RawClient, port: u16, shared: Arc<Mutex<CollectorSt
                     continue;
                 }
                 shared.tally.record(message);
-                if shared.arrivals.len() < TIMED
-                    && let Some(number) = number_of(&message.payload)
-                {
-                    shared.arrivals.push((number, Instant::now()));
-                }
             }
         }
         let end = Instant::now() + TIMEOUT;
