@@ -43,19 +43,9 @@ pub(crate) fn dead_letters() -> Result<()> {
     Ok(())
 }
 
-/// Builds the bridge as for production, and returns its path.
-pub(crate) fn bridge() -> Result<PathBuf> {
-    bridge_with("")
-}
-
-/// Like [`bridge`], with these features, which are separated by commas.
-pub(crate) fn bridge_with(features: &str) -> Result<PathBuf> {
-    optimized(cargo().current_dir(root()), "release", features)
-}
-
-/// Like [`bridge`], with the profile of the packages. The build takes longer.
+/// Builds the bridge with the profile of the packages, and returns its path.
 pub(crate) fn bridge_as_packaged() -> Result<PathBuf> {
-    optimized(cargo().current_dir(root()), "dist", "")
+    optimized(cargo().current_dir(root()))
 }
 
 /// The name and the program of another build: a file, `static`, or a git revision.
@@ -76,18 +66,14 @@ pub(crate) fn other(build: &str) -> Result<(String, PathBuf)> {
     let archive = git(&["archive", commit.trim()])?.stdout;
     tar::Archive::new(archive.as_slice()).unpack(&folder)?;
     let target = folder.join("target");
-    let program = optimized(
-        cargo().current_dir(folder).env("CARGO_TARGET_DIR", target),
-        "dist",
-        "",
-    )?;
+    let program = optimized(cargo().current_dir(folder).env("CARGO_TARGET_DIR", target))?;
     Ok((build.to_owned(), program))
 }
 
-fn optimized(cargo: &mut Command, profile: &str, features: &str) -> Result<PathBuf> {
+fn optimized(cargo: &mut Command) -> Result<PathBuf> {
     let output = cargo
-        .args(["build", "--profile", profile, "-p", "bridge", "--bins"])
-        .args(["--no-default-features", "--features", features, "--locked"])
+        .args(["build", "--profile", "dist", "-p", "bridge", "--bins"])
+        .args(["--no-default-features", "--locked"])
         .args(["--message-format", "json-render-diagnostics"])
         .stderr(Stdio::inherit())
         .output()

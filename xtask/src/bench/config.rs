@@ -103,7 +103,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    #[ignore = "needs Mosquitto: `cargo xtask test` runs it"]
+    #[ignore = "needs Mosquitto: `cargo xtask test --all` runs it"]
     async fn mosquittos_bridge_carries_and_logs_no_packets() {
         let load = Load {
             messages: 1_000,

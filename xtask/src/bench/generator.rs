@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    #[ignore = "needs Mosquitto: `cargo xtask test` runs it"]
+    #[ignore = "needs Mosquitto: `cargo xtask test --all` runs it"]
     async fn a_message_out_of_order_fails_the_run() {
         let broker = Mosquitto::start().await;
         let load = Load {

@@ -3,15 +3,13 @@
 use std::fmt::Write as _;
 use std::fs;
 use std::ops::Range;
-use std::process::Stdio;
 use std::time::Duration;
 
 use bridge_testkit::{
     BindingLedger, BridgeProcess, Installation, MessageCollector, Mosquitto, PortLease, RawClient,
     RawPublish, numbered, wait_for, wait_until,
 };
-use tokio::io::AsyncReadExt as _;
-use tokio::process::{Child, Command};
+use tokio::process::Child;
 
 use crate::admin_cli::site::{TOKEN, ask};
 use crate::setup::{BRIDGE, TIMEOUT, publish, said};

@@ -3,7 +3,7 @@
 //!
 //! The process is this test program itself, with its task in environment variables. It writes each
 //! request and each answer as a line to a pipe. After the kill, the test compares the journal with
-//! these lines. `cargo xtask crash --journal` runs many more rounds.
+//! these lines. `BRIDGE_QUEUE_KILL_TEST_ROUNDS` asks for more rounds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader, Write};

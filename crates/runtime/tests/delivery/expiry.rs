@@ -4,9 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Clock, ClockJumps, ManualClock, Timestamp};
-use bridge_runtime::{DeliveryMode, OnExpired};
+use bridge_runtime::{
+    DeadLetterFilter, DeliveryMode, OnExpired, OnFull, RedriveOptions, Selection,
+};
 
-use crate::fixture::Setup;
+use crate::fixture::{Setup, wait_until};
 
 const START: Timestamp = Timestamp::from_millis(1_764_486_000_000);
 

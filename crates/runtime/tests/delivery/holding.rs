@@ -1,10 +1,13 @@
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::Name;
+use bridge_core::{ManualClock, Name, Timestamp};
 use bridge_runtime::DeliveryMode;
 
 use crate::fixture::{NOT_WAITED, Setup, SinkReply, wait_until};
+
+const START: Timestamp = Timestamp::from_millis(1_764_486_000_000);
 
 fn holding(budget: Duration) -> Setup {
     Setup::new(DeliveryMode::DirectHold {

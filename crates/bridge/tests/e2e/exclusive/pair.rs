@@ -28,8 +28,7 @@ pub(crate) enum Destination {
 
 pub(crate) struct Instance {
     pub(crate) bridge: BridgeProcess,
-    pub(crate) source: Tap,
-    pub(crate) destination: Tap,
+    _taps: [Tap; 2],
     admin: PortLease,
     installation: Installation,
 }
@@ -82,8 +81,7 @@ impl Pair {
             let bridge = bridge.env("KUBECONFIG", store.kubeconfig());
             let instance = Instance {
                 bridge: bridge.ready_path(store.ready_path()).start().await,
-                source: to_source,
-                destination: to_destination,
+                _taps: [to_source, to_destination],
                 admin,
                 installation,
             };

@@ -8,7 +8,6 @@ use bridge_core::{Clock as _, SystemClock, Timestamp};
 use bridge_testkit::PortLease;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::broadcast;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::sleep;
 
@@ -99,7 +98,6 @@ impl Record {
 /// A proxy between one replica and one broker, which records the traffic.
 pub(crate) struct Tap {
     port: PortLease,
-    cut: broadcast::Sender<()>,
     accepting: JoinHandle<()>,
 }
 
@@ -107,36 +105,23 @@ impl Tap {
     pub(crate) async fn start(record: &Record, who: Who, broker: Broker, upstream: u16) -> Self {
         let port = PortLease::take();
         let listener = TcpListener::bind(("127.0.0.1", port.port())).await.unwrap();
-        let cut = broadcast::Sender::new(4);
-        let (record, cutting) = (record.clone(), cut.clone());
+        let record = record.clone();
         let accepting = tokio::spawn(async move {
             let mut connections = JoinSet::new();
             while let Ok((client, _)) = listener.accept().await {
-                let (record, mut cut) = (record.clone(), cutting.subscribe());
+                let record = record.clone();
                 connections.spawn(async move {
                     let number = record.number();
-                    tokio::select! {
-                        () = carry(client, upstream, &record, (who, broker, number)) => {}
-                        _ = cut.recv() => {}
-                    }
+                    carry(client, upstream, &record, (who, broker, number)).await;
                     record.note(who, What::Closed(broker, number));
                 });
             }
         });
-        Self {
-            port,
-            cut,
-            accepting,
-        }
+        Self { port, accepting }
     }
 
     pub(crate) fn url(&self) -> String {
         format!("mqtt://127.0.0.1:{}", self.port.port())
-    }
-
-    /// Closes all open connections.
-    pub(crate) fn cut(&self) {
-        let _ = self.cut.send(());
     }
 }
 
