@@ -268,7 +268,7 @@ impl Bridge {
             );
         }
         let mut routes: Vec<_> = routes.filter(|route| !route.bindings.is_empty()).collect();
-        for route in routes.iter_mut().filter(|_| plan.has_steps()) {
+        for route in routes.iter_mut().filter(|_| plan.has_steps) {
             set_steps(route, false);
         }
         if let Some(back) = &plan.way_back
@@ -323,7 +323,7 @@ impl Bridge {
             routes,
             renamed_from: BTreeMap::new(),
             longest_sync: plan.longest_sync,
-            cache_limit: plan.cache_limit(),
+            cache_limit: plan.cache_limit,
             samples: Vec::new(),
             conditions: Arc::default(),
             created: Instant::now(),

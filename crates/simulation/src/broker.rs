@@ -18,7 +18,7 @@ use tokio::time::Instant;
 use crate::network::{End, SimHost};
 use crate::trace::Trace;
 pub use policy::{BrokerRefusal, OverlapCopies, Policy, Quota, Rule, Which};
-pub use record::{Arrival, Record};
+pub use record::{Arrival, LossCause, Record};
 use session::BrokerSession;
 
 /// `max_inflight_messages` of Mosquitto: its window if a client announces none, and its Receive
@@ -143,7 +143,7 @@ impl SimBrokerState {
             wanted |= session.offer(publish, &self.policy, now, &mut self.record);
         }
         if !wanted && let Some(number) = number_of(&publish.payload) {
-            self.record.lost.insert(number, "nobody had subscribed");
+            self.record.lost.insert(number, LossCause::NoSession);
         }
     }
 

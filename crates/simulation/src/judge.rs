@@ -1,8 +1,9 @@
 //! Checks whether the bridge has kept its promises in a world.
 //!
 //! The judge stands outside: it counts from the publisher to the receiver. It checks a promise in
-//! both directions, what has to happen and what must not happen. Where a fault makes the answer
-//! uncertain, the check names that fault and is skipped.
+//! both directions, what has to happen and what must not happen. It excuses a broken promise only by
+//! naming an [`Exception`]. A check is skipped where its promise does not apply, and where the
+//! records of the brokers cannot decide it: for example, whether an answer has reached the bridge.
 
 mod changes;
 mod conditions;
@@ -23,11 +24,12 @@ use std::fmt;
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Name, ReadLimit, Reason, View};
+use bridge_testkit::Exception;
 use tokio::time::Instant;
 
 use crate::bridge::Bridge;
-use crate::broker::{Arrival, BrokerRefusal, number_of};
-use crate::plan::{Binding, Plan, SOURCE};
+use crate::broker::{Arrival, BrokerRefusal, LossCause, number_of};
+use crate::plan::{Binding, Plan, SOURCE, Trouble};
 use crate::world::Surroundings;
 pub use changes::judge_changes;
 use history::MessageHistory;
@@ -53,6 +55,23 @@ pub struct Finding {
     pub promise: &'static str,
     /// What the judge has seen.
     pub seen: String,
+    /// The entry on the page of guarantees that allows this.
+    pub excuse: Option<Exception>,
+}
+
+impl Finding {
+    /// A finding without an excuse.
+    pub const fn new(promise: &'static str, seen: String) -> Self {
+        Self {
+            promise,
+            seen,
+            excuse: None,
+        }
+    }
+
+    fn unless(self, excuse: Option<Exception>) -> Self {
+        Self { excuse, ..self }
+    }
 }
 
 impl fmt::Display for Finding {
@@ -98,10 +117,10 @@ pub async fn judge(
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
     if let Some(report) = bridge.unexplained_damage() {
-        findings.push(Finding {
-            promise: "I14",
-            seen: format!("the journal reports damage, but the disk is intact: {report}"),
-        });
+        findings.push(Finding::new(
+            "I14",
+            format!("the journal reports damage, but the disk is intact: {report}"),
+        ));
     }
     let source = &around.brokers[SOURCE];
     findings.extend(
@@ -131,6 +150,49 @@ pub async fn judge(
         judge.the_bottleneck_costs_no_more_than_it_must(bridge);
     }
     findings
+}
+
+/// The excuse for `missing` acknowledged messages, if the bridge has counted that it `dropped` as many.
+fn excuse_for_drops(plan: &Plan, missing: usize, dropped: u64) -> Option<Exception> {
+    let exception = if plan.has(|trouble| *trouble == Trouble::PowerCut(true)) {
+        Exception::DamagedDisk
+    } else {
+        Exception::DroppedByPolicy
+    };
+    (missing as u64 <= dropped).then_some(exception)
+}
+
+/// The excuse for a message that its source has lost. [`load`] checks whether the bridge has let
+/// the queue of the source overflow.
+const fn excuse_for_source_loss(plan: &Plan, cause: LossCause) -> Exception {
+    match cause {
+        LossCause::NoSession if plan.ephemeral => Exception::EphemeralSession,
+        LossCause::NoSession => Exception::SourceLostData,
+        LossCause::QueueFull => Exception::SourceQueueOverflow,
+        LossCause::Qos0 => Exception::LostQos0,
+        LossCause::Expired => Exception::DroppedByPolicy,
+    }
+}
+
+/// The excuse for a duplicate in a plan in which a connection or a process ends.
+fn excuse_for_duplicates(plan: &Plan) -> Exception {
+    let is_abrupt = |trouble: &Trouble| {
+        matches!(
+            trouble,
+            Trouble::Kill | Trouble::PowerCut(_) | Trouble::Halt | Trouble::LeaseAway
+        )
+    };
+    let is_orderly = |trouble: &Trouble| {
+        matches!(
+            trouble,
+            Trouble::Stop | Trouble::SessionChanges(_) | Trouble::BindingChanges(_)
+        )
+    };
+    match () {
+        () if plan.has(is_abrupt) => Exception::DuplicateAfterKill,
+        () if plan.has(is_orderly) => Exception::DuplicateAfterStop,
+        () => Exception::DuplicateAfterLostConnection,
+    }
 }
 
 /// The first of some numbers, and how many more there are.
@@ -262,7 +324,17 @@ impl<'a> Judge<'a> {
     }
 
     fn find(&mut self, promise: &'static str, seen: impl fmt::Display) {
+        self.find_unless(None, promise, seen);
+    }
+
+    fn find_unless(
+        &mut self,
+        excuse: Option<Exception>,
+        promise: &'static str,
+        seen: impl fmt::Display,
+    ) {
         let seen = format!("binding {}: {seen}", self.binding.name);
-        self.findings.push(Finding { promise, seen });
+        self.findings
+            .push(Finding::new(promise, seen).unless(excuse));
     }
 }

@@ -3,7 +3,8 @@
 //! A [`Plan`] is generated from a seed: some bindings, some messages, and some faults. A world runs
 //! the plan with the real runtime, the real MQTT sessions and simulated brokers. Hours pass in
 //! milliseconds. At the end all faults are removed. After a quiet time, the [judge](mod@judge)
-//! checks what the bridge promises. The same seed always gives exactly the same world.
+//! checks what the bridge promises. The same seed always gives exactly the same world, until
+//! the generator changes. So a world that has shown a defect is kept as a file in `scenarios`.
 //!
 //! Every eighth seed gives a world under load instead: a steady publisher, a source with the small
 //! queue of Mosquitto, and one [`Bottleneck`](plan::Bottleneck).

@@ -2,7 +2,10 @@
 
 mod many;
 
+use std::collections::BTreeMap;
+use std::fs;
 use std::hash::{BuildHasher, RandomState};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -15,9 +18,15 @@ use clap::{Parser, ValueEnum};
 /// How long a world may run in real time. A world that runs longer probably never ends.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
+/// How many findings of each promise are shown.
+const EXAMPLES: usize = 5;
+
 /// Run the whole bridge in simulated worlds, and report broken promises
 #[derive(Debug, Parser)]
 struct Args {
+    /// Run the world of this scenario and show its events
+    #[arg(conflicts_with_all = ["seed", "seconds"])]
+    scenario: Option<PathBuf>,
     /// Run the world of this seed and show its events; with --seconds, begin with this seed
     #[arg(long)]
     seed: Option<u64>,
@@ -27,6 +36,14 @@ struct Args {
     /// Omit parts of the world, in the form that a failure report prints
     #[arg(long, requires = "seed", default_value_t)]
     without: Without,
+    /// Write the world of the seed to this scenario, instead of running it
+    #[arg(
+        long,
+        value_name = "SCENARIO",
+        requires = "seed",
+        conflicts_with = "seconds"
+    )]
+    save: Option<PathBuf>,
     /// What to show of a single world
     #[arg(long, value_enum, default_value_t = Show::Events)]
     show: Show,
@@ -35,7 +52,7 @@ struct Args {
 /// What to show of a world.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Show {
-    /// Only the broken promises and the final line
+    /// Only the broken promises and the used exceptions
     Findings,
     /// All events with their virtual times
     Events,
@@ -45,18 +62,32 @@ enum Show {
 
 fn main() -> ExitCode {
     let args = Args::parse();
-    match (args.seconds, args.seed) {
-        (None, Some(seed)) => one(seed, &args.without, args.show),
-        (seconds, first) => {
+    run(&args).unwrap_or_else(|error| {
+        eprintln!("error: {error}");
+        ExitCode::from(2)
+    })
+}
+
+fn run(args: &Args) -> Result<ExitCode, String> {
+    let plan = match (&args.scenario, args.seconds, args.seed) {
+        (Some(path), ..) => Plan::read(path).map_err(|error| error.to_string())?,
+        (None, None, Some(seed)) => Plan::of(seed).without(&args.without),
+        (None, seconds, first) => {
             let lasts = Duration::from_secs(seconds.unwrap_or(60));
-            many::run(first.unwrap_or_else(any_seed), lasts)
+            return Ok(many::run(first.unwrap_or_else(any_seed), lasts));
         }
-    }
+    };
+    let Some(path) = &args.save else {
+        return Ok(one(plan, args.show));
+    };
+    fs::write(path, plan.to_scenario())
+        .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
+    Ok(ExitCode::SUCCESS)
 }
 
 /// Runs one world. The process must not have run another world before: some counters in libraries
 /// last as long as the process, so a second world would not be replayed exactly.
-fn one(seed: u64, without: &Without, show: Show) -> ExitCode {
+fn one(plan: Plan, show: Show) -> ExitCode {
     if show == Show::Log {
         tracing_subscriber::fmt()
             .with_max_level(tracing::Level::DEBUG)
@@ -70,7 +101,6 @@ fn one(seed: u64, without: &Without, show: Show) -> ExitCode {
         let mut noted = noted.lock().unwrap_or_else(PoisonError::into_inner);
         noted.push(panic.to_string().replace('\n', " "));
     }));
-    let plan = Plan::of(seed).without(without);
     if show != Show::Findings {
         println!("{plan}");
     }
@@ -78,14 +108,11 @@ fn one(seed: u64, without: &Without, show: Show) -> ExitCode {
     thread::spawn(move || ended.send(world::run(&plan, show != Show::Findings)));
     let outcome = end.recv_timeout(TIMEOUT);
     let panics = std::mem::take(&mut *panics.lock().unwrap_or_else(PoisonError::into_inner));
-    let panics = panics.into_iter().map(|seen| Finding {
-        promise: "I25",
-        seen,
-    });
+    let panics = panics.into_iter().map(|seen| Finding::new("I25", seen));
     let mut findings: Vec<_> = panics.collect();
     match outcome {
         Ok(Ok(outcome)) => {
-            println!("{}", many::end(&outcome));
+            print!("{}", many::end(&outcome));
             findings.extend(outcome.findings);
         }
         Ok(Err(error)) => {
@@ -94,13 +121,18 @@ fn one(seed: u64, without: &Without, show: Show) -> ExitCode {
         }
         // The world has panicked. The panic is among the findings.
         Err(RecvTimeoutError::Disconnected) => {}
-        Err(RecvTimeoutError::Timeout) => findings.push(Finding {
-            promise: "I11",
-            seen: format!("the world did not end within {TIMEOUT:?} of real time"),
-        }),
+        Err(RecvTimeoutError::Timeout) => findings.push(Finding::new(
+            "I11",
+            format!("the world did not end within {TIMEOUT:?} of real time"),
+        )),
     }
+    let mut shown = BTreeMap::new();
     for finding in &findings {
-        println!("{finding}");
+        let count = shown.entry(finding.promise).or_insert(0);
+        *count += 1;
+        if *count <= EXAMPLES {
+            println!("{finding}");
+        }
     }
     ExitCode::from(u8::from(!findings.is_empty()))
 }

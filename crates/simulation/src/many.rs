@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 
 use bridge_simulation::plan::{BATCHING, CHANGING, STEPPING, TWO_WAY};
 use bridge_simulation::{Without, WorldOutcome};
+use bridge_testkit::ExceptionCounts;
 
 /// How many seeds are listed for each broken promise.
 const LISTED: usize = 10;
@@ -24,22 +25,24 @@ struct WorldReport {
     /// The findings, one per line. Each begins with the promise.
     findings: Vec<String>,
     lasted: Duration,
+    exceptions: ExceptionCounts,
 }
 
 #[derive(Debug, Default)]
 struct Sum {
     worlds: u64,
     lasted: Duration,
+    exceptions: ExceptionCounts,
     /// For each promise: the seeds of the worlds that broke it.
     failures: BTreeMap<String, Vec<u64>>,
 }
 
-/// The last line in the output of a process.
+/// The summary in the output of a process.
 pub(crate) fn end(outcome: &WorldOutcome) -> String {
     let millis = outcome.lasted.as_millis();
     format!(
-        "ended after {millis} ms with digest {:016x}",
-        outcome.digest
+        "ended after {millis} ms with digest {:016x}\n{}",
+        outcome.digest, outcome.exceptions
     )
 }
 
@@ -89,7 +92,10 @@ pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
     });
     let sum = sum.into_inner().unwrap_or_else(PoisonError::into_inner);
     let hours = sum.lasted.as_secs() / 3600;
-    println!("{} worlds, {hours} simulated hours", sum.worlds);
+    println!(
+        "{}{} worlds, {hours} simulated hours",
+        sum.exceptions, sum.worlds
+    );
     for (promise, seeds) in &sum.failures {
         let first = seeds.get(..LISTED).unwrap_or(seeds);
         println!(
@@ -109,6 +115,7 @@ impl Sum {
     fn add(&mut self, seed: u64, report: &WorldReport) -> Option<String> {
         self.worlds += 1;
         self.lasted += report.lasted;
+        self.exceptions.merge(&report.exceptions);
         let mut new = None;
         let mut promises: Vec<_> = report.findings.iter().map(|line| promise(line)).collect();
         promises.sort_unstable();
@@ -139,11 +146,13 @@ fn world(seed: u64, without: &Without) -> io::Result<WorldReport> {
     let mut report = WorldReport {
         findings: Vec::new(),
         lasted: Duration::ZERO,
+        exceptions: ExceptionCounts::default(),
     };
     for line in text.lines() {
         let ended = line.strip_prefix("ended after ");
         match ended.and_then(|rest| rest.split(' ').next()?.parse().ok()) {
             Some(millis) => report.lasted = Duration::from_millis(millis),
+            None if report.exceptions.read_line(line) => {}
             None => report.findings.push(line.to_owned()),
         }
     }

@@ -17,9 +17,10 @@ use crate::lease::SimLeases;
 use crate::trace::Trace;
 pub use line::End;
 use line::Line;
+use serde::{Deserialize, Serialize};
 
 /// The direction in which bytes are sent.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Direction {
     /// From the bridge to the broker.
     ToBroker,
@@ -28,9 +29,10 @@ pub enum Direction {
 }
 
 /// How fast each connection to a host is, in each direction.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Link {
     /// How long a byte takes.
+    #[serde(with = "crate::plan::scenario::duration")]
     pub latency: Duration,
     /// Bits per second; `None` is no limit.
     pub bandwidth: Option<u32>,
@@ -46,7 +48,7 @@ impl Default for Link {
 }
 
 /// What happens to a client that connects to a host.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reach {
     /// The client is connected.
     Open,

@@ -3,6 +3,7 @@
 mod changes;
 mod layout;
 mod load;
+pub(crate) mod scenario;
 mod server;
 mod steps;
 mod way_back;
@@ -17,6 +18,7 @@ use bridge_runtime::{DeliveryMode, OnExpired, OnFull};
 use bridge_testkit::codec::{RawProperty, RawPublish};
 use bridge_testkit::{ProtocolLevel, SeededRng};
 use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 
 use crate::broker::{BrokerRefusal, Rule, Which};
 use crate::network::{Direction, Link, Reach};
@@ -25,6 +27,7 @@ pub use layout::{
     Edit, Layout, LayoutBinding, LayoutName, LayoutRoute, LayoutSession, Renaming, TOPICS, stem,
 };
 pub use load::{Bottleneck, CONGESTED};
+pub use scenario::InvalidScenario;
 pub use server::{BATCHING, ServerFault, ServerSetup};
 pub use steps::{FILTERED, PARTS, STEPPING, set_steps};
 pub use way_back::{BACK, TWO_WAY, WayBack};
@@ -50,13 +53,15 @@ const FIRST_WITNESS: u64 = 1_000_000;
 const JOURNAL_OVERHEAD: u64 = 3 << 19;
 
 /// The plan of one world.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(bound(deserialize = "'de: 'static"))]
 pub struct Plan {
-    /// The seed that generated the plan.
+    /// Chooses what the plan leaves open, such as the length of each sync.
     pub seed: u64,
     /// What holds up the messages, if the world is under load.
     pub bottleneck: Option<Bottleneck>,
     /// When the source is acknowledged.
+    #[serde(with = "scenario::DeliveryModeDef")]
     pub mode: DeliveryMode,
     /// The MQTT version of the source session.
     pub source_protocol: ProtocolLevel,
@@ -87,13 +92,20 @@ pub struct Plan {
     /// shares this queue.
     pub shared: bool,
     /// The longest duration of a sync of the disk, or of a round trip to the database.
+    #[serde(with = "scenario::duration")]
     pub longest_sync: Duration,
     /// The highest size of a journal file.
     pub segment_bytes: u64,
+    /// The memory of all bindings in bytes, if the world has so little that they evict messages, take
+    /// turns with large ones, and can defer only a few.
+    pub cache_limit: Option<u64>,
+    /// Whether the route and its bindings have steps.
+    pub has_steps: bool,
     /// The disk budget of the journal in bytes.
     pub disk_budget: Option<u64>,
     /// The messages, with the times at which they are published at the source. The number of a
     /// message is its index in this list.
+    #[serde(with = "scenario::messages")]
     pub messages: Vec<(Duration, RawPublish)>,
     /// The faults.
     pub faults: Vec<Fault>,
@@ -106,7 +118,7 @@ pub struct Plan {
 }
 
 /// One binding.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Binding {
     /// The name of its route.
     pub route: &'static str,
@@ -134,18 +146,21 @@ pub struct Binding {
 }
 
 /// A fault that lasts for some time.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(bound(deserialize = "'de: 'static"))]
 pub struct Fault {
     /// When it begins.
+    #[serde(with = "scenario::duration")]
     pub at: Duration,
     /// How long it lasts.
+    #[serde(with = "scenario::duration")]
     pub lasts: Duration,
     /// The kind of the fault.
     pub trouble: Trouble,
 }
 
 /// The kinds of faults.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Trouble {
     /// Connections to a host are cut, and new ones are refused.
     Refused(&'static str),
@@ -162,9 +177,9 @@ pub enum Trouble {
     /// A broker refuses some messages forever.
     DeniedForGood(&'static str, Rule),
     /// A broker needs this long to answer.
-    Slow(&'static str, Duration),
+    Slow(&'static str, #[serde(with = "scenario::duration")] Duration),
     /// A broker answers one message after the other, and needs this long for each.
-    Throttled(&'static str, Duration),
+    Throttled(&'static str, #[serde(with = "scenario::duration")] Duration),
     /// A broker takes this many messages a second, and answers the others with 0x97.
     RateLimit(&'static str, u32),
     /// A broker is halted: its connections stay open, but it answers neither them nor new ones.
@@ -313,6 +328,16 @@ impl Plan {
 
     /// The plan for this seed.
     pub fn of(seed: u64) -> Self {
+        let has_little_memory =
+            !(CHANGING..STEPPING).contains(&seed) && (seed % 8 == 1 || seed % 32 == 3);
+        let mut draw = Draw(SeededRng::new(seed.rotate_left(32)));
+        Self {
+            cache_limit: has_little_memory.then(|| draw.pick(&[8_000, 24_000, 64_000])),
+            ..Self::with_enough_memory(seed)
+        }
+    }
+
+    fn with_enough_memory(seed: u64) -> Self {
         if seed >= STEPPING {
             return Self::with_steps(seed);
         }
@@ -377,6 +402,8 @@ impl Plan {
             pair: draw.one_in(6),
             spare: false,
             unfenced: false,
+            cache_limit: None,
+            has_steps: false,
             shared,
             segment_bytes: draw.pick(&[16 << 10, 64 << 10]),
             disk_budget: (!shared && matches!(seed % 16, 3 | 6))
@@ -431,15 +458,6 @@ impl Plan {
             Some(_) => TOPICS[usize::try_from(number).unwrap_or(0) % TOPICS.len()],
             None => "t/witness",
         }
-    }
-
-    /// The memory of all bindings in bytes, if the world has so little that they evict messages, take
-    /// turns with large ones, and can defer only a few.
-    pub fn cache_limit(&self) -> Option<u64> {
-        let is_short = (self.seed < CHANGING || self.has_steps())
-            && (self.seed % 8 == 1 || self.seed % 32 == 3);
-        is_short
-            .then(|| Draw(SeededRng::new(self.seed.rotate_left(32))).pick(&[8_000, 24_000, 64_000]))
     }
 
     /// How many messages are published, including the witnesses.
@@ -740,7 +758,7 @@ impl fmt::Display for Plan {
                 "  under load for {span:?}: {bottleneck:?}, QoS {qos}, syncs of up to {sync:?}"
             )?;
         }
-        if let Some(bytes) = self.cache_limit() {
+        if let Some(bytes) = self.cache_limit {
             writeln!(
                 f,
                 "  the bindings have {bytes} bytes of memory, and more in the first run"

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_runtime::JobKind;
+use bridge_testkit::ExceptionCounts;
 use bridge_testkit::codec::RawPublish;
 use futures_util::future::select_all;
 use tokio::time::{Instant, sleep_until, timeout_at};
@@ -34,8 +35,10 @@ const BEFORE: Duration = Duration::from_secs(5);
 /// The result of a world.
 #[derive(Debug)]
 pub struct WorldOutcome {
-    /// The broken promises.
+    /// The broken promises that have no excuse.
     pub findings: Vec<Finding>,
+    /// The exceptions that have excused the others.
+    pub exceptions: ExceptionCounts,
     /// The duration in virtual time.
     pub lasted: Duration,
     /// The digest of all events.
@@ -105,7 +108,7 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     let quiet = if is_short { SHORT_QUIET } else { QUIET };
     attend(&mut bridges, Instant::now() + quiet).await;
     let mut findings = match &bridges[..] {
-        all if plan.has_steps() => judge::judge_steps(plan, all, &around).await,
+        all if plan.has_steps => judge::judge_steps(plan, all, &around).await,
         all if plan.changes.is_some() => {
             judge::judge_changes(plan, &happened, all, &around, times).await
         }
@@ -116,8 +119,14 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
         pair => judge::judge_pair(plan, pair, &around, times).await,
     };
     findings.extend(judge::judge_way_back(plan, &bridges, &around, times).await);
+    let mut exceptions = ExceptionCounts::default();
+    for exception in findings.iter().filter_map(|finding| finding.excuse) {
+        exceptions.add(exception, 1);
+    }
+    findings.retain(|finding| finding.excuse.is_none());
     WorldOutcome {
         findings,
+        exceptions,
         lasted: BEFORE + start.elapsed(),
         digest: around.trace.digest(),
     }

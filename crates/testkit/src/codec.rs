@@ -20,7 +20,9 @@ pub use wire::MalformedPacket;
 use bytes::{Buf, Bytes, BytesMut};
 
 /// A version of the protocol.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, Hash, Default, serde::Serialize, serde::Deserialize,
+)]
 pub enum ProtocolLevel {
     /// MQTT 3.1.1: it has no properties, and reason codes only in CONNACK and SUBACK. If a packet
     /// contains others, they are left out when it is encoded.

@@ -6,38 +6,86 @@ use std::fmt;
 
 use clap::ValueEnum;
 
+const HEADING: &str = "exceptions used:";
+const PAGE: &str = "docs/src/guarantees.md#";
+
 /// An entry of `docs/src/guarantees.md`. Its name, in kebab case, is its anchor on that page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 #[expect(missing_docs, reason = "the page of guarantees explains each one")]
 pub enum Exception {
-    // Losses.
     SourceQueueOverflow,
     SourceLostData,
-    // Order.
+    EphemeralSession,
+    DroppedByDestination,
+    DamagedDisk,
+    DroppedByPolicy,
+    LostQos0,
+
     OrderDeferred,
-    OrderRedriven,
     OrderSuspectedRefusal,
-    // Duplicates.
+    OrderRefusedForNow,
+    OrderRetainedQos2,
+    OrderRetainedReplay,
+    OrderRedriven,
+    OrderRedelivered,
+    OrderAfterTakeover,
+    OrderByKey,
+
+    RetainedWithoutFlag,
+    RetainedAfterKill,
+    RetainedAfterRedrive,
+    RetainedRestoreInterrupted,
+
     DuplicateAfterLostConnection,
+    DuplicateFromSource,
     DuplicateAfterKill,
     DuplicateAfterStop,
     DuplicateRetainedReplay,
-    OrderRetainedReplay,
-    OrderByKey,
-    OrderRetainedQos2,
-    RetainedRestoreInterrupted,
-    TrailAfterKill,
-    TrailOnFullDisk,
+    DuplicateAfterSteps,
+
+    DeadLetterEarly,
+    DeadLetterDuringFailure,
+    RedriveInterrupted,
+
     DelayBackoff,
     DelaySilentConnection,
+    DelaySuspectedRefusal,
+    DelayDeferred,
+    SourceWaits,
+
+    DirectHold,
+    ClockWasSet,
+    LimitAfterRestart,
+    TrailAfterKill,
+    TrailOnFullDisk,
+    ConditionLate,
+
     KnownSourceBackoff,
     KnownSmallBundles,
     KnownSuspectedRefusal,
+    KnownSilentDatabase,
+    KnownDeniedFilter,
+    KnownUnrouted,
+    KnownReplays,
+    KnownRestores,
 }
 
 /// How often a judge has used each exception.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ExceptionCounts(BTreeMap<Exception, u64>);
+
+impl Exception {
+    /// The first exception whose condition holds.
+    pub fn first_of<const N: usize>(candidates: [(bool, Self); N]) -> Option<Self> {
+        let mut candidates = candidates.into_iter();
+        candidates.find_map(|(holds, exception)| holds.then_some(exception))
+    }
+
+    /// Whether this is a defect of the bridge that is still to be corrected.
+    pub fn is_known_failure(self) -> bool {
+        self.to_string().starts_with("known-")
+    }
+}
 
 impl fmt::Display for Exception {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -63,7 +111,17 @@ impl ExceptionCounts {
     /// The used exceptions that are defects of the bridge.
     pub fn known_failures(&self) -> impl Iterator<Item = Exception> {
         let used = self.0.keys().copied();
-        used.filter(|exception| exception.to_string().starts_with("known-"))
+        used.filter(|exception| exception.is_known_failure())
+    }
+
+    /// Adds a line of the text that another process has printed. Returns whether it is such a line.
+    pub fn read_line(&mut self, line: &str) -> bool {
+        let Some((uses, name)) = line.split_once(PAGE) else {
+            return line.starts_with(HEADING);
+        };
+        let exception = Exception::from_str(name, false).expect("the name of an exception");
+        self.add(exception, uses.trim().parse().expect("a number"));
+        true
     }
 
     /// How often `exception` was used.
@@ -76,11 +134,11 @@ impl ExceptionCounts {
 impl fmt::Display for ExceptionCounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.0.is_empty() {
-            return writeln!(f, "exceptions used: none");
+            return writeln!(f, "{HEADING} none");
         }
-        writeln!(f, "exceptions used:")?;
+        writeln!(f, "{HEADING}")?;
         for (exception, uses) in &self.0 {
-            writeln!(f, "{uses:>9}  docs/src/guarantees.md#{exception}")?;
+            writeln!(f, "{uses:>9}  {PAGE}{exception}")?;
         }
         Ok(())
     }

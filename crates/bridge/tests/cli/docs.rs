@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use bridge_testkit::promtool;
+use bridge_testkit::{Exception, promtool};
+use clap::ValueEnum as _;
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -135,7 +136,7 @@ fn every_chapter_is_in_the_summary_and_every_link_leads_somewhere() {
     }
 }
 
-/// What links may name of a page: its headings, as the book makes anchors of them.
+/// What links may name of a page: its headings, as the book makes anchors of them, and its explicit anchors.
 fn anchors(page: &Path) -> BTreeSet<String> {
     let text = std::fs::read_to_string(page).unwrap();
     let headings = text.lines().filter(|line| line.starts_with('#'));
@@ -148,7 +149,25 @@ fn anchors(page: &Path) -> BTreeSet<String> {
             .collect::<String>()
             .replace(' ', "-")
     };
-    headings.map(anchor).collect()
+    headings
+        .map(anchor)
+        .chain(explicit_anchors(&text))
+        .collect()
+}
+
+fn explicit_anchors(text: &str) -> impl Iterator<Item = String> {
+    let anchors = text.split("<a id=\"").skip(1);
+    anchors.filter_map(|rest| Some(rest.split_once('"')?.0.to_owned()))
+}
+
+#[test]
+fn the_judges_and_the_page_of_guarantees_have_the_same_exceptions() {
+    let page = std::fs::read_to_string(root().join("docs/src/guarantees.md")).unwrap();
+    let names = Exception::value_variants().iter().map(Exception::to_string);
+    assert_eq!(
+        explicit_anchors(&page).collect::<BTreeSet<_>>(),
+        names.collect()
+    );
 }
 
 /// The stable names of what the sources of these crates log, but for those at the level debug.
@@ -269,12 +288,17 @@ fn every_test_that_a_page_names_exists() {
     let missing: Vec<_> = named
         .iter()
         .filter(|name| !rust.contains(&format!("fn {name}(")))
+        .filter(|name| {
+            !root()
+                .join(format!("crates/chaos/scenarios/{name}.txt"))
+                .exists()
+        })
         .collect();
     assert!(missing.is_empty(), "there is no test {missing:?}");
 }
 
 #[tokio::test]
-#[ignore = "needs Prometheus: `cargo xtask test` runs it"]
+#[ignore = "needs Prometheus: `cargo xtask test --all` runs it"]
 async fn every_alert_rule_has_a_test_and_passes_it() {
     let folder = root().join("config/prometheus");
     let (rules, tests) = (folder.join("rules.yaml"), folder.join("rules_test.yaml"));
@@ -302,7 +326,7 @@ fn commands(page: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs Mosquitto and namespaces: `cargo xtask test` runs it"]
+#[ignore = "needs Mosquitto and namespaces: `cargo xtask test --all` runs it"]
 fn the_first_steps_work_as_they_are_written() {
     let folder = tempfile::tempdir().unwrap();
     let page = std::fs::read_to_string(root().join("docs/src/first-steps.md")).unwrap();

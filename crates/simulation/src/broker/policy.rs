@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bridge_testkit::ProtocolLevel;
 use bridge_testkit::codec::RawPublish;
+use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::{DEFAULT_WINDOW, QUOTA_EXCEEDED, number_of};
@@ -35,7 +36,7 @@ pub struct Policy {
 }
 
 /// What a broker sends if several subscriptions of a session match a message (MQTT 5 §3.3.4).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OverlapCopies {
     /// One copy without subscription identifiers.
     Unmarked,
@@ -92,7 +93,7 @@ impl Quota {
 }
 
 /// Which messages are refused, and how.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rule {
     /// The messages.
     pub which: Which,
@@ -101,7 +102,7 @@ pub struct Rule {
 }
 
 /// Selects messages.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Which {
     /// Every message.
     All,
@@ -113,7 +114,7 @@ pub enum Which {
 
 /// How a broker refuses a message. `docs/src/interoperability.md` lists which broker uses which
 /// way.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BrokerRefusal {
     /// With a reason code. The connection stays open.
     Code(u8),

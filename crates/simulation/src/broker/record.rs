@@ -33,13 +33,26 @@ pub struct Record {
     /// When each connection ended, by its number.
     pub ended: BTreeMap<u64, Instant>,
     /// The messages that the broker has lost before a client acknowledged them, and the reason.
-    pub lost: BTreeMap<u64, &'static str>,
+    pub lost: BTreeMap<u64, LossCause>,
     /// When a client connected while another one with the same client id was connected.
     pub doubled: Vec<(Instant, String)>,
     /// When the broker disconnected a client that was silent for too long.
     pub silent: Vec<(Instant, String)>,
     /// When a client closed a working connection.
     pub left: Vec<(Instant, String)>,
+}
+
+/// Why a broker has lost a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LossCause {
+    /// No session had subscribed, or the session ended.
+    NoSession,
+    /// The queue of the session was full.
+    QueueFull,
+    /// The message had QoS 0, and the client was away.
+    Qos0,
+    /// Its expiry interval ended at the broker.
+    Expired,
 }
 
 /// One PUBLISH of a client.

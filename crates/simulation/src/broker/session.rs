@@ -9,7 +9,7 @@ use bridge_testkit::codec::{RawAck, RawAckKind, RawPacket, RawProperty, RawPubli
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::{OverlapCopies, Policy, Record, matches, number_of};
+use super::{LossCause, OverlapCopies, Policy, Record, matches, number_of};
 
 /// The state that a broker keeps for a client.
 #[derive(Debug)]
@@ -98,7 +98,7 @@ impl BrokerSession {
     /// Ends the session. Its unacknowledged messages are lost.
     pub(super) fn end(self, record: &mut Record) {
         for number in self.unacknowledged() {
-            record.lost.insert(number, "the session ended");
+            record.lost.insert(number, LossCause::NoSession);
             record.released.insert(number, Instant::now());
         }
     }
@@ -140,7 +140,7 @@ impl BrokerSession {
         let number = number_of(&publish.payload);
         if self.waiting.len() >= limit {
             if let Some(number) = number {
-                record.lost.insert(number, "the broker's queue was full");
+                record.lost.insert(number, LossCause::QueueFull);
                 if self.connection.is_some() {
                     record.overflowed.push(number);
                 }
@@ -152,7 +152,7 @@ impl BrokerSession {
         let qos = publish.qos.min(options & 0x03);
         if qos == 0 && self.connection.is_none() {
             if let Some(number) = number {
-                record.lost.insert(number, "QoS 0 and the client was away");
+                record.lost.insert(number, LossCause::Qos0);
             }
             return;
         }
@@ -226,7 +226,7 @@ impl BrokerSession {
             let (since, mut publish) = self.waiting.pop_front()?;
             if !age(&mut publish, since.elapsed()) {
                 if let Some(number) = number_of(&publish.payload) {
-                    record.lost.insert(number, "it expired at its source");
+                    record.lost.insert(number, LossCause::Expired);
                 }
                 continue;
             }

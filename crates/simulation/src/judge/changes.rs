@@ -156,7 +156,7 @@ async fn leftover(bridges: &[Bridge], receiver: &str) -> Leftover {
 impl ReceiverJudge<'_> {
     fn find(&mut self, promise: &'static str, seen: impl fmt::Display) {
         let seen = format!("receiver {}: {seen}", self.receiver);
-        self.findings.push(Finding { promise, seen });
+        self.findings.push(Finding::new(promise, seen));
     }
 
     /// The messages of a topic: their numbers, when they were published, and their retain flags.

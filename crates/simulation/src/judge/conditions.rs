@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bridge_lease::LeaseSettings;
 use bridge_runtime::{Condition, ConditionType, Severity};
+use bridge_testkit::Exception;
 use tokio::time::Instant;
 
 use super::{Finding, Judge, SOON, Times, key};
@@ -66,26 +67,31 @@ impl Judge<'_> {
                     _ => condition.severity == Severity::Critical,
                 }
         };
-        let (mut silent, mut before) = (0, self.times.begun);
+        // The seconds of a standstill, and how many of them in a row the bridge could have noticed.
+        let (mut silent, mut noticeable, mut before) = (0, 0, self.times.begun);
         for (&at, conditions) in shown {
-            let waiting = waits
+            let mut waiting = waits
                 .iter()
                 .filter(|(from, _, to)| (*from..*to).contains(&at));
-            let mut known = waiting.filter(|(_, acknowledged, _)| {
-                acknowledged.is_some_and(|then| then < at) || !self.source_is_silent(at)
-            });
             let stands_still = at == before + SECOND
                 && moves.range(before..=at).next().is_none()
                 && !conditions.iter().any(explains)
-                && known.next().is_some()
-                && !self.lease_may_be_valid(at);
-            (silent, before) = (if stands_still { silent + 1 } else { 0 }, at);
-            if silent > MAX_SILENT_SECONDS {
+                && waiting.clone().next().is_some();
+            let is_noticeable = stands_still
+                && !self.lease_may_be_valid(at)
+                && waiting.any(|(_, acknowledged, _)| {
+                    acknowledged.is_some_and(|then| then < at) || !self.source_is_silent(at)
+                });
+            silent = if stands_still { silent + 1 } else { 0 };
+            noticeable = if is_noticeable { noticeable + 1 } else { 0 };
+            before = at;
+            if silent == MAX_SILENT_SECONDS + 1 || noticeable == MAX_SILENT_SECONDS + 1 {
                 let after = at - self.times.begun;
                 let seen = format_args!(
                     "nothing has moved for {silent} s after {after:?}, and no condition says why"
                 );
-                return self.find("I32", seen);
+                let excuse = (noticeable <= MAX_SILENT_SECONDS).then_some(Exception::ConditionLate);
+                self.find_unless(excuse, "I32", seen);
             }
         }
     }
@@ -132,10 +138,10 @@ pub(super) fn every_condition_has_a_cause(
         let false_one = conditions
             .iter()
             .find(|condition| !has_cause(plan, condition, after))?;
-        Some(Finding {
-            promise: "I32",
-            seen: format!("after {after:?}, no fault is the cause of this condition: {false_one}"),
-        })
+        Some(Finding::new(
+            "I32",
+            format!("after {after:?}, no fault is the cause of this condition: {false_one}"),
+        ))
     })
 }
 

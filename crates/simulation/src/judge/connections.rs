@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_core::Reason;
 use bridge_runtime::{DeliveryMode, OnFull};
-use bridge_testkit::ProtocolLevel;
+use bridge_testkit::{Exception, ProtocolLevel};
 
 use super::{AT_ONCE, FOUND_OUT, Judge, SOON};
 use crate::broker::{BrokerRefusal, NOT_AUTHORIZED, Which, number_of};
@@ -29,7 +29,10 @@ impl Judge<'_> {
             | Trouble::DiskFull
             | Trouble::SyncsFail(_)
             | Trouble::DatabaseAway(_)
-            | Trouble::AnswersLost => true,
+            | Trouble::AnswersLost
+            | Trouble::Paused(_)
+            | Trouble::Redrive
+            | Trouble::Delete => true,
             // A session without bindings closes, and the source sends its retained messages again
             // for the new one.
             Trouble::BindingChanges(name) => !self.plan.has_another_session(name),
@@ -49,17 +52,13 @@ impl Judge<'_> {
         if !self.connections_stand() {
             return;
         }
-        let mut hosts = vec![self.binding.host];
-        // With `direct_hold`, the bridge closes the connection to the source to make it send a
-        // message again.
-        if !matches!(self.plan.mode, DeliveryMode::DirectHold { .. }) {
-            hosts.push(SOURCE);
-        }
-        for host in hosts {
+        for host in [self.binding.host, SOURCE] {
             let left = self.around.brokers[host].with_record(|record| record.left.clone());
             if let Some((at, client)) = left.first() {
                 let at = at.saturating_duration_since(self.times.begun);
-                self.find(
+                self.find_unless(
+                    // The bridge closes the connection to make the source send a message again.
+                    (host == SOURCE && self.plan.holds()).then_some(Exception::DirectHold),
                     "I01",
                     format_args!("{client} disconnected from {host} after {at:?} without a reason"),
                 );
@@ -129,11 +128,6 @@ impl Judge<'_> {
     /// than refusals, the time counts from the end of the faults.
     pub(super) fn what_is_permitted_flows(&mut self) {
         let (plan, binding) = (self.plan, self.binding);
-        if matches!(plan.mode, DeliveryMode::DirectHold { .. }) && plan.receive_maximum == 1 {
-            // The source sends no other messages until the bridge has found out that this one is
-            // refused.
-            return;
-        }
         if plan.link(binding.host).bandwidth.is_some() {
             // The line decides how long the queue takes.
             return;
@@ -170,7 +164,7 @@ impl Judge<'_> {
             SOON
         };
         let stored = self.around.brokers[SOURCE].with_record(|record| record.acknowledged.clone());
-        let mut slowest = None;
+        let mut late = Vec::new();
         for (at, publish) in &plan.messages {
             let Some(number) = number_of(&publish.payload) else {
                 continue;
@@ -179,26 +173,34 @@ impl Judge<'_> {
             if !only_refusals {
                 since = since.max(self.times.mended);
             }
+            let Some(&came) = first.get(&number) else {
+                continue;
+            };
+            let delay = came.saturating_duration_since(since);
+            if delay <= SOON || refused.contains(&format!("{prefix}{}", publish.topic)) {
+                continue;
+            }
             // Only a stored message can show that the broker accepts other topics.
             if let Some(stored) = stored.get(&number)
                 && self.may_hold_the_source(binding)
             {
                 since = (*stored).clamp(since, since + FOUND_OUT.saturating_sub(soon));
             }
-            if let Some(came) = first.get(&number)
-                && !refused.contains(&format!("{prefix}{}", publish.topic))
-            {
-                slowest = slowest.max(Some((came.saturating_duration_since(since), number)));
-            }
+            let excuse = Exception::first_of([
+                (came <= since + soon, Exception::DelaySuspectedRefusal),
+                // The source sends no other message until the bridge has settled this one.
+                (
+                    plan.holds() && plan.receive_maximum == 1,
+                    Exception::DirectHold,
+                ),
+            ]);
+            late.push((excuse, number, delay));
         }
-        if let Some((delay, number)) = slowest
-            && delay > soon
-        {
-            let promise = if only_refusals { "I06" } else { "I11" };
-            self.find(
-                promise,
-                format_args!("{number} arrived after {delay:?}, although nothing held it up"),
-            );
+        let promise = if only_refusals { "I06" } else { "I11" };
+        for (excuse, number, delay) in late {
+            let seen =
+                format_args!("{number} arrived after {delay:?}, although nothing held it up");
+            self.find_unless(excuse, promise, seen);
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bridge_runtime::{DeliveryMode, OnFull};
-use bridge_testkit::BindingLedger;
+use bridge_testkit::{BindingLedger, Exception};
 use tokio::time::Instant;
 
 use super::{AT_ONCE, Finding, Judge, few};
@@ -31,13 +31,14 @@ pub(super) fn the_source_never_waits(
             binding.max_entries <= u64::from(binding.max_in_flight) || plan.disk_budget.is_some();
         (binding.on_full == OnFull::Backpressure || cannot_drop) && plan.may_fill(binding)
     });
-    if fills_up || plan.holds() || plan.has(Trouble::affects_the_store) {
-        return None;
-    }
-    let finding = |seen| {
-        let promise = "I31";
-        Some(Finding { promise, seen })
-    };
+    let excuse = Exception::first_of([
+        (
+            fills_up || plan.has(Trouble::affects_the_store),
+            Exception::SourceWaits,
+        ),
+        (plan.holds(), Exception::DirectHold),
+    ]);
+    let finding = |seen| Some(Finding::new("I31", seen).unless(excuse));
     let disturbed = plan.has(|trouble| {
         trouble.ends_the_process() || *trouble == Trouble::Halt || trouble.host() == Some(SOURCE)
     });

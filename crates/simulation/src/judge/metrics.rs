@@ -1,7 +1,7 @@
 //! Compares the metrics of the bridge with what the brokers and the store have seen.
 
 use bridge_runtime::{OnExpired, OnFull};
-use bridge_testkit::{BindingLedger, ScrapedMetrics};
+use bridge_testkit::{BindingLedger, Exception, ScrapedMetrics};
 
 use super::{AT_ONCE, Judge};
 use crate::bridge::Bridge;
@@ -24,8 +24,9 @@ impl Judge<'_> {
                 ("bridge_dead_letters", binding.max_dead_letters),
             ] {
                 let value = gauge(name);
-                if bounded && value > limit {
-                    self.find(
+                if value > limit {
+                    self.find_unless(
+                        (!bounded).then_some(Exception::LimitAfterRestart),
                         "I13",
                         format_args!("{name} is {value} of {limit} after {after:?}"),
                     );

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use bridge_runtime::{DeliveryMode, OnFull};
-use bridge_testkit::ProtocolLevel;
+use bridge_runtime::OnFull;
+use bridge_testkit::{Exception, ProtocolLevel, RawPublish};
 use tokio::time::Instant;
 
-use super::Judge;
-use crate::broker::number_of;
+use super::{Judge, excuse_for_duplicates, excuse_for_source_loss};
+use crate::broker::{Arrival, BrokerRefusal, NOT_AUTHORIZED, QUOTA_EXCEEDED, number_of};
 use crate::plan::{SOURCE, Trouble};
 
 /// How long a process may go on after a kill or a stop has begun.
@@ -18,19 +18,6 @@ impl Judge<'_> {
     /// I08: for each topic, the destination retains the newest of the retained messages that it has
     /// accepted.
     pub(super) fn retained_values_are_the_newest(&mut self, dropped: u64) {
-        let mut faults = self.plan.faults.iter();
-        if self.plan.source_protocol == ProtocolLevel::V311
-            || faults.any(|fault| fault.trouble == Trouble::Redrive)
-        {
-            // The source does not pass the retain flag on, or an operator has redriven an older
-            // message.
-            return;
-        }
-        let set_back = |trouble: &Trouble| matches!(trouble, Trouble::Jump(by) if *by < 0);
-        if self.plan.shared && self.plan.has(set_back) && self.plan.has(Trouble::ends_the_process) {
-            // Replicas compare the times of arrival, so the book asks for synchronised clocks.
-            return;
-        }
         let mut newest = BTreeMap::new();
         for (_, publish) in &self.plan.messages {
             match number_of(&publish.payload) {
@@ -44,42 +31,69 @@ impl Judge<'_> {
                 None => drop(newest.remove(&publish.topic)),
             }
         }
-        if self.binding.on_full != OnFull::Backpressure && dropped > 0 {
-            // The newest message may have been sent again and then dropped because of the policy.
-            return;
-        }
+        let plan = self.plan;
+        let set_back = |trouble: &Trouble| matches!(trouble, Trouble::Jump(by) if *by < 0);
+        // Replicas compare the times of arrival.
+        let has_wrong_times =
+            plan.shared && plan.has(set_back) && plan.has(Trouble::ends_the_process);
         let source = &self.around.brokers[SOURCE];
         let lost = source.with_record(|record| record.lost.clone());
         let broker = &self.around.brokers[self.binding.host];
         let retained = broker.retained();
         for (topic, number) in newest {
             let mapped = format!("{}/{topic}", self.binding.name);
-            if lost.contains_key(&number) {
-                // The destination has received the message, but the process died before it could
-                // send the PUBREL.
-                continue;
-            }
-            // If the connection ended between the acceptance and a later refusal, the message may
-            // be retained or not.
-            let refused = self.places.dead.contains_key(&number);
-            if refused || self.places.silenced.contains(&mapped) {
-                continue;
-            }
             let there = retained.get(&mapped);
             let there = there.and_then(|publish| number_of(&publish.payload));
-            if there != Some(number) && !self.forgets() && !self.repeats(&mapped, there) {
-                self.find(
-                    "I08",
-                    format_args!(
-                        "{topic} has the retained value {there:?}, but {number} is the newest"
-                    ),
-                );
+            // If the connection ended between the acceptance and a later refusal, the message may
+            // be retained or not.
+            if there == Some(number) || self.places.dead.contains_key(&number) {
+                continue;
             }
+            let at_source = lost
+                .get(&number)
+                .map(|cause| excuse_for_source_loss(plan, *cause));
+            let excuse = Exception::first_of([
+                (
+                    plan.source_protocol == ProtocolLevel::V311,
+                    Exception::RetainedWithoutFlag,
+                ),
+                (
+                    self.places.silenced.contains(&mapped),
+                    Exception::DroppedByDestination,
+                ),
+                // The destination has received the message, but the process died before it could
+                // send the PUBREL.
+                (
+                    at_source.is_some(),
+                    at_source.unwrap_or(Exception::SourceLostData),
+                ),
+                // The newest message may have been sent again and then dropped.
+                (self.drops(dropped), Exception::DroppedByPolicy),
+                (self.repeats(&mapped, there), Exception::RetainedAfterKill),
+                (self.forgets(), Exception::RetainedRestoreInterrupted),
+                (has_wrong_times, Exception::ClockWasSet),
+                (
+                    plan.has(|trouble| *trouble == Trouble::Redrive),
+                    Exception::RetainedAfterRedrive,
+                ),
+            ]);
+            self.find_unless(
+                excuse,
+                "I08",
+                format_args!(
+                    "{topic} has the retained value {there:?}, but {number} is the newest"
+                ),
+            );
         }
     }
 
+    /// Whether `on_full` may have dropped some of the `dropped` messages.
+    fn drops(&self, dropped: u64) -> bool {
+        self.binding.on_full != OnFull::Backpressure && dropped > 0
+    }
+
     /// Whether a message arrived at `topic` twice, and a process was killed. The process had not
-    /// yet saved that the message was delivered. The book describes this in its guarantees.
+    /// yet saved that the message was delivered.
     fn repeats(&self, topic: &str, number: Option<u64>) -> bool {
         let mut faults = self.plan.faults.iter();
         let dies =
@@ -100,80 +114,86 @@ impl Judge<'_> {
         faults.any(|fault| fault.trouble == forgotten)
     }
 
-    /// I08: messages of a topic arrive in order, if the destination refuses none of them. If a
-    /// message is sent again after a lost connection, only its first arrival counts. Messages of
-    /// different topics arrive in order too, unless a topic had a reason to wait.
+    /// I08: messages arrive in order. If a message is sent again after a lost connection, only its
+    /// first arrival counts.
     ///
     /// If the queue is in a database, this also holds for an exclusive pair: the standby continues
     /// where the active replica has stopped.
     pub(super) fn order_holds(&mut self, dropped: u64) {
-        let held = matches!(self.plan.mode, DeliveryMode::DirectHold { .. });
-        let mut faults = self.plan.faults.iter();
-        if held || faults.any(|fault| fault.trouble == Trouble::Redrive) {
-            return;
-        }
-        if self.binding.on_full != OnFull::Backpressure && dropped > 0 {
-            // A dropped message is sent again if its source did not receive the acknowledgement.
-            return;
-        }
-        let prefix = format!("{}/", self.binding.name);
-        let broker = &self.around.brokers[self.binding.host];
-        // A new subscription delivers a retained message again. This may be its first arrival, if
-        // the source had dropped it before.
-        let mut late = BTreeSet::new();
-        if self.plan.source_limit < 100 {
-            let retained = self
-                .plan
-                .messages
-                .iter()
-                .filter(|(_, publish)| publish.retain);
-            late.extend(retained.filter_map(|(_, publish)| number_of(&publish.payload)));
-        }
-        // If the power is cut during the write of a batch, only the later part of the batch may
-        // remain on disk. Then the source sends the whole batch again.
-        let mut faults = self.plan.faults.iter();
-        let torn = faults.any(|fault| matches!(fault.trouble, Trouble::PowerCut(_)));
-        let (mut seen, mut newest) = (BTreeSet::new(), BTreeMap::new());
-        let mut refused = BTreeSet::new();
-        let mut turned = Vec::new();
-        broker.with_record(|record| {
-            let topics_wait = !record.ended.is_empty()
-                || record.arrivals.iter().any(|one| one.refusal.is_some())
-                || self.plan.messages.iter().any(|(_, one)| one.retain);
-            let arrivals = record.arrivals.iter();
-            for arrival in arrivals.filter(|arrival| arrival.topic.starts_with(&prefix)) {
-                if arrival.refusal.is_some() {
-                    refused.insert(arrival.topic.clone());
-                }
-                if torn {
-                    turned.retain(|(_, _, newer)| Some(*newer) != arrival.number);
-                }
-                if let Some(number) = arrival.number
-                    && seen.insert(number)
-                {
-                    let key = topics_wait.then(|| arrival.topic.clone());
-                    let newest = newest.entry(key).or_insert(number);
-                    // A message that expired in the queue is sent again if its source did not
-                    // receive the acknowledgement.
-                    let expired = self.expires(number).is_some_and(|end| end <= arrival.at);
-                    if number < *newest
-                        && !late.contains(&number)
-                        && !expired
-                        && !self.was_adopted(number, arrival.at)
-                    {
-                        turned.push((arrival.topic.clone(), number, *newest));
-                    }
-                    *newest = number.max(*newest);
-                }
+        let plan = self.plan;
+        let topics_wait = self.excuse_for_waiting_topics();
+        let (mut seen, mut newest, mut newest_by_topic) = (BTreeSet::new(), 0, BTreeMap::new());
+        let mut late = Vec::new();
+        for (index, arrival) in self.arrivals.iter().enumerate() {
+            let Some(number) = arrival.number.filter(|number| seen.insert(*number)) else {
+                continue;
+            };
+            let of_topic = newest_by_topic.entry(&arrival.topic).or_insert(number);
+            let is_late_in_topic = number < *of_topic;
+            let newer = if is_late_in_topic { *of_topic } else { newest };
+            (*of_topic, newest) = (number.max(*of_topic), number.max(newest));
+            if newer <= number {
+                continue;
             }
-        });
-        turned.retain(|(topic, ..)| !refused.contains(topic));
-        if let Some((topic, number, newer)) = turned.first() {
-            self.find(
-                "I08",
-                format_args!("{number} arrived after {newer} at {topic}"),
-            );
+            // If the power is cut during the write of a batch, only the later part of the batch may
+            // remain on disk. Then the source sends the whole batch again.
+            let is_torn = plan.has(|trouble| matches!(trouble, Trouble::PowerCut(_)))
+                && self.arrivals[index..]
+                    .iter()
+                    .any(|later| later.number == Some(newer));
+            let has_expired = self.expires(number).is_some_and(|end| end <= arrival.at);
+            // A replay is the first arrival of a value that the source had dropped.
+            let is_replay = plan.source_limit < 100
+                && self
+                    .histories
+                    .get(&number)
+                    .is_some_and(|history| history.publish.retain);
+            let of_topic = self
+                .arrivals
+                .iter()
+                .filter(|other| other.topic == arrival.topic);
+            let excuse = excuse_for_refusals(of_topic)
+                .or(topics_wait.filter(|_| !is_late_in_topic))
+                .or(Exception::first_of([
+                    (is_replay, Exception::OrderRetainedReplay),
+                    (
+                        is_torn || has_expired || self.drops(dropped),
+                        Exception::OrderRedelivered,
+                    ),
+                    (
+                        self.was_adopted(number, arrival.at),
+                        Exception::OrderAfterTakeover,
+                    ),
+                    (plan.holds(), Exception::DirectHold),
+                    (
+                        plan.has(|trouble| *trouble == Trouble::Redrive),
+                        Exception::OrderRedriven,
+                    ),
+                ]));
+            late.push((
+                excuse,
+                format!("{number} arrived after {newer} at {}", arrival.topic),
+            ));
         }
+        for (excuse, seen) in late {
+            self.find_unless(excuse, "I08", seen);
+        }
+    }
+
+    /// Why a topic may have waited while others went on.
+    fn excuse_for_waiting_topics(&self) -> Option<Exception> {
+        let has_qos_2 = |one: &RawPublish| self.binding.qos.unwrap_or(one.qos) == 2;
+        let retains = self
+            .plan
+            .messages
+            .iter()
+            .any(|(_, one)| one.retain && has_qos_2(one));
+        self.around.brokers[self.binding.host].with_record(|record| {
+            excuse_for_refusals(record.arrivals.iter()).or(Exception::first_of([
+                (!record.ended.is_empty(), Exception::OrderSuspectedRefusal),
+                (retains, Exception::OrderRetainedQos2),
+            ]))
+        })
     }
 
     /// Whether the queue of a process may have been adopted with this message. The next process
@@ -198,27 +218,38 @@ impl Judge<'_> {
 
     /// I09: a message arrives twice only if a connection or a process has ended.
     pub(super) fn nothing_comes_twice(&mut self) {
-        let held = matches!(self.plan.mode, DeliveryMode::DirectHold { .. });
-        if held || !self.connections_stand() {
-            return;
-        }
-        let prefix = format!("{}/", self.binding.name);
+        let excuse = Exception::first_of([
+            (!self.connections_stand(), excuse_for_duplicates(self.plan)),
+            (self.plan.holds(), Exception::DirectHold),
+        ]);
         let mut seen = BTreeSet::new();
-        let twice = self.around.brokers[self.binding.host].with_record(|record| {
-            let arrivals = record.arrivals.iter();
-            let mut taken = arrivals
-                .filter(|arrival| arrival.topic.starts_with(&prefix) && arrival.refusal.is_none());
-            taken.find_map(|arrival| {
-                let number = arrival.number?;
-                (!seen.insert(number)).then_some((number, arrival.at))
-            })
-        });
-        if let Some((number, at)) = twice {
+        let taken = self
+            .arrivals
+            .iter()
+            .filter(|arrival| arrival.refusal.is_none());
+        let mut twice: Vec<_> = taken
+            .filter_map(|arrival| Some((arrival.number?, arrival.at)))
+            .collect();
+        twice.retain(|(number, _)| !seen.insert(*number));
+        for (number, at) in twice {
             let at = at.saturating_duration_since(self.times.begun);
-            self.find(
+            self.find_unless(
+                excuse,
                 "I09",
-                format_args!("{number} arrived again after {at:?}, without a reason"),
+                format_args!("{number} arrived again after {at:?}"),
             );
         }
     }
+}
+
+/// Why the refusals among `arrivals` can change the order.
+fn excuse_for_refusals<'a>(mut arrivals: impl Iterator<Item = &'a Arrival>) -> Option<Exception> {
+    arrivals.find_map(|arrival| match arrival.refusal? {
+        BrokerRefusal::Code(NOT_AUTHORIZED) => Some(Exception::OrderDeferred),
+        BrokerRefusal::Code(QUOTA_EXCEEDED) => Some(Exception::OrderRefusedForNow),
+        BrokerRefusal::Close | BrokerRefusal::CodeThenClose(_) | BrokerRefusal::NoAnswer => {
+            Some(Exception::OrderSuspectedRefusal)
+        }
+        BrokerRefusal::Code(_) | BrokerRefusal::Silently => None,
+    })
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Finding, Judge, Places, Times, conditions, few, places};
+use super::{Finding, Judge, Places, Times, conditions, excuse_for_drops, few, places};
 use crate::bridge::{Bridge, SPARE};
 use crate::plan::{Plan, SOURCE, Trouble};
 use crate::world::Surroundings;
@@ -22,10 +22,10 @@ pub async fn judge_pair(
     let mut findings = Vec::new();
     if let Some((life, at)) = around.leases.unleased_write() {
         let at = at.saturating_duration_since(times.begun);
-        findings.push(Finding {
-            promise: "I18",
-            seen: format!("life {life} wrote to a broker after {at:?} without holding the lease"),
-        });
+        findings.push(Finding::new(
+            "I18",
+            format!("life {life} wrote to a broker after {at:?} without holding the lease"),
+        ));
     }
     for (host, broker) in &around.brokers {
         if plan.silences(host) {
@@ -33,10 +33,10 @@ pub async fn judge_pair(
             continue;
         }
         if let Some((_, client)) = broker.with_record(|record| record.doubled.first().cloned()) {
-            findings.push(Finding {
-                promise: "I18",
-                seen: format!("{client} was connected twice at {host}"),
-            });
+            findings.push(Finding::new(
+                "I18",
+                format!("{client} was connected twice at {host}"),
+            ));
         }
     }
     findings.extend(sent_after_adoption(plan, around, times));
@@ -66,17 +66,15 @@ pub async fn judge_pair(
                 judge.order_holds(dropped);
             }
         }
-        if nowhere.len() as u64 > dropped {
+        if !nowhere.is_empty() {
             let seen = format!(
                 "binding {}: the source was acknowledged {}, but these messages are nowhere; \
                  {dropped} were dropped because of a policy",
                 binding.name,
                 few(&nowhere)
             );
-            findings.push(Finding {
-                promise: "I07",
-                seen,
-            });
+            let excuse = excuse_for_drops(plan, nowhere.len(), dropped);
+            findings.push(Finding::new("I07", seen).unless(excuse));
         }
         let last = plan.witnesses().end - 1;
         let mut faults = plan.faults.iter();
@@ -87,10 +85,10 @@ pub async fn judge_pair(
             )
         });
         if !refuses && !arrived.contains(&last) {
-            findings.push(Finding {
-                promise: "I11",
-                seen: format!("binding {}: neither replica works", binding.name),
-            });
+            findings.push(Finding::new(
+                "I11",
+                format!("binding {}: neither replica works", binding.name),
+            ));
         }
     }
     findings
@@ -112,11 +110,11 @@ fn sent_after_adoption(plan: &Plan, around: &Surroundings, times: Times) -> Opti
         .iter()
         .find(|arrival| arrival.connected < halted && adopted < arrival.at)?;
     let at = late.at.saturating_duration_since(times.begun);
-    Some(Finding {
-        promise: "I18",
-        seen: format!(
+    Some(Finding::new(
+        "I18",
+        format!(
             "{} published after {at:?}, when its queue had been adopted",
             late.client
         ),
-    })
+    ))
 }

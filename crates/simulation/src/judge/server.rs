@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{Finding, Times, few, places};
+use bridge_testkit::Exception;
+
+use super::{Finding, Times, excuse_for_duplicates, few, places};
 use crate::bridge::Bridge;
 use crate::broker::number_of;
 use crate::plan::{Plan, ServerFault, Trouble};
@@ -23,12 +25,7 @@ pub async fn judge_server(
 ) -> Vec<Finding> {
     let record = around.server.as_ref().expect("a server").record();
     let violations = record.violations.into_iter().take(3);
-    let mut findings: Vec<_> = violations
-        .map(|seen| Finding {
-            promise: "I08",
-            seen,
-        })
-        .collect();
+    let mut findings: Vec<_> = violations.map(|seen| Finding::new("I08", seen)).collect();
     let numbered = plan
         .messages
         .iter()
@@ -39,25 +36,35 @@ pub async fn judge_server(
             .get(number)
             .is_some_and(|(_, it)| !it.payload.ends_with(b"good"))
     };
-    // A message that `direct_hold` leaves comes again, with all that wait behind it for their acknowledgement.
-    let may_double = plan.holds()
-        || plan.has(|trouble| {
-            matches!(
-                trouble,
-                Trouble::Kill
-                    | Trouble::Stop
-                    | Trouble::Cut(_)
-                    | Trouble::Server(ServerFault::Flaky { stores: true })
-            )
-        });
-    // The book names both exceptions: a queue that is taken over, and a message that `direct_hold`
-    // queues for the sake of another binding.
-    let may_pass = (plan.shared && plan.has(|it| matches!(it, Trouble::Kill | Trouble::Stop)))
-        || (plan.holds() && plan.bindings.len() > 1);
+    let loses_answers = plan.has(|trouble| {
+        matches!(
+            trouble,
+            Trouble::Kill
+                | Trouble::Stop
+                | Trouble::Cut(_)
+                | Trouble::Server(ServerFault::Flaky { stores: true })
+        )
+    });
+    let may_double = Exception::first_of([
+        (loses_answers, excuse_for_duplicates(plan)),
+        (plan.holds(), Exception::DirectHold),
+    ]);
+    let may_pass = Exception::first_of([
+        (
+            plan.shared && plan.has(Trouble::ends_the_process),
+            Exception::OrderAfterTakeover,
+        ),
+        (
+            plan.holds() && plan.bindings.len() > 1,
+            Exception::DirectHold,
+        ),
+    ]);
     for binding in &plan.bindings {
-        let mut find = |promise, numbers: Vec<u64>, what: &str| {
+        let mut find = |excuse, promise, numbers: Vec<u64>, what: &str| {
             let seen = format!("binding {}: {} {what}", binding.name, few(&numbers));
-            findings.extend((!numbers.is_empty()).then_some(Finding { promise, seen }));
+            findings.extend(
+                (!numbers.is_empty()).then_some(Finding::new(promise, seen).unless(excuse)),
+            );
         };
         let (mut arrived, mut newest) = (BTreeSet::new(), BTreeMap::new());
         let (mut doubled, mut passed, mut late) = (Vec::new(), Vec::new(), Vec::new());
@@ -67,7 +74,7 @@ pub async fn judge_server(
             .filter(|it| it.0.as_str() == binding.name)
         {
             if !arrived.insert(*number) {
-                doubled.extend((!may_double).then_some(*number));
+                doubled.push(*number);
                 continue;
             }
             passed.extend((newest.insert(key, *number) > Some(*number)).then_some(*number));
@@ -77,10 +84,20 @@ pub async fn judge_server(
             let is_due = plan.server.is_some_and(|it| it.keeps_up) && key.as_str() != "t/0";
             late.extend((is_late && is_due).then_some(*number));
         }
-        passed.retain(|_| !may_pass);
-        find("I08", passed, "arrived after newer messages of their keys");
-        find("I07", doubled, "arrived twice, although no answer was lost");
         find(
+            may_pass,
+            "I08",
+            passed,
+            "arrived after newer messages of their keys",
+        );
+        find(
+            may_double,
+            "I07",
+            doubled,
+            "arrived twice, although no answer was lost",
+        );
+        find(
+            None,
             "I35",
             late,
             "arrived late, although their keys had no fault",
@@ -90,8 +107,8 @@ pub async fn judge_server(
         let open =
             all.filter(|number| !arrived.contains(number) && !places.dead.contains_key(number));
         let (waiting, lost) = open.partition(|number| places.has(*number));
-        find("I11", waiting, "still wait");
-        find("I07", lost, "are nowhere");
+        find(None, "I11", waiting, "still wait");
+        find(None, "I07", lost, "are nowhere");
         let blamed: Vec<_> = places
             .dead
             .keys()
@@ -105,11 +122,17 @@ pub async fn judge_server(
         // `direct_hold` cannot defer a key whose address is missing while others are accepted.
         let cannot_defer =
             plan.holds() && plan.has(|it| *it == Trouble::Server(ServerFault::OneMissing));
-        if !cannot_defer
-            && blamed.len() > BYPASSED * plan.faults.iter().filter(is_long_failure).count()
-        {
-            find("I35", blamed, "are dead letters, although they are good");
-        }
+        let bypassed = BYPASSED * plan.faults.iter().filter(is_long_failure).count();
+        let excuse = Exception::first_of([
+            (blamed.len() <= bypassed, Exception::DeadLetterDuringFailure),
+            (cannot_defer, Exception::DirectHold),
+        ]);
+        find(
+            excuse,
+            "I35",
+            blamed,
+            "are dead letters, although they are good",
+        );
     }
     findings
 }

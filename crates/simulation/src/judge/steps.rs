@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use bridge_core::Reason;
-use bridge_testkit::BindingLedger;
+use bridge_testkit::{BindingLedger, Exception};
 
-use super::{Finding, Places, few, places};
+use super::{Finding, Places, excuse_for_drops, few, places};
 use crate::bridge::Bridge;
 use crate::broker::number_of;
 use crate::plan::{BINDINGS, Binding, FILTERED, PARTS, Plan, SOURCE, Trouble};
@@ -31,9 +31,11 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
     // A message that was lost or sent twice may reach the steps out of its order, and then stands for a later one.
     let is_irregular = |n: &u64| lost.contains_key(n) || sent.get(n).is_some_and(|at| at.len() > 1);
     for binding in &plan.bindings {
-        let mut find = |promise, what: &str, numbers: &[u64]| {
+        let mut find = |excuse, promise, what: &str, numbers: &[u64]| {
             let seen = format!("binding {}: {what}: {}", binding.name, few(numbers));
-            findings.extend((!numbers.is_empty()).then_some(Finding { promise, seen }));
+            findings.extend(
+                (!numbers.is_empty()).then_some(Finding::new(promise, seen).unless(excuse)),
+            );
         };
         let (mut all, mut dropped) = (Places::default(), 0);
         for bridge in bridges {
@@ -64,35 +66,40 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
                 repeated.extend(repeats.filter(|n| has(**n) || has(**n + PARTS[0])));
             }
         }
-        if missing.len() as u64 > dropped {
-            find("I07", "acknowledged changes are nowhere", &missing);
-        }
+        let excuse = excuse_for_drops(plan, missing.len(), dropped);
+        find(excuse, "I07", "acknowledged changes are nowhere", &missing);
         let forgets = |trouble: &Trouble| {
             matches!(trouble, Trouble::Redrive | Trouble::BindingChanges(_))
                 || trouble.ends_the_process()
         };
         let is_regular = lost.is_empty() && !sent.keys().any(is_irregular);
-        if bridges.len() == 1 && !plan.has(forgets) && is_regular {
-            find("I24", "on_change has passed repeats", &repeated);
-        }
+        let may_repeat = bridges.len() > 1 || plan.has(forgets) || !is_regular;
+        let excuse = may_repeat.then_some(Exception::DuplicateAfterSteps);
+        find(excuse, "I24", "on_change has passed repeats", &repeated);
         let is_stopped =
             |n: &&u64| is_filtered(binding, **n) || (binding.name == BINDINGS[0] && **n < PARTS[0]);
         let wrong: Vec<_> = all.taken.iter().filter(is_stopped).copied().collect();
-        find("I21", "messages have passed by the steps", &wrong);
+        find(None, "I21", "messages have passed by the steps", &wrong);
         let failed = all
             .dead
             .iter()
             .filter(|(_, why)| **why == Reason::StepFailed);
         let innocent = failed.filter(|(n, _)| binding.name != BINDINGS[0] || **n % 10 != 3);
         let innocent: Vec<_> = innocent.map(|(n, _)| *n).collect();
-        find("I22", "the steps have failed without a cause", &innocent);
+        find(
+            None,
+            "I22",
+            "the steps have failed without a cause",
+            &innocent,
+        );
         if let [bridge] = bridges {
             let waiting: Vec<_> = all.queued.union(&all.deferred).copied().collect();
-            find("I11", "messages still wait", &waiting);
+            find(None, "I11", "messages still wait", &waiting);
             let metrics = bridge.metrics().expect("a bridge that runs");
             let ledger = BindingLedger::of(&metrics, binding.route, binding.name);
             if !ledger.balances() {
                 find(
+                    None,
                     "I24",
                     &format!("{ledger}; in progress"),
                     &[ledger.in_progress],
@@ -102,6 +109,7 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
             let published = runs.values().flatten().flat_map(|run| &run.numbers);
             let kept = published.filter(is_kept);
             find(
+                None,
                 "I11",
                 "messages are still at the source",
                 &kept.copied().collect::<Vec<_>>(),

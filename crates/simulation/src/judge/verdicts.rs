@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_core::Reason;
 use bridge_runtime::{DeliveryMode, OnExpired};
-use bridge_testkit::ProtocolLevel;
+use bridge_testkit::{Exception, ProtocolLevel};
 
 use super::{AT_ONCE, Judge, MessageHistory};
 use crate::bridge::{Bridge, RETRY_INTERVAL, WINDOW};
@@ -18,14 +18,24 @@ const SLACK: Duration = Duration::from_secs(20);
 /// A binding is idle this long after its latest answer: the store has had time for several syncs.
 const IDLE: Duration = Duration::from_millis(200);
 
-/// The broken promise, and what happened to the message.
-type Check = Result<(), (&'static str, &'static str)>;
+/// The failed checks of one message: each with its excuse, its promise, and what happened.
+#[derive(Default)]
+struct Checks(Vec<(Option<Exception>, &'static str, &'static str)>);
 
-const fn ensure(holds: bool, promise: &'static str, otherwise: &'static str) -> Check {
-    if holds {
-        Ok(())
-    } else {
-        Err((promise, otherwise))
+impl Checks {
+    fn ensure(&mut self, holds: bool, promise: &'static str, otherwise: &'static str) {
+        self.ensure_unless(None, holds, promise, otherwise);
+    }
+
+    fn ensure_unless(
+        &mut self,
+        excuse: Option<Exception>,
+        holds: bool,
+        promise: &'static str,
+        otherwise: &'static str,
+    ) {
+        self.0
+            .extend((!holds).then_some((excuse, promise, otherwise)));
     }
 }
 
@@ -35,7 +45,7 @@ pub(super) const fn is_final(code: u8) -> bool {
 }
 
 impl Judge<'_> {
-    /// Reports the first message that fails each check.
+    /// Checks each message.
     pub(super) fn every_verdict_is_followed(&mut self, bridge: &Bridge) {
         let plan = self.plan;
         let dies = plan.has(|trouble| matches!(trouble, Trouble::Kill | Trouble::PowerCut(_)));
@@ -43,83 +53,105 @@ impl Judge<'_> {
         let mut found = Vec::new();
         for (number, history) in &self.histories {
             let dead = self.places.dead.get(number).copied();
-            let mut checks = vec![
-                dead.map_or(Ok(()), |reason| self.has_a_cause(history, reason)),
-                self.fits_the_wire(history),
-            ];
+            let checks = &mut Checks::default();
+            if let Some(reason) = dead {
+                self.has_a_cause(checks, history, reason);
+            }
+            self.fits_the_wire(checks, history);
             if history.sent_once.is_some() {
-                checks.extend(dead.map(|reason| self.had_its_second_chance(history, reason)));
-                checks.push(self.expiry_counts_down(history));
-                checks.push(self.is_held_until_answered(history, dead));
+                if let Some(reason) = dead {
+                    self.had_its_second_chance(checks, history, reason);
+                }
+                self.expiry_counts_down(checks, history);
+                self.is_held_until_answered(checks, history, dead);
                 if !forgets && !plan.silences(self.binding.host) {
-                    checks.push(self.ends_at_a_verdict(history, dead));
-                    checks.push(self.is_deferred_by_the_rules(history));
+                    self.ends_at_a_verdict(checks, history, dead);
+                    self.is_deferred_by_the_rules(checks, history);
                 }
             }
-            for failure in checks.into_iter().filter_map(Result::err) {
-                if found.iter().all(|(_, known)| *known != failure) {
-                    found.push((*number, failure));
-                }
-            }
+            found.extend(checks.0.drain(..).map(|failure| (*number, failure)));
         }
-        for (number, (promise, what)) in found {
-            self.find(promise, format_args!("{number} {what}"));
+        for (number, (excuse, promise, what)) in found {
+            self.find_unless(excuse, promise, format_args!("{number} {what}"));
         }
     }
 
     // === from the dead letter to its cause ===
 
     /// I01, I02, I03, I05, I08: the reason of a dead letter is true.
-    fn has_a_cause(&self, history: &MessageHistory<'_>, reason: Reason) -> Check {
+    fn has_a_cause(&self, checks: &mut Checks, history: &MessageHistory<'_>, reason: Reason) {
         let refused =
             |offer: &Arrival| offer.code() == reason.code().map(bridge_core::ReasonCode::get);
         match reason {
             Reason::Broker(code) if code.get() == QUOTA_EXCEEDED => {
-                Err(("I03", "is a dead letter, but was only refused for now"))
+                checks.ensure(
+                    false,
+                    "I03",
+                    "is a dead letter, but was only refused for now",
+                );
             }
             Reason::Broker(_) => {
                 // These messages share the verdict of their topic.
-                let shares = || self.seems_to_close(history) || self.deferred_may_overflow();
-                ensure(
-                    history.offers.iter().any(refused)
-                        || shares() && self.of_topic(history).any(refused),
+                let shares = (self.seems_to_close(history) || self.deferred_may_overflow())
+                    && self.of_topic(history).any(refused);
+                checks.ensure_unless(
+                    shares.then_some(Exception::DeadLetterEarly),
+                    history.offers.iter().any(refused),
                     "I02",
                     "is a dead letter with a reason code that it never got",
-                )
+                );
             }
-            Reason::SuspectedRefusal => ensure(
+            Reason::SuspectedRefusal => checks.ensure(
                 self.of_topic(history).any(|offer| offer.refusal.is_some()),
                 "I01",
                 "is a suspected refusal, but its topic was never refused",
             ),
-            Reason::PacketTooLarge => ensure(
+            Reason::PacketTooLarge => checks.ensure(
                 self.is_too_large(history),
                 "I05",
                 "was given up as too large, but fits",
             ),
-            Reason::Expired => ensure(
+            Reason::Expired => checks.ensure(
                 history.expires().is_some() && self.binding.on_expired == OnExpired::DeadLetter,
                 "I08",
                 "is a dead letter against its expiry or `on_expired`",
             ),
-            _ => Err(("I03", "is a dead letter for a reason that no broker gave")),
+            _ => checks.ensure(
+                false,
+                "I03",
+                "is a dead letter for a reason that no broker gave",
+            ),
         }
     }
 
     /// I10: after a suspected refusal, or 0x87 on the replay path, only a refusal after the window
     /// makes a dead letter.
-    fn had_its_second_chance(&self, history: &MessageHistory<'_>, reason: Reason) -> Check {
+    fn had_its_second_chance(
+        &self,
+        checks: &mut Checks,
+        history: &MessageHistory<'_>,
+        reason: Reason,
+    ) {
         let entitled = match reason {
-            Reason::SuspectedRefusal => !history.is_large(),
+            Reason::SuspectedRefusal => true,
             Reason::Broker(code) if code.get() == NOT_AUTHORIZED => {
                 let last = history.offers.last();
                 last.is_none_or(|offer| self.is_replayed(history, offer))
             }
             _ => false,
         };
-        if !entitled || self.plan.holds() || self.deferred_may_overflow() || self.clock_jumps() {
-            return Ok(());
+        if !entitled {
+            return;
         }
+        let is_too_large = reason == Reason::SuspectedRefusal && history.is_large();
+        let excuse = Exception::first_of([
+            (
+                is_too_large || self.deferred_may_overflow(),
+                Exception::DeadLetterEarly,
+            ),
+            (self.plan.holds(), Exception::DirectHold),
+            (self.clock_jumps(), Exception::ClockWasSet),
+        ]);
         // The window of a message may begin when it lines up behind others of its topic.
         let refusals = || self.of_topic(history).filter(|one| one.refusal.is_some());
         let first = refusals().next().map(|one| one.at.max(history.published));
@@ -131,20 +163,26 @@ impl Judge<'_> {
         // On a line that is held up, the refusal reaches the bridge later.
         let late = self.plan.silences(self.binding.host);
         let mut span = first.zip(last).into_iter();
-        ensure(
+        checks.ensure_unless(
+            excuse,
             late || span.all(|(first, last)| last.at + SLACK >= first + WINDOW),
             "I10",
             "is a dead letter without a refusal after its window",
-        )
+        );
     }
 
     // === from the answer to its consequence ===
 
     /// I03, I09, I20, I21: an accepted message is not sent again. A message that is refused for good
     /// is a dead letter, also if the store failed at first. Each redrive sends it exactly once.
-    fn ends_at_a_verdict(&self, history: &MessageHistory<'_>, dead: Option<Reason>) -> Check {
+    fn ends_at_a_verdict(
+        &self,
+        checks: &mut Checks,
+        history: &MessageHistory<'_>,
+        dead: Option<Reason>,
+    ) {
         let Some((last, earlier)) = history.offers.split_last() else {
-            return Ok(());
+            return;
         };
         let answers = || earlier.iter().filter_map(|offer| self.heard(offer));
         let stops = self.plan.has(|trouble| {
@@ -152,20 +190,21 @@ impl Judge<'_> {
         });
         // When its lane starts again, a retained message is repeated behind an older one that had not
         // settled.
-        ensure(
-            answers().all(|code| code != 0) || stops && history.publish.retain,
+        checks.ensure_unless(
+            (stops && history.publish.retain).then_some(Exception::DuplicateAfterStop),
+            answers().all(|code| code != 0),
             "I09",
             "was sent again after it was accepted",
-        )?;
+        );
         let faults = self.plan.faults.iter();
         let redrives = faults.filter(|fault| fault.trouble == Trouble::Redrive);
         let mut redrives = redrives.map(|fault| self.times.begun + fault.at);
         let allowed = redrives.clone().count();
-        ensure(
+        checks.ensure(
             answers().filter(|code| is_final(*code)).count() <= allowed,
             if allowed == 0 { "I03" } else { "I21" },
             "was sent again after it was refused for good",
-        )?;
+        );
         let may_vanish = self.binding.max_dead_letters < self.plan.count()
             || self.plan.may_fill(self.binding)
             || self.plan.has(|trouble| *trouble == Trouble::Delete)
@@ -173,45 +212,51 @@ impl Judge<'_> {
                 && (history.expires().is_some()
                     || self.may_close()
                     || self.deferred_may_overflow());
-        if may_vanish || !self.heard(last).is_some_and(is_final) {
-            return Ok(());
+        if !self.heard(last).is_some_and(is_final) {
+            return;
         }
         let store_fails = self.plan.has(Trouble::affects_the_store);
         let code = dead.and_then(|reason| Some(reason.code()?.get()));
-        ensure(
+        let excuse = may_vanish.then_some(Exception::DroppedByPolicy);
+        checks.ensure_unless(
+            excuse,
             code == last.code(),
             if store_fails { "I20" } else { "I03" },
             "was refused for good, but is no dead letter with that code",
-        )?;
-        ensure(
-            stops || store_fails || redrives.all(|at| at < last.answered + AT_ONCE),
+        );
+        checks.ensure_unless(
+            (stops || store_fails)
+                .then_some(Exception::RedriveInterrupted)
+                .or(excuse),
+            redrives.all(|at| at < last.answered + AT_ONCE),
             "I21",
             "was not sent again after a redrive",
-        )
+        );
     }
 
     /// I04, I08, I10: after 0x87, only a message from the queue is retried: neither too often, nor
     /// too seldom, nor after its window. Later messages from the queue wait behind it.
-    fn is_deferred_by_the_rules(&self, history: &MessageHistory<'_>) -> Check {
+    fn is_deferred_by_the_rules(&self, checks: &mut Checks, history: &MessageHistory<'_>) {
         let Some((last, earlier)) = history.offers.split_last() else {
-            return Ok(());
+            return;
         };
         let denied = |offer: &&Arrival| self.heard(offer) == Some(NOT_AUTHORIZED);
         let retried: Vec<_> = earlier.iter().filter(denied).collect();
         let redrives = self.plan.has(|trouble| *trouble == Trouble::Redrive);
         let Some(first) = retried.first().filter(|_| !redrives) else {
-            return Ok(());
+            return;
         };
-        ensure(
+        checks.ensure(
             !self.is_live(history, first),
             "I04",
             "was sent again after 0x87 on the live path",
-        )?;
-        ensure(
-            self.clock_jumps() || retried.iter().all(|one| one.at < first.at + WINDOW + SLACK),
+        );
+        checks.ensure_unless(
+            self.clock_jumps().then_some(Exception::ClockWasSet),
+            retried.iter().all(|one| one.at < first.at + WINDOW + SLACK),
             "I10",
             "was sent again after a refusal after its window",
-        )?;
+        );
         let overtakes = |later: &MessageHistory<'_>| {
             later.publish.topic == history.publish.topic
                 && later.published > first.answered + AT_ONCE
@@ -222,27 +267,31 @@ impl Judge<'_> {
                 })
         };
         let adopts = self.plan.shared && self.plan.has(Trouble::ends_the_process);
-        ensure(
-            adopts || self.deferred_may_overflow() || !self.histories.values().any(overtakes),
+        checks.ensure_unless(
+            Exception::first_of([
+                (adopts, Exception::OrderAfterTakeover),
+                (self.deferred_may_overflow(), Exception::OrderDeferred),
+            ]),
+            !self.histories.values().any(overtakes),
             "I08",
             "was deferred, and a later message of its topic from the queue overtook it",
-        )?;
+        );
         let operated = self
             .plan
             .has(|trouble| matches!(trouble, Trouble::Paused(_) | Trouble::BindingChanges(_)));
-        if operated || self.may_close() || self.plan.has(Trouble::affects_the_store) {
-            return Ok(());
-        }
+        let is_disturbed =
+            operated || self.may_close() || self.plan.has(Trouble::affects_the_store);
         // The first retry comes with the next sweep, which may be due at once.
         let paced = |three: &[&Arrival]| {
             three[0].connection != three[2].connection
                 || three[2].at + SLACK >= three[0].at + RETRY_INTERVAL
         };
-        ensure(
+        checks.ensure_unless(
+            is_disturbed.then_some(Exception::DelayDeferred),
             retried.windows(3).all(paced),
             "I10",
             "was retried too often",
-        )?;
+        );
         let swept = |offer: &&Arrival| {
             let next = self.of_topic(history).find(|next| next.at > offer.at);
             next.is_none_or(|next| {
@@ -253,58 +302,68 @@ impl Judge<'_> {
             .arrivals
             .iter()
             .any(|one| one.code() == Some(QUOTA_EXCEEDED));
-        ensure(
-            blocked || retried.iter().all(swept),
+        checks.ensure_unless(
+            (is_disturbed || blocked).then_some(Exception::DelayDeferred),
+            retried.iter().all(swept),
             "I10",
             "was retried too seldom",
-        )
+        );
     }
 
     /// I05: a message above the announced limit is never sent.
-    fn fits_the_wire(&self, history: &MessageHistory<'_>) -> Check {
-        ensure(
+    fn fits_the_wire(&self, checks: &mut Checks, history: &MessageHistory<'_>) {
+        checks.ensure(
             history.offers.is_empty() || !self.is_too_large(history),
             "I05",
             "was sent, although it is larger than the broker allows",
-        )
+        );
     }
 
-    /// I07: with `direct_hold`, a single binding acknowledges a message only after its answer.
-    fn is_held_until_answered(&self, history: &MessageHistory<'_>, dead: Option<Reason>) -> Check {
+    /// I07: with `direct_hold`, the bridge acknowledges a message only after its answer.
+    fn is_held_until_answered(
+        &self,
+        checks: &mut Checks,
+        history: &MessageHistory<'_>,
+        dead: Option<Reason>,
+    ) {
         let redrives = self.plan.has(|trouble| *trouble == Trouble::Redrive);
         // At a stop, the bridge queues the messages that an ephemeral session would lose.
         let may_queue = self.plan.bindings.len() > 1 || self.plan.ephemeral || redrives;
-        if !self.plan.holds() || may_queue || dead.is_some() {
-            return Ok(());
+        if !self.plan.holds() || dead.is_some() {
+            return;
         }
         let mut both = history.acknowledged.zip(history.accepted()).into_iter();
-        ensure(
+        checks.ensure_unless(
+            may_queue.then_some(Exception::DirectHold),
             both.all(|(acknowledged, offer)| offer.at <= acknowledged),
             "I07",
             "was acknowledged before the destination had it",
-        )
+        );
     }
 
     /// I08: a message is sent with the rest of its expiry interval, and not after its end.
-    fn expiry_counts_down(&self, history: &MessageHistory<'_>) -> Check {
+    fn expiry_counts_down(&self, checks: &mut Checks, history: &MessageHistory<'_>) {
         let Some((ends, offer)) = history.expires().zip(history.offers.first()) else {
-            return Ok(());
+            return;
         };
         let delayed = self.may_delay_offers() || self.plan.silences(SOURCE);
-        if self.plan.source_protocol == ProtocolLevel::V311 || delayed || self.clock_jumps() {
-            return Ok(());
+        if self.plan.source_protocol == ProtocolLevel::V311 || delayed {
+            return;
         }
-        ensure(
+        let excuse = self.clock_jumps().then_some(Exception::ClockWasSet);
+        checks.ensure_unless(
+            excuse,
             offer.at < ends + SLACK,
             "I08",
             "was sent after it had expired",
-        )?;
+        );
         let exact = |left: Duration| left.abs_diff(ends - offer.at) < SLACK;
-        ensure(
+        checks.ensure_unless(
+            excuse,
             self.protocol() == ProtocolLevel::V311 || offer.expiry.is_some_and(exact),
             "I08",
             "was sent with a wrong expiry interval",
-        )
+        );
     }
 
     // === what is certain from outside ===
@@ -384,7 +443,7 @@ impl Judge<'_> {
     }
 
     fn deferred_may_overflow(&self) -> bool {
-        self.binding.max_deferred < self.plan.count() || self.plan.cache_limit().is_some()
+        self.binding.max_deferred < self.plan.count() || self.plan.cache_limit.is_some()
     }
 
     fn clock_jumps(&self) -> bool {

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Finding, SOON, Times, few, places};
+use bridge_testkit::Exception;
+
+use super::{Finding, SOON, Times, excuse_for_drops, excuse_for_source_loss, few, places};
 use crate::bridge::Bridge;
 use crate::broker::number_of;
 use crate::plan::{BACK, Plan, SOURCE, Trouble};
@@ -21,15 +23,16 @@ pub async fn judge_way_back(
         return Vec::new();
     };
     let mut findings = Vec::new();
-    let mut find = |promise, seen| {
+    let mut find = |excuse, promise, seen| {
         let seen = format!("binding {BACK}: {seen}");
-        findings.push(Finding { promise, seen });
+        findings.push(Finding::new(promise, seen).unless(excuse));
     };
     let (mut waiting, mut damaged) = (BTreeSet::new(), 0);
     for bridge in bridges {
         let places = places(bridge, around, &back.binding).await;
         if !places.dead.is_empty() {
             find(
+                None,
                 "I06",
                 format!(
                     "nothing was refused, but these were given up: {:?}",
@@ -42,8 +45,9 @@ pub async fn judge_way_back(
     }
     // With a journal for each replica, a standby keeps its queue until it is active again.
     let has_one_queue = !plan.pair || plan.shared;
-    if has_one_queue && !waiting.is_empty() {
-        find("I11", format!("{} still wait", few(&waiting)));
+    let may_wait = (!has_one_queue).then_some(Exception::OrderAfterTakeover);
+    if !waiting.is_empty() {
+        find(may_wait, "I11", format!("{} still wait", few(&waiting)));
     }
     let mut arrived = BTreeMap::new();
     let mut newest = BTreeMap::new();
@@ -62,11 +66,16 @@ pub async fn judge_way_back(
         let before = newest.insert(&arrival.topic, number);
         let comes_again =
             |newer: &u64| arrivals[index..].iter().any(|it| it.number == Some(*newer));
-        let before = before.filter(|newer| !(is_torn && comes_again(newer)));
-        // New messages do not wait for those of a process that has ended without a successor.
-        let keeps_order = has_one_queue && (plan.pair || !plan.shared) && damaged == 0;
-        if let Some(before) = before.filter(|before| keeps_order && *before > number) {
-            find("I08", format!("{number} arrived after {before}"));
+        if let Some(before) = before.filter(|before| *before > number) {
+            let excuse = Exception::first_of([
+                (is_torn && comes_again(&before), Exception::OrderRedelivered),
+                (
+                    !has_one_queue || plan.shared && !plan.pair,
+                    Exception::OrderAfterTakeover,
+                ),
+                (damaged > 0, Exception::DamagedDisk),
+            ]);
+            find(excuse, "I08", format!("{number} arrived after {before}"));
         }
     }
     let (lost, acknowledged) = around.brokers[back.host]
@@ -88,24 +97,36 @@ pub async fn judge_way_back(
             times.mended
         };
         match arrived.get(&number) {
-            Some(came) if *came > since + SOON && has_one_queue => late.push(number),
+            Some(came) if *came > since + SOON => late.push(number),
             None if waiting.contains(&number) => {}
             None if acknowledged.contains_key(&number) => nowhere.push(number),
-            None if !lost.contains_key(&number) => stuck.push(number),
-            _ => {}
+            None => match lost.get(&number) {
+                Some(cause) => {
+                    let excuse = excuse_for_source_loss(plan, *cause);
+                    find(Some(excuse), "I07", format!("{number} is lost"));
+                }
+                None => stuck.push(number),
+            },
+            Some(_) => {}
         }
     }
-    if nowhere.len() as u64 > damaged {
+    if !nowhere.is_empty() {
         find(
+            excuse_for_drops(plan, nowhere.len(), damaged),
             "I07",
             format!("{} were acknowledged, but are nowhere", few(&nowhere)),
         );
     }
     if !stuck.is_empty() {
-        find("I11", format!("{} are still at their broker", few(&stuck)));
+        find(
+            None,
+            "I11",
+            format!("{} are still at their broker", few(&stuck)),
+        );
     }
     if !late.is_empty() {
         find(
+            may_wait,
             "I06",
             format!("{} arrived late, although nothing held them up", few(&late)),
         );

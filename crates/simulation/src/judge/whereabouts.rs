@@ -2,10 +2,10 @@
 
 use bridge_core::Reason;
 use bridge_runtime::{DeliveryMode, OnFull};
-use bridge_testkit::BindingLedger;
+use bridge_testkit::{BindingLedger, Exception};
 use tokio::time::Instant;
 
-use super::{Judge, few, key};
+use super::{Judge, excuse_for_drops, excuse_for_source_loss, few, key};
 use crate::bridge::{Bridge, WINDOW};
 use crate::broker::{BrokerRefusal, Which, number_of};
 use crate::plan::{ROUTES, SOURCE, Trouble};
@@ -22,26 +22,40 @@ impl Judge<'_> {
             .witnesses()
             .filter(|_| self.binding.route == ROUTES[0]);
         let numbers = self.histories.keys().copied().chain(witnesses);
-        let nowhere = numbers.filter(|number| {
-            !self.places.has(*number)
-                && !self
-                    .around
-                    .database
-                    .was_deleted(&key(self.binding), *number)
-        });
-        let (given, kept): (Vec<_>, Vec<_>) = nowhere.partition(|n| acknowledged.contains_key(n));
+        let mut missing: Vec<_> = numbers.collect();
+        missing.retain(|number| !self.places.arrived.contains(number));
+        let (mut given, mut kept) = (Vec::new(), Vec::new());
+        for number in missing {
+            let excuse = match lost.get(&number) {
+                _ if self.places.taken.contains(&number) => Exception::DroppedByDestination,
+                _ if self.places.has(number) => continue,
+                _ if self.around.database.was_deleted(&key(self.binding), number) => {
+                    Exception::DroppedByPolicy
+                }
+                _ if acknowledged.contains_key(&number) => {
+                    given.push(number);
+                    continue;
+                }
+                Some(cause) => excuse_for_source_loss(self.plan, *cause),
+                None => {
+                    kept.push(number);
+                    continue;
+                }
+            };
+            self.find_unless(Some(excuse), "I07", format_args!("{number} is lost"));
+        }
         let dropped = bridge.dropped(self.binding.name);
-        if given.len() as u64 > dropped {
-            let given = few(&given);
-            self.find(
+        if !given.is_empty() {
+            self.find_unless(
+                excuse_for_drops(self.plan, given.len(), dropped),
                 "I07",
                 format_args!(
-                    "the source was acknowledged {given}, but these messages are nowhere; \
-                     {dropped} were dropped because of a policy"
+                    "the source was acknowledged {}, but these messages are nowhere; \
+                     {dropped} were dropped because of a policy",
+                    few(&given)
                 ),
             );
         }
-        let kept: Vec<_> = kept.into_iter().filter(|n| !lost.contains_key(n)).collect();
         if !kept.is_empty() {
             let kept = few(&kept);
             self.find(
@@ -75,8 +89,10 @@ impl Judge<'_> {
             ("dead letters", places.dead.len(), binding.max_dead_letters),
         ];
         for (what, kept, most) in kept {
-            if kept as u64 > most * u64::from(owners) {
-                self.find(
+            if kept as u64 > most {
+                self.find_unless(
+                    (kept as u64 <= most * u64::from(owners))
+                        .then_some(Exception::LimitAfterRestart),
                     "I13",
                     format_args!("{kept} are {what}, but the limit is {most}"),
                 );
@@ -140,13 +156,12 @@ impl Judge<'_> {
                 format_args!("{left}, long after all faults have ended"),
             );
         }
-        let mut deferred = self.places.deferred.clone();
-        deferred.retain(|number| !self.costs_a_connection(*number));
-        if !deferred.is_empty() {
-            let left = format!("{} are deferred", few(&deferred));
-            self.find(
+        for number in self.places.deferred.clone() {
+            self.find_unless(
+                self.costs_a_connection(number)
+                    .then_some(Exception::DelaySuspectedRefusal),
                 "I11",
-                format_args!("{left}, long after all faults have ended"),
+                format_args!("{number} is deferred, long after all faults have ended"),
             );
         }
     }
@@ -180,7 +195,7 @@ impl Judge<'_> {
         let mut faults = self.plan.faults.iter();
         let others =
             |trouble: &Trouble| matches!(trouble, Trouble::Delete | Trouble::PowerCut(true));
-        if full || faults.any(|fault| others(&fault.trouble)) || self.ages_by_the_wall_clock() {
+        if full || faults.any(|fault| others(&fault.trouble)) {
             // Something else may have dropped the message.
             return;
         }
@@ -205,7 +220,9 @@ impl Judge<'_> {
         });
         if let Some((number, ends)) = early {
             let ends = ends - self.times.begun;
-            self.find(
+            self.find_unless(
+                self.ages_by_the_wall_clock()
+                    .then_some(Exception::ClockWasSet),
                 "I08",
                 format_args!("{number} expired, although it is valid until {ends:?}"),
             );

@@ -33,7 +33,8 @@ pub(super) fn reduce(seed: u64, broken: &str) -> io::Result<()> {
         part if part.is_empty() => part,
         part => format!(" --without {part}"),
     };
-    println!("  replay: cargo xtask simulate --seed {seed}{part}\n");
+    println!("  replay: cargo xtask simulate --seed {seed}{part}");
+    println!("  to keep it as a test, add: --save crates/simulation/scenarios/NAME.yaml\n");
     Ok(())
 }
 

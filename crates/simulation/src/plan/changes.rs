@@ -6,6 +6,7 @@ use std::time::Duration;
 use bridge_runtime::{DeliveryMode, OnRemoved};
 use bridge_testkit::codec::RawPublish;
 use bridge_testkit::{ProtocolLevel, SeededRng};
+use serde::{Deserialize, Serialize};
 
 use super::layout::{Edit, Layout, Renaming, TOPICS};
 use super::{BINDINGS, DESTINATIONS, Draw, Fault, Plan, SOURCE, Trouble};
@@ -18,7 +19,8 @@ pub const CHANGING: u64 = 2_000_000_000;
 const SECOND: Duration = Duration::from_secs(1);
 
 /// What a world with changes has in addition to other plans.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(bound(deserialize = "'de: 'static"))]
 pub struct ChangeSetup {
     /// The first version of the configuration.
     pub first: Layout,
@@ -30,7 +32,7 @@ pub struct ChangeSetup {
 
 /// An edit of the configuration, and its way to the processes. One replica gets it when the fault
 /// begins, and the other one when the fault ends. Changes do not overlap in time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rollout {
     /// The edit.
     pub edit: Edit,
@@ -43,12 +45,12 @@ pub struct Rollout {
 }
 
 /// How a replica gets a new file. A process that ends is started again when the fault ends.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Activation {
     /// The process reloads it.
     Reload,
     /// The process is killed this long after it has begun to reload.
-    KilledReload(Duration),
+    KilledReload(#[serde(with = "super::scenario::duration")] Duration),
     /// The process is stopped.
     Stop,
     /// The process is killed.
@@ -103,6 +105,8 @@ impl Plan {
             pair,
             spare: false,
             unfenced: false,
+            cache_limit: None,
+            has_steps: false,
             shared,
             longest_sync: Duration::from_millis(10),
             segment_bytes: 16 << 10,

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use bridge_runtime::OnRemoved;
+use serde::{Deserialize, Serialize};
 
 use super::{DESTINATIONS, SOURCE};
 use crate::broker::matches;
@@ -30,7 +31,8 @@ const FILTERS: [&[&str]; 13] = [
 ];
 
 /// One version of the configuration file. It also remembers the parts that were removed.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(bound(deserialize = "'de: 'static"))]
 pub struct Layout {
     /// The sessions. Routes and bindings refer to them by their index.
     pub sessions: Vec<LayoutSession>,
@@ -43,7 +45,7 @@ pub struct Layout {
 }
 
 /// The name of a session, a route or a binding.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LayoutName {
     /// The name in the file.
     pub now: String,
@@ -54,7 +56,7 @@ pub struct LayoutName {
 }
 
 /// A session.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LayoutSession {
     /// Its name.
     pub name: LayoutName,
@@ -67,20 +69,22 @@ pub struct LayoutSession {
 }
 
 /// A route.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(bound(deserialize = "'de: 'static"))]
 pub struct LayoutRoute {
     /// Its name.
     pub name: LayoutName,
     /// The index of the session that it reads from.
     pub source: usize,
     /// Its topic filters.
+    #[serde(deserialize_with = "super::scenario::leak")]
     pub filters: &'static [&'static str],
     /// Its bindings, including the removed ones.
     pub bindings: Vec<LayoutBinding>,
 }
 
 /// A binding.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LayoutBinding {
     /// Its name.
     pub name: LayoutName,
@@ -96,7 +100,7 @@ pub struct LayoutBinding {
 }
 
 /// How something gets another name.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Renaming {
     /// Whether the file says `renamed_from`.
     pub declared: bool,
@@ -105,7 +109,7 @@ pub struct Renaming {
 }
 
 /// An edit of the configuration file. An edit that is not possible changes nothing.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Edit {
     /// A binding gets another name.
     RenameBinding(Renaming),

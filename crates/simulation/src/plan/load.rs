@@ -7,6 +7,7 @@ use std::time::Duration;
 use bridge_runtime::{DeliveryMode, OnExpired, OnFull};
 use bridge_testkit::codec::RawPublish;
 use bridge_testkit::{ProtocolLevel, SeededRng};
+use serde::{Deserialize, Serialize};
 
 use super::{BINDINGS, Binding, DESTINATIONS, Draw, Fault, Plan, ROUTES, SOURCE, Trouble};
 use crate::broker::{BrokerRefusal, DEFAULT_WINDOW, Rule, Which};
@@ -24,7 +25,7 @@ const RECEIVE_MAXIMUM: u16 = 256;
 const SPECIAL: u32 = 100;
 
 /// What holds up the messages of a world under load.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Bottleneck {
     /// Nothing: the destination is healthy and near.
     None,
@@ -223,6 +224,8 @@ impl Bottleneck {
             pair: false,
             spare: false,
             unfenced: false,
+            cache_limit: None,
+            has_steps: false,
             way_back: None,
             server: None,
             changes: None,

@@ -6,6 +6,7 @@ use bridge_core::BatchLimits;
 use bridge_runtime::{DeliveryMode, OnFull};
 use bridge_testkit::SeededRng;
 use bridge_testkit::codec::RawPublish;
+use serde::{Deserialize, Serialize};
 
 use super::{BINDINGS, DESTINATIONS, Draw, Fault, Plan, SOURCE, Trouble};
 
@@ -13,15 +14,17 @@ use super::{BINDINGS, DESTINATIONS, Draw, Fault, Plan, SOURCE, Trouble};
 pub const BATCHING: u64 = 3_000_000_000;
 
 /// The server, and how the bindings send to it.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct ServerSetup {
     /// Whether the server takes requests in parallel.
     pub is_parallel: bool,
     /// The setting `batch`.
+    #[serde(with = "super::scenario::batch")]
     pub batch: Option<BatchLimits>,
     /// Whether all messages of a binding have one address.
     pub fixed_address: bool,
     /// The longest time for a request. The shortest is half of it.
+    #[serde(with = "super::scenario::duration")]
     pub latency: Duration,
     /// The server is overloaded with more requests at a time.
     pub capacity: usize,
@@ -30,7 +33,7 @@ pub struct ServerSetup {
 }
 
 /// What a server does wrong for some time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ServerFault {
     /// It cannot be reached.
     Away,

@@ -22,17 +22,12 @@ pub const FILTERED: u64 = 7;
 const WORDS: &str = r#"tostring | split(" ")"#;
 
 impl Plan {
-    /// Whether the route and its bindings have steps.
-    pub const fn has_steps(&self) -> bool {
-        self.seed >= STEPPING
-    }
-
     /// An ordinary world in which no policy drops messages, and values repeat and return.
     pub(super) fn with_steps(seed: u64) -> Self {
         let mut draw = Draw(SeededRng::new(seed));
         let mut ordinary = (seed % TWO_WAY..).filter(|seed| Bottleneck::of(*seed).is_none());
         let mut plan = Self::of(ordinary.next().unwrap_or_default() % TWO_WAY);
-        (plan.seed, plan.disk_budget) = (seed, None);
+        (plan.seed, plan.has_steps, plan.disk_budget) = (seed, true, None);
         for binding in &mut plan.bindings {
             (binding.on_full, binding.max_dead_letters) = (OnFull::Backpressure, 10_000);
         }

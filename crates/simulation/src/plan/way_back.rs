@@ -6,6 +6,7 @@ use std::time::Duration;
 use bridge_runtime::{OnExpired, OnFull};
 use bridge_testkit::SeededRng;
 use bridge_testkit::codec::RawPublish;
+use serde::{Deserialize, Serialize};
 
 use super::{Binding, Draw, Plan, SOURCE};
 
@@ -17,13 +18,14 @@ pub const BACK: &str = "back";
 const FIRST_NUMBER: u64 = 2_000_000;
 
 /// The traffic from a destination to the source. No broker refuses it, and no policy drops it.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct WayBack {
     /// The broker at which the messages are published.
     pub host: &'static str,
     /// The binding to the source.
     pub binding: Binding,
     /// The messages, with their times.
+    #[serde(with = "super::scenario::messages")]
     pub messages: Vec<(Duration, RawPublish)>,
 }
 

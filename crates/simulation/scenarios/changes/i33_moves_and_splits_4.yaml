@@ -1,0 +1,132 @@
+# A route moves without the record, or is split in a pair.
+bindings: []
+changes: {"first":{"keeps_unused":false,"routes":[{"bindings":[{"is_removed":false,"name":{"former":null,"is_declared":false,"now":"one"},"on_removed":"drain","receiver":"one","sink":2}],"filters":["t/a/x","t/b/y"],"name":{"former":null,"is_declared":false,"now":"first"},"source":0}],"sessions":[{"client_id":"in","host":"source","name":{"former":null,"is_declared":false,"now":"in"},"port":1883},{"client_id":"other","host":"source","name":{"former":null,"is_declared":false,"now":"other"},"port":1883},{"client_id":"east","host":"east","name":{"former":null,"is_declared":false,"now":"east"},"port":1883},{"client_id":"west","host":"west","name":{"former":null,"is_declared":false,"now":"west"},"port":1883}],"version":0},"max_in_flight":1,"overlap":"Each"}
+ephemeral: false
+faults:
+- {"at":"8.549s","lasts":"7.381s","trouble":{"Throttled":["west","100ms"]}}
+- {"at":"8.923s","lasts":"1.304s","trouble":{"Refused":"east"}}
+- {"at":"10s","lasts":"41.228s","trouble":{"Change":{"by":"Kill","choice":5929,"cleans_up":false,"edit":"Split"}}}
+- {"at":"10.842s","lasts":"1.415s","trouble":"Kill"}
+- {"at":"98.379s","lasts":"2.741s","trouble":{"Throttled":["west","100ms"]}}
+- {"at":"99.38s","lasts":"921ms","trouble":{"Change":{"by":{"KilledReload":"7ms"},"choice":5368,"cleans_up":true,"edit":"Remove"}}}
+- {"at":"214.249s","lasts":"3.008s","trouble":{"Refused":"west"}}
+- {"at":"215.926s","lasts":"3.251s","trouble":{"Change":{"by":"Stop","choice":9631,"cleans_up":true,"edit":{"RenameRoute":{"back":true,"declared":false}}}}}
+has_steps: false
+links: {"source":{"bandwidth":null,"latency":"1ms"}}
+longest_sync: "10ms"
+mode: "Outbox"
+pair: true
+protocols:
+- "V5"
+- "V5"
+receive_maximum: 10
+seed: 2543000011
+segment_bytes: 16384
+shared: true
+source_limit: 100000
+source_protocol: "V5"
+spare: false
+unfenced: false
+messages:
+- "2.659s t/a/x retain|0; 3.136s t/b/x|1; 4.909s t/b/y retain|2; 5.978s t/b/y retain|3; 7.229s t/b/x|4; 7.756s t/a/y retain|5; 7.956s t/b/x|6; 8.538s t/b/x|7"
+- "8.609s t/a/x retain|8; 8.735s t/a/y retain|9; 8.798s t/a/x retain|10; 8.904s t/a/y retain|11; 9.125s t/a/y retain|12; 9.183s t/a/y retain|13; 9.562s t/b/x|14; 9.638s t/a/x retain|15"
+- "9.805s t/a/x retain|16; 9.83s t/b/x|17; 9.848s t/a/x retain|18; 9.87s t/a/y retain|19; 9.883s t/b/y retain|20; 9.899s t/a/x retain|21; 9.969s t/b/x|22; 9.971s t/a/x retain|23"
+- "9.974s t/a/x retain|24; 9.987s t/b/x|25; 9.995s t/a/y retain|26; 9.997s t/b/x|27; 9.997s t/a/y retain|28; 9.998s t/a/y retain|29; 10.008s t/b/y retain|30; 10.012s t/a/y retain|31"
+- "10.015s t/b/y retain|32; 10.017s t/a/x retain|33; 10.018s t/a/y retain|34; 10.021s t/b/y retain|35; 10.024s t/b/x|36; 10.029s t/a/y retain|37; 10.032s t/b/y retain|38; 10.035s t/b/x|39"
+- "10.039s t/a/x retain|40; 10.048s t/a/x retain|41; 10.052s t/a/x retain|42; 10.079s t/b/x|43; 10.082s t/a/y retain|44; 10.1s t/a/y retain|45; 10.348s t/a/x retain|46; 10.356s t/b/x|47"
+- "10.436s t/a/x retain|48; 10.466s t/a/x retain|49; 10.584s t/a/x retain|50; 10.735s t/a/x retain|51; 10.756s t/b/y retain|52; 11.118s t/b/x|53; 11.448s t/b/x|54; 11.641s t/a/x retain|55"
+- "15.395s t/b/x|56; 15.907s t/b/x|57; 19.191s t/a/y retain|58; 29.473s t/a/x retain|59; 45.724s t/a/y retain|60; 47.788s t/a/x retain|61; 47.956s t/b/y retain|62; 48.526s t/b/y retain|63"
+- "50.295s t/b/y retain|64; 50.327s t/b/y retain|65; 50.489s t/a/x retain|66; 50.676s t/b/x|67; 50.873s t/b/x|68; 50.931s t/a/y retain|69; 51.016s t/a/y retain|70; 51.043s t/b/x|71"
+- "51.11s t/b/y retain|72; 51.138s t/a/y retain|73; 51.14s t/a/x retain|74; 51.177s t/a/y retain|75; 51.183s t/b/x|76; 51.197s t/b/y retain|77; 51.199s t/b/x|78; 51.2s t/a/x retain|79"
+- "51.2s t/b/y retain|80; 51.213s t/a/x retain|81; 51.214s t/b/y retain|82; 51.217s t/a/x retain|83; 51.223s t/a/y retain|84; 51.224s t/a/y retain|85; 51.226s t/b/x|86; 51.226s t/b/y retain|87"
+- "51.226s t/a/x retain|88; 51.227s t/b/y retain|89; 51.228s t/a/y retain|90; 51.228s t/a/y retain|91; 51.228s t/a/y retain|92; 51.228s t/b/x|93; 51.228s t/a/x retain|94; 51.228s t/b/x|95"
+- "51.228s t/a/y retain|96; 51.228s t/b/x|97; 51.228s t/a/y retain|98; 51.228s t/b/y retain|99; 51.228s t/b/y retain|100; 51.228s t/a/x retain|101; 51.228s t/a/y retain|102; 51.228s t/a/x retain|103"
+- "51.228s t/a/x retain|104; 51.228s t/a/x retain|105; 51.228s t/b/y retain|106; 51.228s t/b/y retain|107; 51.228s t/a/x retain|108; 51.228s t/a/y retain|109; 51.228s t/b/x|110; 51.228s t/b/x|111"
+- "51.228s t/a/x retain|112; 51.228s t/b/y retain|113; 51.228s t/b/y retain|114; 51.228s t/a/x retain|115; 51.228s t/a/x retain|116; 51.228s t/a/x retain|117; 51.228s t/b/y retain|118; 51.228s t/b/x|119"
+- "51.228s t/a/x retain|120; 51.228s t/b/y retain|121; 51.228s t/b/x|122; 51.228s t/b/x|123; 51.228s t/a/y retain|124; 51.228s t/a/y retain|125; 51.228s t/a/y retain|126; 51.228s t/a/y retain|127"
+- "51.228s t/a/x retain|128; 51.228s t/a/x retain|129; 51.228s t/a/y retain|130; 51.228s t/a/x retain|131; 51.228s t/a/y retain|132; 51.228s t/b/x|133; 51.228s t/a/x retain|134; 51.228s t/a/x retain|135"
+- "51.228s t/a/x retain|136; 51.228s t/a/y retain|137; 51.228s t/b/x|138; 51.228s t/a/y retain|139; 51.228s t/a/y retain|140; 51.228s t/a/y retain|141; 51.228s t/b/x|142; 51.228s t/b/x|143"
+- "51.228s t/b/x|144; 51.228s t/a/y retain|145; 51.228s t/b/x|146; 51.228s t/b/y retain|147; 51.228s t/a/y retain|148; 51.228s t/b/y retain|149; 51.228s t/a/y retain|150; 51.228s t/a/y retain|151"
+- "51.228s t/b/x|152; 51.228s t/a/x retain|153; 51.228s t/b/x|154; 51.228s t/b/y retain|155; 51.228s t/b/y retain|156; 51.228s t/b/x|157; 51.228s t/b/y retain|158; 51.228s t/a/x retain|159"
+- "51.228s t/a/y retain|160; 51.228s t/b/y retain|161; 51.228s t/a/y retain|162; 51.228s t/b/x|163; 51.228s t/b/x|164; 51.228s t/a/x retain|165; 51.228s t/b/y retain|166; 51.228s t/a/x retain|167"
+- "51.228s t/a/y retain|168; 51.228s t/b/y retain|169; 51.228s t/b/y retain|170; 51.228s t/b/y retain|171; 51.228s t/b/x|172; 51.228s t/a/y retain|173; 51.228s t/a/x retain|174; 51.228s t/b/x|175"
+- "51.228s t/b/x|176; 51.228s t/b/y retain|177; 51.228s t/a/y retain|178; 51.228s t/b/y retain|179; 51.228s t/b/y retain|180; 51.228s t/a/x retain|181; 51.228s t/a/x retain|182; 51.228s t/b/y retain|183"
+- "51.228s t/a/y retain|184; 51.228s t/a/y retain|185; 51.228s t/b/y retain|186; 51.228s t/b/x|187; 51.228s t/a/y retain|188; 51.228s t/a/x retain|189; 51.228s t/a/y retain|190; 51.228s t/b/x|191"
+- "51.228s t/a/x retain|192; 51.228s t/b/x|193; 51.228s t/b/y retain|194; 51.228s t/a/y retain|195; 51.228s t/a/y retain|196; 51.228s t/a/x retain|197; 51.228s t/a/y retain|198; 51.228s t/a/y retain|199"
+- "51.228s t/a/y retain|200; 51.228s t/b/x|201; 51.228s t/a/x retain|202; 51.228s t/b/x|203; 51.228s t/a/x retain|204; 51.228s t/a/y retain|205; 51.228s t/a/y retain|206; 51.228s t/a/y retain|207"
+- "51.228s t/a/y retain|208; 51.228s t/b/y retain|209; 51.228s t/b/x|210; 51.228s t/b/y retain|211; 51.228s t/a/y retain|212; 51.228s t/a/x retain|213; 51.228s t/b/x|214; 51.228s t/a/x retain|215"
+- "51.228s t/a/x retain|216; 51.228s t/a/x retain|217; 51.228s t/b/y retain|218; 51.228s t/b/x|219; 51.228s t/a/x retain|220; 51.228s t/a/y retain|221; 51.228s t/a/x retain|222; 51.228s t/b/x|223"
+- "51.228s t/a/y retain|224; 51.228s t/a/y retain|225; 51.228s t/b/x|226; 51.228s t/b/x|227; 51.228s t/b/y retain|228; 51.228s t/b/x|229; 51.228s t/a/x retain|230; 51.228s t/b/x|231"
+- "51.228s t/b/y retain|232; 51.228s t/b/x|233; 51.228s t/a/x retain|234; 51.228s t/a/x retain|235; 51.228s t/a/x retain|236; 51.228s t/a/y retain|237; 51.228s t/a/y retain|238; 51.228s t/b/x|239"
+- "51.239s t/b/x|240; 51.241s t/b/x|241; 51.248s t/a/x retain|242; 51.254s t/b/y retain|243; 51.256s t/a/x retain|244; 51.28s t/b/x|245; 51.287s t/b/x|246; 51.356s t/a/y retain|247"
+- "51.395s t/a/y retain|248; 51.42s t/b/x|249; 51.425s t/a/x retain|250; 51.45s t/a/y retain|251; 51.456s t/b/y retain|252; 51.525s t/a/x retain|253; 51.526s t/b/y retain|254; 51.661s t/a/x retain|255"
+- "51.776s t/a/y retain|256; 52.023s t/b/x|257; 52.244s t/a/x retain|258; 52.275s t/b/x|259; 52.641s t/b/x|260; 52.793s t/a/x retain|261; 53.147s t/a/x retain|262; 53.842s t/a/y retain|263"
+- "54.862s t/b/y retain|264; 56.681s t/a/y retain|265; 57.631s t/a/y retain|266; 58.178s t/b/y retain|267; 59.385s t/a/x retain|268; 61.326s t/a/x retain|269; 91.681s t/b/y retain|270; 92.637s t/b/x|271"
+- "92.712s t/b/y retain|272; 92.91s t/b/y retain|273; 93.143s t/b/y retain|274; 94.098s t/a/x retain|275; 94.279s t/a/x retain|276; 94.907s t/b/x|277; 96.657s t/b/x|278; 97.014s t/b/x|279"
+- "97.223s t/a/x retain|280; 97.78s t/b/x|281; 98.059s t/a/y retain|282; 98.424s t/a/y retain|283; 98.456s t/a/x retain|284; 98.658s t/a/x retain|285; 98.741s t/a/x retain|286; 98.99s t/b/x|287"
+- "99.092s t/a/x retain|288; 99.099s t/b/y retain|289; 99.13s t/a/x retain|290; 99.202s t/b/y retain|291; 99.21s t/b/x|292; 99.265s t/b/x|293; 99.323s t/a/y retain|294; 99.33s t/a/x retain|295"
+- "99.332s t/a/y retain|296; 99.358s t/a/y retain|297; 99.36s t/b/x|298; 99.366s t/b/y|299; 99.366s t/b/y|300; 99.373s t/a/x retain|301; 99.373s t/b/y|302; 99.375s t/b/x|303"
+- "99.376s t/a/x retain|304; 99.377s t/b/y|305; 99.379s t/a/x retain|306; 99.379s t/b/x|307; 99.379s t/a/y retain|308; 99.379s t/b/y|309; 99.379s t/b/x|310; 99.379s t/b/x|311"
+- "99.379s t/a/x retain|312; 99.379s t/a/x retain|313; 99.379s t/a/x retain|314; 99.379s t/a/y retain|315; 99.379s t/b/x|316; 99.379s t/a/x retain|317; 99.379s t/a/y retain|318; 99.379s t/b/y|319"
+- "99.379s t/b/y|320; 99.379s t/b/y|321; 99.379s t/b/y|322; 99.379s t/b/x|323; 99.379s t/a/x retain|324; 99.379s t/a/x retain|325; 99.379s t/a/x retain|326; 99.379s t/b/y|327"
+- "99.379s t/b/x|328; 99.379s t/a/y retain|329; 99.379s t/b/y|330; 99.379s t/b/y|331; 99.379s t/a/y retain|332; 99.379s t/a/x retain|333; 99.379s t/b/x|334; 99.379s t/b/x|335"
+- "99.379s t/b/y|336; 99.379s t/a/y retain|337; 99.379s t/a/y retain|338; 99.379s t/b/y|339; 99.379s t/b/y|340; 99.379s t/b/x|341; 99.379s t/b/x|342; 99.379s t/b/y|343"
+- "99.379s t/a/x retain|344; 99.379s t/a/x retain|345; 99.379s t/b/y|346; 99.379s t/a/y retain|347; 99.379s t/b/y|348; 99.379s t/a/x retain|349; 99.379s t/b/y|350; 99.379s t/a/y retain|351"
+- "99.379s t/a/y retain|352; 99.379s t/a/y retain|353; 99.379s t/a/y retain|354; 99.379s t/b/x|355; 99.379s t/b/x|356; 99.379s t/b/y|357; 99.379s t/b/x|358; 99.379s t/b/y|359"
+- "99.379s t/a/y retain|360; 99.379s t/b/y|361; 99.379s t/b/y|362; 99.379s t/a/y retain|363; 99.379s t/a/y retain|364; 99.379s t/a/x retain|365; 99.379s t/b/x|366; 99.379s t/a/y retain|367"
+- "99.379s t/b/y|368; 99.379s t/a/x retain|369; 99.379s t/a/y retain|370; 99.379s t/b/x|371; 99.379s t/a/y retain|372; 99.379s t/a/x retain|373; 99.379s t/a/x retain|374; 99.379s t/b/x|375"
+- "99.379s t/b/y|376; 99.379s t/b/y|377; 99.379s t/a/y retain|378; 99.379s t/a/x retain|379; 99.379s t/b/x|380; 99.379s t/a/x retain|381; 99.379s t/a/x retain|382; 99.379s t/b/y|383"
+- "99.379s t/a/y retain|384; 99.379s t/b/y|385; 99.379s t/b/x|386; 99.379s t/b/y|387; 99.379s t/b/y|388; 99.379s t/a/y retain|389; 99.379s t/b/y|390; 99.379s t/b/y|391"
+- "99.379s t/b/y|392; 99.379s t/b/y|393; 99.379s t/b/x|394; 99.379s t/a/x retain|395; 99.379s t/a/x retain|396; 99.379s t/a/x retain|397; 99.379s t/b/y|398; 99.379s t/a/y retain|399"
+- "99.379s t/b/x|400; 99.379s t/a/x retain|401; 99.379s t/a/x retain|402; 99.379s t/a/y retain|403; 99.379s t/b/x|404; 99.379s t/a/y retain|405; 99.379s t/b/x|406; 99.379s t/a/y retain|407"
+- "99.379s t/b/y|408; 99.379s t/b/x|409; 99.379s t/b/x|410; 99.379s t/a/x retain|411; 99.379s t/a/y retain|412; 99.379s t/a/y retain|413; 99.379s t/b/x|414; 99.379s t/b/y|415"
+- "99.379s t/b/y|416; 99.379s t/a/x retain|417; 99.379s t/a/y retain|418; 99.379s t/a/y retain|419; 99.379s t/a/y retain|420; 99.379s t/b/y|421; 99.379s t/b/x|422; 99.379s t/b/x|423"
+- "99.379s t/a/x retain|424; 99.379s t/b/y|425; 99.379s t/b/x|426; 99.379s t/b/x|427; 99.379s t/b/x|428; 99.379s t/b/y|429; 99.379s t/b/y|430; 99.379s t/b/x|431"
+- "99.379s t/b/x|432; 99.379s t/a/x retain|433; 99.379s t/b/x|434; 99.379s t/b/y|435; 99.379s t/a/y retain|436; 99.379s t/a/x retain|437; 99.379s t/b/x|438; 99.379s t/a/y retain|439"
+- "99.379s t/a/y retain|440; 99.379s t/b/x|441; 99.379s t/b/y|442; 99.379s t/a/y retain|443; 99.379s t/a/x retain|444; 99.379s t/b/y|445; 99.379s t/a/y retain|446; 99.379s t/b/x|447"
+- "99.379s t/b/x|448; 99.379s t/b/x|449; 99.379s t/a/x retain|450; 99.379s t/a/x retain|451; 99.379s t/b/x|452; 99.379s t/a/x retain|453; 99.379s t/b/x|454; 99.379s t/a/y retain|455"
+- "99.379s t/b/x|456; 99.388s t/b/y|457; 99.393s t/a/y retain|458; 99.393s t/a/y retain|459; 99.399s t/a/x retain|460; 99.424s t/a/y retain|461; 99.485s t/a/x retain|462; 99.501s t/b/x|463"
+- "99.502s t/a/y retain|464; 99.502s t/a/y retain|465; 99.521s t/a/y retain|466; 99.612s t/b/x|467; 99.731s t/b/x|468; 99.808s t/b/y|469; 99.848s t/a/x retain|470; 99.857s t/b/x|471"
+- "99.905s t/b/x|472; 99.948s t/b/x|473; 100.037s t/a/x retain|474; 100.051s t/a/x retain|475; 100.051s t/b/x|476; 100.074s t/b/y|477; 100.096s t/a/x retain|478; 100.181s t/b/x|479"
+- "100.2s t/b/y|480; 100.228s t/b/y|481; 100.247s t/a/x retain|482; 100.251s t/b/x|483; 100.263s t/a/y retain|484; 100.279s t/b/y|485; 100.281s t/b/x|486; 100.282s t/a/y retain|487"
+- "100.283s t/a/y retain|488; 100.283s t/b/y|489; 100.283s t/b/x|490; 100.283s t/a/y retain|491; 100.283s t/b/x|492; 100.283s t/b/x|493; 100.283s t/b/y|494; 100.283s t/a/x retain|495"
+- "100.283s t/b/y|496; 100.283s t/a/y retain|497; 100.283s t/b/y|498; 100.283s t/b/y|499; 100.283s t/a/x retain|500; 100.283s t/b/y|501; 100.283s t/a/y retain|502; 100.283s t/b/x|503"
+- "100.283s t/b/x|504; 100.283s t/b/x|505; 100.283s t/b/x|506; 100.283s t/a/y retain|507; 100.283s t/b/x|508; 100.283s t/a/x retain|509; 100.283s t/a/y retain|510; 100.283s t/b/x|511"
+- "100.283s t/b/x|512; 100.283s t/a/y retain|513; 100.283s t/b/x|514; 100.283s t/a/x retain|515; 100.283s t/b/y|516; 100.283s t/b/x|517; 100.283s t/a/y retain|518; 100.283s t/b/x|519"
+- "100.283s t/a/y retain|520; 100.283s t/b/y|521; 100.283s t/b/x|522; 100.283s t/b/x|523; 100.283s t/b/x|524; 100.283s t/b/y|525; 100.283s t/a/x retain|526; 100.283s t/b/x|527"
+- "100.283s t/b/x|528; 100.283s t/b/y|529; 100.283s t/a/x retain|530; 100.283s t/a/x retain|531; 100.283s t/a/y retain|532; 100.283s t/b/x|533; 100.283s t/a/y retain|534; 100.283s t/b/x|535"
+- "100.283s t/b/y|536; 100.283s t/a/y retain|537; 100.283s t/b/y|538; 100.283s t/b/y|539; 100.283s t/a/y retain|540; 100.283s t/b/x|541; 100.283s t/a/y retain|542; 100.283s t/a/y retain|543"
+- "100.283s t/a/y retain|544; 100.283s t/b/y|545; 100.283s t/a/x retain|546; 100.283s t/a/x retain|547; 100.283s t/b/x|548; 100.283s t/a/y retain|549; 100.283s t/b/y|550; 100.283s t/b/y|551"
+- "100.283s t/b/y|552; 100.283s t/b/x|553; 100.283s t/b/y|554; 100.283s t/b/x|555; 100.283s t/b/y|556; 100.283s t/b/y|557; 100.283s t/a/y retain|558; 100.283s t/b/x|559"
+- "100.283s t/b/y|560; 100.283s t/a/y retain|561; 100.283s t/a/y retain|562; 100.283s t/b/x|563; 100.283s t/a/y retain|564; 100.283s t/a/x retain|565; 100.283s t/a/y retain|566; 100.283s t/a/x retain|567"
+- "100.283s t/a/y retain|568; 100.283s t/a/x retain|569; 100.283s t/b/y|570; 100.283s t/b/x|571; 100.283s t/b/y|572; 100.283s t/a/x retain|573; 100.283s t/b/x|574; 100.283s t/a/y retain|575"
+- "100.283s t/a/y retain|576; 100.283s t/a/y retain|577; 100.283s t/a/x retain|578; 100.283s t/b/y|579; 100.283s t/b/x|580; 100.283s t/b/x|581; 100.283s t/a/x retain|582; 100.283s t/b/y|583"
+- "100.283s t/a/x retain|584; 100.283s t/b/x|585; 100.283s t/b/x|586; 100.283s t/b/y|587; 100.283s t/a/y retain|588; 100.283s t/a/x retain|589; 100.283s t/b/y|590; 100.283s t/b/x|591"
+- "100.283s t/a/x retain|592; 100.283s t/b/x|593; 100.283s t/a/x retain|594; 100.283s t/b/x|595; 100.283s t/b/x|596; 100.283s t/a/y retain|597; 100.283s t/a/y retain|598; 100.283s t/a/x retain|599"
+- "100.283s t/b/y|600; 100.283s t/b/y|601; 100.283s t/a/x retain|602; 100.283s t/a/y retain|603; 100.283s t/b/x|604; 100.283s t/a/y retain|605; 100.283s t/b/x|606; 100.283s t/b/y|607"
+- "100.283s t/b/x|608; 100.283s t/a/y retain|609; 100.283s t/b/y|610; 100.283s t/b/y|611; 100.283s t/a/x retain|612; 100.283s t/b/x|613; 100.283s t/a/x retain|614; 100.283s t/b/x|615"
+- "100.283s t/a/y retain|616; 100.283s t/a/x retain|617; 100.283s t/a/x retain|618; 100.283s t/a/y retain|619; 100.283s t/b/y|620; 100.283s t/b/x|621; 100.283s t/a/x retain|622; 100.283s t/a/y retain|623"
+- "100.283s t/a/y retain|624; 100.283s t/b/y|625; 100.283s t/a/x retain|626; 100.283s t/b/x|627; 100.283s t/a/x retain|628; 100.283s t/a/x retain|629; 100.283s t/b/y|630; 100.283s t/a/x retain|631"
+- "100.283s t/a/x retain|632; 100.283s t/b/y|633; 100.283s t/a/y retain|634; 100.283s t/b/x|635; 100.283s t/b/x|636; 100.283s t/b/y|637; 100.283s t/b/x|638; 100.284s t/b/x|639"
+- "100.286s t/b/y|640; 100.286s t/b/y|641; 100.286s t/a/x retain|642; 100.294s t/a/y retain|643; 100.295s t/b/x|644; 100.298s t/a/y retain|645; 100.299s t/b/y|646; 100.3s t/a/y retain|647"
+- "100.307s t/a/y retain|648; 100.31s t/a/y retain|649; 100.31s t/a/y retain|650; 100.312s t/b/y|651; 100.322s t/a/x retain|652; 100.329s t/a/x retain|653; 100.332s t/b/y|654; 100.335s t/b/y|655"
+- "100.343s t/b/x|656; 100.399s t/a/y retain|657; 100.405s t/b/y|658; 100.415s t/a/y retain|659; 100.453s t/a/x retain|660; 100.499s t/b/x|661; 100.504s t/b/y|662; 100.518s t/a/y retain|663"
+- "100.653s t/b/x|664; 100.656s t/a/x retain|665; 100.746s t/a/x retain|666; 100.901s t/b/y|667; 100.94s t/b/x|668; 100.942s t/b/y|669; 101.236s t/a/y retain|670; 101.588s t/b/y|671"
+- "101.936s t/b/y|672; 102.175s t/b/x|673; 102.196s t/a/y retain|674; 102.761s t/a/y retain|675; 103.005s t/a/x retain|676; 103.011s t/b/x|677; 103.042s t/b/x|678; 103.042s t/b/y|679"
+- "104.124s t/a/y retain|680; 104.583s t/a/x retain|681; 105.207s t/a/y retain|682; 109.127s t/b/x|683; 114.599s t/b/x|684; 117.515s t/a/x retain|685; 121.846s t/a/y retain|686; 125.225s t/a/y retain|687"
+- "126.639s t/b/x|688; 128.7s t/b/x|689; 207.978s t/a/y retain|690; 209.539s t/b/y|691; 209.541s t/b/x|692; 210.184s t/a/y retain|693; 211.36s t/b/y|694; 213.215s t/b/y|695"
+- "213.74s t/a/y retain|696; 214.019s t/a/y retain|697; 214.105s t/b/x|698; 214.29s t/a/x retain|699; 214.507s t/a/y retain|700; 214.793s t/b/x|701; 214.983s t/b/x|702; 215.005s t/a/y retain|703"
+- "215.086s t/a/y retain|704; 215.323s t/a/x retain|705; 215.376s t/a/y retain|706; 215.487s t/b/x|707; 215.704s t/a/y retain|708; 215.721s t/b/x|709; 215.807s t/b/y|710; 215.826s t/a/y retain|711"
+- "215.839s t/a/y retain|712; 215.844s t/b/x|713; 215.87s t/b/x|714; 215.895s t/a/y retain|715; 215.897s t/b/y|716; 215.905s t/a/x retain|717; 215.91s t/a/x retain|718; 215.916s t/a/y retain|719"
+- "215.918s t/a/x retain|720; 215.919s t/a/x retain|721; 215.919s t/a/y retain|722; 215.923s t/a/x retain|723; 215.925s t/b/y|724; 215.938s t/a/y retain|725; 215.939s t/a/y retain|726; 215.944s t/b/y|727"
+- "215.95s t/b/x|728; 215.951s t/b/y|729; 215.954s t/a/y retain|730; 215.995s t/b/y|731; 216.033s t/b/y|732; 216.099s t/a/x retain|733; 216.146s t/b/x|734; 216.288s t/a/y retain|735"
+- "216.294s t/a/x retain|736; 216.327s t/a/y retain|737; 216.407s t/a/y retain|738; 216.414s t/b/x|739; 216.501s t/a/y retain|740; 216.513s t/b/x|741; 216.85s t/a/x retain|742; 216.939s t/b/x|743"
+- "216.949s t/b/y|744; 217.011s t/b/x|745; 217.043s t/b/x|746; 217.285s t/a/y retain|747; 217.626s t/b/y|748; 217.754s t/b/y|749; 217.863s t/b/y|750; 218.177s t/b/x|751"
+- "218.318s t/b/x|752; 218.401s t/a/x retain|753; 218.562s t/b/y|754; 218.7s t/a/y retain|755; 218.718s t/a/x retain|756; 218.858s t/b/y|757; 218.934s t/b/x|758; 218.935s t/b/x|759"
+- "219.03s t/a/x retain|760; 219.077s t/a/y retain|761; 219.08s t/a/x retain|762; 219.09s t/a/x retain|763; 219.103s t/a/x retain|764; 219.119s t/a/y retain|765; 219.129s t/b/x|766; 219.137s t/b/y|767"
+- "219.14s t/a/x retain|768; 219.151s t/a/y retain|769; 219.152s t/b/x|770; 219.167s t/a/y retain|771; 219.174s t/a/x retain|772; 219.176s t/b/x|773; 219.185s t/b/x|774; 219.187s t/a/y retain|775"
+- "219.19s t/a/y retain|776; 219.19s t/a/y retain|777; 219.195s t/a/y retain|778; 219.208s t/b/x|779; 219.21s t/a/x retain|780; 219.267s t/b/y|781; 219.296s t/a/y retain|782; 219.41s t/b/x|783"
+- "219.457s t/a/x retain|784; 219.5s t/a/y retain|785; 219.747s t/b/y|786; 219.782s t/b/y|787; 219.945s t/b/x|788; 219.976s t/b/y|789; 220.008s t/b/y|790; 220.185s t/a/x retain|791"
+- "220.672s t/a/x retain|792; 220.779s t/b/y|793; 220.971s t/b/x|794; 220.972s t/b/x|795; 221.043s t/a/y retain|796; 221.535s t/a/y retain|797; 221.56s t/b/x|798; 222.477s t/a/x retain|799"
+- "225.116s t/b/x|800; 226.167s t/b/y|801; 226.523s t/b/x|802; 227.141s t/a/x retain|803; 228.434s t/b/x|804; 228.791s t/a/y retain|805; 235.097s t/b/x|806; 236.204s t/b/x|807"
+- "240.074s t/a/y retain|808; 243.872s t/b/y|809"
