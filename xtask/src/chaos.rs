@@ -64,12 +64,13 @@ pub(crate) fn run(args: &ChaosArgs) -> Result<()> {
         .flat_map(|profile| servers(*profile))
         .copied()
         .collect();
-    if !setup::provide(
-        &setup::named(&[&["Mosquitto", "namespaces"], &*needed].concat()),
-        Consent::Ask,
-    )?
-    .is_empty()
-    {
+    let needed = setup::named(&[&["Mosquitto", "namespaces"], &*needed].concat());
+    for unmet in setup::provide(&needed, Consent::Ask)? {
+        ensure!(
+            unmet.name == "namespaces",
+            "{} is missing: install it, or choose other profiles",
+            unmet.name
+        );
         println!("this machine cannot mount a small volume, so no disk gets full");
         without.push(FaultKind::DiskFull);
     }

@@ -128,14 +128,14 @@ impl fmt::Display for RunHistory {
         for (node, server) in &self.servers {
             let node = name(node);
             for (number, sent) in server.published.iter().enumerate() {
-                let note = match &server.reference {
+                let remark = match &server.reference {
                     _ if !sent.acknowledged => ", not acknowledged",
                     Some(got) if !got.contains(&number) => ", missed by the plain subscriber",
                     _ => "",
                 };
                 lines.push((
                     sent.at,
-                    format!("{node} publishes {} {number}{note}", sent.topic),
+                    format!("{node} publishes {} {number}{remark}", sent.topic),
                 ));
             }
             for ObservedMessage { at, topic, payload } in &server.receipts {

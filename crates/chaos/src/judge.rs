@@ -78,7 +78,10 @@ pub(crate) fn judge(plan: &ChaosPlan, history: &RunHistory) -> Judgement {
     messages::check(plan, history, &mut judgement);
     timing::check(plan, history, &mut judgement);
     for incident in &history.incidents {
-        judgement.record(Anomaly::Malfunction, None, incident);
+        let is_known = incident.ends_with("has stopped with exit status: 1")
+            && timing::store_hangs_since(history).is_some();
+        let excuse = is_known.then_some(Exception::KnownSilentDatabase);
+        judgement.record(Anomaly::Malfunction, excuse, incident);
     }
     judgement
 }

@@ -24,7 +24,7 @@ use crate::profile::{MessageFlow, Node, Profile, name};
 
 const TICK: Duration = Duration::from_millis(50);
 const POLL: Duration = Duration::from_millis(500);
-/// The plain subscriber returns this long after an outage: the two seconds of I36, and one to connect.
+/// The plain subscriber returns this long after an outage: the two seconds that a source may wait, and one to connect.
 const RETURN_DELAY: Duration = Duration::from_secs(3);
 /// The same for replicas: the book gives a takeover about 20 s.
 const TAKEOVER_DELAY: Duration = Duration::from_secs(23);
@@ -126,7 +126,7 @@ impl<'a> ChaosWorld<'a> {
                             .get_mut(&fault.node)
                             .unwrap()
                             .begin(&fault)
-                            .await
+                            .await;
                     }
                 }
             }
@@ -243,7 +243,7 @@ impl<'a> ChaosWorld<'a> {
         // Nothing may change for longer than a message needs from end to end.
         while POLL * quiet < FRESH {
             sleep(POLL).await;
-            let state = self.settle().await;
+            let state = self.redrive_and_check_idle().await;
             if self.history.now() > deadline {
                 let why = state.map_or_else(
                     |error| error.to_string(),
@@ -275,7 +275,7 @@ impl<'a> ChaosWorld<'a> {
     }
 
     /// Sends on what was refused. If the bridges are idle, returns how much the subscribers have got.
-    async fn settle(&self) -> io::Result<usize> {
+    async fn redrive_and_check_idle(&self) -> io::Result<usize> {
         for bridge in self.bridges.values() {
             let letters = bridge.api().redrive().await?;
             self.history.lock().dead_letters.extend(letters);

@@ -13,7 +13,8 @@ use crate::wait::pause;
 #[expect(missing_docs, reason = "the fields' names are those of the metrics")]
 pub struct BindingLedger {
     pub received: u64,
-    pub carried_over: u64,
+    /// Negative if other replicas have taken over messages of this one.
+    pub carried_over: i64,
     pub injected: u64,
     pub imported: u64,
     pub delivered: u64,
@@ -39,7 +40,9 @@ impl BindingLedger {
         };
         Self {
             received: there("bridge_received_total"),
-            carried_over: there("bridge_carried_over"),
+            carried_over: metrics
+                .signed("bridge_carried_over", &labels)
+                .expect("the metric bridge_carried_over"),
             injected: there("bridge_injected_total"),
             imported: there("bridge_dead_letters_imported_total"),
             delivered: there("bridge_delivered_total"),
@@ -83,7 +86,8 @@ impl BindingLedger {
     /// Whether every message is in exactly one place. This works only while nothing is in progress,
     /// because a message in progress has no place yet.
     pub fn balances(&self) -> bool {
-        let came = self.received + self.carried_over + self.injected + self.imported;
+        let came =
+            (self.received + self.injected + self.imported).checked_add_signed(self.carried_over);
         let went = self.delivered
             + self.queued
             + self.deferred
@@ -91,7 +95,7 @@ impl BindingLedger {
             + self.dropped
             + self.left
             + self.deleted;
-        self.is_quiet() && came == went
+        self.is_quiet() && came == Some(went)
     }
 
     /// Whether nothing is in progress.

@@ -34,7 +34,8 @@ macro_rules! scenarios {
 
         #[test]
         fn each_scenario_is_a_test() {
-            assert_eq!(fs::read_dir(SCENARIOS).unwrap().count(), [$(stringify!($name)),*].len());
+            let files = fs::read_dir(SCENARIOS).unwrap().filter(|it| it.as_ref().unwrap().path().is_file());
+            assert_eq!(files.count(), [$(stringify!($name)),*].len());
         }
     };
 }
@@ -73,6 +74,7 @@ random_plans! {
     random_faults_with_mqtt_5: Plain
     random_faults_with_mqtt_3_1_1: Mqtt311
     random_faults_with_qos_2: Qos2
+    random_faults_with_an_outbox: Outbox
     random_faults_with_fan_out: FanOut
     random_faults_with_both_directions: TwoWay
     random_faults_with_steps: Steps

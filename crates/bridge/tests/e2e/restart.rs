@@ -97,7 +97,11 @@ async fn i24_the_ledger_balances_across_restarts_with_every_kind_of_end() {
         until_live(&bridge, "all/out", usize::try_from(round).unwrap()).await;
         publish(source.port(), messages).await;
         let settled = until_drained(&bridge, 5).await;
-        assert_eq!(settled.carried_over, 2 * (round - 1), "{settled}");
+        assert_eq!(
+            settled.carried_over.cast_unsigned(),
+            2 * (round - 1),
+            "{settled}"
+        );
         assert_eq!(
             (settled.delivered, settled.dead_letters),
             (3, 2 * round),

@@ -179,12 +179,16 @@ async fn i09_kills_in_the_middle_of_deferral_leave_every_message_in_one_place() 
         assert_eq!(dead, 0, "{waits}");
         judged.bridge.relaunch();
         judged.bridge.ready().await;
-        let carried = ledger(&judged.bridge).await.carried_over;
+        let carried = ledger(&judged.bridge).await.carried_over.cast_unsigned();
         assert_eq!(carried, queued + deferred, "{waits}");
     }
     grant.give();
     let after = until_drained(&judged.bridge, 0).await;
-    assert_eq!(after.delivered, after.carried_over, "{after}");
+    assert_eq!(
+        after.delivered,
+        after.carried_over.cast_unsigned(),
+        "{after}"
+    );
     let arrived = judged.destination.publishes();
     let mut numbers: Vec<u64> = arrived
         .iter()

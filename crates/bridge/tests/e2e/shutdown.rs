@@ -207,7 +207,7 @@ async fn what_does_not_settle_in_time_stays_at_the_source() {
     })
     .await;
     until(&busy.bridge, "all is settled", |ledger| {
-        ledger.is_drained() && ledger.received + ledger.carried_over == IN_FLIGHT
+        ledger.is_drained() && ledger.received + ledger.carried_over.cast_unsigned() == IN_FLIGHT
     })
     .await;
 }

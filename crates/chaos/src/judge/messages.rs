@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_testkit::Exception;
 
-use super::timing::long_source_waits;
+use super::timing::{long_source_waits, store_hangs_since};
 use super::{Anomaly, Judgement};
 use crate::history::{
     DENIED_TOPIC, ExportedLetter, ObservedMessage, Publication, RunHistory, digest, number_in,
@@ -21,6 +21,10 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(25);
 const HEALTHY_LATENCY: Duration = Duration::from_secs(5);
 /// How many messages a stock Mosquitto keeps for a client.
 const STOCK_QUEUE: u64 = 1_000;
+/// The default of `receive_maximum`.
+const SOURCE_WINDOW: u64 = 256;
+/// Only the fault `large` makes a payload above this many bytes.
+const LARGE: usize = 1_000;
 
 /// Judges one flow.
 struct FlowJudge<'a> {
@@ -89,7 +93,11 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
     for letter in &history.dead_letters {
         if !flows.iter().any(|flow| flow.was_refused(letter)) {
             let is_known = letter.reason == "suspected_refusal"
-                && flows.iter().any(FlowJudge::had_lost_connections);
+                && flows.iter().any(|flow| {
+                    letter
+                        .number
+                        .is_some_and(|number| flow.is_large_and_was_cut(number))
+                });
             let excuse = is_known.then_some(Exception::KnownSuspectedRefusal);
             judgement.record(Anomaly::DeadLettered, excuse, format_args!("{letter:?}"));
         }
@@ -149,6 +157,7 @@ impl<'a> FlowJudge<'a> {
         let can_overflow = self.plan.stock_source && self.flow.from == Node::Plant;
         // After a wait, the queue of the source has less room for the next outage.
         let filling = Duration::from_secs(STOCK_QUEUE) / self.plan.rate;
+        let store_hangs = store_hangs_since(self.history).filter(|_| can_overflow);
         for (number, sent) in acknowledged() {
             if self.first.contains_key(&number) || self.expected(number).is_none() {
                 continue;
@@ -158,12 +167,23 @@ impl<'a> FlowJudge<'a> {
                 .range(sent.at.saturating_sub(MARGIN)..sent.at + MARGIN)
                 .next()
                 .is_some();
+            // The plain subscriber may just have got what the killed source had not yet sent to the bridge.
+            let was_on_its_way = self.faults.iter().any(|fault| {
+                (fault.kind, fault.node) == (FaultKind::Kill, self.flow.from)
+                    && (fault.start.saturating_sub(MARGIN / 4)..fault.start + MARGIN / 4)
+                        .contains(&sent.at)
+            });
             let has_waited = long_source_waits(self.history)
                 .any(|(from, until)| from <= sent.at + MARGIN && sent.at <= until + filling);
             let excuse = match () {
                 () if !(can_overflow || was_killed) || reference.is_none() => None,
-                () if is_unavoidable && was_killed => Some(Exception::SourceLostData),
+                () if is_unavoidable && was_killed || was_on_its_way => {
+                    Some(Exception::SourceLostData)
+                }
                 () if is_unavoidable => Some(Exception::SourceQueueOverflow),
+                () if store_hangs.is_some_and(|since| since <= sent.at) => {
+                    Some(Exception::KnownSilentDatabase)
+                }
                 () => has_waited.then_some(Exception::KnownSourceBackoff),
             };
             judgement.record(Anomaly::Lost, excuse, self.describe(number));
@@ -221,12 +241,15 @@ impl<'a> FlowJudge<'a> {
         let moves_lease = self.plan.profile == Profile::Replicas
             && (fault.node.is_bridge() || fault.node == Node::Database);
         match fault.kind {
-            FaultKind::Stop | FaultKind::Reload if fault.node.is_bridge() => {
-                (Exception::DuplicateAfterStop, u64::MAX)
-            }
+            FaultKind::Stop if fault.node.is_bridge() => (Exception::DuplicateAfterStop, u64::MAX),
+            FaultKind::Reload => (Exception::DuplicateAfterStop, window + SOURCE_WINDOW),
             kind if moves_lease || kind == FaultKind::Kill && fault.node.is_bridge() => {
                 (Exception::DuplicateAfterKill, u64::MAX)
             }
+            _ if fault.node == self.flow.from => (
+                Exception::DuplicateFromSource,
+                window.max(SOURCE_WINDOW) * interruptions(fault),
+            ),
             _ => (
                 Exception::DuplicateAfterLostConnection,
                 window * interruptions(fault),
@@ -271,8 +294,11 @@ impl<'a> FlowJudge<'a> {
             if !may_be_replay {
                 highest = highest.max(*number);
             }
-            let is_suspect =
-                self.had_lost_connections() && (!is_late_in_topic || sent.payload.len() > 1_000);
+            let was_cut = self.breaks().any(|fault| {
+                sent.at <= fault.end + ANSWER_TIMEOUT
+                    && receipt.at.is_none_or(|at| fault.start <= at)
+            });
+            let is_suspect = was_cut && (!is_late_in_topic || sent.payload.len() > LARGE);
             let excuse = match () {
                 () if !is_late && !is_late_in_topic => continue,
                 () if redriven.contains(number) => Some(Exception::OrderRedriven),
@@ -294,13 +320,9 @@ impl<'a> FlowJudge<'a> {
         }
     }
 
-    /// The destination has to retain the newest value that has reached it, if the source still has
-    /// the topic. A value that never arrived is counted as lost.
+    /// The destination has to retain the newest value that has reached it. A value that never
+    /// arrived is counted as lost.
     fn check_retained(&self, judgement: &mut Judgement) {
-        // A route that skips replays restores nothing.
-        if self.flow.skips_replays && self.has(FaultKind::Kill, self.flow.to) {
-            return;
-        }
         let values = self
             .first
             .iter()
@@ -316,11 +338,11 @@ impl<'a> FlowJudge<'a> {
                 .get(topic)
                 .and_then(|payload| number_in(payload));
             let can_be_restored = source.get(&sent.topic) == Some(&sent.payload);
-            if retained != Some(number)
-                && (can_be_restored || !self.has(FaultKind::Kill, self.flow.to))
-            {
-                let excuse = self
-                    .was_restore_interrupted(number)
+            if retained != Some(number) {
+                // Nobody restores a value that the source no longer has, or for a route that skips replays.
+                let is_gone = self.has(FaultKind::Kill, self.flow.to)
+                    && (self.flow.skips_replays || !can_be_restored);
+                let excuse = (is_gone || self.was_restore_interrupted(number))
                     .then_some(Exception::RetainedRestoreInterrupted);
                 let example =
                     format_args!("{}, but {retained:?} is retained", self.describe(number));
@@ -410,12 +432,19 @@ impl<'a> FlowJudge<'a> {
         sent.retain && !self.flow.skips_replays && self.faults.iter().any(causes_replay)
     }
 
-    /// Whether a connection to a destination of this flow has broken.
-    fn had_lost_connections(&self) -> bool {
+    /// The faults that can break a connection to an MQTT destination of this flow.
+    fn breaks(&self) -> impl Iterator<Item = &TimedFault> {
         let is_destination = |node| node != self.flow.from && self.plan.profile.is_mqtt(node);
-        self.faults
-            .iter()
-            .any(|fault| is_destination(fault.node) && interruptions(fault) > 0)
+        let faults = self.faults.iter();
+        faults.filter(move |fault| is_destination(fault.node) && interruptions(fault) > 0)
+    }
+
+    /// Whether a message is large, and the connection has broken several times after its publication.
+    fn is_large_and_was_cut(&self, number: usize) -> bool {
+        self.published.get(number).is_some_and(|sent| {
+            let later = self.breaks().filter(|fault| sent.at <= fault.end);
+            sent.payload.len() > LARGE && later.map(interruptions).sum::<u64>() > 1
+        })
     }
 
     fn has(&self, kind: FaultKind, node: Node) -> bool {
@@ -444,7 +473,7 @@ impl<'a> FlowJudge<'a> {
 }
 
 /// How often `fault` can end a connection.
-fn interruptions(fault: &TimedFault) -> u64 {
+pub(super) fn interruptions(fault: &TimedFault) -> u64 {
     match fault.kind {
         FaultKind::Flap => {
             1 + u64::try_from(fault.length().as_millis()).unwrap() / u64::from(fault.amount)

@@ -139,7 +139,7 @@ fn an_acl_explains_no_dead_letter_of_a_permitted_topic() {
         number: Some(3),
     };
     let found = failures("at 1s for 9s deny cloud", |history| {
-        history.dead_letters.push(letter)
+        history.dead_letters.push(letter);
     });
     assert_eq!(found, [Anomaly::DeadLettered]);
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bridge_testkit::Exception;
 
+use super::messages::interruptions;
 use super::{Anomaly, Judgement};
 use crate::history::RunHistory;
 use crate::plan::{ChaosPlan, FaultKind, TimedFault};
@@ -16,10 +17,21 @@ const RECOVERY: Duration = Duration::from_secs(45);
 const BACKOFF: Duration = Duration::from_secs(75);
 /// How long a large message or a fetch from Kafka may keep a silent connection open.
 const SILENT_CONNECTION: Duration = Duration::from_secs(180);
+/// How long the store waits for the database, and a margin.
+const STORE_TIMEOUT: Duration = Duration::from_secs(35);
 /// The time to report an outage: 7 s to notice a silent source, and the 5 s of I32.
 const REPORT: Duration = Duration::from_secs(12);
-/// A source may wait for 2 s (I36).
+/// How long the bridge may let a source wait that it could reach.
 const SOURCE_WAIT: Duration = Duration::from_secs(2);
+/// These conditions tell of earlier events, and do not report an outage.
+const PAST_EVENTS: [&str; 6] = [
+    "client_id_taken",
+    "dead_letters",
+    "messages_deferred",
+    "messages_dropped",
+    "source_loss",
+    "trail_incomplete",
+];
 
 /// The latest time at which any exception allows the bridge to recover.
 pub(crate) fn recovery_deadline(plan: &ChaosPlan, history: &RunHistory) -> Duration {
@@ -27,7 +39,7 @@ pub(crate) fn recovery_deadline(plan: &ChaosPlan, history: &RunHistory) -> Durat
     delays.fold(history.end_of_faults(), Duration::max) + RECOVERY
 }
 
-/// The times at which the bridge has said that it lets a source wait for longer than I36 allows.
+/// The times at which the bridge has said that it lets a source wait for longer than [`SOURCE_WAIT`].
 pub(super) fn long_source_waits(
     history: &RunHistory,
 ) -> impl Iterator<Item = (Duration, Duration)> {
@@ -36,13 +48,23 @@ pub(super) fn long_source_waits(
         .filter(|(from, until)| *from + SOURCE_WAIT < *until)
 }
 
+/// When a connection to the database fell silent, if the store still failed long after its last fault.
+pub(super) fn store_hangs_since(history: &RunHistory) -> Option<Duration> {
+    let faults = history.faults.iter().filter(|it| it.node == Node::Database);
+    let late = faults.clone().map(|fault| fault.end).max()? + STORE_TIMEOUT;
+    history.waits("store_failing").find(|(at, _)| *at > late)?;
+    let silent = faults.filter(|fault| fault.kind == FaultKind::HalfOpen);
+    silent.map(|fault| fault.start).min()
+}
+
 pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judgement) {
+    let store_hangs = store_hangs_since(history).map(|_| Exception::KnownSilentDatabase);
     if let Some(recovered) = history.recovered {
         let took = recovered.saturating_sub(history.end_of_faults());
         judgement.recovery = Some(took);
         if took > RECOVERY {
             let excuse = delays(plan, history).find(|(until, _)| recovered <= *until + RECOVERY);
-            let excuse = excuse.map(|(_, exception)| exception);
+            let excuse = excuse.map(|(_, exception)| exception).or(store_hangs);
             judgement.record(
                 Anomaly::Slow,
                 excuse,
@@ -53,7 +75,7 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
         let excuse = has_small_bundles(plan, history).then_some(Exception::KnownSmallBundles);
         judgement.record(
             Anomaly::Slow,
-            excuse,
+            excuse.or(store_hangs),
             "the receivers have not caught up after the faults",
         );
     }
@@ -79,8 +101,7 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
             .filter(|status| (from..outage.end).contains(&status.at));
         let is_silent = statuses
             .flat_map(|status| &status.conditions)
-            .next()
-            .is_none();
+            .all(|(kind, _)| PAST_EVENTS.contains(&kind.as_str()));
         if until < outage.end && is_silent && !history.faults.iter().any(away) {
             judgement.record(
                 Anomaly::Unreported,
@@ -116,9 +137,13 @@ fn delays(plan: &ChaosPlan, history: &RunHistory) -> impl Iterator<Item = (Durat
     .chain(long_source_waits(history).map(move |wait| (until(wait), Exception::KnownSourceBackoff)))
 }
 
-/// Whether bundles still arrived in the time before the operator gave up, but with few messages each.
+/// Whether the line has broken several times, and in the end bundles arrived with few messages each.
 fn has_small_bundles(plan: &ChaosPlan, history: &RunHistory) -> bool {
-    if plan.profile != Profile::Bundles {
+    let of_cloud = history
+        .faults
+        .iter()
+        .filter(|fault| fault.node == Node::Cloud);
+    if plan.profile != Profile::Bundles || of_cloud.map(interruptions).sum::<u64>() < 2 {
         return false;
     }
     let last = history.servers[&Node::Plant].published.last();

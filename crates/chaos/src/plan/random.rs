@@ -101,6 +101,24 @@ impl ChaosPlan {
                     },
                 );
             }
+            // A kill matters most while messages can be neither sent nor stored.
+            FaultKind::Kill if fault.node == Node::Bridge && rng.below(2) == 0 => {
+                let start = fault.start.saturating_sub(Duration::from_secs(3));
+                for (kind, node) in [
+                    (FaultKind::Cut, Node::Cloud),
+                    (FaultKind::DiskFull, Node::Bridge),
+                ] {
+                    self.add(
+                        rng,
+                        TimedFault {
+                            start,
+                            kind,
+                            node,
+                            ..fault
+                        },
+                    );
+                }
+            }
             _ => {}
         }
     }

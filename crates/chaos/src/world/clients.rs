@@ -20,9 +20,11 @@ use crate::profile::{Node, name};
 const NO_RETAINED_VALUES: u8 = 0x20;
 /// Messages a second of a publisher that waits for each answer: HTTP, Kafka and Redis.
 const COMMAND_RATE: u32 = 10;
+/// The shortest time between two batches of a publisher.
+const TICK: Duration = Duration::from_millis(20);
 /// The plain subscriber gives up a silent connection after this time. The book promises about 7 s.
 const SILENCE: Duration = Duration::from_secs(9);
-/// The plain subscriber waits this long before it connects again: the most that I36 allows.
+/// The plain subscriber waits this long before it connects again: as long as the bridge may.
 const RETRY: Duration = Duration::from_secs(2);
 
 /// The history while it is written, and its clock.
@@ -69,12 +71,20 @@ impl SourceClient {
     ) {
         let is_mqtt = matches!(self, Self::Mqtt(..));
         let rate = if is_mqtt { plan.rate } else { COMMAND_RATE };
-        let batch = rate.div_ceil(50);
-        let mut ticks = interval(Duration::from_secs(batch.into()) / rate);
+        let mut ticks = interval(TICK.max(Duration::from_secs(1) / rate));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+        let (mut due, began) = (0, Instant::now());
         let place = name(&node);
         while !sizes.is_closed() {
             ticks.tick().await;
+            // Late answers must not lower the rate. After an outage, the publisher does not catch up.
+            let until_now = began.elapsed().as_millis() * u128::from(rate) / 1_000;
+            let behind = until_now - std::mem::replace(&mut due, until_now);
+            let most = if is_mqtt { rate.div_ceil(2) } else { 1 };
+            let batch = u32::try_from(behind).unwrap().min(most);
+            if batch == 0 {
+                continue;
+            }
             let first = history.lock().server(node).published.len();
             let message = |number: usize| {
                 let retain = number % 10 == 5 && plan.profile.carries_retained();

@@ -79,8 +79,9 @@ impl ServerNode {
             ServerProgram::Mosquitto(broker) => {
                 let source = (self.lines[1].port(), plan.profile.qos());
                 let absent = self.plain_subscriber_absent.subscribe();
-                let plain = clients::plain_subscriber(self.node, source, history.clone(), absent);
-                self.subscribers.spawn(plain.await);
+                let subscriber =
+                    clients::plain_subscriber(self.node, source, history.clone(), absent);
+                self.subscribers.spawn(subscriber.await);
                 SourceClient::Mqtt(broker.port(), None)
             }
             ServerProgram::Nginx(_) => SourceClient::Http(http_source),

@@ -56,6 +56,13 @@ impl ScrapedMetrics {
         Some(whole.unwrap_or_else(|_| panic!("{name} is {sum}, not a whole number")))
     }
 
+    /// Like [`Self::whole`], for a gauge that can be negative.
+    pub fn signed(&self, name: &str, labels: &[(&str, &str)]) -> Option<i64> {
+        let sum = self.sum(name, labels)?;
+        let whole = sum.to_string().parse();
+        Some(whole.unwrap_or_else(|_| panic!("{name} is {sum}, not a whole number")))
+    }
+
     /// Like [`ScrapedMetrics::sum`], but 0 if there is no such sample, because a counter appears
     /// only after its first change.
     pub fn count(&self, name: &str, labels: &[(&str, &str)]) -> f64 {

@@ -58,7 +58,7 @@ async fn i21_what_was_redriven_while_no_bridge_ran_is_sent_once_when_one_runs_an
         ledger.is_drained() && ledger.delivered == REDRIVEN
     })
     .await;
-    let there = (delivered.carried_over, delivered.received);
+    let there = (delivered.carried_over.cast_unsigned(), delivered.received);
     assert_eq!(there, (REDRIVEN + KEPT, 0), "{delivered}");
     assert_eq!(delivered.dead_letters, KEPT, "{delivered}");
     until_live(&bridge, "all/out", 2).await;

@@ -104,7 +104,7 @@ async fn a_queue_is_reassigned_at_all_replicas_but_not_during_the_rollout() {
             TIMEOUT,
             is_drained,
         );
-        carried_over += ledger.await.carried_over;
+        carried_over += ledger.await.carried_over.cast_unsigned();
     }
     assert_eq!(
         (carried_over, collector.tally().duplicates()),
