@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
-use bridge_testkit::{KUBERNETES_PACKAGES, find_program, helm, kubernetes_folder};
+use bridge_testkit::{KUBERNETES_PACKAGES, helm, kubernetes_folder};
 
-use crate::setup::{self, BUILD, Consent, TESTS, succeed};
+use crate::setup::{self, BUILD, Consent, TESTS};
 use crate::step::{Report, output, root};
 use crate::test;
 
@@ -29,7 +28,7 @@ pub(crate) struct KubernetesArgs {
 /// Installs the programs, compares the plain manifests with the chart, and runs the tests. Each test
 /// starts its own servers, because some tests halt and kill them.
 pub(crate) fn run(args: &KubernetesArgs) -> Result<()> {
-    install()?;
+    setup::conda_packages(&kubernetes_folder(), &KUBERNETES_PACKAGES)?;
     plain_manifests(args.render)?;
     if args.render {
         return Ok(());
@@ -41,28 +40,6 @@ pub(crate) fn run(args: &KubernetesArgs) -> Result<()> {
     let tests = test::nextest("kubernetes", FILTERSET);
     report.run(tests.args(["--ignore-default-filter"]))?;
     report.finish()
-}
-
-fn install() -> Result<()> {
-    let folder = kubernetes_folder();
-    let (names, complete) = (KUBERNETES_PACKAGES.join(" "), folder.join("installed"));
-    if fs::read_to_string(&complete).is_ok_and(|installed| installed == names) {
-        return Ok(());
-    }
-    let micromamba = find_program("micromamba").context(
-        "micromamba is missing, which installs the API server from conda-forge: put it into PATH, \
-         see https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html",
-    )?;
-    let mut command = Command::new(micromamba);
-    command.args("create --quiet --yes --override-channels --channel conda-forge".split(' '));
-    succeed(
-        command
-            .arg("--prefix")
-            .arg(folder)
-            .args(KUBERNETES_PACKAGES),
-    )?;
-    println!("installed: {names}");
-    Ok(fs::write(complete, names)?)
 }
 
 /// Renders one file for each template. Writes the files, or fails if one is out of date.

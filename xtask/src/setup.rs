@@ -31,6 +31,8 @@ enum Origin {
     Apt(&'static str),
     /// Python packages, in a virtual environment of their own.
     Pip(fn() -> PathBuf, &'static [&'static str]),
+    /// Packages of conda-forge, in an environment of their own.
+    Conda(fn() -> PathBuf, &'static [&'static str]),
     /// The crate with the name of the requirement.
     Crate,
     /// The broker aedes from npm.
@@ -91,6 +93,7 @@ impl Requirement {
         match self.origin {
             Origin::Apt(package) => format!("apt-get install {package}"),
             Origin::Pip(..) => "pip, into the folder target".to_owned(),
+            Origin::Conda(..) => "conda-forge with micromamba, into the folder target".to_owned(),
             Origin::Crate => "conda-forge or crates.io, into the folder target".to_owned(),
             Origin::Aedes => "npm, into the folder target".to_owned(),
             Origin::Machine => "cannot be installed".to_owned(),
@@ -118,7 +121,7 @@ fn install_all(missing: &[Requirement]) {
         match requirement.origin {
             Origin::Apt(package) => packages.push(package),
             Origin::Crate => crates.push(requirement.name),
-            Origin::Pip(..) | Origin::Aedes | Origin::Machine => {}
+            Origin::Pip(..) | Origin::Conda(..) | Origin::Aedes | Origin::Machine => {}
         }
     }
     // One unknown package fails the whole command.
@@ -133,6 +136,7 @@ fn install_all(missing: &[Requirement]) {
     for requirement in missing {
         match requirement.origin {
             Origin::Pip(folder, packages) => report(python_packages(&folder(), packages)),
+            Origin::Conda(folder, packages) => report(conda_packages(&folder(), packages)),
             Origin::Aedes => report(install_aedes()),
             Origin::Apt(_) | Origin::Crate | Origin::Machine => {}
         }
@@ -160,7 +164,7 @@ fn install_crates(names: &[&str]) -> Result<()> {
     )
 }
 
-fn has_python_packages(folder: &Path, packages: &[&str]) -> bool {
+fn has_packages(folder: &Path, packages: &[&str]) -> bool {
     let installed = fs::read_to_string(folder.join("installed"));
     installed.is_ok_and(|installed| installed == packages.join(" "))
 }
@@ -168,7 +172,7 @@ fn has_python_packages(folder: &Path, packages: &[&str]) -> bool {
 /// Installs Python packages into a virtual environment of their own.
 pub(crate) fn python_packages(folder: &Path, packages: &[&str]) -> Result<()> {
     let (names, complete) = (packages.join(" "), folder.join("installed"));
-    if has_python_packages(folder, packages) {
+    if has_packages(folder, packages) {
         return Ok(());
     }
     let python = find_program("python3").context("python3 is not installed")?;
@@ -189,6 +193,25 @@ pub(crate) fn python_packages(folder: &Path, packages: &[&str]) -> Result<()> {
     succeed(&mut pip).with_context(|| format!("pip could not install {names}: can this machine reach PyPI, or the mirror in PIP_INDEX_URL?"))?;
     println!("installed: {names}");
     Ok(fs::write(complete, names)?)
+}
+
+/// Installs packages of conda-forge into an environment of their own.
+pub(crate) fn conda_packages(folder: &Path, packages: &[&str]) -> Result<()> {
+    let names = packages.join(" ");
+    if has_packages(folder, packages) {
+        return Ok(());
+    }
+    let micromamba = find_program("micromamba").with_context(|| {
+        format!(
+            "micromamba is missing, which installs {names}: put it into PATH, \
+             see https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html"
+        )
+    })?;
+    let mut command = Command::new(micromamba);
+    command.args("create --quiet --yes --override-channels --channel conda-forge".split(' '));
+    succeed(command.arg("--prefix").arg(folder).args(packages))?;
+    println!("installed: {names}");
+    Ok(fs::write(folder.join("installed"), names)?)
 }
 
 /// Runs a command that has to succeed.

@@ -8,11 +8,11 @@ use tokio::task::{JoinHandle, JoinSet};
 
 /// Accepts connections until it is dropped. Dropping it also ends the open connections.
 #[derive(Debug)]
-pub(crate) struct Acceptor(JoinHandle<()>);
+pub struct Acceptor(JoinHandle<()>);
 
 impl Acceptor {
     /// Serves each connection with `serve`, and ignores its result.
-    pub(crate) fn start<S, F>(listener: TcpListener, serve: S) -> Self
+    pub fn start<S, F>(listener: TcpListener, serve: S) -> Self
     where
         S: Fn(TcpStream) -> F + Send + 'static,
         F: Future<Output = io::Result<()>> + Send + 'static,

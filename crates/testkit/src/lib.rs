@@ -1,8 +1,8 @@
 //! Tools for the tests of the workspace. They are never part of the service.
 //!
 //! - **Brokers:** [`Mosquitto`] is a real broker that a test can stop, kill, pause and give a new
-//!   ACL. [`ScriptedBroker`] answers byte for byte as the test says. [`Rabbitmq`], [`Nats`] and
-//!   [`Aedes`] are used if they are installed.
+//!   ACL. [`ScriptedBroker`] answers byte for byte as the test says. [`Rabbitmq`], [`Nats`],
+//!   [`Ejabberd`], [`ActiveMq`] and [`Aedes`] are other real brokers.
 //! - **Other servers:** [`Postgres`] is a real database, and [`Prometheus`] evaluates alert rules.
 //!   [`ApiServer`] is the API server of Kubernetes.
 //!   [`systems`] has nginx, Redis and a Kafka broker, for the tests in [`mod@transport_conformance`].
@@ -38,11 +38,13 @@ pub mod systems;
 pub mod transport_conformance;
 
 mod acceptor;
+mod activemq;
 mod aedes;
 mod api_server;
 mod certificates;
 mod client;
 mod collector;
+mod ejabberd;
 mod exceptions;
 mod failing_store;
 mod feeder;
@@ -74,6 +76,8 @@ mod tls_front;
 mod wait;
 mod websocket_front;
 
+pub use acceptor::Acceptor;
+pub use activemq::ActiveMq;
 pub use aedes::{AEDES_VERSION, Aedes, aedes_folder};
 pub use api_server::{ApiServer, KUBERNETES_PACKAGES, helm, kubernetes_folder};
 pub use certificates::{CertificateAuthority, CertifiedKeyFiles};
@@ -83,6 +87,7 @@ pub use codec::{
     RawProperty, RawPublish, RawSubAck, RawSubscribe, RawUnsubscribe,
 };
 pub use collector::MessageCollector;
+pub use ejabberd::Ejabberd;
 pub use exceptions::{Exception, ExceptionCounts};
 pub use failing_store::{FailingStore, WriteKind};
 pub use feeder::{FeedLoad, Feeder};
@@ -99,7 +104,7 @@ pub use permit::ScriptedPermit;
 pub use port::PortLease;
 pub use postgres::{PgBouncer, Postgres, postgres_folder};
 pub use process::{BridgeProcess, BridgeProcessBuilder, MetricSample, ScrapedMetrics};
-pub use program::find_program;
+pub use program::{CONDA_BROKERS, conda_brokers_folder, find_program};
 pub use prometheus::{Prometheus, promtool};
 pub use proxy::{CutMode, Proxy};
 pub use rabbitmq::Rabbitmq;

@@ -20,7 +20,7 @@ use listener::{ListenerKind, MosquittoListener};
 
 use crate::certificates::CertifiedKeyFiles;
 use crate::port::PortLease;
-use crate::program::{find_program, word_after};
+use crate::program::{conda_brokers_folder, find_program, word_after};
 use crate::signal::{self, Signal};
 use crate::wait::{wait_for, wait_until};
 
@@ -46,6 +46,7 @@ pub fn require_mosquitto() -> &'static Path {
 #[derive(Debug, Clone)]
 #[must_use = "a builder starts nothing before `start`"]
 pub struct MosquittoBuilder {
+    program: Option<PathBuf>,
     persistence: bool,
     acl: Option<String>,
     denied: Option<String>,
@@ -60,6 +61,12 @@ pub struct MosquittoBuilder {
 }
 
 impl MosquittoBuilder {
+    /// Runs the version from conda-forge, which has no security plugin.
+    pub fn conda(mut self) -> Self {
+        self.program = Some(conda_brokers_folder().join("sbin/mosquitto"));
+        self
+    }
+
     /// Keeps the defaults of Mosquitto, which other tests change: a queue of 1,000 messages for each
     /// client, Nagle's algorithm, and a short log.
     pub fn stock(mut self) -> Self {
@@ -177,7 +184,6 @@ impl MosquittoBuilder {
     /// # Panics
     /// If it is not installed or does not start; the message contains its log.
     pub async fn start(self) -> Mosquitto {
-        require_mosquitto();
         let mut failures = String::new();
         for _ in 0..ATTEMPTS {
             let mut broker = Mosquitto::prepare(&self);
@@ -248,6 +254,7 @@ impl MosquittoBuilder {
 /// A running Mosquitto. It is killed on drop.
 #[derive(Debug)]
 pub struct Mosquitto {
+    program: PathBuf,
     lease: PortLease,
     listeners: Vec<MosquittoListener>,
     folder: TempDir,
@@ -258,6 +265,7 @@ impl Mosquitto {
     /// A broker with default settings: anonymous clients, everything allowed, no persistence.
     pub fn builder() -> MosquittoBuilder {
         MosquittoBuilder {
+            program: None,
             persistence: false,
             acl: None,
             denied: None,
@@ -467,6 +475,10 @@ impl Mosquitto {
             write_passwords(&path.join("passwords"), &builder.users);
         }
         Self {
+            program: builder
+                .program
+                .clone()
+                .unwrap_or_else(|| require_mosquitto().to_owned()),
             lease,
             listeners,
             folder,
@@ -483,7 +495,7 @@ impl Mosquitto {
             .append(true)
             .open(self.log_path())
             .expect("the log is writable");
-        let child = Command::new(require_mosquitto())
+        let child = Command::new(&self.program)
             .arg("-c")
             .arg(self.folder.path().join("mosquitto.conf"))
             .stdin(Stdio::null())

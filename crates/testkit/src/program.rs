@@ -3,9 +3,22 @@
 use std::fs::{self, OpenOptions};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::process::{Child, Command};
+
+/// Erlang gets few threads, and none waits by spinning. Otherwise it needs minutes to start on a busy
+/// machine.
+pub(crate) const ERLANG_FLAGS: &str = "+S 1:1 +A 4 +sbwt none +sbwtdcpu none +sbwtdio none";
+
+/// The brokers of which conda-forge has newer versions than Debian.
+pub const CONDA_BROKERS: [&str; 2] = ["mosquitto=2.0.20", "rabbitmq-server=4.2"];
+
+/// The folder into which `cargo xtask setup` installs [`CONDA_BROKERS`].
+pub fn conda_brokers_folder() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/conda-brokers")
+}
 
 /// Finds a program in `PATH` or in the folders for daemons on Debian, which may not be in the
 /// `PATH` of a user.
@@ -49,18 +62,24 @@ impl Server {
     /// Starts a program, and waits until it accepts connections on `port`.
     pub(crate) async fn listening(command: &mut Command, log: &Path, port: u16) -> Self {
         let mut server = Self::start(command, log);
-        crate::wait_for(
-            "a server listens",
-            std::time::Duration::from_secs(90),
-            async || {
-                assert!(!server.has_ended(), "{command:?} ended:\n{}", server.log());
-                tokio::net::TcpStream::connect(("127.0.0.1", port))
-                    .await
-                    .ok()
-            },
-        )
+        crate::wait_for("a server listens", Duration::from_secs(90), async || {
+            assert!(!server.has_ended(), "{command:?} ended:\n{}", server.log());
+            tokio::net::TcpStream::connect(("127.0.0.1", port))
+                .await
+                .ok()
+        })
         .await;
         server
+    }
+
+    /// Waits until the program has written `text`.
+    pub(crate) async fn until_logged(&mut self, text: &str) {
+        let end = Instant::now() + Duration::from_secs(120);
+        while !self.log().contains(text) {
+            let is_starting = !self.has_ended() && Instant::now() < end;
+            assert!(is_starting, "the server does not start:\n{}", self.log());
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
     }
 
     /// Sends a signal to the program.
@@ -114,7 +133,7 @@ pub(crate) async fn run_client(command: &mut Command, input: &[u8]) -> String {
     let mut child = command.spawn().expect("the client starts");
     let mut stdin = child.stdin.take().expect("a pipe");
     let write = async move { tokio::io::AsyncWriteExt::write_all(&mut stdin, input).await };
-    let both = tokio::time::timeout(std::time::Duration::from_secs(120), async {
+    let both = tokio::time::timeout(Duration::from_secs(120), async {
         tokio::join!(write, child.wait_with_output())
     });
     let (written, output) = both

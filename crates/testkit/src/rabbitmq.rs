@@ -11,7 +11,7 @@ use tokio::net::TcpStream;
 use tokio::process::Command;
 
 use crate::port::PortLease;
-use crate::program::{Server, find_program};
+use crate::program::{ERLANG_FLAGS, Server, conda_brokers_folder, find_program};
 use crate::wait::wait_for;
 
 /// How long RabbitMQ may take to start. It needs ten seconds on an idle machine.
@@ -37,7 +37,7 @@ impl Rabbitmq {
     /// # Panics
     /// If it is not installed or does not start; the message contains its log.
     pub async fn start() -> Self {
-        Self::launch(None).await
+        Self::launch(installed_programs(), None).await
     }
 
     /// Like [`Rabbitmq::start`], but nobody may publish or subscribe to `denied` and the topics
@@ -46,13 +46,23 @@ impl Rabbitmq {
     /// # Panics
     /// If it is not installed or does not start; the message contains its log.
     pub async fn denying(denied: &str) -> Self {
-        Self::launch(Some(denied)).await
+        Self::launch(installed_programs(), Some(denied)).await
     }
 
-    async fn launch(denied: Option<&str>) -> Self {
-        let (Some(program), Some(mapper)) = (find_server(), find_program("epmd")) else {
-            panic!("rabbitmq-server is not installed: run `cargo xtask setup`");
-        };
+    /// Like [`Rabbitmq::denying`], but RabbitMQ 4 from conda-forge.
+    ///
+    /// # Panics
+    /// If it is not installed or does not start; the message contains its log.
+    pub async fn conda_denying(denied: &str) -> Self {
+        let programs = ["lib/rabbitmq/sbin/rabbitmq-server", "bin/epmd"];
+        Self::launch(
+            programs.map(|path| conda_brokers_folder().join(path)),
+            Some(denied),
+        )
+        .await
+    }
+
+    async fn launch([program, mapper]: [PathBuf; 2], denied: Option<&str>) -> Self {
         let (mqtt, distribution, names) = (PortLease::take(), PortLease::take(), PortLease::take());
         let folder = tempfile::Builder::new()
             .prefix("bridge-rabbitmq-")
@@ -76,12 +86,16 @@ impl Rabbitmq {
             let _ = writeln!(config, "load_definitions = {}", path.display());
         }
         write("rabbitmq.conf", &config);
+        // The start script has to find the Erlang that belongs to the port mapper.
+        let erlang = mapper.parent().expect("a folder").display();
+        let search_path = format!("{erlang}:{}", std::env::var("PATH").unwrap_or_default());
         let mut command = Command::new(mapper);
         command.args(["-address", "127.0.0.1", "-port"]);
         command.arg(names.port().to_string());
         let mapper = Server::start(&mut command, &path("epmd.log"));
         let mut command = Command::new(program);
         command
+            .env("PATH", search_path)
             .env("HOME", folder.path())
             .env("ERL_EPMD_ADDRESS", "127.0.0.1")
             .env("ERL_EPMD_PORT", names.port().to_string())
@@ -93,8 +107,7 @@ impl Rabbitmq {
             .env("RABBITMQ_MNESIA_BASE", path("mnesia"))
             .env("RABBITMQ_LOG_BASE", path("log"))
             .env("RABBITMQ_PID_FILE", path("pid"))
-            // With fewer threads, it starts faster beside other tests.
-            .env("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "+S 1:1 +A 4");
+            .env("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", ERLANG_FLAGS);
         let mut server = Server::start(&mut command, &path("out"));
         wait_for("RabbitMQ starts", TIMEOUT, async || {
             assert!(!server.has_ended(), "RabbitMQ ended:\n{}", server.log());
@@ -160,6 +173,12 @@ fn definitions(denied: &str) -> String {
         }],
     })
     .to_string()
+}
+
+/// The start script and the port mapper of the system.
+fn installed_programs() -> [PathBuf; 2] {
+    let programs = [find_server(), find_program("epmd")];
+    programs.map(|path| path.expect("rabbitmq-server is not installed: run `cargo xtask setup`"))
 }
 
 /// The path of the real start script. The wrapper in `PATH` works only for root or the user

@@ -185,10 +185,11 @@ async fn i17_two_bridges_with_one_client_id_at_mosquitto_do_little_harm_and_are_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn i17_two_bridges_with_one_client_id_at_a_broker_that_says_so_do_little_harm_and_are_loud() {
-    let source = crate::embedded::Embedded::start().await;
-    let destination = crate::embedded::Embedded::start().await;
-    collide(Manner::SaysSo, [source.port, destination.port]).await;
+async fn i17_two_bridges_with_one_client_id_at_conda_mosquitto_which_says_so_do_little_harm_and_are_loud()
+ {
+    let source = Mosquitto::builder().conda().start().await;
+    let destination = Mosquitto::builder().conda().start().await;
+    collide(Manner::SaysSo, [source.port(), destination.port()]).await;
 }
 
 /// The destinations of [`a_collision_on_a_busy_line_with_latency_is_named_and_damped`]: the

@@ -1,4 +1,4 @@
-//! The executable with other systems than MQTT brokers: databases, HTTP servers and a browser.
+//! The executable with other systems than Mosquitto: other brokers, databases, HTTP servers and a browser.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -7,6 +7,7 @@
     reason = "a failed unwrap or index fails the test"
 )]
 
+mod brokers;
 mod page;
 #[cfg(feature = "http")]
 mod recipes;

@@ -20,6 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 pub struct ClientOptions {
     connect: RawConnect,
     manual_acks: bool,
+    bridge_bit: bool,
 }
 
 impl ClientOptions {
@@ -32,6 +33,7 @@ impl ClientOptions {
                 ..RawConnect::default()
             },
             manual_acks: false,
+            bridge_bit: false,
         }
     }
 
@@ -46,6 +48,12 @@ impl ClientOptions {
     /// Sets the version of the protocol.
     pub fn protocol(mut self, protocol: ProtocolLevel) -> Self {
         self.connect.protocol = protocol;
+        self
+    }
+
+    /// Sets the highest bit of the protocol level, as Mosquitto's bridge does on MQTT 3.1.1.
+    pub fn bridge_bit(mut self) -> Self {
+        self.bridge_bit = true;
         self
     }
 
@@ -92,9 +100,11 @@ impl ClientOptions {
             let stream = TcpStream::connect(("127.0.0.1", port)).await?;
             let socket = SharedSocket::new(stream)?;
             let mut reader = FrameReader::new(socket.clone());
-            socket
-                .write_all(&RawPacket::Connect(self.connect).encode())
-                .await?;
+            let mut connect = RawPacket::Connect(self.connect).encode();
+            // The level follows the name of the protocol.
+            let name = connect.windows(4).position(|bytes| bytes == b"MQTT");
+            connect[name.expect("a CONNECT") + 4] |= u8::from(self.bridge_bit) << 7;
+            socket.write_all(&connect).await?;
             let Some(frame) = reader.next().await? else {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             };
