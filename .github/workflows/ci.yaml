@@ -22,5 +22,9 @@ jobs:
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest,cargo-deny,mdbook,lychee
-      # The image has no micromamba. On a runner that has it, remove the option.
-      - run: .ci/run --without-kubernetes
+      # It installs the newer brokers and the API server of Kubernetes.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: .ci/run

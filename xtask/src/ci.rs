@@ -12,7 +12,7 @@ use crate::test;
 ///
 /// Clippy and the tests cannot share compiled crates. All steps use the profile `dev`, so nothing
 /// is compiled a third time.
-pub(crate) fn run(keep_going: bool) -> Result<()> {
+pub(crate) fn run(keep_going: bool, skip_quick: bool) -> Result<()> {
     setup::provide(BUILD, Consent::Given)?;
     // The servers and the tools are downloaded while the lints run.
     let installing = thread::spawn(|| {
@@ -41,7 +41,7 @@ pub(crate) fn run(keep_going: bool) -> Result<()> {
     report.run(TaskStep::new("book", "mdbook", "build docs --dest-dir").args([&book]))?;
     let links = "--offline --include-fragments --no-progress --exclude-path 404.html";
     report.run(TaskStep::new("links", "lychee", links).args([&book]))?;
-    test::steps(&mut report, &[], &[])?;
+    test::steps(&mut report, skip_quick)?;
     report.run(TaskStep::cargo("admin API", "xtask schemathesis"))?;
     report.run(TaskStep::cargo("packages", "xtask dist --debug --try"))?;
     report.finish()
@@ -49,11 +49,10 @@ pub(crate) fn run(keep_going: bool) -> Result<()> {
 
 fn lints(report: &mut Report) -> Result<()> {
     report.run(TaskStep::cargo("format", "fmt --all --check"))?;
-    // `--all-targets` leaves out the test programs that need servers.
-    for (name, targets) in [("lints", "--all-targets"), ("lints, tests", "--test *")] {
-        let all = format!("clippy --workspace --all-features --locked {targets} -- -D warnings");
-        report.run(TaskStep::cargo(name, &all))?;
-    }
+    // `--all-targets` would leave out the test programs that need servers.
+    let targets = "--lib --bins --examples --benches --tests --test *";
+    let all = format!("clippy --workspace --all-features --locked {targets} -- -D warnings");
+    report.run(TaskStep::cargo("lints", &all))?;
     // The smallest build: only MQTT, without the demo and without traces.
     let smallest = "clippy -p bridge --no-default-features --locked -- -D warnings";
     report.run(TaskStep::cargo("lints, service", smallest))?;

@@ -1,6 +1,7 @@
 //! Commands for developers of this project: `cargo xtask <COMMAND>`.
 
 mod bench;
+mod brokers;
 mod chaos;
 mod ci;
 mod dist;
@@ -34,13 +35,16 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Task {
-    /// Run all tests, also those with real servers; first install what is missing
+    /// Run the unit tests, each invariant against Mosquitto, and some faults; first install what is missing
     Test(test::TestArgs),
     /// Run all checks that a change has to pass: format, lints, licences, book, all tests, packages
     Ci {
         /// Continue after a failed step, and report all failures at the end
         #[arg(long)]
         keep_going: bool,
+        /// Leave out the tests that `cargo xtask test` has just run
+        #[arg(long)]
+        skip_quick: bool,
     },
     /// Test the lease and the Helm chart against a real API server of Kubernetes; first install it
     Kubernetes(kubernetes::KubernetesArgs),
@@ -50,6 +54,8 @@ enum Task {
     Transports(transports::TransportsArgs),
     /// Run the executable between real servers under overlapping faults, and judge it from outside
     Chaos(chaos::ChaosArgs),
+    /// Try the brokers of the book, or your own one, as source and as destination
+    Brokers(Box<brokers::BrokersArgs>),
     /// Run the whole bridge in simulated worlds with faults, and check its guarantees
     Simulate(simulate::SimulateArgs),
     /// Let real brokers deny some topics, and measure the delay of the permitted messages
@@ -73,11 +79,15 @@ enum Task {
 fn main() -> ExitCode {
     let done = match Cli::parse().task {
         Task::Test(args) => test::run(&args),
-        Task::Ci { keep_going } => ci::run(keep_going),
+        Task::Ci {
+            keep_going,
+            skip_quick,
+        } => ci::run(keep_going, skip_quick),
         Task::Kubernetes(args) => kubernetes::run(&args),
         Task::Transports(args) => transports::run(&args),
         Task::Bench(args) => bench::run(&args),
         Task::Chaos(args) => chaos::run(&args),
+        Task::Brokers(args) => brokers::run(&args),
         Task::Release(args) => release::run(&args),
         Task::Simulate(args) => simulate::run(&args),
         Task::Refusals(args) => refusals::run(&args),

@@ -167,7 +167,11 @@ pub(crate) fn shown(command: &Command) -> String {
     let program = program.file_name().unwrap_or_default().to_string_lossy();
     let arguments = command
         .get_args()
-        .map(|argument| argument.to_string_lossy().into_owned());
+        .map(|argument| match argument.to_string_lossy() {
+            // A list of tests would fill the screen.
+            long if long.len() > 300 => format!("{long:.60}…"),
+            short => short.into_owned(),
+        });
     let words: Vec<_> = variables
         .chain([program.into_owned()])
         .chain(arguments)

@@ -22,14 +22,13 @@ mod compose;
 mod content;
 mod denied_filters;
 mod disk;
-#[path = "../interop/embedded.rs"]
-mod embedded;
 mod exclusive;
 mod fan_out;
 mod full;
 mod health;
 mod hostile;
 mod import;
+mod invariants;
 mod judged;
 mod log;
 mod long_line;

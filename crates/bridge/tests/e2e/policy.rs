@@ -80,7 +80,7 @@ async fn i10_what_an_acl_denies_is_recovered_first_on_the_same_connection_once_i
 }
 
 #[tokio::test]
-async fn i01_live_an_acl_costs_the_denied_message_and_neither_the_connection_nor_the_next() {
+async fn i01_i04_live_an_acl_costs_the_denied_message_and_neither_the_connection_nor_the_next() {
     let line = denying(&[]).await;
     until_live(&line.bridge, "all/out", 1).await;
     let mut subscriber = line.subscriber().await;
