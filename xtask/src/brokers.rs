@@ -11,7 +11,7 @@ use bridge_testkit::ProtocolLevel;
 use clap::ValueEnum as _;
 
 use crate::setup::{self, Consent};
-use crate::step::root;
+use crate::step::{interruption, root};
 
 const PAGE: &str = "docs/src/interoperability.md";
 
@@ -72,6 +72,11 @@ struct OwnBrokerArgs {
 }
 
 pub(crate) fn run(args: &BrokersArgs) -> Result<()> {
+    let needs_denied = args.url.is_some() && args.trial.contains(&Trial::Denied);
+    ensure!(
+        !needs_denied || args.own.denied.is_some(),
+        "the trial `denied` needs --denied TOPIC"
+    );
     let mut installed = args.only.clone();
     if installed.is_empty() && args.url.is_none() {
         installed = InstalledBroker::value_variants().to_vec();
@@ -90,10 +95,13 @@ pub(crate) fn run(args: &BrokersArgs) -> Result<()> {
         .build()?;
     let reports = runtime.block_on(async {
         tokio::select! {
-            reports = try_all(args, &program, &installed) => reports,
-            // The brokers have process groups of their own, and end only when they are dropped.
-            _ = tokio::signal::ctrl_c() => bail!("interrupted"),
+                   reports = try_all(args, &program, &installed) => reports,
+                   // The brokers have process groups of their own, and end only when they are dropped.
+                   result = interruption() => {
+        result?;
+        bail!("interrupted")
         }
+               }
     })?;
     if args.write {
         let page = bridge_interop::update_book(&fs::read_to_string(root().join(PAGE))?, &reports);
@@ -150,14 +158,9 @@ async fn try_one(
     program: &Path,
     broker: &TestedBroker,
 ) -> Result<BrokerReport> {
-    println!("trying {}; this takes about a minute", broker.name);
+    println!("trying {}; all trials take about a minute", broker.name);
     let report = Box::pin(bridge_interop::run(program, broker, &args.trial)).await;
-    let report = report.with_context(|| {
-        format!(
-            "a plain client cannot use {} (check the login, --prefix and --protocol)",
-            broker.name
-        )
-    })?;
+    let report = report.with_context(|| format!("a plain client cannot use {}", broker.name))?;
     println!("{report}");
     let folder = root().join("target/brokers");
     fs::create_dir_all(&folder)?;
@@ -173,7 +176,7 @@ async fn try_one(
 }
 
 async fn own_broker(url: &str, args: &OwnBrokerArgs) -> Result<TestedBroker> {
-    let parts = UrlParts::split(url)?;
+    let parts = UrlParts::split(url).context("write it like mqtts://example.com:8883")?;
     let client = args.certificate.clone().zip(args.key.clone());
     let tls = Tls {
         trust: args.ca.clone().map_or(Trust::System, Trust::File),

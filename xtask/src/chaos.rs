@@ -13,11 +13,10 @@ use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use bridge_chaos::{ChaosPlan, FaultKind, Judgement, Profile};
 use bridge_testkit::ExceptionCounts;
 use clap::{ValueEnum as _, value_parser};
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 use crate::setup::{self, Consent};
-use crate::step::root;
+use crate::step::{interruption, root};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ChaosArgs {
@@ -172,12 +171,10 @@ fn play(
         .enable_all()
         .build()?;
     let run = async {
-        let (mut terminate, mut others) =
-            (signal(SignalKind::terminate())?, interrupted.subscribe());
+        let mut others = interrupted.subscribe();
         tokio::select! {
             biased;
-            _ = tokio::signal::ctrl_c() => {}
-            _ = terminate.recv() => {}
+            result = interruption() => result?,
             _ = others.wait_for(|interrupted| *interrupted) => {}
             judgement = bridge_chaos::run(program, plan, folder) => return Ok(judgement),
         }

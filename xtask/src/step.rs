@@ -1,12 +1,13 @@
 //! Runs commands one after the other, and prints how long each one took.
 
-use std::env;
 use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 use std::time::{Duration, Instant};
+use std::{env, io};
 
 use anyhow::{Context, Result, bail};
+use tokio::signal::unix::{SignalKind, signal};
 
 /// One command, run at the root of the workspace.
 #[derive(Debug)]
@@ -177,6 +178,20 @@ pub(crate) fn shown(command: &Command) -> String {
         .chain(arguments)
         .collect();
     words.join(" ")
+}
+
+/// Waits until this program is told to end, or its terminal is closed. A command that has started
+/// servers then has to stop them.
+pub(crate) async fn interruption() -> io::Result<()> {
+    let (mut terminate, mut hangup) = (
+        signal(SignalKind::terminate())?,
+        signal(SignalKind::hangup())?,
+    );
+    tokio::select! {
+        result = tokio::signal::ctrl_c() => result,
+        _ = terminate.recv() => Ok(()),
+        _ = hangup.recv() => Ok(()),
+    }
 }
 
 /// The path of the cargo that has started this program.

@@ -250,7 +250,9 @@ fn quantity(word: &str, unit: &str) -> Result<u32, String> {
         .strip_suffix(unit)
         .and_then(|number| number.parse().ok());
     let number = number.filter(|number| (1..=1_000_000).contains(number));
-    number.ok_or_else(|| format!("`{word}` is not between 1{unit} and 1000000{unit}"))
+    number.ok_or_else(|| {
+        format!("`{word}` has to be a number with its unit, from 1{unit} to 1000000{unit}")
+    })
 }
 
 fn seconds(word: &str) -> Result<Duration, String> {
@@ -259,7 +261,7 @@ fn seconds(word: &str) -> Result<Duration, String> {
         .and_then(|number| number.parse().ok());
     let time = number.filter(|number| (0.0..=86_400.0).contains(number));
     time.map(Duration::from_secs_f64)
-        .ok_or_else(|| format!("`{word}` is not between 0s and 86400s"))
+        .ok_or_else(|| format!("`{word}` has to be a number with its unit, from 0s to 86400s"))
 }
 
 #[cfg(test)]
@@ -288,7 +290,7 @@ mod tests {
         );
         assert_eq!(
             error("rate 0/s"),
-            "line 1: `0/s` is not between 1/s and 1000000/s"
+            "line 1: `0/s` has to be a number with its unit, from 1/s to 1000000/s"
         );
     }
 }

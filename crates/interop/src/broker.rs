@@ -190,19 +190,28 @@ impl TestedBroker {
         }
     }
 
-    /// Fails unless a plain client gets its own message below the prefix. Otherwise every trial
+    /// Fails unless a plain client gets the message of another one below the prefix. Otherwise every trial
     /// would end with a limit of the broker.
     pub(crate) async fn check(&self) -> io::Result<()> {
         let topic = format!("{}/{}/check", self.prefix, self.run);
-        let mut client = self.client("check").connect(self.port).await?;
+        let mut client = self.client("check").connect(self.port).await.map_err(|error| {
+            let hint = match error.kind() {
+                io::ErrorKind::ConnectionRefused => "check the login and the version of MQTT",
+                _ => "does this port need TLS (mqtts://), a client certificate, or another version of MQTT?",
+            };
+            io::Error::other(format!("cannot connect: {error}; {hint}"))
+        })?;
         let exchange = async {
             client.subscribe(&[(&topic, 1)]).await?;
-            client.publish(RawPublish::new(&topic, "check")).await?;
+            let mut publisher = self.connect("check2").await?;
+            publisher.publish(RawPublish::new(&topic, "check")).await?;
             client.recv(CONNECT_TIMEOUT).await
         };
-        let failed =
-            |error| io::Error::other(format!("a message on {topic} does not arrive: {error}"));
-        exchange.await.map_err(failed)?;
+        exchange.await.map_err(|error| {
+            io::Error::other(format!(
+                "may this login have several connections, and publish and subscribe to {topic} with QoS 1? {error}"
+            ))
+        })?;
         client.disconnect().await
     }
 

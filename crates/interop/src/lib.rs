@@ -98,7 +98,7 @@ async fn judge<'a>(
     }
     Outcome::BridgeFault {
         problems: seen.summary(),
-        known: trial.known_failure(role, &seen.summary()),
+        known: trial.known_failure(role, &seen),
         log: seen.log,
     }
 }

@@ -9,7 +9,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::broker::TestedBroker;
-use crate::trial_run::{NOTHING_CROSSES, POLL, QUIET, TIMEOUT, TrialRun, label};
+use crate::trial_run::{NOTHING_CROSSES, Observations, POLL, QUIET, TIMEOUT, TrialRun, label};
 
 /// No Local in the options of a subscription (MQTT 5 §3.8.3.1).
 const NO_LOCAL: u8 = 0x04;
@@ -46,7 +46,7 @@ pub enum Trial {
     OldValues,
     /// A new retained value is retained at the destination, and a cleared one is cleared
     NewValues,
-    /// A route that skips replays gets none when another route fetches the values
+    /// `resync` for one route brings no old value to a route with `retained_replays: skip`
     Resync,
     /// Messages that are published while the bridge is killed arrive
     Kill,
@@ -88,10 +88,15 @@ impl Trial {
         )
     }
 
-    /// The entry on the page of guarantees, if the bridge is known to have exactly these `problems`
+    /// The entry on the page of guarantees, if the bridge is known to have exactly these problems
     /// with some brokers.
-    pub(crate) fn known_failure(self, role: Role, problems: &str) -> Option<Exception> {
-        match (self, role, problems) {
+    pub(crate) fn known_failure(self, role: Role, seen: &Observations) -> Option<Exception> {
+        let problems = seen.summary();
+        let closes = seen
+            .note
+            .as_ref()
+            .is_some_and(|note| note.ends_with("the connection"));
+        match (self, role, problems.as_str()) {
             (Self::Dots, _, "`v1.0/x` does not arrive") => Some(Exception::KnownUnrouted),
             (Self::Resync, _, "a replay reaches the route that skips replays") => {
                 Some(Exception::KnownReplays)
@@ -101,8 +106,9 @@ impl Trial {
             }
             // Some permitted messages cross between the closes, or none.
             (Self::Denied, Role::Source, _)
-                if problems.contains("a permitted message")
-                    || problems.contains(NOTHING_CROSSES) =>
+                if closes
+                    && (problems.contains("a permitted message")
+                        || problems.contains(NOTHING_CROSSES)) =>
             {
                 Some(Exception::KnownDeniedFilter)
             }
@@ -308,13 +314,14 @@ async fn resync(run: &mut TrialRun<'_>) -> io::Result<()> {
     if copies.iter().any(|(_, got)| got.topic.starts_with(&events)) {
         run.problem("a replay", "reaches the route that skips replays");
     } else if copies.len() < 2 {
-        let options = run
-            .tested
-            .client(&run.forwarder_client())
-            .resumed(Duration::from_secs(300));
+        // A plain client takes the session over, and renews the subscription on one connection.
         run.kill().await;
-        // A plain client takes the session over, and renews its subscription.
-        let mut plain = options.connect(run.tested.port).await?;
+        let options = run.tested.client(&run.forwarder_client());
+        let mut plain = options
+            .resumed(Duration::from_secs(300))
+            .connect(run.tested.port)
+            .await?;
+        plain.collect_until_quiet(QUIET / 4).await?;
         plain.subscribe(&[(&run.topic("state/#"), 1)]).await?;
         match plain.recv(QUIET).await {
             Ok(_) => run.problem("a value", "is not fetched again"),
@@ -398,7 +405,7 @@ async fn denied_filter(run: &mut TrialRun<'_>) -> io::Result<()> {
     let answer = plain.subscribe(&[(&denied, 1)]).await;
     let code = answer.ok().and_then(|codes| codes.first().copied());
     run.observations.note = Some(match code {
-        Some(0..0x80) => "it grants a denied filter".to_owned(),
+        Some(0..0x80) => "it grants a denied filter, and sends nothing".to_owned(),
         _ => format!(
             "it refuses a filter {}",
             way_to_refuse(code, &mut plain).await
@@ -433,7 +440,9 @@ async fn denied_topic(run: &mut TrialRun<'_>) -> io::Result<()> {
             way_to_refuse(code, &mut plain).await
         ));
     } else {
-        run.observations.limit = Some("it acknowledges a denied message and drops it".to_owned());
+        run.observations.limit = Some(
+            "it acknowledges a message on the denied topic, so a refusal cannot be seen".to_owned(),
+        );
     }
     run.start_with(&[run.topic("#"), format!("{denied}/#")], |_| ())
         .await?;

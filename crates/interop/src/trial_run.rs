@@ -61,14 +61,14 @@ pub(crate) struct TrialRun<'a> {
 }
 
 impl Observations {
-    /// Whether `control` has each problem at least half as often, or has lost these messages.
+    /// Whether `control` has each problem about as often, or has lost these messages.
     pub(crate) fn is_no_worse_than(&self, control: &Self) -> bool {
         self.problems.iter().all(|((label, problem), count)| {
             let in_control =
                 |problem: &str| control.problems.get(&(label.clone(), problem.to_owned()));
             in_control(problem)
                 .or(in_control(LOST))
-                .is_some_and(|other| 2 * other >= *count)
+                .is_some_and(|other| *count <= other + other.div_ceil(10))
         })
     }
 
@@ -268,7 +268,10 @@ impl<'a> TrialRun<'a> {
                 .bridge
                 .as_mut()
                 .is_some_and(|it| it.process.try_wait().is_some());
-            if has_ended || began.elapsed() > TIMEOUT {
+            if has_ended {
+                return Err(io::Error::other("the bridge has ended"));
+            }
+            if began.elapsed() > TIMEOUT {
                 return Err(io::Error::other(NOTHING_CROSSES));
             }
             let probe = self.message("probe", "probe");

@@ -157,6 +157,13 @@ impl<'a> FlowJudge<'a> {
         let can_overflow = self.plan.stock_source && self.flow.from == Node::Plant;
         // After a wait, the queue of the source has less room for the next outage.
         let filling = Duration::from_secs(STOCK_QUEUE) / self.plan.rate;
+        // At a high rate, the whole queue of the source would fit into the usual margin.
+        let margin = MARGIN.min(Duration::from_secs(SOURCE_WINDOW) / self.plan.rate);
+        let margin = if self.has(FaultKind::Kill, self.flow.from) {
+            MARGIN
+        } else {
+            margin
+        };
         let store_hangs = store_hangs_since(self.history).filter(|_| can_overflow);
         for (number, sent) in acknowledged() {
             if self.first.contains_key(&number) || self.expected(number).is_none() {
@@ -164,7 +171,7 @@ impl<'a> FlowJudge<'a> {
             }
             let was_killed = self.has(FaultKind::Kill, self.flow.from);
             let is_unavoidable = missed
-                .range(sent.at.saturating_sub(MARGIN)..sent.at + MARGIN)
+                .range(sent.at.saturating_sub(margin)..sent.at + margin)
                 .next()
                 .is_some();
             // The plain subscriber may just have got what the killed source had not yet sent to the bridge.
