@@ -64,6 +64,7 @@ pub enum Exception {
     KnownSmallBundles,
     KnownSuspectedRefusal,
     KnownSilentDatabase,
+    KnownOlderValue,
     KnownDeniedFilter,
     KnownUnrouted,
     KnownReplays,

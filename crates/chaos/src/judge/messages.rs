@@ -349,13 +349,34 @@ impl<'a> FlowJudge<'a> {
                 // Nobody restores a value that the source no longer has, or for a route that skips replays.
                 let is_gone = self.has(FaultKind::Kill, self.flow.to)
                     && (self.flow.skips_replays || !can_be_restored);
-                let excuse = (is_gone || self.was_restore_interrupted(number))
-                    .then_some(Exception::RetainedRestoreInterrupted);
+                let is_known =
+                    retained.is_some_and(|older| self.has_passed_a_full_source(number, older));
+                let excuse = Exception::first_of([
+                    (
+                        is_gone || self.was_restore_interrupted(number),
+                        Exception::RetainedRestoreInterrupted,
+                    ),
+                    (is_known, Exception::KnownOlderValue),
+                ]);
                 let example =
                     format_args!("{}, but {retained:?} is retained", self.describe(number));
                 judgement.record(Anomaly::WrongRetainedValue, excuse, example);
             }
         }
+    }
+
+    /// Whether the replay of `number` has passed `older` while the source had no room for messages.
+    fn has_passed_a_full_source(&self, number: usize, older: usize) -> bool {
+        let replay = self.first[&number];
+        let is_lost = |other: usize| {
+            other < self.published.len()
+                && !self.first.contains_key(&other)
+                && self.expected(other).is_some()
+        };
+        self.plan.stock_source
+            && self.may_replay(&self.published[number], replay)
+            && self.first.get(&older).is_some_and(|it| replay.at <= it.at)
+            && (older..=number + 1).any(is_lost)
     }
 
     /// Whether the destination was killed with this value, and the bridge or its new connection ended afterwards.
