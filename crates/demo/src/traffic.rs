@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use tokio::time::MissedTickBehavior;
+use tokio::time::{Instant, MissedTickBehavior};
 use tokio_util::sync::CancellationToken;
 
 use super::client::DemoClient;
@@ -17,8 +17,8 @@ pub(crate) const AUDIT: &str = "audit/login";
 
 const TICK: Duration = Duration::from_millis(50);
 const PER_TICK: u32 = 10;
-/// How many sensor readings are published between two audit messages.
-const BETWEEN_AUDITS: u32 = 40;
+/// The time between two audit messages. A slow machine publishes fewer readings in between.
+const BETWEEN_AUDITS: Duration = Duration::from_millis(200);
 
 /// The kind of a sample message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -142,16 +142,15 @@ pub(crate) async fn publish(
     let client = DemoClient::start("demo-sensors", port, |_| ());
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut since_audit = 0;
+    let mut last_audit = Instant::now();
     let mut seq = 0;
     // `stop` ends the loop only between ticks. If it interrupted a publish, nobody would know
     // whether the broker has the message.
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {
         let _publishing = published.publishing.lock().await;
         for _ in 0..PER_TICK {
-            since_audit += 1;
-            let kind = if since_audit > BETWEEN_AUDITS && published.take_audit() {
-                since_audit = 0;
+            let kind = if last_audit.elapsed() >= BETWEEN_AUDITS && published.take_audit() {
+                last_audit = Instant::now();
                 Kind::Audit
             } else {
                 Kind::Reading
