@@ -93,12 +93,13 @@ reload:
   # Whether the bridge applies a changed file by itself. If not, it reads the file only on SIGHUP and
   # `mqtt-bridge reload`.
   watch: true
-  # How long a changed file has to stay the same before the bridge applies it by itself, if the change does more than
-  # add. A file that is only half written looks like such a change. SIGHUP and `mqtt-bridge reload` never wait.
-  removal_grace: 60s
-  # Client ids of earlier sessions whose waiting messages the bridge gives up, for example because their broker is gone.
-  # This ends the condition `session_left_behind`.
-  abandon_sessions: []
+  # How long a file that is written in place has to stay the same before the bridge applies it, because half a file can
+  # be valid. A file that is replaced by a rename or a swapped link, SIGHUP and `mqtt-bridge reload` never wait.
+  debounce: 60s
+
+# Ids of bindings and sessions. The edit that adds an id here may remove it, or drop its waiting messages. A client id in
+# this list ends its condition `session_left_behind`. See docs/src/changes.md.
+removed: []
 
 # How many threads carry messages. One thread needs the least CPU time for each message. More threads help only if
 # one core is always busy. The admin API and the monitor have their own thread.
@@ -190,6 +191,12 @@ lease:
 # Required. The connections to brokers.
 sessions:
   plant:
+    # The default is the name of the session. To rename the session, keep the old name here.
+    id: plant
+
+    # true: retires all routes that read from this session, and all bindings that send to it.
+    retired: false
+
     # Required. The URL of the broker, or a list of brokers that replace one another:
     #   mqtt://host[:port]         TCP, default port 1883
     #   mqtts://host[:port]        TLS, default port 8883
@@ -368,6 +375,9 @@ routes:
     from:
       # Required. The session to read from.
       session: plant
+      # The MQTT session that this one-way route has read from before. The bridge fetches what its broker still has, and
+      # then reports `removable`. Example; by default there is none.
+      # moved_from: old-plant
       # Required. Topic filters. A message that matches several of them is taken once. Write shared subscriptions as
       # $share/<group>/<filter>.
       topics: ["sensors/#", "alarms/+/state"]
@@ -401,9 +411,8 @@ routes:
     # property), or a JSON pointer into the payload. The trail records this value. Example; by default there is none.
     trail_key: /order/id
 
-    # The former name of this route. Its bindings take over their waiting messages and their dead letters. Only needed
-    # if the bridge cannot recognise the rename. Example; by default there is none.
-    renamed_from: readings
+    # true: the route unsubscribes and delivers what waits. Delete it when the bridge reports `removable`.
+    retired: false
 
     # What is done to each message before it is stored, in this order: filter, transform, split, on_change, sample and
     # dedupe; see docs/src/steps.md. A message on which a step fails becomes a dead letter. Example; by default there are none.
@@ -483,15 +492,12 @@ routes:
         # What happens to a message that has expired while it waited: drop or dead_letter.
         on_expired: drop
 
-        # What happens to waiting messages when you remove the binding from this file:
-        #   keep           they stay on disk, and are sent when you add the binding again
-        #   drain          they are still sent
-        #   dead_letter    they become dead letters
-        on_removed: keep
+        # The queue belongs to this id and to that of the session. The default is route/binding. To rename the binding or
+        # its route, keep the old names here.
+        id: telemetry/cloud
 
-        # The former name of this binding, or route/binding. The binding takes over its waiting messages and its dead
-        # letters. Only needed if the bridge cannot recognise the rename. Example; by default there is none.
-        renamed_from: uplink
+        # true: the binding takes nothing new and delivers what waits. Delete it when the bridge reports `removable`.
+        retired: false
 
         # How waiting messages are sent after an outage, for a destination that cannot accept all of them at once.
         catch_up:

@@ -244,6 +244,13 @@ paths:
         Read the configuration file again and apply the changes. Sessions and bindings without a change
         continue as before. A file with an error changes nothing.
       operationId: reload
+      parameters:
+      - name: force
+        in: query
+        description: Apply the file even if messages are orphaned, left at a source or dropped
+        required: false
+        schema:
+          type: boolean
       responses:
         "200":
           description: The file is in use
@@ -963,7 +970,7 @@ paths:
       tags:
       - delivery
       summary: >-
-        Delete the waiting messages and the dead letters of a removed binding. They
+        Delete the waiting messages and the dead letters of an orphaned queue. They
         cannot be restored.
       description: |-
         If replicas share their queue, the job deletes the messages that wait at this replica, and the
@@ -1005,7 +1012,7 @@ paths:
       tags:
       - delivery
       summary: >-
-        Give the waiting messages and the dead letters of a removed binding to another
+        Give the waiting messages and the dead letters of an orphaned queue to another
         binding.
       description: |-
         That binding sends them with its own settings, among its own messages in the order of arrival.
@@ -1439,6 +1446,7 @@ components:
       required:
       - route
       - binding
+      - queue_id
       - session
       - topic
       - state
@@ -1493,6 +1501,9 @@ components:
         queue:
           $ref: "#/components/schemas/QueueSize"
           description: The messages in the queue.
+        queue_id:
+          type: string
+          description: The ids to which its queue belongs, as `route/binding@session@bridge`.
         rates:
           oneOf:
           - type: "null"
@@ -2367,6 +2378,7 @@ components:
             required:
             - route
             - binding
+            - queue_id
             - session
             - topic
             - state
@@ -2421,6 +2433,9 @@ components:
               queue:
                 $ref: "#/components/schemas/QueueSize"
                 description: The messages in the queue.
+              queue_id:
+                type: string
+                description: The ids to which its queue belongs, as `route/binding@session@bridge`.
               rates:
                 oneOf:
                 - type: "null"
@@ -3101,36 +3116,61 @@ components:
       - binding
       - change
       - fields
-      - waiting
       properties:
         binding:
           type: string
           description: Its name.
         change:
           type: string
-          description: "`added`, `changed`, `renamed` or `removed`."
+          description: "`added`, `changed` or `removed`."
         fields:
           type: array
           items:
             type: string
           description: The fields of the binding or of its route that are different.
-        on_removed:
-          type:
-          - string
-          - "null"
-          description: "What happens to the waiting messages of a removed binding: `keep`, `drain` or `dead_letter`."
-        renamed_from:
-          type:
-          - string
-          - "null"
-          description: The former name of a renamed binding, as `route/binding`.
         route:
           type: string
           description: Its route.
-        waiting:
-          type: integer
+    PlannedQueue:
+      type: object
+      description: >-
+        What would happen to the messages of a queue. A number is null if it is not
+        known.
+      required:
+      - queue
+      - fate
+      properties:
+        binding:
+          type:
+          - string
+          - "null"
+          description: The binding of the new file that sends it, as `route/binding`.
+        dead_letters:
+          type:
+          - integer
+          - "null"
           format: int64
-          description: How many messages wait there to be sent.
+          description: How many dead letters it has.
+          minimum: 0
+        dropped:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: How many waiting messages the new limits drop.
+          minimum: 0
+        fate:
+          $ref: "#/components/schemas/QueueFate"
+          description: What happens to the waiting messages.
+        queue:
+          type: string
+          description: Its ids, as `route/binding@session@bridge`.
+        waiting:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: How many messages wait.
           minimum: 0
     PlannedSession:
       type: object
@@ -3323,6 +3363,14 @@ components:
           type: boolean
           description: Must be true, because the messages cannot be restored.
       additionalProperties: false
+    QueueFate:
+      type: string
+      description: What happens to waiting messages.
+      enum:
+      - kept
+      - redirected
+      - orphaned
+      - dropped
     QueueSize:
       type: object
       description: A number of messages, and their size.
@@ -3489,6 +3537,8 @@ components:
       - changes
       - sessions
       - bindings
+      - queues
+      - refusals
       properties:
         bindings:
           type: array
@@ -3500,6 +3550,18 @@ components:
           items:
             type: string
           description: Every change in words.
+        queues:
+          type: array
+          items:
+            $ref: "#/components/schemas/PlannedQueue"
+          description: "The queues that have messages. If these are not known: the queues that are not simply kept."
+        refusals:
+          type: array
+          items:
+            type: string
+          description: >-
+            Why a reload without `force` is refused, with the lines to add. Empty if it is
+            not.
         restart:
           type: array
           items:
@@ -3548,9 +3610,6 @@ components:
             How many dead letters it has. With a shared queue, those that this replica
             counts.
           minimum: 0
-        draining:
-          type: boolean
-          description: "Whether it still sends its waiting messages, because of `on_removed: drain`."
         route:
           type: string
           description: The name of the route.

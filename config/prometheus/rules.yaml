@@ -70,7 +70,7 @@ groups:
           runbook: alerts.md#bridgequeuefull
 
       - alert: BridgeQueueUnattended
-        expr: sum without (severity) (bridge_conditions{type=~"binding_removed|queue_unattended|session_left_behind"}) > 0
+        expr: sum without (severity) (bridge_conditions{type=~"queue_orphaned|queue_unattended|session_left_behind"}) > 0
         for: 15m
         labels: { severity: ticket }
         annotations:
@@ -112,9 +112,10 @@ groups:
             bridge_dropped_total == last_over_time(bridge_dropped_total[10m] offset 10m)
             and on (job, instance) changes(process_start_time_seconds[20m]) == 0
           )
+          or label_replace(sum without (type, severity) (bridge_conditions{type="messages_unrouted"}) > 0, "policy", "unrouted", "", "")
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.route }}/{{ $labels.binding }} of {{ $labels.instance }} drops messages: {{ $labels.policy }}"
+          summary: "{{ if $labels.route }}{{ $labels.route }}/{{ $labels.binding }} of {{ end }}{{ $labels.instance }} drops messages: {{ $labels.policy }}"
           runbook: alerts.md#bridgemessagesdropped
 
       - alert: BridgeMessagesLostAtSource

@@ -177,18 +177,18 @@ tests:
   - name: BridgeQueueUnattended
     interval: 1m
     input_series:
-      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="binding_removed", severity="warning"}', values: 1x20 }
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="queue_orphaned", severity="warning"}', values: 1x20 }
       - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="dead_letters", severity="warning"}', values: 1x20 }
       # It has ended after a minute.
-      - { series: 'bridge_conditions{job="bridge", instance="b:9090", type="binding_removed", severity="warning"}', values: 1 0x20 }
+      - { series: 'bridge_conditions{job="bridge", instance="b:9090", type="queue_orphaned", severity="warning"}', values: 1 0x20 }
     alert_rule_test:
       - { alertname: BridgeQueueUnattended, eval_time: 14m30s }
       - alertname: BridgeQueueUnattended
         eval_time: 15m
         exp_alerts:
-          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090", type: binding_removed }
+          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090", type: queue_orphaned }
             exp_annotations:
-              summary: "Messages wait at a:9090, and nobody sends them: binding_removed"
+              summary: "Messages wait at a:9090, and nobody sends them: queue_orphaned"
               runbook: alerts.md#bridgequeueunattended
 
   - name: BridgeQueueOld
@@ -269,6 +269,7 @@ tests:
       - { series: 'bridge_dropped_total{job="bridge", instance="a:9090", route="telemetry", binding="cloud", policy="drop_oldest"}', values: _x40 1x50 }
       # Messages were dropped long ago.
       - { series: 'bridge_dropped_total{job="bridge", instance="a:9090", route="telemetry", binding="cloud", policy="expired"}', values: 500x90 }
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="messages_unrouted", severity="warning"}', values: 0x59 1x10 0x20 }
     alert_rule_test:
       - { alertname: BridgeMessagesDropped, eval_time: 39m30s }
       - alertname: BridgeMessagesDropped
@@ -279,6 +280,13 @@ tests:
               summary: "telemetry/cloud of a:9090 drops messages: drop_oldest"
               runbook: alerts.md#bridgemessagesdropped
       - { alertname: BridgeMessagesDropped, eval_time: 50m }
+      - alertname: BridgeMessagesDropped
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090", policy: unrouted }
+            exp_annotations:
+              summary: "a:9090 drops messages: unrouted"
+              runbook: alerts.md#bridgemessagesdropped
 
   - name: BridgeMessagesLostAtSource
     interval: 1m

@@ -35,7 +35,6 @@ use bridge_queue::OpenError;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use clap_complete::Shell;
 
-use crate::args::RemoteArgs;
 use crate::client::ClientError;
 use crate::exit::{self, UsageError};
 use crate::output;
@@ -66,12 +65,13 @@ enum Command {
     /// Check a configuration file, and show all errors at once
     #[command(after_help = help::CHECK)]
     Check(check::CheckArgs),
-    /// Show what a reload would change: sessions that reconnect, and bindings that are added,
-    /// changed or removed
+    /// Show what a reload would change: the sessions, the bindings, and what happens to the
+    /// messages that wait
+    #[command(after_help = plan::HELP)]
     Plan(plan::PlanArgs),
     /// Tell a running bridge to read its configuration file again and to apply the changes
     #[command(after_help = exit::HELP)]
-    Reload(RemoteArgs),
+    Reload(reload::ReloadArgs),
     /// Show the state of a running bridge: its configuration, sessions and bindings
     #[command(after_help = exit::HELP)]
     Status(status::StatusArgs),

@@ -58,6 +58,20 @@ impl Name {
         Ok(Self(text.into()))
     }
 
+    /// Parses the second part of a [`BindingKey`]: a name, or `binding@session@bridge` of a [`QueueId`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if a part is not a name.
+    pub fn parse_binding(text: &str) -> Result<Self, InvalidName> {
+        if text.matches('@').count() != 2 {
+            return Self::parse(text);
+        }
+        text.split('@')
+            .try_for_each(|part| Self::parse(part).map(drop))?;
+        Ok(Self(text.into()))
+    }
+
     /// The name as text.
     pub fn as_str(&self) -> &str {
         &self.0
@@ -116,7 +130,52 @@ impl FromStr for BindingKey {
     type Err = InvalidName;
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let (route, binding) = text.split_once('/').ok_or(InvalidName::Empty)?;
-        Ok(Self::new(Name::parse(route)?, Name::parse(binding)?))
+        Ok(Self::new(
+            Name::parse(route)?,
+            Name::parse_binding(binding)?,
+        ))
+    }
+}
+
+/// The recipient for which messages are stored. A queue is sent only by a binding that has all three
+/// ids (I33).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct QueueId {
+    /// The id of the binding.
+    pub binding: BindingKey,
+    /// The id of the session that the binding publishes to.
+    pub session: Name,
+    /// The id of the bridge.
+    pub bridge: Name,
+}
+
+impl QueueId {
+    /// The most bytes that [`Self::key`] may have as text.
+    pub const MAX_LENGTH: usize = 255;
+
+    /// The key of the queue in a store: `route/binding@session@bridge`.
+    pub fn key(&self) -> BindingKey {
+        let name = format!("{}@{}@{}", self.binding.binding, self.session, self.bridge);
+        BindingKey::new(self.binding.route.clone(), Name(name.into()))
+    }
+
+    /// The ids in a key; `None` if it is only `route/binding`.
+    pub fn of(key: &BindingKey) -> Option<Self> {
+        let mut parts = key
+            .binding
+            .as_str()
+            .split('@')
+            .map(|part| Name(part.into()));
+        Some(Self {
+            binding: BindingKey::new(key.route.clone(), parts.next()?),
+            session: parts.next()?,
+            bridge: parts.next()?,
+        })
+    }
+
+    /// The id of the binding in a key of either form.
+    pub fn binding_of(key: &BindingKey) -> BindingKey {
+        Self::of(key).map_or_else(|| key.clone(), |id| id.binding)
     }
 }
 
@@ -232,6 +291,17 @@ impl fmt::Display for Seq {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_key_of_a_queue_has_exactly_three_ids() {
+        let key: BindingKey = "all/out@cloud@plant-7".parse().unwrap();
+        let id = QueueId::of(&key).unwrap();
+        assert_eq!((id.session.as_str(), id.key()), ("cloud", key));
+        assert_eq!(QueueId::of(&id.binding), None);
+        for wrong in ["a/b@c", "a/b@@d", "a/b@c@d@e", "a@b@c/d"] {
+            assert!(wrong.parse::<BindingKey>().is_err(), "{wrong}");
+        }
+    }
 
     #[test]
     fn the_ids_of_a_source_are_numbered() {

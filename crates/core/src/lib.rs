@@ -46,7 +46,9 @@ pub use backoff::{Backoff, InvalidBackoff};
 pub use bytes::Bytes;
 pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};
 pub use dead_letter_selector::DeadLetterSelector;
-pub use id::{BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, Seq};
+pub use id::{
+    BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, QueueId, Seq,
+};
 pub use json::{InvalidJsonPointer, JsonPointer, JsonText, NotJson};
 pub use memory::MemoryBudget;
 pub use message::{Expiry, Message, PayloadFormat, Properties, QoS};

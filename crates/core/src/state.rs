@@ -1,4 +1,4 @@
-//! The contract of a store for what the bridge knows about itself (decision 37).
+//! The contract of a store for what the bridge knows about itself (decision 52).
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 
 use crate::{BoxFuture, StoreError};
 
-/// Keeps small named documents of one bridge: the applied bindings, and the subscriptions at each
+/// Keeps small named documents of one bridge: pauses, client ids, and the subscriptions at each
 /// broker. Replicas may share them.
 ///
 /// A name has at most 63 characters: ASCII letters, digits, `-`, `_` and `.`. A document is a text

@@ -528,6 +528,11 @@ impl StoreError {
 }
 
 impl StoreUsage {
+    /// How many messages are still to be sent: the queued and the deferred ones.
+    pub const fn waiting(&self) -> u64 {
+        self.queue.entries + self.deferred.entries
+    }
+
     /// Whether the budget has room for `more` in the queue. An empty queue takes one message of any
     /// size, because otherwise that message could never be sent.
     pub fn queue_takes(&self, more: Quantity) -> bool {

@@ -87,7 +87,7 @@ function make(condition, place) {
     h('div', { class: 'condition-acts' },
       h('button', { type: 'button', class: 'link affects' }),
       condition.type === 'dead_letters' && h('a', { class: 'button small' }, 'Show dead letters'),
-      condition.type === 'binding_removed' && h('span', { class: 'unbound' }, unboundButtons(() => element.bindings)),
+      condition.type === 'queue_orphaned' && h('span', { class: 'unbound' }, unboundButtons(() => element.bindings)),
       reconnect?.button),
     reconnect?.said);
   return element;

@@ -1,9 +1,9 @@
-// The dialog that gives the queue of a removed binding to another binding, or purges it.
+// The dialog that gives an orphaned queue to a binding, or purges it.
 
 import { changed, get, post } from './api.js';
 import { announce, field, h, say, select } from './dom.js';
 
-/** The buttons for a condition. `queues()` returns the names of its removed bindings. */
+/** The buttons for a condition. `queues()` returns the names of its orphaned queues. */
 export const unboundButtons = (queues) => [['Reassign', false], ['Purge', true]].map(([title, purges]) =>
   h('button', { type: 'button', class: 'small needs-admin', click: () => ask(queues(), purges) }, title));
 
@@ -35,7 +35,7 @@ async function ask(queues, purges) {
       h('p', {}, purges
         ? 'Its waiting messages and its dead letters are deleted, and cannot be restored.'
         : 'The other binding gets its waiting messages and its dead letters, and sends the waiting ones to its own destination.'),
-      field('Removed binding', queue),
+      field('Orphaned queue', queue),
       purges
         ? h('p', { class: 'check' }, h('input', { type: 'checkbox', id: 'ask-sure', required: true }), h('label', { for: 'ask-sure' }, 'Yes, delete all its messages for good'))
         : field('New binding', to),

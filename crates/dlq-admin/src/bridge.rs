@@ -51,11 +51,12 @@ pub trait ManagedBridge: Send + Sync + 'static {
         Vec::new()
     }
     /// Reads the configuration file again and applies the changes. Returns one line for each
-    /// change.
+    /// change. `force` confirms a change that would be refused.
     ///
     /// # Errors
     /// If the file is invalid or needs a restart, or if the bridge is stopping.
-    fn reload(&self) -> BoxFuture<'_, Result<Vec<String>, ReloadError>> {
+    fn reload(&self, force: bool) -> BoxFuture<'_, Result<Vec<String>, ReloadError>> {
+        let _ = force;
         Box::pin(ready(Err(ReloadError::NoFile)))
     }
     /// Says what a reload would change if the configuration file contained this text.
@@ -89,7 +90,10 @@ pub enum ReloadError {
     Invalid(Vec<String>),
     /// The file changes fields that need a restart.
     #[error("this file needs a restart, because it changes {}", .0.join(", "))]
-    NeedsRestart(Vec<&'static str>),
+    NeedsRestart(Vec<String>),
+    /// The file would orphan, leave or drop messages: a line for each reason, with its remedy.
+    #[error("{}", .0.join("\n"))]
+    Refused(Vec<String>),
     /// A program has started the bridge without a file.
     #[error("this bridge was started without a configuration file: restart it to change it")]
     NoFile,

@@ -157,8 +157,10 @@ pub fn replicas() -> Call<List<ReplicaView>> {
 }
 
 /// Applies the configuration file again, which may take the time `within`.
-pub fn reload(within: Duration) -> Call<ReloadResponse> {
-    Call::post("config/reload", json!({})).taking(within)
+pub fn reload(force: bool, within: Duration) -> Call<ReloadResponse> {
+    Call::post("config/reload", json!({}))
+        .query(&json!({ "force": force.then_some(true) }))
+        .taking(within)
 }
 
 /// Shows what a reload with this configuration file would change.

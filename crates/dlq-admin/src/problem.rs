@@ -31,6 +31,7 @@ pub(crate) enum ProblemKind {
     QueueInUse,
     BeingSent,
     RestartNeeded,
+    ReloadRefused,
     ClientIdInUse,
     NotResynced,
     TooLarge,
@@ -65,6 +66,7 @@ impl ProblemKind {
             Self::QueueFull => (409, "queue-full", "The queue is full"),
             Self::QueueInUse => (409, "queue-in-use", "The queue has a binding"),
             Self::BeingSent => (409, "being-sent", "The message is being sent"),
+            Self::ReloadRefused => (409, "reload-refused", "The change needs a confirmation"),
             Self::RestartNeeded => (409, "restart-needed", "The bridge needs a restart"),
             Self::ClientIdInUse => (
                 409,
@@ -246,9 +248,7 @@ impl From<ControlError> for Problem {
                 let detail = "the store has not saved this, so it does not last beyond a restart; see the log";
                 Self::new(ProblemKind::StoreUnavailable, detail)
             }
-            ControlError::QueueInUse | ControlError::NotApplied => {
-                Self::new(ProblemKind::QueueInUse, error.to_string())
-            }
+            ControlError::QueueInUse => Self::new(ProblemKind::QueueInUse, error.to_string()),
             ControlError::QueueFull => Self::new(ProblemKind::QueueFull, error.to_string()),
             ControlError::StoreFails => Self::new(ProblemKind::StoreUnavailable, error.to_string())
                 .retry_after(Duration::from_secs(5)),

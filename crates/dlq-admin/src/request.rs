@@ -241,7 +241,7 @@ pub(crate) fn truncated(text: &str) -> String {
 
 /// A name of a route or a binding.
 pub(crate) fn name(text: &str) -> Result<Name, String> {
-    Name::parse(text).map_err(|error| error.to_string())
+    Name::parse_binding(text).map_err(|error| error.to_string())
 }
 
 /// Reads a whole number from `min` to `max`.

@@ -97,7 +97,6 @@ impl Trial {
             .as_ref()
             .is_some_and(|note| note.ends_with("the connection"));
         match (self, role, problems.as_str()) {
-            (Self::Dots, _, "`v1.0/x` does not arrive") => Some(Exception::KnownUnrouted),
             (Self::Resync, _, "a replay reaches the route that skips replays") => {
                 Some(Exception::KnownReplays)
             }

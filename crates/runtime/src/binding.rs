@@ -7,7 +7,6 @@ mod operator;
 mod settings;
 
 use std::fmt;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 use bridge_core::{
@@ -17,12 +16,11 @@ use bridge_core::{
 use futures_util::future::FutureExt;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::task_tracker::TaskTrackerToken;
 
 pub(crate) use self::operator::{InjectError, inject};
 use crate::ages::{AgeTracker, ClockReading};
 use crate::lane::{EntryHandle, Lane, LaneConfig, LaneStatus};
-use crate::queues::{Barrier, BindingQueues};
+use crate::queues::BindingQueues;
 use crate::session::SessionShare;
 use crate::settlement::SettlementToken;
 use crate::steps::BindingSteps;
@@ -31,16 +29,14 @@ use crate::steps::BindingSteps;
 pub(crate) struct RunningBinding {
     /// Changes with a rename.
     key: RwLock<BindingKey>,
-    pub(crate) first_key: BindingKey,
+    /// The key of its queue, which never changes.
+    pub(crate) queue_key: BindingKey,
     /// Cancelled when the worker has ended.
     pub(crate) ended: CancellationToken,
     pub(crate) store: Arc<BindingQueues>,
     pub(crate) clock: Arc<dyn Clock>,
     /// Wakes the worker when there may be something to do.
     pub(crate) wake: Arc<Notify>,
-    /// The destination session takes over two-way topics from another one, which would receive what it
-    /// publishes meanwhile.
-    pub(crate) awaits_handover: AtomicBool,
     /// The steps of the latest configuration. The lane may still wait for its new settings.
     steps: RwLock<Option<BindingSteps>>,
     /// Puts that the worker does not know of yet.
@@ -52,15 +48,10 @@ pub(crate) struct RunningBinding {
 /// The current destination, and the settings that take effect when no message is being sent.
 struct SinkSlots {
     /// `None` when the worker of the binding has ended.
-    now: Option<SinkHandle>,
-    next: Option<(Arc<LaneConfig>, SessionShare, SinkHandle)>,
-}
-
-/// A destination. Its session stays open while a binding holds this value.
-#[derive(Clone)]
-pub(crate) struct SinkHandle {
-    pub(crate) sink: Arc<dyn Sink>,
-    pub(crate) _user: TaskTrackerToken,
+    now: Option<Arc<dyn Sink>>,
+    next: Option<(Arc<LaneConfig>, SessionShare, Arc<dyn Sink>)>,
+    /// The next settings have new metrics, because the binding was renamed or has returned.
+    has_new_metrics: bool,
 }
 
 impl fmt::Debug for RunningBinding {
@@ -72,30 +63,30 @@ impl fmt::Debug for RunningBinding {
 impl RunningBinding {
     pub(crate) fn new(
         config: Arc<LaneConfig>,
-        sink_handle: SinkHandle,
+        sink: Arc<dyn Sink>,
         share: SessionShare,
         wake: Arc<Notify>,
         store: Arc<BindingQueues>,
         clock: Arc<dyn Clock>,
     ) -> Self {
-        let usage = store.usage(&config.key);
+        let usage = store.usage(&config.spec.queue_key);
         config.metrics.set_carried_over(&usage);
         let mut time = AgeTracker::new(ClockReading::of(&*clock));
         time.inherit(clock.jumps());
         Self {
             key: RwLock::new(config.key.clone()),
-            first_key: config.key.clone(),
+            queue_key: config.spec.queue_key.clone(),
             steps: RwLock::new(config.steps.clone()),
             ended: CancellationToken::new(),
             lane: Mutex::new(Lane::new(config, share, time, &usage)),
             sink_slots: Mutex::new(SinkSlots {
-                now: Some(sink_handle),
+                now: Some(sink),
                 next: None,
+                has_new_metrics: false,
             }),
             store,
             clock,
             wake,
-            awaits_handover: AtomicBool::new(false),
             puts: Mutex::default(),
         }
     }
@@ -144,17 +135,8 @@ impl RunningBinding {
         self.lock().config().clone()
     }
 
-    /// If set, the binding only sends the messages before this barrier. With `holds_writes`, it also
-    /// stores no new messages.
-    pub(crate) fn barrier(&self) -> Option<Barrier> {
-        let handover = (self.awaits_handover.load(Ordering::Relaxed)).then(Barrier::default);
-        let split = self.store.waits_for(&self.key(), &*self.clock);
-        let both = handover.into_iter().chain(split.map(|it| it.1));
-        both.reduce(Barrier::and)
-    }
-
     pub(crate) fn usage(&self) -> StoreUsage {
-        self.store.usage(&self.key())
+        self.store.usage(&self.queue_key)
     }
 
     pub(crate) fn status(&self) -> LaneStatus {
@@ -181,7 +163,7 @@ impl RunningBinding {
         message: Arc<StoredMessage>,
         placement: Placement,
     ) {
-        let binding = self.key();
+        let binding = self.queue_key.clone();
         let to = vec![PutTarget { binding, placement }];
         self.track_put(handle, self.store.put(message, to));
     }
@@ -213,7 +195,7 @@ pub(crate) fn dispatch(
         let (handle, is_stored) = lane.arrive(message, token, &|| binding.usage());
         if is_stored {
             destinations.push(PutTarget {
-                binding: binding.key(),
+                binding: binding.queue_key.clone(),
                 placement: Placement::Queue,
             });
             parts.push((binding.clone(), handle));

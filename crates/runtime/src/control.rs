@@ -47,15 +47,15 @@ use self::job::JobTable;
 pub use self::job::{JobId, JobKind, JobObserver, JobStall, JobState, JobStatus};
 pub use self::list::{ListCursor, ListPage, MatchCount};
 use self::moves::MoveTracker;
-pub(crate) use self::offline::DisconnectedSink;
 pub use self::offline::OfflineRuntime;
 pub use self::outcome::{EntryOutcome, EntryResult, RedriveVerdict};
 use crate::memory::RuntimeMemory;
 use crate::metrics::RuntimeMetrics;
 use crate::queues::BindingQueues;
+use crate::retirement::NewestValues;
 use crate::tap::Taps;
 use crate::topology::SharedTopology;
-use crate::{ConfigRecorder, StatusReader, TapFilter, TapReceiver};
+use crate::{QueueRecorder, StatusReader, TapFilter, TapReceiver};
 
 /// How many entries all running calls together may have selected.
 const MAX_SELECTED: usize = 1_000_000;
@@ -101,12 +101,7 @@ pub enum ControlError {
         "the removed binding has stopped sending, and still waits for its destination; try again"
     )]
     StillSending,
-    /// The record of the applied configuration has other bindings than this configuration.
-    #[error(
-        "the bridge has not run with this file yet; start or reload it, and each replica, and try again"
-    )]
-    NotApplied,
-    /// The record of the applied configuration could not be written.
+    /// The record of the queues could not be written.
     #[error("this is not saved, and would not last beyond a restart: {0}")]
     NotRecorded(StoreError),
     /// No messages are stored under this name.
@@ -114,7 +109,7 @@ pub enum ControlError {
     NoSuchQueue,
     /// The queue belongs to a binding of the configuration.
     #[error(
-        "the configuration has this binding; only the queue of a removed binding can be reassigned or purged"
+        "the configuration has this binding; only an orphaned queue can be reassigned or purged"
     )]
     QueueInUse,
     /// Another replica serves the route.
@@ -156,7 +151,7 @@ pub(crate) struct ControlShared {
     /// The queues by the names of their bindings.
     store: Arc<dyn Store>,
     pub(crate) queues: Arc<BindingQueues>,
-    recorder: OnceLock<Arc<ConfigRecorder>>,
+    recorder: OnceLock<Arc<QueueRecorder>>,
     clock: Arc<dyn Clock>,
     metrics: RuntimeMetrics,
     /// Records what became of each message.
@@ -198,8 +193,7 @@ impl ControlShared {
         let store = Arc::new(BindingQueues {
             store,
             names: topology.names.clone(),
-            sends_since: std::sync::Mutex::default(),
-            unstored: std::sync::Mutex::default(),
+            offered: NewestValues::default(),
             memory: RuntimeMemory::new(budget),
         });
         Arc::new(Self {
@@ -263,7 +257,8 @@ impl ControlShared {
         if self.topology.binding(key).is_some() {
             return Err(ControlError::QueueInUse);
         }
-        let is_stored = self.store.bindings().contains(key);
+        let name = self.queues.name_of(&self.queues.queue_key(key));
+        let is_stored = self.store.bindings().contains(&name);
         is_stored.then_some(()).ok_or(ControlError::NoSuchQueue)
     }
 
@@ -374,6 +369,13 @@ impl Control {
         shared
             .map(|shared| shared.trail.clone())
             .unwrap_or_default()
+    }
+
+    /// Lets the steps forget all messages, because another replica may have sent newer ones.
+    pub fn forget_step_state(&self) {
+        if let Ok(shared) = self.running() {
+            shared.queues.memory.steps.forget_all();
+        }
     }
 
     fn running(&self) -> Result<Arc<ControlShared>, ControlError> {

@@ -2,11 +2,11 @@
 //! route that takes them.
 
 mod bundles;
-pub(crate) mod handover;
 mod retained_order;
 mod route_table;
 mod steps;
 mod sync_pacer;
+mod unrouted;
 
 use std::pin::{Pin, pin};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
@@ -25,11 +25,11 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;
 
 use self::bundles::OpenBundle;
-use self::handover::{HandoverPlan, SourceHandovers};
 use self::retained_order::RetainedOrder;
 use self::route_table::RouteTable;
 use self::steps::StepDebt;
 use self::sync_pacer::{PacedMessage, SyncPacer};
+pub(crate) use self::unrouted::UnroutedMessages;
 use crate::RouteSpec;
 use crate::binding::{self, RunningBinding};
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
@@ -81,40 +81,29 @@ pub fn subscriptions_of<'a>(routes: impl IntoIterator<Item = &'a RouteSpec>) -> 
 }
 
 /// The routes of one session. They can be replaced while messages arrive.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Router {
     routes: RwLock<RouteTable>,
     /// Wakes the intake, which marks the subscriptions of new routes as owned.
     replaced: Notify,
-    /// Wakes the intake if it holds back a message.
-    released: Notify,
 }
 
 impl Router {
+    pub(crate) fn new(session: &Name, topology: &Topology) -> Self {
+        let (routes, replaced) = (
+            RwLock::new(RouteTable::new(session, topology)),
+            Notify::new(),
+        );
+        replaced.notify_one();
+        Self { routes, replaced }
+    }
+
     /// Replaces the routes. After this call, the bindings of the earlier routes get no more
-    /// messages. `name` is the name by which routes read from `source`, if any do.
-    pub(crate) fn set(
-        &self,
-        (name, source): (Option<&Name>, &Arc<dyn Source>),
-        topology: &Topology,
-        handovers: &HandoverPlan,
-    ) {
-        let routes = topology.routes.iter();
-        let routes = routes
-            .filter(|route| Some(&route.source) == name)
-            .map(|route| {
-                let of_route = route
-                    .keys()
-                    .filter_map(|key| topology.bindings.get(&key).cloned());
-                let mut of_route: Vec<_> = of_route.collect();
-                in_one_order(&mut of_route);
-                (route.clone(), of_route)
-            });
-        let handovers = SourceHandovers::new(handovers, topology, (name, source));
-        let table = RouteTable::new(routes.collect(), handovers);
+    /// messages.
+    pub(crate) fn set(&self, session: &Name, topology: &Topology) {
+        let table = RouteTable::new(session, topology);
         *self.routes.write().unwrap_or_else(PoisonError::into_inner) = table;
         self.replaced.notify_one();
-        self.released.notify_waiters();
     }
 
     /// The current routes. They do not change while the guard exists.
@@ -123,10 +112,10 @@ impl Router {
     }
 }
 
-/// Sorts bindings by the keys that they began with. Several bindings are always locked in this order, so that two
+/// Sorts bindings by their queues. Several bindings are always locked in this order, so that two
 /// threads cannot wait for each other.
 pub(crate) fn in_one_order(bindings: &mut [Arc<RunningBinding>]) {
-    bindings.sort_by_key(|binding| binding.first_key.clone());
+    bindings.sort_by_key(|binding| binding.queue_key.clone());
 }
 
 /// The signals that stop all intakes.
@@ -273,48 +262,32 @@ impl Intake {
             };
             // The semaphore is closed only after this intake has ended.
             let Ok(mut share) = share else { return };
-            loop {
-                let released = self.router.released.notified();
-                {
-                    let routes = self.router.routes();
-                    let topic = bundle
-                        .as_ref()
-                        .map_or(&delivery.message.topic, |it| &it.topic);
-                    // A source that is being emptied would lose the message.
-                    if !routes.holds_back(topic) || stop.begun.is_cancelled() {
-                        let mut bindings = routes.bindings_for(topic);
-                        let rest = if bundle.is_some() {
-                            routes.keep_unpacking(&delivery.message.topic, &mut bindings);
-                            // No connection limits the rate of these records in the trail (I30).
-                            debt.has_dropped |= bindings.is_empty();
-                            Some(delivery)
-                        } else {
-                            let (to, share) = (&mut bindings, &mut share);
-                            let opened = self.open_bundle(&routes, delivery, to, share, &mut debt);
-                            bundle = opened.1;
-                            opened.0
-                        };
-                        if let Some(rest) = rest {
-                            let taken = self.take(
-                                &routes,
-                                (rest, bindings),
-                                share,
-                                &mut order,
-                                &mut syncs,
-                                &mut debt,
-                            );
-                            fan_out = fan_out.max(taken);
-                        }
-                        break;
-                    }
-                }
-                tokio::select! {
-                    biased;
-                    () = &mut over => return,
-                    () = stop.begun.cancelled() => {}
-                    () = released => {}
-                }
-                order.held_back(delivery.received, self.clock.wall());
+            let routes = self.router.routes();
+            let topic = bundle
+                .as_ref()
+                .map_or(&delivery.message.topic, |it| &it.topic);
+            let mut bindings = routes.bindings_for(topic);
+            let rest = if bundle.is_some() {
+                routes.keep_unpacking(&delivery.message.topic, &mut bindings);
+                // No connection limits the rate of these records in the trail (I30).
+                debt.has_dropped |= bindings.is_empty();
+                Some(delivery)
+            } else {
+                let (to, share) = (&mut bindings, &mut share);
+                let opened = self.open_bundle(&routes, delivery, to, share, &mut debt);
+                bundle = opened.1;
+                opened.0
+            };
+            if let Some(rest) = rest {
+                let taken = self.take(
+                    &routes,
+                    (rest, bindings),
+                    share,
+                    &mut order,
+                    &mut syncs,
+                    &mut debt,
+                );
+                fan_out = fan_out.max(taken);
             }
         }
     }
@@ -448,6 +421,7 @@ impl Intake {
         if bindings.is_empty() {
             self.metrics.unrouted.inc();
             let message = &delivery.message;
+            routes.report_unrouted(&message.topic);
             let (topic, size) = (message.topic.clone(), message.payload.len() as u64);
             let record = || self.discard_record(id, topic, size, DiscardReason::Unrouted);
             let key = routes.trail_key.clone();
@@ -461,6 +435,7 @@ impl Intake {
                 self.metrics.replays_skipped.inc();
             }
         }
+        routes.clear_outdated_retain_flag(&mut delivery, &bindings);
         if !bindings.is_empty() && (delivery.message.retain || routes.retains_always) {
             delivery.received = order.stamp(&delivery.message.topic, delivery.received);
         }
@@ -501,6 +476,8 @@ mod tests {
             name: Name::parse("r").unwrap(),
             source: Name::parse("s").unwrap(),
             subscriptions: subscriptions.collect(),
+            moved_from: None,
+            retired: false,
             except: Vec::new(),
             unpack: Vec::new(),
             retained_replays: ReplayPolicy::Forward,

@@ -71,9 +71,7 @@ pub(crate) use self::status::LaneStatus;
 use self::store_writer::StoreWriter;
 pub(crate) use self::watch::{WatchReceiver, WatchResult};
 use self::window::SendWindow;
-use crate::OnRemoved;
 use crate::ages::{AgeTracker, ClockReading};
-use crate::queues::Unstored;
 use crate::session::SessionShare;
 use crate::settlement::SettlementToken;
 
@@ -244,7 +242,7 @@ impl Lane {
         }
         let mut entry = self.new_entry(message.clone(), StorageState::Memory(number));
         (entry.origin, entry.token) = (EntryOrigin::Source, Some(token));
-        if self.link.get() == LinkState::Down && self.config.drops_in_outage(message) {
+        if self.link.get() == LinkState::Down && self.config.spec.drops_in_outage(message) {
             let handle = self.entries.insert(entry);
             self.drop_message(handle, DropPolicy::Qos0);
             return (handle, false);
@@ -327,11 +325,6 @@ impl Lane {
         }
     }
 
-    /// New messages are stored under another name from now on.
-    pub(crate) const fn rename_queue(&mut self) {
-        self.writer.rename_queue();
-    }
-
     pub(crate) const fn session(&self) -> &SessionShare {
         &self.session
     }
@@ -379,12 +372,10 @@ impl Lane {
             return !reads;
         }
         self.entries.are_all_stored()
-            && match self.lifecycle.removed() {
-                None => self.lifecycle.is_stopping() && !(awaits_answers && self.reads_at_stop()),
-                Some(OnRemoved::Drain) => {
-                    !reads && !self.has_stored_messages() && !self.entries.has(EntryGroup::GivenUp)
-                }
-                Some(OnRemoved::Keep | OnRemoved::DeadLetter) => !reads,
+            && if self.lifecycle.is_removed() {
+                !reads
+            } else {
+                self.lifecycle.is_stopping() && !(awaits_answers && self.reads_at_stop())
             }
     }
 
@@ -393,22 +384,6 @@ impl Lane {
         self.has_queue()
             || self.deferrals.quantity().entries > 0
             || !self.prefetcher.knows_deferrals()
-    }
-
-    /// The messages that are neither stored nor delivered.
-    pub(crate) fn unstored(&self) -> Option<Unstored> {
-        let groups = [EntryGroup::Unwritten, EntryGroup::Writing].into_iter();
-        let is_open = |(_, entry): &(_, &LaneEntry)| {
-            !matches!(
-                entry.delivery,
-                DeliveryState::Done | DeliveryState::Retained
-            )
-        };
-        let firsts = groups.filter_map(|group| self.entries.of(group).find(is_open));
-        Some(Unstored {
-            since: firsts.map(|(_, entry)| entry.message.received).min()?,
-            has_failed: self.writer.has_failed(),
-        })
     }
 
     // === what the steps share ===

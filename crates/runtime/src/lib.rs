@@ -11,7 +11,6 @@
 //! ```
 
 mod ages;
-mod applied;
 mod binding;
 mod condition;
 mod control;
@@ -28,6 +27,7 @@ mod refusal_log;
 mod refusals;
 mod response_topic;
 mod restore;
+mod retirement;
 mod runtime;
 mod session;
 mod settings;
@@ -39,7 +39,6 @@ mod tap;
 mod topology;
 mod worker;
 
-pub use applied::{AppliedBinding, AppliedConfig, ConfigRecorder};
 pub use bridge_trail::{GapCause, MessageOutcome, PayloadDigest, Trail, TrailGap, TrailQuery};
 pub use condition::{Condition, ConditionType, Severity, Symptom};
 pub use control::{
@@ -51,22 +50,20 @@ pub use control::{
     Selection,
 };
 pub use covered_outage::{ArrivalRate, covered_outage};
-pub use intake::handover::{Handover, HandoverPlan, TopicSet};
 pub use intake::subscriptions_of;
 pub use memory::IndexLimits;
-pub use queues::{QueueNames, any_is_newer, merge_pages};
+pub use queues::{QueueNames, QueueRecord, QueueRecorder, any_is_newer, merge_pages};
 pub use response_topic::ResponseTopic;
+pub use retirement::{DrainStage, Retirements};
 pub use runtime::{
     Annotate, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport,
 };
 pub use settings::{BindingSection, RouteDirection, RouteSection, SourceSection};
 pub use spec::{
     BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec, DeliveryMode,
-    OnDeadLettersFull, OnExpired, OnFull, OnRemoved, Qos0Policy, QueueBounds, ReplayPolicy,
-    RetainPolicy, RouteSpec,
+    OnDeadLettersFull, OnExpired, OnFull, Qos0Policy, QueueBounds, ReplayPolicy, RetainPolicy,
+    RouteSpec,
 };
-pub use status::{
-    BindingStatus, Budgets, RemovedStatus, RuntimeStatus, ServiceFacts, StatusReader,
-};
+pub use status::{BindingStatus, Budgets, RuntimeStatus, ServiceFacts, StatusReader};
 pub use steps::{StepCounts, StepRun, StepSpec, StepTrial};
 pub use tap::{TapEventKind, TapFilter, TapReceiver, TapRecord};

@@ -171,8 +171,8 @@ mod tests {
 
     use super::*;
     use crate::{
-        CatchUp, DeadLetterBounds, DeferralSpec, OnDeadLettersFull, OnExpired, OnFull, OnRemoved,
-        QueueBounds, RetainPolicy,
+        CatchUp, DeadLetterBounds, DeferralSpec, OnDeadLettersFull, OnExpired, OnFull, QueueBounds,
+        RetainPolicy,
     };
 
     const LIMITS: ConnectionLimits = ConnectionLimits {
@@ -210,7 +210,8 @@ mod tests {
             },
             max_attempts: 10.try_into().unwrap(),
             on_expired: OnExpired::Drop,
-            on_removed: OnRemoved::Keep,
+            queue_key: "all/out".parse().unwrap(),
+            retired: false,
             catch_up: CatchUp::default(),
             max_hops: None,
             envelope: bridge_core::Envelope::default(),

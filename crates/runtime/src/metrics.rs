@@ -535,19 +535,12 @@ pub(crate) struct BindingMetrics {
 }
 
 impl BindingMetrics {
-    /// Removes the metrics of a binding that has ended. Only the counter of the dead letters that
-    /// its removal has made stays, because an alert has to notice them.
+    /// Removes the metrics of a binding that no longer has this name.
     pub(crate) fn forget(&self) {
         let [route, binding] = self.labels();
-        let reason = Reason::BindingRemoved.as_str();
-        let removed = self.by_cause(&self.all.dead_lettered, &reason).get();
         self.all.forget(&[route, binding]);
         for cause in self.all.causes().iter() {
             self.all.forget(&[route, binding, cause]);
-        }
-        if removed > 0 {
-            self.by_cause(&self.all.dead_lettered, &reason)
-                .inc_by(removed);
         }
     }
 
@@ -699,20 +692,12 @@ mod tests {
     }
 
     #[test]
-    fn only_the_dead_letters_of_its_removal_stay_counted_for_a_binding_that_has_ended() {
+    fn a_removed_binding_has_no_metrics() {
         let registry = Registry::new();
         let metrics = RuntimeMetrics::register(&registry).unwrap();
         let binding = metrics.binding(&"all/out".parse().unwrap());
         binding.dead_lettered(Reason::Expired);
         binding.forget();
         assert!(registry.gather().is_empty());
-        for count in 1..=2 {
-            binding.dead_lettered(Reason::BindingRemoved);
-            binding.forget();
-            let families = registry.gather();
-            assert_eq!(families.len(), 1, "{families:?}");
-            let counter = families[0].get_metric()[0].get_counter();
-            assert_eq!(counter.get_value().to_string(), count.to_string());
-        }
     }
 }

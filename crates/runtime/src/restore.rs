@@ -112,6 +112,7 @@ impl Restorer {
         for (route, spec, binding) in topology.in_order() {
             if (&route.source, &spec.sink) == (&self.source, &self.destination)
                 && route.retained_replays != ReplayPolicy::Skip
+                && !(route.retired || spec.retired)
                 && spec.retain != RetainPolicy::Never
             {
                 filters.extend(filters_of(route));

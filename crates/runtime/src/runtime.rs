@@ -26,7 +26,7 @@ use crate::metrics::RuntimeMetrics;
 use crate::queues::BindingQueues;
 use crate::session::SinkSession;
 use crate::topology::SharedTopology;
-use crate::{Control, HandoverPlan, RouteSpec, StatusReader};
+use crate::{Control, Retirements, RouteSpec, StatusReader};
 
 /// How long a stop waits until the store has written everything to disk.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
@@ -106,15 +106,12 @@ pub struct Runtime {
     /// The state that all bindings to one destination share.
     destinations: BTreeMap<Name, Arc<SinkSession>>,
     intake_handles: BTreeMap<Name, IntakeHandle>,
-    /// The intakes of sources without routes.
-    retired: Vec<IntakeHandle>,
-    handovers: HandoverPlan,
+    /// Ends the task that watches the retired bindings.
+    retirement: Option<DropGuard>,
     /// For each source and destination, the guard that ends its restorer.
     restorers: BTreeMap<(Name, Name), DropGuard>,
     intakes: JoinSet<Name>,
     workers: JoinSet<()>,
-    /// Destinations that are closed as soon as no removed binding needs them.
-    closing: JoinSet<()>,
     stop_intake: IntakeStop,
     stop_workers: CancellationToken,
 }
@@ -155,12 +152,10 @@ impl Runtime {
             annotate: parts.annotate,
             destinations: BTreeMap::new(),
             intake_handles: BTreeMap::new(),
-            retired: Vec::new(),
-            handovers: HandoverPlan::default(),
+            retirement: None,
             restorers: BTreeMap::new(),
             intakes: JoinSet::new(),
             workers: JoinSet::new(),
-            closing: JoinSet::new(),
             stop_intake: IntakeStop::default(),
             stop_workers: CancellationToken::new(),
         };
@@ -176,6 +171,11 @@ impl Runtime {
     /// The queues by the names of their bindings, for reading.
     pub fn store(&self) -> Arc<dyn Store> {
         self.store.clone()
+    }
+
+    /// Takes the progress of the sources that are drained.
+    pub fn retirements(&self) -> Retirements {
+        Retirements(self.overview.topology.current())
     }
 
     /// The status of the runtime.
@@ -201,7 +201,6 @@ impl Runtime {
                 Some(ended) = self.workers.join_next() => if let Err(failure) = ended {
                     return RuntimeFailure::Task(failure);
                 },
-                Some(_) = self.closing.join_next() => {}
                 else => std::future::pending().await,
             }
         }
@@ -258,9 +257,7 @@ impl Runtime {
         }));
         let topology = self.overview.topology.current();
         join_all(topology.sinks.values().map(|sink| sink.close())).await;
-        while self.closing.join_next().await.is_some() {}
         let sources = topology.sources.values().map(|(source, _)| source);
-        let sources = sources.chain(self.retired.iter().map(|retired| &retired.source));
         join_all(sources.map(|source| source.close())).await;
         let queued = topology
             .bindings

@@ -10,11 +10,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{Sink, Topic};
+use bridge_core::Topic;
 use tokio::sync::Notify;
-use tokio_util::task::TaskTracker;
 
-use crate::binding::SinkHandle;
 use crate::memory::SessionMemory;
 use crate::poison::PoisonDetector;
 
@@ -26,8 +24,6 @@ const TURN_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug, Default)]
 pub(crate) struct SinkSession {
     state: Mutex<SinkSessionState>,
-    /// Counts the bindings that publish to the session, now or after a reload.
-    users: TaskTracker,
     memory: SessionMemory,
 }
 
@@ -58,20 +54,6 @@ pub(crate) struct SessionShare {
 impl SinkSession {
     fn lock(&self) -> MutexGuard<'_, SinkSessionState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// The connection of one binding to the session.
-    pub(crate) fn sink_handle(&self, sink: &Arc<dyn Sink>) -> SinkHandle {
-        SinkHandle {
-            sink: sink.clone(),
-            _user: self.users.token(),
-        }
-    }
-
-    /// Returns when no binding needs the session any more.
-    pub(crate) async fn unused(&self) {
-        self.users.close();
-        self.users.wait().await;
     }
 
     /// Adds a binding to the session. `wake` wakes the binding.

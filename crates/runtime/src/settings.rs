@@ -11,7 +11,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::spec::{
-    CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull, OnExpired, OnRemoved,
+    CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull, OnExpired,
     QueueBounds, ReplayPolicy,
 };
 
@@ -20,6 +20,9 @@ const MAX_COMPARED: usize = 1_000;
 
 /// Takes messages from one session and publishes them to one or more destinations.
 #[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(extend("x-removed" = {
+    "renamed_from": "give each binding of this route its old `route/binding` as `id`"
+}))]
 pub struct RouteSection {
     /// The messages that the route takes.
     #[schemars(required)]
@@ -43,9 +46,9 @@ pub struct RouteSection {
     /// order: the name of a header (in MQTT 5: a user property), or a JSON pointer into the payload,
     /// such as `/order/id`; the trail records this value.
     trail_key: Option<String>,
-    /// The former name of this route; its bindings take over the waiting messages and the dead
-    /// letters; only needed if the bridge cannot recognise the rename.
-    pub renamed_from: Option<String>,
+    /// `true`: the route unsubscribes, and only delivers the messages that wait; the condition
+    /// `removable` says when you can delete it.
+    pub retired: bool,
     /// What is done to each message before it is stored, in this order; each item has the name of one
     /// step; a message on which a step fails becomes a dead letter.
     #[serde(rename = "steps")]
@@ -81,6 +84,9 @@ enum DeliveryKind {
 pub struct SourceSection {
     /// The session to read from.
     pub session: String,
+    /// The MQTT session that this route has read from before; it unsubscribes when the new one has
+    /// subscribed, and delivers its backlog; the condition `removable` says when you can delete this field.
+    pub moved_from: Option<String>,
     /// Topic filters, for example `["sensors/#"]`.
     #[schemars(transform = at_least_one("topic filter"))]
     topics: Vec<String>,
@@ -125,6 +131,10 @@ enum SubscribeQos {
 
 /// One destination of a route. Its transport adds further fields.
 #[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(extend("x-removed" = {
+    "renamed_from": "give the binding its old `route/binding` as `id`",
+    "on_removed": "before you remove the binding, let it deliver its queue with `retired: true`"
+}))]
 pub struct BindingSection {
     /// The session to publish to.
     pub session: String,
@@ -145,12 +155,12 @@ pub struct BindingSection {
     /// What happens to a message that has expired while it waited.
     #[schemars(extend("default" = "drop"))]
     pub on_expired: OnExpired,
-    /// What happens to waiting messages when the binding is removed from this file.
-    #[schemars(extend("default" = "keep"))]
-    pub on_removed: OnRemoved,
-    /// The former name of this binding, or `route/binding`; the binding takes over the waiting
-    /// messages and the dead letters; only needed if the bridge cannot recognise the rename.
-    pub renamed_from: Option<String>,
+    /// `true`: the binding takes no new messages, and delivers those that wait; the condition
+    /// `removable` says when you can delete it.
+    pub retired: bool,
+    /// The identity of the binding, to which its queue belongs; after a rename, set it to the old
+    /// `route/binding`; the default is the present one.
+    pub id: Option<String>,
     /// How waiting messages are sent after an outage, for a destination that cannot accept all of
     /// them at once.
     pub catch_up: CatchUp,

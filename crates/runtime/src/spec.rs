@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use bridge_config::types::{duration, rate, size};
 use bridge_core::{
-    BatchLimits, BindingKey, Envelope, Message, Name, QoS, Quantity, Subscription, Template, Topic,
-    TopicFilter, bundle,
+    BatchLimits, BindingKey, Envelope, Message, Name, QoS, Quantity, StoredMessage, Subscription,
+    Template, Topic, TopicFilter, bundle,
 };
 use bridge_trail::TrailKey;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use crate::StepSpec;
 use crate::response_topic::ResponseTopic;
@@ -24,6 +24,10 @@ pub struct RouteSpec {
     pub name: Name,
     /// The session that the route reads from.
     pub source: Name,
+    /// The session that the route has read from before. It only delivers its backlog.
+    pub moved_from: Option<Name>,
+    /// The route has no subscription any more, and only takes the backlog of its source.
+    pub retired: bool,
     /// The subscriptions. A message that matches several of them is taken once.
     pub subscriptions: Vec<Subscription>,
     /// Topics that the route does not take, although a subscription matches.
@@ -50,6 +54,33 @@ impl RouteSpec {
     pub fn keys(&self) -> impl Iterator<Item = BindingKey> {
         let bindings = self.bindings.iter();
         bindings.map(|binding| BindingKey::new(self.name.clone(), binding.name.clone()))
+    }
+
+    /// The sessions from which the route gets messages.
+    pub fn sources(&self) -> impl Iterator<Item = &Name> {
+        [&self.source].into_iter().chain(&self.moved_from)
+    }
+
+    /// Whether the route subscribes with this session.
+    pub fn subscribes_at(&self, session: &Name) -> bool {
+        !self.retired && self.source == *session
+    }
+
+    /// Whether the route takes only the backlog of this session.
+    pub fn drains(&self, session: &Name) -> bool {
+        self.sources().any(|source| source == session) && !self.subscribes_at(session)
+    }
+
+    /// Whether `binding` gets the messages that the route takes.
+    pub fn feeds(&self, binding: &BindingSpec) -> bool {
+        !binding.retired || self.bindings.iter().all(|other| other.retired)
+    }
+
+    /// Whether one of its subscriptions has a topic in common with `filter`.
+    pub fn overlaps(&self, filter: &TopicFilter) -> bool {
+        self.subscriptions
+            .iter()
+            .any(|asked| asked.filter.overlaps(filter))
     }
 
     /// The steps that a message for `binding` of this route goes through, in their order.
@@ -81,14 +112,6 @@ impl RouteSpec {
         let matches = |filter: &TopicFilter| filter.matches(topic);
         self.filters().any(matches) && !self.except.iter().any(matches)
     }
-
-    /// Whether the route takes this topic from its source: as a message, or as a bundle.
-    pub(crate) fn receives(&self, topic: &Topic) -> bool {
-        let mut wanted = self.subscriptions.iter();
-        let mut except = self.except.iter();
-        wanted.any(|wanted| wanted.filter.matches(topic))
-            && !except.any(|filter| filter.matches(topic))
-    }
 }
 
 /// What a route does with the retained values that its source sends after a subscription.
@@ -110,6 +133,10 @@ pub enum ReplayPolicy {
 pub struct BindingSpec {
     /// The binding's name within its route.
     pub name: Name,
+    /// The key of its queue in the store: see [`QueueId::key`](bridge_core::QueueId::key).
+    pub queue_key: BindingKey,
+    /// The binding takes nothing new, and only delivers its queue.
+    pub retired: bool,
     /// The session that the binding publishes to.
     pub sink: Name,
     /// What is done to each message, after the steps of the route.
@@ -134,8 +161,6 @@ pub struct BindingSpec {
     pub max_attempts: NonZeroU32,
     /// What happens to a message whose expiry interval ends while it waits.
     pub on_expired: OnExpired,
-    /// What happens to waiting messages if a later configuration does not have the binding.
-    pub on_removed: OnRemoved,
     /// How waiting messages are sent after an outage.
     pub catch_up: CatchUp,
     /// How often a message may pass bindings with this limit. With `None`, the messages carry no
@@ -155,6 +180,16 @@ impl BindingSpec {
         Some((self.envelope.parameter(bundle::TOPIC_PARAMETER)?, limits))
     }
 
+    /// Whether `queue.qos0` drops this message in an outage. A retained message stays, or the
+    /// destination would keep an old value (I08). A redriven message stays too (I21).
+    pub fn drops_in_outage(&self, stored: &StoredMessage) -> bool {
+        let message = &stored.message;
+        self.queue.qos0 == Qos0Policy::Drop
+            && message.qos == QoS::AtMostOnce
+            && !(message.retain || self.retain.apply(message))
+            && stored.cause.is_none()
+    }
+
     /// The template for the topics that the destination sees.
     pub fn published_topic(&self) -> &Template {
         self.bundling().map_or(&self.topic, |(topic, _)| topic)
@@ -162,7 +197,7 @@ impl BindingSpec {
 }
 
 /// How waiting messages are sent after an outage.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 pub struct CatchUp {
     /// How many messages per second are sent of those that have waited for more than a few seconds;
     /// no limit if left out.
@@ -174,7 +209,7 @@ pub struct CatchUp {
 }
 
 /// Which messages are sent first while the queue is long.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum CatchUpOrder {
     /// New messages are sent after the waiting ones.
@@ -200,7 +235,7 @@ pub enum DeliveryMode {
 }
 
 /// How a binding sets the retain flag.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum RetainPolicy {
     /// As the message arrived.
     #[default]
@@ -223,7 +258,7 @@ impl RetainPolicy {
 }
 
 /// How many messages may wait in a binding's queue, and what happens if it is full (I13).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct QueueBounds {
     /// How many messages may wait.
     #[schemars(range(min = 1, max = 1_000_000_000), extend("default" = 1_000_000))]
@@ -267,7 +302,7 @@ const fn have_room(max_entries: u64, max_bytes: u64, kept: &Quantity, size: u64)
 
 /// How messages are deferred that are refused as not authorized (I10), and how many (I13). If there
 /// is no room, a message becomes a dead letter at once.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DeferralSpec {
     /// How long a message may be deferred, counted from the first refusal. The first attempt after
     /// this time is the last one.
@@ -289,7 +324,7 @@ impl DeferralSpec {
 }
 
 /// How many dead letters a binding keeps, and what happens if there is no room for more (I13).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DeadLetterBounds {
     /// The highest number of dead letters.
     pub max_entries: u64,
@@ -307,7 +342,7 @@ impl DeadLetterBounds {
 }
 
 /// What happens to a new dead letter if there is no room.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OnDeadLettersFull {
     /// The new one is dropped and counted. The first ones are kept, because they usually show the
@@ -319,7 +354,7 @@ pub enum OnDeadLettersFull {
 }
 
 /// What happens to a new message if the queue is full.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OnFull {
     /// Nothing more is received from the source until there is room.
@@ -332,7 +367,7 @@ pub enum OnFull {
 }
 
 /// Whether messages of QoS 0 outlast an outage of the destination.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Qos0Policy {
     /// It waits like every other message.
@@ -343,26 +378,13 @@ pub enum Qos0Policy {
 }
 
 /// What happens to a message whose expiry interval ends while it waits (I08).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OnExpired {
     /// It is dropped and counted.
     #[default]
     Drop,
     /// It becomes a dead letter with the reason `expired`.
-    DeadLetter,
-}
-
-/// What happens to the waiting messages of a binding that is removed from the configuration.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum OnRemoved {
-    /// They stay on disk, and are sent if the binding returns.
-    #[default]
-    Keep,
-    /// They are still sent, and then the binding ends.
-    Drain,
-    /// They become dead letters.
     DeadLetter,
 }
 

@@ -12,7 +12,6 @@ use bridge_core::{
 use bridge_trail::Trail;
 use tracing::{error, info, warn};
 
-use crate::StepCounts;
 use crate::ages::ClockReading;
 use crate::condition::diagnosis::{self, BindingFacts, SourceFacts};
 use crate::condition::{
@@ -23,6 +22,7 @@ use crate::intake::UNSETTLED_PARTS;
 use crate::metrics::RuntimeMetrics;
 use crate::queues::BindingQueues;
 use crate::topology::{SharedTopology, Topology};
+use crate::{StepCounts, retirement};
 
 /// Reads the status of running routes. It may be kept while they change and stop.
 #[derive(Clone)]
@@ -74,22 +74,17 @@ pub struct RuntimeStatus {
     pub sinks: BTreeMap<Name, LinkState>,
     /// Every binding, sorted by the name of its route.
     pub bindings: Vec<BindingStatus>,
-    /// Bindings that are not in the configuration any more, and still have messages.
-    pub removed: BTreeMap<BindingKey, RemovedStatus>,
+    /// The queues that no binding of the configuration claims.
+    pub orphans: BTreeMap<BindingKey, StoreUsage>,
+    /// The retired bindings that cannot be removed yet, each with the reason.
+    pub draining_bindings: BTreeMap<BindingKey, String>,
+    /// The sources that may still have messages for routes that are retired or have moved.
+    pub draining_sources: BTreeSet<Name>,
     /// The budgets for memory and disk.
     pub budgets: Budgets,
     /// How long all destinations may be away at the present rate before a queue is full; `None` while
     /// no messages arrive.
     pub covered_outage: Option<Duration>,
-}
-
-/// The status of a binding that is not in the configuration any more.
-#[derive(Debug, Clone, Copy)]
-pub struct RemovedStatus {
-    /// Its messages.
-    pub usage: StoreUsage,
-    /// Whether it still sends them.
-    pub is_draining: bool,
 }
 
 /// The status of one binding.
@@ -123,8 +118,6 @@ struct StatusMemory {
     trends: BTreeMap<BindingKey, BindingTrend>,
     /// For how long each destination has given no verdict.
     answers: BTreeMap<Name, StallWatch>,
-    /// For how long no message has left each removed binding that still sends.
-    drains: BTreeMap<BindingKey, StallWatch>,
     /// The queues without a binding that the metrics have shown.
     unbound: BTreeSet<BindingKey>,
 }
@@ -164,7 +157,18 @@ impl StatusReader {
             .trends
             .retain(|key, _| topology.bindings.contains_key(key));
         let mut symptoms = self.check_routes(&topology, &service, &mut memory, &mut status);
-        symptoms.extend(self.check_removed(&topology, &mut memory, &mut status));
+        let stored = self.store.bindings().into_iter();
+        for name in stored.filter(|name| !topology.bindings.contains_key(name)) {
+            let usage = self.store.usage(&name);
+            symptoms.extend(diagnosis::orphaned_queue(
+                &name,
+                &self.store.queue_key(&name),
+                &usage,
+            ));
+            status.orphans.insert(name, usage);
+        }
+        symptoms.extend(retirement::check(&topology, &service, &mut status));
+        symptoms.extend(topology.unrouted.symptoms());
         symptoms.push(diagnosis::trail(self.trail.problem(), self.trail.lost()));
         let of_service = service.symptoms.into_iter();
         let of_service =
@@ -172,34 +176,6 @@ impl StatusReader {
         symptoms.splice(0..0, of_service);
         status.conditions = memory.conditions.update(symptoms, now);
         status
-    }
-
-    /// Adds the removed bindings to `status`, and returns their symptoms.
-    fn check_removed(
-        &self,
-        topology: &Topology,
-        memory: &mut StatusMemory,
-        status: &mut RuntimeStatus,
-    ) -> Vec<Symptom> {
-        let (mut symptoms, now) = (Vec::new(), self.clock.monotonic());
-        let mut drains = std::mem::take(&mut memory.drains);
-        let stored = self.store.bindings().into_iter();
-        for key in stored.filter(|key| !topology.bindings.contains_key(key)) {
-            let usage = self.store.usage(&key);
-            let drain = topology.sending(&key).map(|binding| {
-                let mut watch = drains.remove(&key).unwrap_or_default();
-                watch.update(true, usage.queue.entries + usage.deferred.entries, now);
-                let stalled = watch.lasts(now);
-                memory.drains.insert(key.clone(), watch);
-                (stalled, binding.sink().and_then(|sink| sink.outage()))
-            });
-            let is_draining = drain.is_some();
-            symptoms.extend(diagnosis::removed_binding(&key, &usage, drain));
-            status
-                .removed
-                .insert(key, RemovedStatus { usage, is_draining });
-        }
-        symptoms
     }
 
     /// Adds the bindings to `status`, and returns the symptoms of all bindings and sources.
@@ -296,8 +272,6 @@ impl StatusReader {
                     .get(&spec.sink)
                     .map_or(Duration::ZERO, |answers| answers.lasts(now.monotonic)),
                 may_send: self.store.may_send(&key),
-                waits_for: (topology.bindings.get(&key))
-                    .and_then(|it| Some(it.store.waits_for(&key, &*self.clock)?.0)),
                 queued_bytes,
                 now,
             };
@@ -335,17 +309,15 @@ impl StatusReader {
         status
     }
 
-    /// The messages that the store has for a binding, also under its former names.
-    pub fn usage(&self, binding: &BindingKey) -> StoreUsage {
-        self.store.usage(binding)
-    }
-
     /// Counts messages that bindings have got from other replicas, minus those that other replicas
     /// have taken.
     pub fn carry_over(&self, messages: &BTreeMap<BindingKey, i64>) {
         let (topology, names) = (self.topology.current(), self.topology.names.current());
         for (key, more) in messages {
-            if let Some(binding) = topology.bindings.get(names.owner(key)) {
+            if let Some(binding) = names
+                .owner(key)
+                .and_then(|name| topology.bindings.get(name))
+            {
                 binding.config().metrics.add_carried_over(*more);
             }
         }
@@ -355,17 +327,18 @@ impl StatusReader {
     /// session waits for its lease: then its queues are not blocked.
     pub fn refresh_metrics(&self, on_standby: &dyn Fn(&Name) -> bool) {
         let (topology, now) = (self.topology.current(), self.clock.wall());
-        for binding in topology.bindings.values().chain(&topology.removed) {
+        for binding in topology.bindings.values() {
             binding.refresh_metrics(now, on_standby);
         }
         let mut memory = self.memory();
         memory.unbound.extend(self.store.bindings());
-        memory.unbound.retain(|key| topology.sending(key).is_none());
+        memory
+            .unbound
+            .retain(|key| !topology.bindings.contains_key(key));
         // A queue that has become empty keeps its metrics, because they count what was purged.
-        let names = self.topology.names.current();
         let unbound = memory.unbound.iter().map(|key| {
             // The store answers for a former name with the messages of the present one.
-            let is_own = names.present(key) == key;
+            let is_own = self.store.name_of(&self.store.queue_key(key)) == *key;
             let usage = is_own.then(|| self.store.usage(key));
             (key, usage.unwrap_or_default())
         });

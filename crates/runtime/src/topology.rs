@@ -7,7 +7,9 @@ use bridge_core::{BindingKey, Name, Sink, Source};
 use tokio::sync::Semaphore;
 
 use crate::binding::RunningBinding;
+use crate::intake::UnroutedMessages;
 use crate::queues::SharedNames;
+use crate::retirement::{NewestValues, RetirementProgress};
 use crate::{BindingSpec, RouteSpec};
 
 /// The routes, sessions and bindings at one moment.
@@ -21,6 +23,10 @@ pub(crate) struct Topology {
     pub(crate) bindings: BTreeMap<BindingKey, Arc<RunningBinding>>,
     /// Bindings that are not in the configuration any more, until they have ended.
     pub(crate) removed: Vec<Arc<RunningBinding>>,
+    pub(crate) retirement: Arc<RetirementProgress>,
+    /// The retained values that routes with `moved_from` have got from their new sessions.
+    pub(crate) moved_values: Arc<NewestValues>,
+    pub(crate) unrouted: Arc<UnroutedMessages>,
 }
 
 impl Topology {
@@ -37,12 +43,12 @@ impl Topology {
         })
     }
 
-    /// The binding with this key if it still sends, even if it is not in the configuration any
-    /// more.
-    pub(crate) fn sending(&self, key: &BindingKey) -> Option<&Arc<RunningBinding>> {
-        let mut removed = self.removed.iter().filter(|binding| !binding.has_ended());
-        let configured = self.bindings.get(key);
-        configured.or_else(|| removed.find(|binding| binding.key() == *key))
+    /// The bindings that are retired, or whose route is.
+    pub(crate) fn retired(
+        &self,
+    ) -> impl Iterator<Item = (&RouteSpec, &BindingSpec, &Arc<RunningBinding>)> {
+        self.in_order()
+            .filter(|(route, spec, _)| route.retired || spec.retired)
     }
 }
 
@@ -50,7 +56,7 @@ impl Topology {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SharedTopology {
     current: Arc<RwLock<Arc<Topology>>>,
-    /// The former names of the bindings.
+    /// The queues of the bindings.
     pub(crate) names: SharedNames,
 }
 
@@ -62,10 +68,13 @@ impl SharedTopology {
             .clone()
     }
 
-    /// The binding that has or had this key, if it is in the configuration.
+    /// The binding with this name, id or queue, if it is in the configuration.
     pub(crate) fn binding(&self, key: &BindingKey) -> Option<Arc<RunningBinding>> {
         let names = self.names.current();
-        self.current().bindings.get(names.present(key)).cloned()
+        self.current()
+            .bindings
+            .get(names.owner(names.queue(key)?)?)
+            .cloned()
     }
 
     pub(crate) fn set(&self, topology: Topology) {

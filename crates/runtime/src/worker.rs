@@ -6,7 +6,6 @@
 
 mod bundler;
 mod in_flight;
-mod removed;
 
 use std::collections::VecDeque;
 use std::future::{pending, poll_fn};
@@ -34,9 +33,6 @@ use crate::lane::{DeferralId, EntryHandle, Lane, LaneEffect};
 use crate::memory::Overdraft;
 use crate::settlement::SettlementToken;
 use crate::steps::TIME_SLICE;
-
-/// How often a binding checks whether it still has to wait for the older messages of another one.
-const BEHIND_CHECK: Duration = Duration::from_millis(50);
 
 /// A message that waits for a free place in the window of the destination.
 type Admission<'a> = (
@@ -113,11 +109,6 @@ pub(crate) async fn run(binding: Arc<RunningBinding>, stopping: CancellationToke
             completed: Vec::new(),
         };
         worker.serve(&stopping).await;
-        if binding.dead_letters_its_queue() {
-            stopping
-                .run_until_cancelled(removed::dead_letter_all(&binding))
-                .await;
-        }
         if !binding.start_next_settings(stopping.is_cancelled()) {
             break;
         }
@@ -229,9 +220,7 @@ impl BindingWorker<'_> {
             }
         }
         // Another replica may own the stored messages now.
-        let owns_store = binding.store.may_send(&binding.key());
-        let barrier = binding.barrier();
-        lane.lifecycle().set_barrier(barrier);
+        let owns_store = binding.store.may_send(&binding.queue_key);
         let mut is_connected = true;
         let (steps_end, mut yields) = (lane.now() + TIME_SLICE, false);
         let waits_for_trail = lane.config().trail.is_behind();
@@ -255,7 +244,7 @@ impl BindingWorker<'_> {
                 Some(LaneEffect::Put(handle, message, to)) => binding.put(handle, message, to),
                 Some(LaneEffect::DeadLetter(handle, seq, info)) => {
                     let moved = binding.store.apply(Move::DeadLetter {
-                        binding: binding.key(),
+                        binding: binding.queue_key.clone(),
                         seq,
                         info,
                     });
@@ -268,16 +257,16 @@ impl BindingWorker<'_> {
                 }
                 Some(LaneEffect::Defer(id @ (_, seq), info)) => {
                     let moved = binding.store.apply(Move::Defer {
-                        binding: binding.key(),
+                        binding: binding.queue_key.clone(),
                         seq,
                         info,
                     });
                     self.track(moved, |moved| Completion::Defer(id, moved.map(drop)));
                 }
                 Some(LaneEffect::Read(view, after, limit)) => self.read(view, after, limit),
-                Some(LaneEffect::Resume) => binding.store.resume(&binding.key()),
+                Some(LaneEffect::Resume) => binding.store.resume(&binding.queue_key),
                 Some(LaneEffect::Settle { done, retained }) => {
-                    binding.store.settle(&binding.key(), &done);
+                    binding.store.settle(&binding.queue_key, &done);
                     if retained {
                         // The flush begins only when a message waits for it.
                         let store = binding.store.clone();
@@ -302,15 +291,12 @@ impl BindingWorker<'_> {
             bundler.expect_more(self.admission.is_some() || lane.could_offer_more());
         }
         self.store.puts.extend(binding.take_puts());
-        (binding.store).note_unstored(&lane.config().key, || lane.unstored());
         self.adjust_memory(&lane);
         lane.log_phase();
         let longest = if yields {
             TIME_SLICE
         } else if waits_for_trail {
             Trail::BEHIND_CHECK
-        } else if barrier.is_some() {
-            BEHIND_CHECK
         } else {
             Duration::MAX
         };
@@ -334,7 +320,7 @@ impl BindingWorker<'_> {
     }
 
     fn read(&self, view: View, after: Option<Seq>, limit: ReadLimit) {
-        let (store, key) = (self.binding.store.clone(), self.binding.key());
+        let (store, key) = (self.binding.store.clone(), self.binding.queue_key.clone());
         self.store.others.push(Box::pin(async move {
             let permit = store.memory.reads.clone().acquire_owned().await.ok();
             Completion::Read(store.read(&key, view, after, limit).await, permit)
@@ -352,7 +338,7 @@ impl BindingWorker<'_> {
     /// Publishes a message. Returns `false` if there is no connection: then nothing more is offered
     /// until the link changes.
     fn offer(&mut self, lane: &mut Lane, handle: EntryHandle, mut outgoing: Outgoing) -> bool {
-        let (store, key) = (&self.binding.store, &self.binding.key());
+        let (store, key) = (&self.binding.store, &self.binding.queue_key);
         let mut lookup = None;
         if outgoing.message.retain {
             let newer = |topic: &Topic, message: &StoredMessage| {
@@ -361,7 +347,8 @@ impl BindingWorker<'_> {
                     false
                 }
             };
-            outgoing.message.retain = !lane.is_overtaken(handle, newer);
+            let at_session = |received| store.offer_value(key, &outgoing.message.topic, received);
+            outgoing.message.retain = !lane.is_overtaken(handle, newer, at_session);
         }
         let mut admission = match lookup.filter(|_| outgoing.message.retain) {
             None => self.sink.publish(outgoing),
@@ -397,7 +384,7 @@ impl BindingWorker<'_> {
         (topic, received): (Topic, Timestamp),
         token: Option<SettlementToken>,
     ) {
-        let (store, key) = (&self.binding.store, &self.binding.key());
+        let (store, key) = (&self.binding.store, &self.binding.queue_key);
         let shared = store.retained(key, &topic, received);
         self.store.flush.take_if(|flush| flush.peek().is_some());
         match (token, shared, &self.store.flush) {

@@ -4,13 +4,13 @@
 mod data_dir;
 pub(crate) mod limits;
 mod loops;
-mod routes;
+pub(crate) mod routes;
 mod sessions;
 pub(crate) mod steps;
 pub(crate) mod store;
 mod two_way;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use bridge_config::{Cursor, References, Schema};
 use bridge_core::{BindingKey, MemoryBudget, Name};
 use bridge_dlq_admin::{AdminOptions, AdminSection, MonitorSection};
 use bridge_lease::{InvalidOwner, LeaseConfig, LeaseLocation, LeaseOwner, LeaseSection};
-use bridge_runtime::{RouteSection, RouteSpec};
+use bridge_runtime::{BindingSpec, RouteSection, RouteSpec};
 use bridge_transport_kit::{BridgeContext, Identity, Mode, Session, TransportProvider};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -59,8 +59,10 @@ pub struct Config {
     pub lease: Option<LeaseConfig>,
     /// The routes, in the order of the file.
     pub routes: Vec<RouteSpec>,
-    /// The former name of each binding for which the file gives one.
-    pub renamed_from: BTreeMap<BindingKey, BindingKey>,
+    /// The ids of the sessions, by their names: see [`Self::session_id`].
+    pub session_ids: BTreeMap<Name, Name>,
+    /// The ids whose removal the file confirms.
+    pub removed: BTreeSet<String>,
     /// The settings of the admin API; `None` if it is off.
     pub admin: Option<AdminOptions>,
     /// The address of the listener for probes and metrics; `None` if it is off.
@@ -81,20 +83,19 @@ pub struct Config {
 
 /// How a changed configuration file is applied.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+#[schemars(extend("x-removed" = {
+    "removal_grace": "use `debounce`",
+    "abandon_sessions": "list the client ids in `removed`, at the top level of the file"
+}))]
 pub struct ReloadSettings {
     /// Whether the bridge applies a changed file by itself; if not, it reads the file only on SIGHUP
     /// and `mqtt-bridge reload`.
     #[schemars(extend("default" = true))]
     pub watch: bool,
-    /// How long a changed file has to stay the same before the bridge applies it by itself, if the
-    /// change does more than add; a file that is only half written looks like such a change; SIGHUP
-    /// and `mqtt-bridge reload` never wait.
+    /// How long a file that was written in place has to stay the same before the bridge applies it by
+    /// itself, because half a file can be valid; a renamed file or a swapped link never waits.
     #[schemars(transform = duration("0s", "1h"), extend("default" = "60s"))]
-    pub removal_grace: Duration,
-    /// Client ids of earlier sessions whose waiting messages the bridge gives up, for example
-    /// because their broker is gone; this ends the condition `session_left_behind`.
-    #[serde(default)]
-    pub abandon_sessions: Vec<String>,
+    pub debounce: Duration,
 }
 
 /// How much is logged.
@@ -141,6 +142,10 @@ struct RootSection {
     /// Which messages go where.
     #[serde(rename = "routes")]
     _routes: Sections,
+    /// Ids of bindings and sessions; the edit that adds an id here is not refused for orphaning or
+    /// dropping its messages; a client id ends its condition `session_left_behind`.
+    #[serde(default)]
+    removed: Vec<String>,
     /// Named tests of the steps; `mqtt-bridge check` runs them.
     #[serde(rename = "tests")]
     _tests: Option<Sections>,
@@ -177,7 +182,32 @@ struct BridgeSection {
     instance_id: Option<String>,
 }
 
+/// A binding with its route.
+#[derive(Debug, Clone)]
+pub(crate) struct RoutedBinding<'a> {
+    pub(crate) name: BindingKey,
+    pub(crate) route: &'a RouteSpec,
+    pub(crate) spec: &'a BindingSpec,
+}
+
 impl Config {
+    /// The id of a session, which is its name by default.
+    pub fn session_id<'a>(&'a self, name: &'a Name) -> &'a Name {
+        self.session_ids.get(name).unwrap_or(name)
+    }
+
+    pub(crate) fn bindings(&self) -> impl Iterator<Item = RoutedBinding<'_>> {
+        self.routes.iter().flat_map(|route| {
+            let bindings = route.keys().zip(&route.bindings);
+            bindings.map(move |(name, spec)| RoutedBinding { name, route, spec })
+        })
+    }
+
+    /// The bindings by the keys of their queues.
+    pub(crate) fn queues(&self) -> BTreeMap<&BindingKey, RoutedBinding<'_>> {
+        self.bindings().map(|it| (&it.spec.queue_key, it)).collect()
+    }
+
     /// The settings of the store, if it is a queue that replicas share.
     pub fn shared_queue(&self) -> Option<&SharedQueue> {
         self.store.settings.get()
@@ -309,7 +339,7 @@ pub(crate) fn read(
         .map(|transport| TransportSchemas::of(*transport))
         .collect();
     let mut table = SessionTable::open(&root.at("sessions"), &schemas)?;
-    let routes = routes::read(&root.at("routes"), &mut table, steps);
+    let mut routes = routes::read(&root.at("routes"), &mut table, steps);
     let instance = Some(root.at("bridge").at("instance_id").peek()).filter(|id| !id.is_empty());
     let instance = instance.or_else(|| root.host().hostname().ok());
     let sessions = table.read(&BridgeContext {
@@ -318,7 +348,7 @@ pub(crate) fn read(
         data_dir: &data_dir,
         has_shared_store: shared_queue.is_some(),
     });
-    let renamed_from = routes.former_names();
+    routes.apply_changes(bridge_id.as_ref(), &table, &sessions);
     let routes = routes::connect(routes, &sessions);
 
     let identities = sessions
@@ -363,7 +393,8 @@ pub(crate) fn read(
         identities,
         lease,
         routes,
-        renamed_from,
+        session_ids: table.ids(),
+        removed: fields.removed.into_iter().collect(),
         admin,
         monitor,
         drain_timeout: fields.drain_timeout,

@@ -5,12 +5,15 @@
 //! file is applied as a whole or not at all: a file with an error, or with a change that needs a
 //! restart, changes nothing.
 //!
-//! Nobody tells the watcher that a file is complete. So a change that it notices waits for
-//! `reload.removal_grace`, unless the change only adds.
+//! A file that is written in place may be incomplete, so the watcher lets it wait for `reload.debounce`.
 
-use std::path::PathBuf;
+mod creation;
+
+use std::fs;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use bridge_config::{ConfigErrors, SourceFile, Warning};
 use bridge_core::{Clock as _, SystemClock, Timestamp};
@@ -20,16 +23,17 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
-use crate::config::Config;
-use crate::difference::ConfigDiff;
+use self::creation::CreationWatch;
+use crate::config::{Config, ReloadSettings};
 use crate::metrics::Samples;
 use crate::registry::Registry;
-use crate::removals::removals;
 
 /// How often the bridge checks whether the file has changed.
-const POLL_INTERVAL: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// When a reload is tried again that the trail could not record. Each attempt is logged.
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
+/// A refused reload is tried again after this multiple of the time that the last attempt took.
+const RETRY_SPACING: u32 = 10;
 /// How many requests for a reload can wait in the channel. Further callers wait until there is
 /// room.
 const MAX_REQUESTS: usize = 64;
@@ -37,9 +41,27 @@ const MAX_REQUESTS: usize = 64;
 /// The changes that were applied, one line each, or why there are none.
 pub(crate) type Reloaded = Result<Vec<String>, ReloadError>;
 
-/// The text of the file, or why it cannot be read. A link is followed: Kubernetes replaces the link
-/// when a `ConfigMap` changes.
-type FileContent = Result<SourceFile, ConfigErrors>;
+/// What the path of the file leads to. A link is followed: Kubernetes replaces the link when a
+/// `ConfigMap` changes.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct FileContent {
+    /// The text, or why it cannot be read.
+    text: Result<SourceFile, ConfigErrors>,
+    /// The number of the inode, and when it was created: file systems use a number again.
+    inode: Option<(u64, Option<SystemTime>)>,
+}
+
+impl FileContent {
+    fn read(path: &Path) -> Self {
+        let inode = fs::metadata(path)
+            .ok()
+            .map(|it| (it.ino(), it.created().ok()));
+        Self {
+            text: SourceFile::read_regular(path),
+            inode,
+        }
+    }
+}
 
 /// The requests for a reload, in their order.
 pub(crate) type Requests = mpsc::Receiver<ReloadCause>;
@@ -48,9 +70,14 @@ pub(crate) type Requests = mpsc::Receiver<ReloadCause>;
 #[derive(Debug)]
 pub(crate) enum ReloadCause {
     Signal,
-    ChangedFile,
+    ChangedFile(FileContent),
+    /// This content was refused, and the reason may have ended.
+    Retry(FileContent),
     /// A call of the admin API, which records the reload itself, and waits for the result.
-    Call(oneshot::Sender<Reloaded>),
+    Call {
+        force: bool,
+        caller: oneshot::Sender<Reloaded>,
+    },
 }
 
 /// The configuration file of a bridge. Clones are the same file.
@@ -72,22 +99,12 @@ struct ConfigStatus {
     since: Timestamp,
     /// Why the current file is not in use, one line for each reason. Empty while it is in use.
     problems: Vec<String>,
-    /// When to try again, if the file waits, or was refused for a reason that is not in the file.
+    /// When to try again, if the file was refused for a reason that is not in the file.
     retry_at: Option<Instant>,
-    /// The content that is in use.
-    in_use: Option<FileContent>,
-    /// `reload.watch` of the configuration that is in use.
-    is_watched: bool,
-    waiting: Option<WaitingChange>,
-}
-
-/// A change that waits for `reload.removal_grace`.
-#[derive(Debug)]
-struct WaitingChange {
-    content: Option<FileContent>,
-    due: Instant,
-    /// What it changes and when, for people.
-    description: String,
+    /// The settings of the configuration that is in use.
+    settings: Option<ReloadSettings>,
+    /// When a file that was written in place is applied.
+    waits_until: Option<Timestamp>,
 }
 
 impl ConfigFile {
@@ -98,9 +115,8 @@ impl ConfigFile {
             since: SystemClock::new().wall(),
             problems: Vec::new(),
             retry_at: None,
-            in_use: None,
-            is_watched: false,
-            waiting: None,
+            settings: None,
+            waits_until: None,
         };
         Self {
             path,
@@ -117,9 +133,22 @@ impl ConfigFile {
     /// # Errors
     /// The file cannot be read, or has errors.
     pub fn load(&self) -> Result<(Config, Vec<Warning>), ConfigErrors> {
-        let content = SourceFile::read_regular(&self.path);
+        self.check(FileContent::read(&self.path))
+    }
+
+    /// Like [`Self::load`]; `None` if the file no longer has the content that the watcher has `seen`.
+    pub(crate) fn load_seen(
+        &self,
+        seen: Option<FileContent>,
+    ) -> Option<Result<(Config, Vec<Warning>), ConfigErrors>> {
+        let content = FileContent::read(&self.path);
+        let is_same = seen.is_none_or(|seen| seen.text == content.text);
+        is_same.then(|| self.check(content))
+    }
+
+    fn check(&self, content: FileContent) -> Result<(Config, Vec<Warning>), ConfigErrors> {
         *self.content() = Some(content.clone());
-        self.registry.load_for(content?, &self.path)
+        self.registry.load_for(content.text?, &self.path)
     }
 
     pub(crate) const fn registry(&self) -> &Registry {
@@ -136,60 +165,21 @@ impl ConfigFile {
 
     /// The content that was last read is in use, as `config`.
     pub(crate) fn set_in_use(&self, config: &Config) {
-        let content = self.content().clone();
-        let mut status = self.lock();
-        (status.in_use, status.is_watched) = (content, config.reload.watch);
+        self.lock().settings = Some(config.reload.clone());
     }
 
-    /// Whether the content that was last read, which is `new`, may not replace `running` yet.
-    /// [`ConfigFile::watch`] asks again when the wait is over.
-    pub(crate) fn has_to_wait(&self, running: &Config, new: &Config) -> bool {
-        let (content, now) = (self.content().clone(), Instant::now());
+    /// A retry was refused too, after a check that `took` so long.
+    pub(crate) fn still_refused(&self, refusals: Vec<String>, took: Duration) {
         let mut status = self.lock();
-        if let Some(waiting) = status.waiting.as_ref().filter(|one| one.content == content) {
-            let due = waiting.due;
-            status.retry_at = Some(due);
-            return now < due;
-        }
-        let is_appended = matches!(
-            (&status.in_use, &content),
-            (Some(Ok(old)), Some(Ok(new)))
-                if new.text().starts_with(old.text()) && new.text().ends_with('\n')
-        );
-        let (removals, grace) = (
-            removals(running, new, is_appended),
-            running.reload.removal_grace,
-        );
-        // A file that needs a restart is rejected without a wait.
-        if removals.is_empty()
-            || grace.is_zero()
-            || !ConfigDiff::between(running, new).restart.is_empty()
-        {
-            return false;
-        }
-        let until = SystemClock::new().wall().after(grace);
-        warn!(
-            event = "config_waiting",
-            changes = removals.join("; "),
-            %until,
-            "the changed configuration file does more than add, so it is applied only if it stays \
-             the same for reload.removal_grace; `mqtt-bridge reload` or SIGHUP applies it now"
-        );
-        let changes = first_of(&removals).unwrap_or_default();
-        status.problems.clear();
-        status.retry_at = Some(now + grace);
-        status.waiting = Some(WaitingChange {
-            content,
-            due: now + grace,
-            description: format!("{changes}; it is applied at {until} if it stays the same"),
-        });
-        true
+        (status.problems, status.retry_at) =
+            (refusals, Some(Instant::now() + took * RETRY_SPACING));
     }
 
     /// Logs and remembers the result of a reload.
     pub(crate) fn record(&self, reloaded: Reloaded) -> Reloaded {
         let mut status = self.lock();
-        (status.retry_at, status.waiting) = (None, None);
+        status.waits_until = None;
+        status.retry_at = matches!(reloaded, Err(ReloadError::Refused(_))).then(Instant::now);
         match &reloaded {
             Ok(changes) => {
                 status.problems.clear();
@@ -221,18 +211,15 @@ impl ConfigFile {
 
     /// Refuses the content that was last read, for now. [`ConfigFile::watch`] asks again later.
     pub(crate) fn refuse(&self, why: String) {
-        // A change that has waited does not wait again.
-        let waiting = self.lock().waiting.take();
         drop(self.record(Err(ReloadError::Invalid(vec![why]))));
-        let mut status = self.lock();
-        (status.retry_at, status.waiting) = (Some(Instant::now() + RETRY_INTERVAL), waiting);
+        self.lock().retry_at = Some(Instant::now() + RETRY_INTERVAL);
     }
 
     pub(crate) fn metrics(&self, samples: &mut Samples) {
         let status = self.lock();
         samples.gauge(
             "bridge_config_last_reload_successful",
-            "1 while the current configuration file is in use; 0 when it has an error or needs a restart.",
+            "1 while the current configuration file is in use; 0 when it has an error, is refused or needs a restart.",
             &[],
             status.problems.is_empty().into(),
         );
@@ -256,13 +243,16 @@ impl ConfigFile {
     /// Why the file is not in use.
     pub(crate) fn symptom(&self) -> Option<Symptom> {
         let status = self.lock();
-        if let Some(problems) = first_of(&status.problems) {
-            let summary = "the changed configuration file is not in use";
-            return Some(Symptom::new(ConditionType::ReloadRejected, summary).because(problems));
+        if let Some(until) = status.waits_until {
+            let summary = "the configuration file was written in place, and may be incomplete";
+            let cause = format!("it is applied at {until} if it stays the same");
+            return Some(Symptom::new(ConditionType::ReloadWaiting, summary).because(cause));
         }
-        let summary = "the changed configuration file waits, because it does more than add";
-        let waiting = status.waiting.as_ref()?;
-        Some(Symptom::new(ConditionType::ReloadWaiting, summary).because(&waiting.description))
+        let summary = "the changed configuration file is not in use";
+        Some(
+            Symptom::new(ConditionType::ReloadRejected, summary)
+                .because(first_of(&status.problems)?),
+        )
     }
 
     /// Checks a text as if it were the content of the configuration file. It can use only the
@@ -294,9 +284,9 @@ impl ConfigFile {
     }
 
     /// Asks for a reload and waits for its result.
-    pub(crate) async fn reload(&self) -> Reloaded {
-        let (tell, told) = oneshot::channel();
-        let asked = self.ask.send(ReloadCause::Call(tell)).await;
+    pub(crate) async fn reload(&self, force: bool) -> Reloaded {
+        let (caller, told) = oneshot::channel();
+        let asked = self.ask.send(ReloadCause::Call { force, caller }).await;
         asked.map_err(|_| ReloadError::Stopping)?;
         told.await.unwrap_or(Err(ReloadError::Stopping))
     }
@@ -309,41 +299,47 @@ impl ConfigFile {
     /// Asks for a reload whenever a watched file has changed. Never ends. The file must be the same
     /// in two checks in a row, so that a file that is still being written is not read.
     pub(crate) async fn watch(self) {
-        let mut before = self.content().clone();
+        let mut creations = CreationWatch::new(&self.path);
+        let (mut before, mut due) = (self.content().clone(), Instant::now());
         loop {
             sleep(POLL_INTERVAL).await;
-            let (is_watched, retries) = {
+            let (watched, retries) = {
                 let status = self.lock();
-                (status.is_watched, status.retry_at.is_some())
+                (
+                    status.settings.clone().filter(|it| it.watch),
+                    status.retry_at.is_some(),
+                )
             };
-            if !is_watched && !retries {
+            if watched.is_none() && !retries {
                 continue;
             }
-            let path = self.path.clone();
-            let now = tokio::task::spawn_blocking(move || Some(SourceFile::read_regular(&path)));
+            let (path, last_read) = (self.path.clone(), self.content().clone());
+            let now = tokio::task::spawn_blocking(move || FileContent::read(&path));
             let Ok(now) = now.await else { return };
-            self.end_wait_unless(now.as_ref());
-            if now == before {
-                let is_due = |at: &mut Instant| *at <= Instant::now();
-                let is_retry = self.lock().retry_at.take_if(is_due).is_some();
-                let is_changed = now != *self.content();
-                if (is_changed && is_watched) || (!is_changed && is_retry) {
-                    self.request(ReloadCause::ChangedFile);
+            let is_changed = last_read.is_none_or(|it| it.text != now.text);
+            let before = before.replace(now.clone());
+            let has_new_inode =
+                now.inode.is_some() && before.as_ref().is_none_or(|it| it.inode != now.inode);
+            let was_created = creations.as_mut().is_some_and(|it| it.poll(has_new_inode));
+            if before.as_ref() != Some(&now) {
+                let is_in_place =
+                    is_changed && now.inode.is_some() && (was_created || !has_new_inode);
+                let wait = watched.filter(|_| is_in_place).map(|it| it.debounce);
+                due = Instant::now() + wait.unwrap_or_default();
+                self.lock().waits_until = wait.map(|it| SystemClock::new().wall().after(it));
+            } else if !is_changed {
+                let mut status = self.lock();
+                status.waits_until = None;
+                if status
+                    .retry_at
+                    .take_if(|at| *at <= Instant::now())
+                    .is_some()
+                {
+                    self.request(ReloadCause::Retry(now));
                 }
+            } else if watched.is_some() && due <= Instant::now() {
+                self.request(ReloadCause::ChangedFile(now));
             }
-            before = now;
-        }
-    }
-
-    /// Ends a wait if the file has another content. If the content returns, it waits anew.
-    fn end_wait_unless(&self, content: Option<&FileContent>) {
-        let is_other = |waiting: &mut WaitingChange| waiting.content.as_ref() != content;
-        if self.lock().waiting.take_if(is_other).is_some() {
-            *self.content() = None;
-            info!(
-                event = "config_wait_ended",
-                "the configuration file has changed again; the change that waited is not applied"
-            );
         }
     }
 }

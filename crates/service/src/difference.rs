@@ -2,16 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::Arc;
 
-use bridge_core::{BindingKey, Name, StateStore, StoreError};
+use bridge_core::{BindingKey, Name, Subscription};
 use bridge_dlq_admin::{PlannedBinding, PlannedSession, ReloadPlan};
-use bridge_runtime::{AppliedBinding, AppliedConfig, BindingSpec, OnRemoved, RouteSpec};
+use bridge_runtime::{BindingSpec, RouteSpec};
 use bridge_transport_kit::Side;
 
-use crate::applied;
-use crate::config::Config;
-use crate::handover::{PlannedHandover, planned_at_start};
+use crate::config::{Config, RoutedBinding};
 use crate::sessions::{keeps, roles, wanted};
 
 /// The name of the fields that a transport adds to a binding.
@@ -19,77 +16,67 @@ const TRANSPORT_SETTINGS: &str = "settings of its transport";
 
 /// All differences between two configurations.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct ConfigDiff {
+pub(crate) struct ConfigDiff {
     /// Changed fields that need a restart. If there are any, a reload changes nothing.
-    pub restart: Vec<&'static str>,
+    restart: Vec<&'static str>,
     /// Changed fields outside of sessions and routes that a reload applies.
-    pub(crate) settings: Vec<&'static str>,
-    pub(crate) sessions: BTreeMap<Name, SessionChange>,
-    pub(crate) bindings: BTreeMap<BindingKey, BindingChange>,
-    handovers: BTreeSet<PlannedHandover>,
+    settings: Vec<&'static str>,
+    sessions: BTreeMap<Name, SessionChange>,
+    /// By the keys of their queues, each with its name.
+    bindings: BTreeMap<BindingKey, (BindingKey, BindingChange)>,
+    /// The sessions whose secrets count as changed.
+    assumed: BTreeSet<Name>,
 }
 
 /// What a reload does with a session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum SessionChange {
+enum SessionChange {
     Connects,
     Reconnects,
     /// It reconnects, and reads as another consumer group.
     ChangesGroup,
+    /// It reconnects, and leaves a persistent session at the broker.
+    ChangesClientId,
     Closes,
     /// It keeps its connection, and changes its subscriptions.
     Subscribes,
+    /// The same, and no route takes some of its topics any more.
+    Unsubscribes,
 }
 
 /// What a reload does with a binding.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum BindingChange {
+enum BindingChange {
     Added,
     /// The changed fields of the binding or of its route.
     Changed(Vec<&'static str>),
-    /// It takes over the queue of this binding.
-    Renamed(BindingKey),
-    /// Its `renamed_from` names a binding that the record does not know.
-    RenamedFromUnknown(BindingKey),
-    Removed(OnRemoved),
+    Removed,
 }
 
 impl SessionChange {
-    pub(crate) const fn as_str(self) -> &'static str {
+    const fn as_str(self) -> &'static str {
         match self {
             Self::Connects => "connects",
-            Self::Reconnects | Self::ChangesGroup => "reconnects",
+            Self::Reconnects | Self::ChangesGroup | Self::ChangesClientId => "reconnects",
             Self::Closes => "closes",
-            Self::Subscribes => "subscribes",
+            Self::Subscribes | Self::Unsubscribes => "subscribes",
         }
     }
 }
 
 impl BindingChange {
-    pub(crate) const fn as_str(&self) -> &'static str {
+    const fn as_str(&self) -> &'static str {
         match self {
             Self::Added => "added",
             Self::Changed(_) => "changed",
-            Self::Renamed(_) | Self::RenamedFromUnknown(_) => "renamed",
-            Self::Removed(_) => "removed",
-        }
-    }
-
-    /// What happens to the waiting messages of a removed binding, as a value of `on_removed` in the
-    /// configuration.
-    const fn on_removed(&self) -> Option<&'static str> {
-        match self {
-            Self::Removed(OnRemoved::Keep) => Some("keep"),
-            Self::Removed(OnRemoved::Drain) => Some("drain"),
-            Self::Removed(OnRemoved::DeadLetter) => Some("dead_letter"),
-            _ => None,
+            Self::Removed => "removed",
         }
     }
 }
 
 impl ConfigDiff {
     /// What changes from `old` to `new`.
-    pub fn between(old: &Config, new: &Config) -> Self {
+    pub(crate) fn between(old: &Config, new: &Config) -> Self {
         let listener = |config: &Config| {
             let admin = config.admin.as_ref();
             admin.map(|admin| (admin.listen, admin.tls.clone()))
@@ -118,6 +105,7 @@ impl ConfigDiff {
             ),
             ("drain_timeout", old.drain_timeout != new.drain_timeout),
             ("reload", old.reload != new.reload),
+            ("removed", old.removed != new.removed),
             ("log_level", old.log_level != new.log_level),
         ];
         Self {
@@ -125,91 +113,8 @@ impl ConfigDiff {
             settings: changed(&settings),
             sessions: sessions(old, new),
             bindings: bindings(old, new),
-            handovers: PlannedHandover::between(old, new),
+            assumed: BTreeSet::new(),
         }
-    }
-
-    /// What a start with `new` changes: from the file `old`, and from the record `applied`. The record
-    /// knows less about each binding than a file, but it is what the bridge has last run.
-    pub fn since(applied: &AppliedConfig, old: &Config, new: &Config) -> Self {
-        let difference = Self::between(old, new);
-        if applied.bindings.is_empty() {
-            let applied = applied.reconcile(&applied::wanted(old), &|_| false);
-            return difference.with_renames(&applied, new);
-        }
-        difference.with_record(applied, new)
-    }
-
-    /// Adds the handovers that a start with `new` begins or continues, according to the record in `state`.
-    ///
-    /// # Errors
-    /// The store has failed or has not answered.
-    pub async fn with_recorded_sessions(
-        mut self,
-        state: &Arc<dyn StateStore>,
-        applied: &AppliedConfig,
-        new: &Config,
-    ) -> Result<Self, StoreError> {
-        let planned = planned_at_start(state, applied, new).await?;
-        self.handovers.extend(planned);
-        Ok(self)
-    }
-
-    fn with_record(mut self, applied: &AppliedConfig, new: &Config) -> Self {
-        let wanted = applied::wanted(new);
-        for name in applied.sessions.keys().chain(wanted.sessions.keys()) {
-            let change = match (applied.sessions.get(name), wanted.sessions.get(name)) {
-                (None, _) => SessionChange::Connects,
-                (_, None) => SessionChange::Closes,
-                (old, new) if old != new => SessionChange::Reconnects,
-                _ if filters(applied, name) != filters(&wanted, name) => SessionChange::Subscribes,
-                _ => continue,
-            };
-            if let Ok(name) = Name::parse(name) {
-                self.sessions.entry(name).or_insert(change);
-            }
-        }
-        for key in applied.bindings.keys().chain(wanted.bindings.keys()) {
-            let old = applied.bindings.get(key).filter(|old| !old.is_removed);
-            let change = match (old, wanted.bindings.get(key)) {
-                (Some(old), Some(new)) => BindingChange::Changed(recorded_fields(old, new)),
-                (Some(old), None) => BindingChange::Removed(old.on_removed()),
-                (None, Some(_)) => BindingChange::Added,
-                (None, None) => continue,
-            };
-            if let (Ok(key), false) = (key.parse(), change == BindingChange::Changed(Vec::new())) {
-                self.bindings.entry(key).or_insert(change);
-            }
-        }
-        self.with_renames(applied, new)
-    }
-
-    /// Shows each binding that takes over a queue as renamed, and not as added or removed. A removed
-    /// binding whose topics others take is shown as drained.
-    pub(crate) fn with_renames(mut self, applied: &AppliedConfig, new: &Config) -> Self {
-        let wanted = applied::wanted(new);
-        let next = applied.reconcile(&wanted, &|_| false);
-        for (key, change) in &mut self.bindings {
-            let recorded = next.bindings.get(&key.to_string());
-            if let BindingChange::Removed(then) = change
-                && recorded.is_some_and(AppliedBinding::is_superseded)
-            {
-                *then = OnRemoved::Drain;
-            }
-        }
-        for (old, new) in applied.renames(&wanted) {
-            let (Ok(former), Ok(key)) = (old.parse(), new.parse()) else {
-                continue;
-            };
-            if applied.knows(&old) {
-                self.bindings.remove(&former);
-                self.bindings.insert(key, BindingChange::Renamed(former));
-            } else if !matches!(self.bindings.get(&key), Some(BindingChange::Renamed(_))) {
-                self.bindings
-                    .insert(key, BindingChange::RenamedFromUnknown(former));
-            }
-        }
-        self
     }
 
     /// Like [`Self::between`], but a secret that no longer comes from its variable or its file counts
@@ -232,8 +137,7 @@ impl ConfigDiff {
         match *field.split('.').collect::<Vec<_>>() {
             ["sessions", name, ..] => {
                 let name = Name::parse(name).ok()?;
-                // A handover says whether the client id or the URL has changed.
-                self.handovers.retain(|it| it.from != name && it.to != name);
+                self.assumed.insert(name.clone());
                 let is_kept = configs.iter().all(|config| is_used(config, &name));
                 if is_kept && self.sessions.get(&name) != Some(&SessionChange::ChangesGroup) {
                     self.sessions.insert(name, SessionChange::Reconnects);
@@ -248,9 +152,10 @@ impl ConfigDiff {
                     "query" => TRANSPORT_SETTINGS,
                     _ => return None,
                 };
-                let change = self.bindings.entry(key);
-                if let BindingChange::Changed(fields) =
-                    change.or_insert(BindingChange::Changed(Vec::new()))
+                let binding = configs[0].bindings().find(|it| it.name == key)?;
+                let change = self.bindings.entry(binding.spec.queue_key.clone());
+                if let (_, BindingChange::Changed(fields)) =
+                    change.or_insert((key, BindingChange::Changed(Vec::new())))
                 {
                     add(fields, name);
                 }
@@ -265,41 +170,36 @@ impl ConfigDiff {
         Some(())
     }
 
-    /// Whether nothing changes.
-    pub fn is_empty(&self) -> bool {
-        *self == Self::default()
+    /// Whether the messages of a queue may go to another place, from the binding `old` to `new`.
+    pub(crate) fn redirects(
+        &self,
+        configs: [&Config; 2],
+        old: &BindingSpec,
+        new: &BindingSpec,
+    ) -> bool {
+        let sessions = configs[0]
+            .sessions
+            .get(&old.sink)
+            .zip(configs[1].sessions.get(&new.sink));
+        let is_address = |field: &&str| ["topic", "headers", TRANSPORT_SETTINGS].contains(field);
+        self.assumed.contains(&old.sink)
+            || !sessions.is_some_and(|(old, new)| old.has_same_recipient(&**new))
+            || matches!(self.bindings.get(&old.queue_key), Some((_, BindingChange::Changed(fields))) if fields.iter().any(is_address))
     }
 
-    /// The differences as text and as fields for programs. `waiting` returns how many messages wait
-    /// at a binding.
-    pub fn planned(&self, waiting: &dyn Fn(&BindingKey) -> u64) -> ReloadPlan {
-        let waiting = |key: &BindingKey| match self.bindings.get(key) {
-            // After the reload, both names stand for the same messages.
-            Some(BindingChange::Renamed(former) | BindingChange::RenamedFromUnknown(former)) => {
-                waiting(former)
-            }
-            _ => waiting(key),
-        };
+    /// The differences as text and as fields for programs, without what they mean for messages.
+    pub(crate) fn planned(&self) -> ReloadPlan {
         let settings = self.settings.iter();
         let settings = settings.map(|field| format!("{field}: changes"));
         let sessions = self.sessions.iter();
         let sessions = sessions.map(|(name, change)| format!("session {name}: {change}"));
-        let handovers = self.handovers.iter().filter(|it| {
-            it.from != it.to || self.sessions.get(&it.from) != Some(&SessionChange::ChangesGroup)
-        });
-        let sessions = sessions.chain(handovers.map(ToString::to_string));
-        let bindings = self.bindings.iter().map(|(key, change)| {
-            let waits = match waiting(key) {
-                0 => String::new(),
-                1 => " (1 message waits)".to_owned(),
-                count => format!(" ({count} messages wait)"),
-            };
-            format!("binding {key}: {change}{waits}")
-        });
+        let bindings = self
+            .bindings
+            .values()
+            .map(|(key, change)| format!("binding {key}: {change}"));
         let texts = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect();
         ReloadPlan {
             restart: texts(&self.restart),
-            unchecked: Vec::new(),
             changes: settings.chain(sessions).chain(bindings).collect(),
             sessions: self
                 .sessions
@@ -311,7 +211,7 @@ impl ConfigDiff {
                 .collect(),
             bindings: self
                 .bindings
-                .iter()
+                .values()
                 .map(|(key, change)| PlannedBinding {
                     route: key.route.to_string(),
                     binding: key.binding.to_string(),
@@ -320,15 +220,9 @@ impl ConfigDiff {
                         BindingChange::Changed(fields) => texts(fields),
                         _ => Vec::new(),
                     },
-                    renamed_from: match change {
-                        BindingChange::Renamed(former)
-                        | BindingChange::RenamedFromUnknown(former) => Some(former.to_string()),
-                        _ => None,
-                    },
-                    on_removed: change.on_removed().map(str::to_owned),
-                    waiting: waiting(key),
                 })
                 .collect(),
+            ..ReloadPlan::default()
         }
     }
 }
@@ -339,7 +233,9 @@ impl fmt::Display for SessionChange {
             Self::Connects => "is new and connects",
             Self::Reconnects => "reconnects",
             Self::ChangesGroup => "reconnects as another consumer group; a new group begins at `start`, so it repeats or skips messages",
+            Self::ChangesClientId => "reconnects with another client id, and leaves the messages of the old one at the broker; `from.moved_from` would fetch them",
             Self::Closes => "is no longer used and disconnects",
+            Self::Unsubscribes => "stays connected and changes its subscriptions; messages that wait at the broker for an ended filter are dropped, unless its route is retired or has `moved_from`",
             Self::Subscribes => "stays connected and changes its subscriptions",
         })
     }
@@ -350,15 +246,7 @@ impl fmt::Display for BindingChange {
         f.write_str(match self {
             Self::Added => "is new",
             Self::Changed(fields) => return write!(f, "changes ({})", fields.join(", ")),
-            Self::RenamedFromUnknown(former) => return write!(f, "names {former} in renamed_from, but no such binding is recorded; check the name"),
-            Self::Renamed(former) => return write!(f, "takes over the queue of {former}"),
-            Self::Removed(OnRemoved::Keep) => {
-                "is removed; its waiting messages stay on disk until it is added again"
-            }
-            Self::Removed(OnRemoved::Drain) => "is removed; its waiting messages are still sent",
-            Self::Removed(OnRemoved::DeadLetter) => {
-                "is removed; its waiting messages become dead letters"
-            }
+            Self::Removed => "is removed",
         })
     }
 }
@@ -368,27 +256,17 @@ fn changed(fields: &[(&'static str, bool)]) -> Vec<&'static str> {
     changed.map(|(field, _)| *field).collect()
 }
 
-/// The topic filters of the routes that read from a session.
-fn filters<'a>(applied: &'a AppliedConfig, session: &str) -> BTreeSet<&'a String> {
-    let bindings = applied.bindings.values();
-    let bindings = bindings.filter(|it| !it.is_removed && it.source == session);
-    bindings.flat_map(|binding| &binding.filters).collect()
-}
-
-fn recorded_fields(old: &AppliedBinding, new: &AppliedBinding) -> Vec<&'static str> {
-    changed(&[
-        ("from.session", old.source != new.source),
-        ("from.topics", old.filters != new.filters),
-        ("from.except", old.except != new.except),
-        ("session", old.destination != new.destination),
-        ("topic", old.topic != new.topic),
-        ("on_removed", old.on_removed() != new.on_removed()),
-    ])
-}
-
 fn is_used(config: &Config, session: &Name) -> bool {
     let roles = roles(config, session);
     roles.source || roles.destination
+}
+
+/// The name of the used session that has this id.
+fn with_id<'a>(config: &'a Config, id: &Name) -> Option<&'a Name> {
+    config
+        .sessions
+        .keys()
+        .find(|name| config.session_id(name) == id && is_used(config, name))
 }
 
 fn sessions(old: &Config, new: &Config) -> BTreeMap<Name, SessionChange> {
@@ -397,14 +275,26 @@ fn sessions(old: &Config, new: &Config) -> BTreeMap<Name, SessionChange> {
         if keeps(old, new, name, Side::Reader) && keeps(old, new, name, Side::Writer) {
             return subscriptions(old, new, name);
         }
-        let group = |config: &Config| {
-            let roles = Some(roles(config, name)).filter(|roles| roles.source)?;
-            config.sessions.get(name)?.info(roles).group
+        // A renamed session is shown once, with its new name.
+        if !is_used(new, name) {
+            return with_id(new, old.session_id(name))
+                .is_none()
+                .then_some(SessionChange::Closes);
+        }
+        let Some(former) =
+            with_id(old, new.session_id(name)).or(Some(name).filter(|it| is_used(old, it)))
+        else {
+            return Some(SessionChange::Connects);
         };
-        Some(match group(old).zip(group(new)) {
-            _ if !is_used(old, name) => SessionChange::Connects,
-            _ if !is_used(new, name) => SessionChange::Closes,
-            Some((old, new)) if old != new => SessionChange::ChangesGroup,
+        let reader = |config: &Config, name| {
+            let roles = Some(roles(config, name)).filter(|roles| roles.source)?;
+            Some(config.sessions.get(name)?.info(roles))
+        };
+        Some(match reader(old, former).zip(reader(new, name)) {
+            Some((old, new)) if old.session_expiry.is_some() && old.reader_id != new.reader_id => {
+                SessionChange::ChangesClientId
+            }
+            Some((old, new)) if old.group != new.group => SessionChange::ChangesGroup,
             _ => SessionChange::Reconnects,
         })
     };
@@ -416,34 +306,31 @@ fn sessions(old: &Config, new: &Config) -> BTreeMap<Name, SessionChange> {
 
 /// `Subscribes` if the subscriptions of the session change. Called only if its connection stays.
 fn subscriptions(old: &Config, new: &Config, name: &Name) -> Option<SessionChange> {
-    let [old, new] = [old, new].map(|config| wanted(config.routes.iter(), name).subscriptions);
+    let [old, new] = [old, new].map(|config| wanted(config, name).subscriptions);
     let changes = old.len() != new.len() || old.iter().any(|asked| !new.contains(asked));
-    changes.then_some(SessionChange::Subscribes)
-}
-
-/// A binding, and its route without the bindings.
-type WithRoute<'a> = (&'a BindingSpec, RouteSpec);
-
-fn by_key(config: &Config) -> BTreeMap<BindingKey, WithRoute<'_>> {
-    let routes = config.routes.iter().flat_map(|route| {
-        let alone = RouteSpec {
-            bindings: Vec::new(),
-            ..route.clone()
-        };
-        route.bindings.iter().map(move |spec| {
-            let key = BindingKey::new(route.name.clone(), spec.name.clone());
-            (key, (spec, alone.clone()))
-        })
-    });
-    routes.collect()
+    let is_kept = |asked: &Subscription| new.iter().any(|it| it.filter.covers(&asked.filter));
+    changes.then(|| {
+        if old.iter().all(is_kept) {
+            SessionChange::Subscribes
+        } else {
+            SessionChange::Unsubscribes
+        }
+    })
 }
 
 /// The names of the fields that differ. Without `..` in the patterns, no new field can be forgotten
 /// here.
-fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) -> Vec<&'static str> {
+fn fields(old: &RoutedBinding<'_>, new: &RoutedBinding<'_>) -> Vec<&'static str> {
+    let is_renamed = old.name != new.name;
+    // A template may contain the name of the route.
+    let is_in_topic =
+        old.route.name != new.route.name && new.spec.topic.as_str().contains("{route");
+    let (old_route, old, new_route, new) = (old.route, old.spec, new.route, new.spec);
     let RouteSpec {
         name: _,
         source,
+        moved_from,
+        retired: route_retired,
         subscriptions,
         except,
         unpack,
@@ -466,7 +353,8 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         dead_letters,
         max_attempts,
         on_expired,
-        on_removed,
+        queue_key: _,
+        retired,
         catch_up,
         max_hops,
         envelope,
@@ -474,6 +362,12 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         steps,
     } = old;
     changed(&[
+        ("name", is_renamed),
+        (
+            "retired",
+            *route_retired != new_route.retired || *retired != new.retired,
+        ),
+        ("from.moved_from", *moved_from != new_route.moved_from),
         ("from.session", *source != new_route.source),
         ("from.topics", *subscriptions != new_route.subscriptions),
         ("from.except", *except != new_route.except),
@@ -490,7 +384,7 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
             *route_steps != new_route.steps || *steps != new.steps,
         ),
         ("session", *sink != new.sink),
-        ("topic", *topic != new.topic),
+        ("topic", *topic != new.topic || is_in_topic),
         ("qos", *qos != new.qos),
         ("retain", *retain != new.retain),
         ("max_in_flight", *max_in_flight != new.max_in_flight),
@@ -498,7 +392,6 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         ("deferred", *deferral != new.deferral),
         ("dead_letters", *dead_letters != new.dead_letters),
         ("on_expired", *on_expired != new.on_expired),
-        ("on_removed", *on_removed != new.on_removed),
         ("catch_up", *catch_up != new.catch_up),
         ("max_hops", *max_hops != new.max_hops),
         ("max_attempts", *max_attempts != new.max_attempts),
@@ -514,18 +407,18 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
     ])
 }
 
-fn bindings(old: &Config, new: &Config) -> BTreeMap<BindingKey, BindingChange> {
-    let (before, after) = (by_key(old), by_key(new));
-    let removed = before.iter().filter(|(key, _)| !after.contains_key(*key));
-    let removed =
-        removed.map(|(key, (spec, _))| (key.clone(), BindingChange::Removed(spec.on_removed)));
-    let others = after.iter().filter_map(|(key, now)| {
-        let change = match before.get(key) {
-            None => BindingChange::Added,
-            Some(known) if known != now => BindingChange::Changed(fields(known, now)),
-            Some(_) => return None,
+fn bindings(old: &Config, new: &Config) -> BTreeMap<BindingKey, (BindingKey, BindingChange)> {
+    let (before, after) = (old.queues(), new.queues());
+    let changes = before.keys().chain(after.keys()).filter_map(|queue| {
+        let (binding, change) = match (before.get(queue), after.get(queue)) {
+            (Some(old), Some(new)) => (
+                new,
+                BindingChange::Changed(Some(fields(old, new)).filter(|it| !it.is_empty())?),
+            ),
+            (None, new) => (new?, BindingChange::Added),
+            (old, None) => (old?, BindingChange::Removed),
         };
-        Some((key.clone(), change))
+        Some(((*queue).clone(), (binding.name.clone(), change)))
     });
-    removed.chain(others).collect()
+    changes.collect()
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard};
 
-use bridge_core::{Clock, Name, Permit, StateStore};
+use bridge_core::{Clock, Name, Permission, Permit, StateStore};
 use bridge_dlq_admin::{LeaseHolder, LeaseStatus};
 use bridge_lease::{
     InvalidOwner, LeaseKeeper, LeaseOwner, LeaseSettings, LeaseStats, LeaseStore, Role,
@@ -206,3 +206,26 @@ const COUNTERS: [Metric<LeaseStats>; 4] = [
         |stats| stats.store_errors,
     ),
 ];
+
+/// The token of the term in which this replica has `permit` now.
+pub(crate) fn term(permit: Option<&Arc<dyn Permit>>) -> Option<u64> {
+    match permit?.now() {
+        Permission::Granted { token, .. } => Some(token),
+        Permission::Withheld => None,
+    }
+}
+
+/// Completes when [`term`] is no longer `seen`.
+pub(crate) async fn term_changed(permit: Option<&Arc<dyn Permit>>, seen: Option<u64>) {
+    while let Some(held) = permit {
+        let before = held.now();
+        if term(permit) != seen {
+            return;
+        }
+        if held.changed(before).await == before {
+            // Nobody renews the permit any more.
+            break;
+        }
+    }
+    std::future::pending::<()>().await;
+}

@@ -9,30 +9,30 @@
 #![doc = include_str!("../examples/embed.rs")]
 //! ```
 
-mod applied;
 mod checkpoints;
+mod client_ids;
 mod clock;
 mod config;
 mod config_file;
 mod difference;
+mod drain;
 mod environment;
 mod error;
-mod handover;
 mod lease;
 mod listener;
 mod metrics;
 mod observer;
+mod plan;
 mod polled;
 mod registry;
-mod removals;
 mod run;
 mod service;
 mod sessions;
 mod storage;
 mod symptoms;
 
-pub use applied::state_of;
 pub use bridge_config::References;
+pub use bridge_dlq_admin::{ReloadError, ReloadPlan};
 pub use bridge_transport::Mqtt;
 #[cfg(feature = "http")]
 pub use bridge_transport_http::Http;
@@ -47,11 +47,11 @@ pub use config::limits::LimitSettings;
 pub use config::store::{JournalSettings, SharedQueue, StoreConfig, StoreSettings};
 pub use config::{Config, LogLevel, ReloadSettings};
 pub use config_file::{ConfigFile, log_warnings};
-pub use difference::ConfigDiff;
 pub use environment::{Environment, Log, TraceExporter};
 pub use error::ServiceError;
 pub use metrics::Samples;
 pub use observer::{Observer, describe};
+pub use plan::{StoredQueues, plan};
 pub use registry::Registry;
 pub use service::Service;
 pub use sessions::session_use;
@@ -59,4 +59,5 @@ pub use storage::disk::DiskBudget;
 pub use storage::journal::journal_options;
 pub use storage::postgres::{shared_messages, shared_state, shared_trail};
 pub use storage::shared::{Replica, SharedDatabase};
+pub use storage::state_of;
 pub use storage::{OpenStore, StoreChange, StoreContext, StoreProvider, TRAIL};

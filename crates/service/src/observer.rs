@@ -11,17 +11,19 @@ use bridge_dlq_admin::{
     SessionSummary,
 };
 use bridge_runtime::{
-    ConditionType, ConfigRecorder, RuntimeStatus, ServiceFacts, StatusReader, Symptom,
+    ConditionType, QueueRecorder, RuntimeStatus, ServiceFacts, StatusReader, Symptom,
 };
 use bridge_transport_kit::{SessionReader, SessionStats, SessionWriter};
 use prometheus::proto::MetricFamily;
 
+use crate::client_ids::ClientIdRecorder;
 use crate::config::Config;
 use crate::config_file::{ConfigFile, Reloaded};
 use crate::difference::ConfigDiff;
 use crate::environment::{Environment, Log};
 use crate::lease::Lease;
 use crate::metrics::{Samples, process};
+use crate::plan::{StoredQueues, plan_with};
 use crate::polled::Polled;
 use crate::sessions::{Sessions, has_one_connection, roles};
 use crate::storage::OpenStore;
@@ -34,7 +36,8 @@ pub struct Observer {
     metrics: prometheus::Registry,
     clock: Arc<dyn Clock>,
     storage: Arc<dyn OpenStore>,
-    recorder: Arc<ConfigRecorder>,
+    recorder: Arc<QueueRecorder>,
+    pub(crate) client_ids: Arc<ClientIdRecorder>,
     lease: Option<Arc<Lease>>,
     file: Option<ConfigFile>,
     log: Option<Arc<dyn Log>>,
@@ -58,7 +61,6 @@ struct Applied {
     writers: BTreeMap<Name, Arc<dyn SessionWriter>>,
     /// The sessions whose reader and writer share a connection.
     one_connection: BTreeSet<Name>,
-    handover_symptoms: Arc<Mutex<Vec<Symptom>>>,
 }
 
 impl Applied {
@@ -67,7 +69,6 @@ impl Applied {
             config: Arc::new(config.clone()),
             described: Arc::new(describe(config)),
             certificates: symptoms::certificate_files(config),
-            handover_symptoms: sessions.handover_symptoms.clone(),
             readers: sessions.readers.clone(),
             writers: sessions.writers.clone(),
             one_connection: (config.sessions.keys())
@@ -97,7 +98,7 @@ impl Observer {
         environment: &Environment,
         overview: StatusReader,
         metrics: prometheus::Registry,
-        (storage, recorder, lease): (Arc<dyn OpenStore>, Arc<ConfigRecorder>, Option<Arc<Lease>>),
+        (storage, recorder, lease): (Arc<dyn OpenStore>, Arc<QueueRecorder>, Option<Arc<Lease>>),
         (config, sessions): (&Config, &Sessions),
         clock: Arc<dyn Clock>,
     ) -> Arc<Self> {
@@ -106,6 +107,7 @@ impl Observer {
             metrics,
             storage,
             recorder,
+            client_ids: Arc::new(ClientIdRecorder::new(config, sessions)),
             lease,
             file: environment.file.clone(),
             log: environment.log.clone(),
@@ -146,8 +148,7 @@ impl Observer {
             let summary = "the checkpoints of the trail are not sent";
             Symptom::new(ConditionType::TrailIncomplete, summary).because(problem)
         }));
-        let of_handovers = applied.handover_symptoms.lock();
-        found.extend(of_handovers.unwrap_or_else(PoisonError::into_inner).clone());
+        found.extend(self.client_ids.symptoms());
         for (session, _, stats) in applied.connections() {
             found.extend(symptoms::losses(session, &stats));
             found.extend(symptoms::collisions(session, &stats));
@@ -228,17 +229,26 @@ impl Observer {
         samples.into_families()
     }
 
-    /// The differences, with the number of messages that wait at each binding.
-    pub(crate) fn planned(&self, difference: &ConfigDiff) -> ReloadPlan {
-        difference.planned(&|binding| {
-            let usage = self.overview.usage(binding);
-            usage.queue.entries + usage.deferred.entries
-        })
+    /// What a reload with `new` would do to the messages that wait now.
+    pub(crate) async fn plan_for(
+        &self,
+        new: &Config,
+        compare: fn(&Config, &Config) -> ConfigDiff,
+    ) -> ReloadPlan {
+        let (old, store) = (self.config(), self.storage.store());
+        let stored = StoredQueues {
+            store: &*store,
+            record: self.recorder.record(),
+            status: Some(self.snapshot()),
+            now: self.clock.wall(),
+        };
+        plan_with(&compare(&old, new), &old, new, Some(&stored)).await
     }
 
     /// Called after a reload: from now on, `config` is the configuration in use.
     pub(crate) fn set_config(&self, config: &Config, sessions: &Sessions) {
         let applied = Applied::new(config, sessions);
+        self.client_ids.set_config(applied.config.clone());
         *self.applied.write().unwrap_or_else(PoisonError::into_inner) = applied;
     }
 
@@ -317,22 +327,21 @@ impl ManagedBridge for Observer {
             let file = self.file.as_ref().ok_or(ReloadError::NoFile)?;
             let old = self.config();
             let new = file.parse(text, old.clone()).await?;
+            let plan = self.plan_for(&new, ConfigDiff::without_guesses).await;
             let unchecked = new.references.missing_in(&old.references);
-            let applied = self.recorder.applied().await;
-            let difference = ConfigDiff::without_guesses(&old, &new).with_renames(&applied, &new);
             Ok(ReloadPlan {
                 unchecked: unchecked.map(str::to_owned).collect(),
-                ..self.planned(&difference)
+                ..plan
             })
         })
     }
 
-    fn reload(&self) -> BoxFuture<'_, Reloaded> {
-        Box::pin(async {
+    fn reload(&self, force: bool) -> BoxFuture<'_, Reloaded> {
+        Box::pin(async move {
             self.file
                 .as_ref()
                 .ok_or(ReloadError::NoFile)?
-                .reload()
+                .reload(force)
                 .await
         })
     }

@@ -115,7 +115,7 @@ impl Registry {
     /// # Errors
     /// One line for each error. If the text reads environment variables, the lines only say where
     /// the errors are, because a message could contain the value of a variable.
-    pub(crate) fn parse_for(
+    pub fn parse_for(
         &self,
         text: Vec<u8>,
         place: &Path,

@@ -4,13 +4,16 @@ use std::pin::pin;
 
 use bridge_config::{ConfigErrors, Warning};
 use bridge_dlq_admin::ReloadError;
+use bridge_dlq_admin::types::QueueFate;
 use bridge_runtime::ShutdownReport;
 use bridge_trail::Actor;
+use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::error;
 
 use crate::config::Config;
-use crate::config_file::{ConfigFile, ReloadCause, Reloaded, log_warnings};
+use crate::config_file::{ConfigFile, FileContent, ReloadCause, Reloaded, log_warnings};
+use crate::difference::ConfigDiff;
 use crate::error::ServiceError;
 use crate::service::Service;
 
@@ -61,19 +64,32 @@ impl Service {
 
     /// Reloads, and records who asked for it.
     async fn reload_for(&mut self, file: &ConfigFile, cause: ReloadCause) {
-        let loaded = load(file).await;
-        if let (ReloadCause::ChangedFile, Ok((config, _))) = (&cause, &loaded)
-            && file.has_to_wait(&self.observer().config(), config)
-        {
+        let content = match &cause {
+            ReloadCause::ChangedFile(content) | ReloadCause::Retry(content) => {
+                Some(content.clone())
+            }
+            ReloadCause::Signal | ReloadCause::Call { .. } => None,
+        };
+        let began = Instant::now();
+        let Some(loaded) = load(file, content).await else {
             return;
+        };
+        // The log and the trail have the first refusal.
+        if let (ReloadCause::Retry(_), Ok((config, _))) = (&cause, &loaded) {
+            let plan = self.observer().plan_for(config, ConfigDiff::between).await;
+            if !plan.refusals.is_empty() {
+                return file.still_refused(plan.refusals, began.elapsed());
+            }
         }
         // These names have a space, so no token can have them.
         let (name, via) = match cause {
             ReloadCause::Signal => ("a signal", "SIGHUP"),
-            ReloadCause::ChangedFile => ("a changed file", "the configuration file"),
-            ReloadCause::Call(caller) => {
+            ReloadCause::ChangedFile(_) | ReloadCause::Retry(_) => {
+                ("a changed file", "the configuration file")
+            }
+            ReloadCause::Call { force, caller } => {
                 // The caller may have stopped waiting for the answer.
-                return drop(caller.send(file.record(self.reload_file(file, loaded).await)));
+                return drop(caller.send(file.record(self.reload_file(file, loaded, force).await)));
             }
         };
         let actor = Actor {
@@ -85,37 +101,41 @@ impl Service {
         };
         let record = self.auditor().record(actor, "reload", "configuration");
         match record.begin().await {
-            Ok(mut act) => act.reloaded(&file.record(self.reload_file(file, loaded).await)),
+            Ok(mut act) => act.reloaded(&file.record(self.reload_file(file, loaded, false).await)),
             Err(refusal) => file.refuse(refusal.to_string()),
         }
     }
 
     /// Applies the changes of a file that was just read.
-    async fn reload_file(&mut self, file: &ConfigFile, loaded: Loaded) -> Reloaded {
+    async fn reload_file(&mut self, file: &ConfigFile, loaded: Loaded, force: bool) -> Reloaded {
         let (config, warnings) = loaded?;
         let level = config.log_level;
-        let difference = self.reload(config).await;
-        let difference =
-            difference.map_err(|failure| ReloadError::Invalid(vec![failure.with_sources()]))?;
-        if !difference.restart.is_empty() {
-            return Err(ReloadError::NeedsRestart(difference.restart));
-        }
+        let plan = self.reload(config, force).await?;
         file.set_in_use(&self.observer().config());
-        if !difference.is_empty() {
+        if !plan.changes.is_empty() {
             log_warnings(&warnings);
         }
         if let Some(log) = &self.environment().log {
             log.set_level(level);
         }
-        Ok(self.observer().planned(&difference).changes)
+        let queues = plan
+            .queues
+            .iter()
+            .filter(|it| it.fate != QueueFate::Kept && !plan.changes.is_empty());
+        Ok(plan
+            .changes
+            .iter()
+            .cloned()
+            .chain(queues.map(ToString::to_string))
+            .collect())
     }
 }
 
-async fn load(file: &ConfigFile) -> Loaded {
+async fn load(file: &ConfigFile, seen: Option<FileContent>) -> Option<Loaded> {
     let file = file.clone();
-    match tokio::task::spawn_blocking(move || file.load()).await {
-        Ok(loaded) => loaded.map_err(|ConfigErrors(report)| report.error_lines()),
+    let loaded = match tokio::task::spawn_blocking(move || file.load_seen(seen)).await {
+        Ok(loaded) => loaded?.map_err(|ConfigErrors(report)| report.error_lines()),
         Err(defect) => Err(vec![defect.to_string()]),
-    }
-    .map_err(ReloadError::Invalid)
+    };
+    Some(loaded.map_err(ReloadError::Invalid))
 }

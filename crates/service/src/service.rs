@@ -2,38 +2,34 @@
 //! configuration.
 
 use std::collections::BTreeMap;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
 use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, StateStore, Store, process_task};
-use bridge_dlq_admin::{Admin, Auditor, Monitor};
+use bridge_dlq_admin::{Admin, Auditor, Monitor, ReloadError, ReloadPlan};
 use bridge_queue::StateFolder;
-use bridge_runtime::{
-    AppliedConfig, ConfigRecorder, Control, Runtime, RuntimeParts, ShutdownReport,
-};
+use bridge_runtime::{Control, QueueNames, QueueRecorder, Runtime, RuntimeParts, ShutdownReport};
 use bridge_trail::{AuditOptions, SigningKey, Trail, TrailFolder, TrailThread};
 use bridge_transport_kit::Suffix;
 use futures_util::future::OptionFuture;
 use tokio::runtime::Handle;
 use tokio::task::{JoinSet, spawn_blocking};
-use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-use crate::applied;
 use crate::checkpoints::CheckpointTask;
 use crate::clock::{ClockRecorder, TrackedClock};
 use crate::config::Config;
 use crate::difference::ConfigDiff;
+use crate::drain::SourceDrain;
 use crate::environment::Environment;
 use crate::error::ServiceError;
-use crate::handover::{Handovers, LoadedRecords};
-use crate::lease::Lease;
+use crate::lease::{Lease, term, term_changed};
 use crate::listener::ListenerTask;
 use crate::observer::Observer;
-use crate::sessions::{SessionSupport as _, Sessions};
+use crate::sessions::Sessions;
 use crate::storage::{OpenStore, StoreChange, StoreContext, TRAIL};
 
 /// The shortest and the longest delay before the next try, for a message that was refused for now
@@ -49,14 +45,11 @@ const MONITOR_GRACE: Duration = Duration::from_secs(2);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a start waits for a shared store to say which bindings are paused.
 const PAUSES_TIMEOUT: Duration = Duration::from_secs(5);
-/// How often the record of the applied configuration is read for the changes of other replicas.
+/// How often the record of the queues is read for the changes of other replicas.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
-/// How long a reload waits for the old session of a handover to deliver the rest.
-const HANDOVER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A running bridge. Call [`Service::run_until`], or else [`Service::interrupted`] in a loop: a
-/// replica learns of messages in a shared queue, exclusive sessions begin a term, and topics move to
-/// another session only while one of them is awaited.
+/// replica learns of messages in a shared queue only while one of them is awaited.
 ///
 /// Dropping it stops the routes at once, and no message that was acknowledged is lost. The
 /// connections, the store and the lease stay until its last [`Observer`] is dropped too.
@@ -64,15 +57,17 @@ pub struct Service {
     environment: Environment,
     clock: Arc<dyn Clock>,
     sessions: Sessions,
-    handovers: Handovers,
+    /// The drains of sources under the configuration in use.
+    drains: JoinSet<()>,
+    /// Tasks that run until the service stops.
+    background: JoinSet<()>,
     runtime: Runtime,
     observer: Arc<Observer>,
     storage: Arc<dyn OpenStore>,
-    recorder: Arc<ConfigRecorder>,
-    /// The record, reconciled with the configuration in use.
-    applied: Arc<AppliedConfig>,
-    refresh_at: Instant,
-    refreshing: JoinSet<Arc<AppliedConfig>>,
+    recorder: Arc<QueueRecorder>,
+    /// When the record of the queues is read again; `None` if it cannot have changed.
+    refresh_at: Option<Instant>,
+    refreshing: JoinSet<bool>,
     /// The store has more messages, and the bindings do not know this yet.
     has_new_messages: bool,
     lease: Option<Arc<Lease>>,
@@ -157,22 +152,33 @@ impl Service {
         storage.use_trail(&trail);
         let folder = || Arc::new(StateFolder::of_data_dir(&config.data_dir)) as _;
         let state: Arc<dyn StateStore> = storage.state().unwrap_or_else(folder);
-        let own_store = storage.replicas().is_none().then(|| storage.store());
-        let recorder = Arc::new(ConfigRecorder::new(state.clone(), own_store));
-        let of_lease = lease.as_ref().map(|lease| {
-            let own_permit = lease.start();
-            let permit = storage.exclusive_permit().unwrap_or(own_permit);
-            (permit, lease.state().unwrap_or_else(|| state.clone()))
-        });
+        let recorder = Arc::new(QueueRecorder::new(
+            state.clone(),
+            storage.replicas().is_some(),
+        ));
+        let lease_permit = lease.as_ref().map(|lease| lease.start());
+        let sessions = Sessions {
+            readers: BTreeMap::new(),
+            writers: BTreeMap::new(),
+            lease_state: lease
+                .as_ref()
+                .and_then(|lease| lease.state())
+                .filter(|it| !Arc::ptr_eq(it, &state)),
+            state,
+            exclusive_permit: storage.exclusive_permit().or(lease_permit),
+        };
         // Without the admin API, nobody could resume a binding.
         let shared_pauses = OptionFuture::from(admin.is_some().then(|| paused(&*storage)));
-        let (applied, (mut handovers, loaded), shared_pauses) = tokio::join!(
-            recorder.apply(applied::wanted(config), clock.wall()),
-            Handovers::open(config, &clock, state.clone(), of_lease),
-            shared_pauses
-        );
-        handovers.set_names(applied.queue_names());
-        handovers.begin(config, loaded).await;
+        let stored = storage.store().bindings();
+        let (refreshed, shared_pauses) =
+            tokio::join!(recorder.refresh(&config.routes, &stored), shared_pauses);
+        if let Err(error) = refreshed {
+            warn!(
+                event = "queue_record_unavailable",
+                %error,
+                "cannot read or write the record of the queues; retrying; until then, reassigned queues may wait"
+            );
+        }
 
         // A start is a change from no routes.
         let metrics = prometheus::Registry::new();
@@ -189,13 +195,10 @@ impl Service {
             memory: config.memory,
         })?;
         let control = runtime.control();
-        control.record_with(recorder.clone());
-        control.use_queues(&applied);
-        storage.use_names(control.queue_names());
+        control.use_record(&recorder);
         if let Some(peers) = storage.peers() {
             control.search_peers(peers);
         }
-        let sessions = Sessions::default();
         let traces = environment.traces.as_ref();
         let traces = traces
             .map(|traces| traces.start(&config.bridge_id, &runtime.control(), &metrics, &handle));
@@ -212,13 +215,13 @@ impl Service {
             environment,
             clock,
             sessions,
-            handovers,
+            drains: JoinSet::new(),
+            background: JoinSet::new(),
             runtime,
             observer,
             storage,
             recorder,
-            applied,
-            refresh_at: Instant::now() + REFRESH_INTERVAL,
+            refresh_at: Some(Instant::now() + REFRESH_INTERVAL),
             refreshing: JoinSet::new(),
             has_new_messages: false,
             lease,
@@ -227,14 +230,18 @@ impl Service {
             files: (clock_recorder, trail_keeper),
         };
         service.start_missing(config)?;
-        let own_pauses = service.applied.paused();
+        service.start_drains(config);
+        service.start_background();
+        let own_pauses: Vec<_> = service.recorder.record().paused().collect();
         for binding in shared_pauses
             .into_iter()
             .flat_map(|all| [all, own_pauses.clone()])
             .flatten()
         {
-            // The configuration may not have it any more.
-            let _ = control.pause(&binding);
+            // The configuration may not have it any more, or may have reassigned its queue.
+            if control.queue_key(&binding) == binding {
+                let _ = control.pause(&binding);
+            }
         }
         service.storage.begin();
         service.listen(config, admin, monitor)?;
@@ -320,98 +327,83 @@ impl Service {
         handle.unwrap_or_else(Handle::current)
     }
 
-    /// Applies another configuration, and returns the difference. If a change needs a restart,
-    /// nothing changes.
+    /// Applies another configuration, and returns what has changed. `force` confirms that messages
+    /// are orphaned, left at a source or dropped.
     ///
     /// If this future is dropped before its end, the service can only be stopped.
     ///
     /// # Errors
-    /// A route names a session that the configuration does not have.
-    pub async fn reload(&mut self, config: Config) -> Result<ConfigDiff, ServiceError> {
-        let current = self.observer.config();
-        let recorder = self.recorder.clone();
-        let applied = self.with_handovers(recorder.applied()).await?;
-        let difference = ConfigDiff::between(&current, &config).with_renames(&applied, &config);
-        if difference.is_empty() {
+    /// The change needs a restart or a confirmation, and nothing has changed. Or a route names a
+    /// session that the configuration does not have.
+    pub async fn reload(&mut self, config: Config, force: bool) -> Result<ReloadPlan, ReloadError> {
+        let plan = self.observer.plan_for(&config, ConfigDiff::between).await;
+        if !plan.restart.is_empty() {
+            return Err(ReloadError::NeedsRestart(plan.restart));
+        }
+        if !force && !plan.refusals.is_empty() {
+            return Err(ReloadError::Refused(plan.refusals));
+        }
+        if plan.changes.is_empty() {
             // A value may have moved into a variable, which `plan` may read from now on.
             self.observer.set_config(&config, &self.sessions);
+            return Ok(plan);
         }
-        // A session without routes is no difference, but it may be the way to a retired one.
-        let is_same = difference.is_empty() && !self.handovers.has_left_behind();
-        if is_same || !difference.restart.is_empty() {
-            return Ok(difference);
-        }
-        let recording = recorder.apply(applied::wanted(&config), self.clock.wall());
-        let applied = self.with_handovers(recording).await?;
-        let deadline = Instant::now() + HANDOVER_TIMEOUT;
-        while self.handovers.is_draining()
-            && let Ok(loaded) = timeout_at(deadline, self.handovers.due()).await
-        {
-            self.step_handovers(loaded)?;
-        }
+        self.drains.shutdown().await;
         if let Some(lease) = &self.lease {
             lease.reconfigure(&config);
         }
-        self.handovers.set_names(applied.queue_names());
-        let (configs, sessions) = ((&*current, &config), &mut self.sessions);
-        let needed = self
-            .handovers
-            .reconfigure(configs, sessions, &mut self.runtime)
-            .await;
-        sessions
-            .close_changed(configs, &needed, &mut self.runtime)
+        let current = self.observer.config();
+        self.sessions
+            .close_changed(&current, &config, &mut self.runtime)
             .await;
         self.storage.reconfigure(&config);
-        // A refresh that has begun earlier may have the old configuration.
-        (self.refreshing, self.refresh_at) = (JoinSet::new(), Instant::now());
-        self.use_record(applied);
-        self.start_missing(&config)?;
-        let subscribed = self.sessions.subscribed(&config, &self.handovers);
-        self.with_handovers(subscribed).await?;
-        Ok(difference)
-    }
-
-    /// Waits for `work`. Meanwhile the handovers go on, and exclusive sessions can begin a term.
-    async fn with_handovers<T>(
-        &mut self,
-        work: impl Future<Output = T>,
-    ) -> Result<T, ServiceError> {
-        let mut work = pin!(work);
-        loop {
-            tokio::select! {
-                biased;
-                result = &mut work => return Ok(result),
-                loaded = self.handovers.due() => self.step_handovers(loaded)?,
-            }
-        }
-    }
-
-    fn step_handovers(&mut self, loaded: Option<LoadedRecords>) -> Result<(), ServiceError> {
-        let config = self.observer.config();
-        let (sessions, runtime) = (&mut self.sessions, &mut self.runtime);
-        if self.handovers.step(loaded, &config, sessions, runtime) {
-            self.start_missing(&config)?;
-        }
-        Ok(())
+        // A refresh that has begun earlier has the old configuration.
+        self.refreshing = JoinSet::new();
+        self.start_missing(&config)
+            .map_err(|failure| ReloadError::Invalid(vec![failure.with_sources()]))?;
+        self.refresh();
+        self.sessions.resubscribe(&config).await;
+        self.start_drains(&config);
+        Ok(plan)
     }
 
     /// Starts the connections that do not exist yet, and lets the routes of `config` use them.
     fn start_missing(&mut self, config: &Config) -> Result<(), ServiceError> {
-        let retired = self.handovers.start_retired(config);
+        self.use_names(config);
         let publishing = self.storage.publish_permit();
         self.sessions
-            .start_missing(config, &self.clock, &self.handovers, publishing.as_ref());
-        self.handovers.route(&self.sessions, &mut self.runtime);
+            .start_missing(config, &self.clock, publishing.as_ref());
         let (sources, sinks) = (self.sessions.sources(), self.sessions.sinks());
         self.runtime
             .change(config.routes.clone(), &sources, sinks)?;
-        for (name, source) in &retired {
-            self.runtime.add_retired(name, source);
-        }
-        self.resume_removals(config);
         self.observer.set_config(config, &self.sessions);
-        self.handovers.subscribe(config, &self.sessions);
         Ok(())
+    }
+
+    fn start_drains(&mut self, config: &Config) {
+        for name in config.sessions.keys() {
+            if let Some(drain) = SourceDrain::new(config, &self.sessions, name) {
+                let (client_ids, name) = (self.observer.client_ids.clone(), name.clone());
+                let draining =
+                    drain.run(self.runtime.retirements(), move || client_ids.forget(&name));
+                self.drains
+                    .spawn(process_task(self.clock.clone(), draining));
+            }
+        }
+    }
+
+    fn start_background(&mut self) {
+        let recording = self.observer.client_ids.clone().run(self.clock.clone());
+        self.background
+            .spawn(process_task(self.clock.clone(), recording));
+        let (permit, control) = (self.sessions.exclusive_permit.clone(), self.control());
+        self.background
+            .spawn(process_task(self.clock.clone(), async move {
+                loop {
+                    term_changed(permit.as_ref(), term(permit.as_ref())).await;
+                    control.forget_step_state();
+                }
+            }));
     }
 
     /// Waits until a part of the service has failed, which is a defect. The future can be dropped at
@@ -425,59 +417,47 @@ impl Service {
                 change = self.storage.changed() => match change {
                     StoreChange::Closed => return bridge_core::StoreError::Closed.into(),
                     StoreChange::MoreMessages => {
-                        (self.has_new_messages, self.refresh_at) = (true, Instant::now());
+                        (self.has_new_messages, self.refresh_at) = (true, Some(Instant::now()));
                     }
                 },
-                loaded = self.handovers.due() => if let Err(failure) = self.step_handovers(loaded) {
-                    return failure;
-                },
-                Some(Ok(applied)) = self.refreshing.join_next() => self.refreshed(applied),
-                () = sleep_until(self.refresh_at), if self.refreshing.is_empty() => self.refresh(),
+                Some(Err(panic)) = self.drains.join_next() => return panic.into(),
+                Some(Err(panic)) = self.background.join_next() => return panic.into(),
+                Some(Ok(is_final)) = self.refreshing.join_next() => self.refreshed(is_final),
+                Some(()) = OptionFuture::from(self.refresh_at.map(sleep_until)), if self.refreshing.is_empty() => self.refresh(),
             }
         }
     }
 
-    /// Begins to reconcile the configuration with the record again: another replica may have stored
-    /// messages under other names, or may have left the messages of a removed binding.
+    /// Begins to read the record of the queues again. Another replica may have reassigned a queue.
     fn refresh(&mut self) {
-        self.refresh_at = Instant::now() + REFRESH_INTERVAL;
-        let recorder = self.recorder.clone();
+        self.refresh_at = None;
+        let (recorder, config) = (self.recorder.clone(), self.observer.config());
+        let stored = self.storage.store().bindings();
         self.refreshing
             .spawn(process_task(self.clock.clone(), async move {
-                match recorder.refresh().await {
-                    Ok(applied) => applied,
-                    // A store that fails is a condition of its own.
-                    Err(_) => recorder.applied().await,
-                }
+                // A store that fails is a condition of its own.
+                recorder.refresh(&config.routes, &stored).await.is_ok() && !recorder.is_shared()
             }));
     }
 
-    fn use_record(&mut self, applied: Arc<AppliedConfig>) {
-        let control = self.control();
-        control.use_queues(&applied);
-        self.storage.use_names(control.queue_names());
-        self.handovers.set_names(applied.queue_names());
-        self.applied = applied;
-    }
-
-    fn refreshed(&mut self, applied: Arc<AppliedConfig>) {
-        self.use_record(applied);
+    fn refreshed(&mut self, is_final: bool) {
+        if !is_final {
+            self.refresh_at
+                .get_or_insert_with(|| Instant::now() + REFRESH_INTERVAL);
+        }
+        self.use_names(&self.observer.config());
+        self.control().use_record(&self.recorder);
         if std::mem::take(&mut self.has_new_messages) {
             let superseded = self.storage.superseded_routes();
             self.runtime.leave_unstored(&superseded);
             self.storage
                 .notify_new_messages(&|| self.runtime.read_again());
         }
-        self.resume_removals(&self.observer.config());
     }
 
-    fn resume_removals(&mut self, config: &Config) {
-        self.runtime.resume_removals(&self.applied, &mut |name| {
-            let permit = self.handovers.permit(config.is_exclusive(name));
-            let permit = permit.or_else(|| self.storage.publish_permit());
-            self.sessions
-                .start_leaving((config, name), &self.clock, permit)
-        });
+    fn use_names(&self, config: &Config) {
+        let names = QueueNames::new(&config.routes, &self.recorder.record());
+        self.storage.use_names(Arc::new(names));
     }
 
     /// Stops in this order: `/readyz` answers 503, the bridge accepts no new messages, received
@@ -489,11 +469,12 @@ impl Service {
     pub async fn shutdown(self) -> Result<ShutdownReport, ServiceError> {
         let drain_timeout = self.observer.config().drain_timeout;
         self.observer.set_stopping();
+        drop(self.drains);
         if let Some(checkpoints) = self.checkpoints {
             checkpoints.stop().await;
         }
         let stopped = self.runtime.shutdown(drain_timeout).await;
-        self.handovers.saved().await;
+        drop(self.background);
         self.storage.hand_over().await;
         if let Some(lease) = &self.lease {
             lease.release().await;

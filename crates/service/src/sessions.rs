@@ -2,11 +2,13 @@
 //! settings have not changed.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Clock, FilterTrie, Name, Permit, Sink, Source, Subscription};
-use bridge_runtime::{ReplayPolicy, RouteSpec, Runtime, Symptom, subscriptions_of};
+use bridge_core::{
+    Clock, FilterTrie, Name, Permit, QueueId, Sink, Source, StateStore, Subscription,
+};
+use bridge_runtime::{ReplayPolicy, RouteSpec, Runtime, subscriptions_of};
 use bridge_transport_kit::{
     DesiredSubscriptions, Roles, SessionReader, SessionState, SessionUse, SessionWriter, Side,
     SkippedBy,
@@ -19,41 +21,27 @@ use crate::config::Config;
 /// How long a reload waits for a broker to answer to changed subscriptions.
 const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What the connections need beside their settings.
-pub(crate) trait SessionSupport {
-    /// The permit that an exclusive session needs before it connects; `None` for other sessions.
-    fn permit(&self, is_exclusive: bool) -> Option<Arc<dyn Permit>>;
-
-    /// Where a reader records its subscriptions.
-    fn state(&self, is_exclusive: bool) -> SessionState;
-
-    /// The subscriptions that a session should have at the moment.
-    fn wanted(&self, config: &Config, name: &Name) -> DesiredSubscriptions;
-
-    /// The reader without routes that is connected with the client id with which a session publishes.
-    fn retired_with_writer(&self, config: &Config, name: &Name) -> Option<&Arc<dyn SessionReader>>;
-}
-
 /// The connections of the bridge.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Sessions {
     pub(crate) readers: BTreeMap<Name, Arc<dyn SessionReader>>,
     pub(crate) writers: BTreeMap<Name, Arc<dyn SessionWriter>>,
-    /// Connections that are not in the current configuration, with their client ids. The runtime
-    /// closes each one when it has no more messages to send.
-    leaving: BTreeMap<Name, (Arc<dyn SessionWriter>, Option<String>)>,
-    /// What is wrong with the handovers between the sessions.
-    pub(crate) handover_symptoms: Arc<Mutex<Vec<Symptom>>>,
+    /// Where the sessions have their records.
+    pub(crate) state: Arc<dyn StateStore>,
+    /// Where the exclusive sessions have them instead, if the lease has a store of its own.
+    pub(crate) lease_state: Option<Arc<dyn StateStore>>,
+    /// The permit that exclusive sessions need before they connect.
+    pub(crate) exclusive_permit: Option<Arc<dyn Permit>>,
 }
 
 impl Sessions {
     /// Closes each connection whose settings change from `old` to `new`. Messages that it has
-    /// received have up to `drain_timeout` to settle. The subscriptions of the readers in `needed` are
-    /// used again, under another name or for a handover.
+    /// received have up to `drain_timeout` to settle. The broker keeps the messages of a persistent
+    /// session that disconnects, until the file claims them again (I33).
     pub(crate) async fn close_changed(
         &mut self,
-        (old, new): (&Config, &Config),
-        needed: &BTreeSet<Name>,
+        old: &Config,
+        new: &Config,
         runtime: &mut Runtime,
     ) {
         let changed = |side, names: Vec<&Name>| -> BTreeSet<Name> {
@@ -64,40 +52,24 @@ impl Sessions {
         };
         let reading = changed(Side::Reader, self.readers.keys().collect());
         let writing = changed(Side::Writer, self.writers.keys().collect());
-        // If no route reads from a session any more, the session unsubscribes first. Otherwise the
-        // broker would continue to collect messages for it.
-        let unused = reading.iter().filter(|name| !roles(new, name).source);
-        let unused = unused.filter(|name| !needed.contains(*name));
-        let unused = unused.filter_map(|name| self.readers.get(name));
-        join_all(unused.map(|reader| resubscribe(&**reader, DesiredSubscriptions::default())))
-            .await;
+        // A connection that only publishes cannot keep subscriptions: it would start a new session.
+        let only_publishes = Roles {
+            source: false,
+            destination: true,
+        };
+        let client_id =
+            |config: &Config, name| Some(config.identities.get(name)?.client_id.clone());
+        let ending = self.readers.iter().filter(|(name, _)| {
+            roles(new, name) == only_publishes && client_id(old, *name) == client_id(new, *name)
+        });
+        let answers = ending.map(|(_, reader)| reader.resubscribe(DesiredSubscriptions::default()));
+        let _ = timeout(SUBSCRIBE_TIMEOUT, join_all(answers)).await;
         runtime.end_sources(&reading, old.drain_timeout).await;
         self.readers.retain(|name, _| !reading.contains(name));
-        for name in writing {
-            let [_, client_id] = client_ids(old, &name);
-            if let Some(writer) = self.writers.remove(&name) {
-                self.leaving.insert(name, (writer, client_id));
-            }
-        }
-        // Two connections with one client id would take over from each other. So a removed binding
-        // loses its session when another session gets that client id, and its messages stay in the
-        // queue.
-        // A reader that stays takes no client id: the removed binding may use its connection.
-        let taken = new.sessions.keys().flat_map(|name| {
-            let [reader, writer] = client_ids(new, name);
-            [reader.filter(|_| !self.readers.contains_key(name)), writer]
-        });
-        let taken: BTreeSet<String> = taken.flatten().collect();
-        let mut replaced = Vec::new();
-        self.leaving.retain(|name, (writer, client_id)| {
-            let is_taken = client_id.as_ref().is_some_and(|id| taken.contains(id));
-            if is_taken || roles(new, name).destination {
-                replaced.push(writer.clone());
-                return false;
-            }
-            // Forget the connections that the runtime has already closed.
-            Arc::strong_count(writer) > 1
-        });
+        let replaced: Vec<_> = writing
+            .iter()
+            .filter_map(|name| self.writers.remove(name))
+            .collect();
         join_all(replaced.iter().map(|writer| writer.close())).await;
     }
 
@@ -108,18 +80,16 @@ impl Sessions {
         &mut self,
         config: &Config,
         clock: &Arc<dyn Clock>,
-        support: &dyn SessionSupport,
         publishing: Option<&Arc<dyn Permit>>,
     ) {
         for (name, session) in &config.sessions {
-            let usage = SessionUse {
-                roles: roles(config, name),
-                wanted: support.wanted(config, name),
-            };
-            let is_exclusive = config.is_exclusive(name);
-            let permit = support.permit(is_exclusive);
+            let (usage, permit) = (session_use(config, name), self.permit(config, name));
             if usage.roles.source && !self.readers.contains_key(name) {
-                let state = support.state(is_exclusive);
+                let (own, other) = match self.lease_state.clone() {
+                    Some(lease) if config.is_exclusive(name) => (lease, Some(self.state.clone())),
+                    lease => (self.state.clone(), lease),
+                };
+                let state = SessionState { own, other };
                 let reader = session.start_reader(&usage, clock.clone(), permit.clone(), state);
                 self.readers
                     .extend(reader.map(|reader| (name.clone(), reader)));
@@ -128,7 +98,6 @@ impl Sessions {
                 let permit = permit.or_else(|| publishing.cloned());
                 let reader = self.readers.get(name);
                 let reader = reader.filter(|_| has_one_connection(config, name));
-                let reader = reader.or_else(|| support.retired_with_writer(config, name));
                 // A permit ends the connection after a halt, and an ephemeral session ends with it.
                 // The bindings still send nothing from a queue that they have lost.
                 let identity = config.identities.get(name);
@@ -142,40 +111,21 @@ impl Sessions {
         }
     }
 
-    /// Starts the connection that a removed binding needs for its waiting messages. `None` if the
-    /// configuration does not have the session, or if an earlier connection has not closed yet.
-    pub(crate) fn start_leaving(
-        &mut self,
-        (config, name): (&Config, &Name),
-        clock: &Arc<dyn Clock>,
-        permit: Option<Arc<dyn Permit>>,
-    ) -> Option<Arc<dyn Sink>> {
-        let earlier = self.leaving.get(name);
-        let is_open = earlier.is_some_and(|(writer, _)| Arc::strong_count(writer) > 1);
-        let session = config.sessions.get(name).filter(|_| !is_open)?;
-        let mut usage = session_use(config, name);
-        usage.roles.destination = true;
-        let info = session.info(usage.roles);
-        let reader = self.readers.get(name).filter(|_| info.has_one_connection());
-        let writer = reader.and_then(|reader| reader.writer(permit.clone()));
-        let writer = writer.unwrap_or_else(|| session.start_writer(&usage, clock.clone(), permit));
-        self.leaving
-            .insert(name.clone(), (writer.clone(), info.writer_id));
-        Some(writer)
+    /// The permit that a session needs before it connects, if it is exclusive.
+    pub(crate) fn permit(&self, config: &Config, name: &Name) -> Option<Arc<dyn Permit>> {
+        self.exclusive_permit
+            .clone()
+            .filter(|_| config.is_exclusive(name))
     }
 
-    /// Waits a short time until the brokers have answered the subscriptions.
-    pub(crate) fn subscribed(
-        &self,
-        config: &Config,
-        support: &dyn SessionSupport,
-    ) -> impl Future<Output = ()> + use<> {
-        let waits = self.readers.iter().map(|(name, reader)| {
-            let (reader, wanted) = (reader.clone(), support.wanted(config, name));
-            async move { resubscribe(&*reader, wanted).await }
-        });
-        let all = join_all(waits);
-        async { drop(all.await) }
+    /// Changes the subscriptions, and waits a short time for the answers of the brokers. Without an
+    /// answer, `/readyz` shows the session as not subscribed.
+    pub(crate) async fn resubscribe(&self, config: &Config) {
+        let answers = self
+            .readers
+            .iter()
+            .map(|(name, reader)| reader.resubscribe(wanted(config, name)));
+        let _ = timeout(SUBSCRIBE_TIMEOUT, join_all(answers)).await;
     }
 
     pub(crate) fn sources(&self) -> BTreeMap<Name, Arc<dyn Source>> {
@@ -193,16 +143,16 @@ impl Sessions {
     }
 }
 
-/// Without an answer the reload continues, and `/readyz` shows the session as not subscribed.
-async fn resubscribe(reader: &dyn SessionReader, wanted: DesiredSubscriptions) {
-    let _ = timeout(SUBSCRIBE_TIMEOUT, reader.resubscribe(wanted)).await;
-}
-
 /// How the routes use a session.
 pub(crate) fn roles(config: &Config, name: &Name) -> Roles {
     let mut bindings = config.routes.iter().flat_map(|route| &route.bindings);
+    // Only a server with client ids has a backlog that ends. Others keep the position of the reader.
+    let has_backlog = config.identities.contains_key(name);
     Roles {
-        source: config.routes.iter().any(|route| route.source == *name),
+        source: config
+            .routes
+            .iter()
+            .any(|route| route.subscribes_at(name) || (has_backlog && route.drains(name))),
         destination: bindings.any(|binding| binding.sink == *name),
     }
 }
@@ -217,7 +167,7 @@ pub(crate) fn has_one_connection(config: &Config, name: &Name) -> bool {
 pub fn session_use(config: &Config, name: &Name) -> SessionUse {
     SessionUse {
         roles: roles(config, name),
-        wanted: wanted(config.routes.iter(), name),
+        wanted: wanted(config, name),
     }
 }
 
@@ -242,19 +192,14 @@ pub(crate) fn keeps(old: &Config, new: &Config, name: &Name, side: Side) -> bool
     }
 }
 
-/// The client ids of the connections that read and write.
-fn client_ids(config: &Config, name: &Name) -> [Option<String>; 2] {
-    let session = config.sessions.get(name);
-    let info = session.map(|session| session.info(roles(config, name)));
-    info.map_or([None, None], |info| [info.reader_id, info.writer_id])
-}
-
 /// The subscriptions of a session, and the bindings behind each topic filter.
-pub(crate) fn wanted<'a>(
-    routes: impl Iterator<Item = &'a RouteSpec>,
-    name: &Name,
-) -> DesiredSubscriptions {
-    let routes: Vec<_> = routes.filter(|route| route.source == *name).collect();
+pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
+    let routes: Vec<_> = config
+        .routes
+        .iter()
+        .filter(|route| route.subscribes_at(name))
+        .collect();
+    let draining = || config.routes.iter().filter(|route| route.drains(name));
     let filters = routes.iter().zip(0..).flat_map(|(route, index)| {
         let wanted = route.subscriptions.iter();
         wanted.map(move |wanted| (&wanted.filter, index))
@@ -262,6 +207,11 @@ pub(crate) fn wanted<'a>(
     let filters: FilterTrie<usize> = filters.collect();
     let mut desired = DesiredSubscriptions {
         subscriptions: subscriptions_of(routes.iter().copied()),
+        keeps_others: draining().any(|route| !route.retired),
+        retired: draining()
+            .flat_map(|route| &route.subscriptions)
+            .map(|it| it.filter.clone())
+            .collect(),
         ..DesiredSubscriptions::default()
     };
     for asked in &desired.subscriptions {
@@ -308,14 +258,19 @@ fn audience(asked: &Subscription, fed: &[&RouteSpec]) -> String {
             // that `except` has left out before.
             let except = route.except.iter().map(|filter| format!(" -{filter}"));
             let except: String = except.collect();
-            let bindings = route.bindings.iter().map(move |binding| {
-                format!("{} {} {}{except}", binding.sink, binding.topic, route.name)
-            });
-            // A new filter of a route may have no subscription of its own.
-            let filters = route.subscriptions.iter().map(|wanted| &wanted.filter);
-            let filters = filters.filter(|filter| filter.overlaps(&asked.filter));
-            let prefix = DesiredSubscriptions::ROUTE_FILTER;
-            bindings.chain(filters.map(move |filter| format!("{prefix}{} {filter}", route.name)))
+            // The lines have ids, so that a rename changes nothing.
+            let bindings = route.bindings.iter().filter(|binding| !binding.retired);
+            bindings.flat_map(move |binding| {
+                let route_id = &binding.queue_key.route;
+                let sink =
+                    QueueId::of(&binding.queue_key).map_or(binding.sink.clone(), |id| id.session);
+                // A new filter of a route may have no subscription of its own.
+                let filters = route.subscriptions.iter().map(|wanted| &wanted.filter);
+                let filters = filters.filter(|filter| filter.overlaps(&asked.filter));
+                let prefix = DesiredSubscriptions::ROUTE_FILTER;
+                let lines = filters.map(move |filter| format!("{prefix}{route_id} {filter}"));
+                lines.chain([format!("{sink} {} {route_id}{except}", binding.topic)])
+            })
         });
     let bindings: BTreeSet<_> = bindings.collect();
     if bindings.is_empty() {

@@ -13,6 +13,7 @@ use bridge_config::{Cursor, Schema};
 use bridge_core::{
     BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, Replicas, StateStore, Store,
 };
+use bridge_queue::StateFolder;
 use bridge_runtime::{QueueNames, ServiceFacts};
 use bridge_trail::{Trail, TrailStorage};
 
@@ -72,12 +73,12 @@ pub trait OpenStore: Send + Sync + fmt::Debug {
     /// The queues.
     fn store(&self) -> Arc<dyn Store>;
 
-    /// Where the bridge records what it has applied, if not in the data folder.
+    /// Where the bridge keeps its records, if not in the data folder.
     fn state(&self) -> Option<Arc<dyn StateStore>> {
         None
     }
 
-    /// Called when the former names of the bindings may have changed.
+    /// Called when the names or the queues of the bindings may have changed.
     fn use_names(&self, names: Arc<QueueNames>) {
         let _ = names;
     }
@@ -177,4 +178,10 @@ pub enum StoreChange {
     MoreMessages,
     /// The store has ended by itself, which is a defect.
     Closed,
+}
+
+/// Where a bridge with this configuration has its records, for commands that work without the bridge.
+pub fn state_of(config: &Config) -> Arc<dyn StateStore> {
+    let folder = || Arc::new(StateFolder::of_data_dir(&config.data_dir)) as _;
+    postgres::shared_state(config).unwrap_or_else(folder)
 }

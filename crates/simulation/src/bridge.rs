@@ -3,13 +3,14 @@
 
 mod changes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, MemoryState, Name, QoS, Store, Subscription, Template, TopicFilter, process_task,
+    BindingKey, MemoryState, Name, QoS, QueueId, Store, Subscription, Template, TopicFilter,
+    process_task,
 };
 use bridge_lease::{LeaseConfig, LeaseLocation, LeaseSettings};
 use bridge_postgres::PostgresSettings;
@@ -17,12 +18,11 @@ use bridge_queue::simulation::{CrashPoint, JournalDriver, SimDisk};
 use bridge_queue::{Journal, JournalBudget, JournalOptions};
 use bridge_runtime::{
     BindingSpec, CatchUp, Condition, Control, DeadLetterBounds, DeadLetterFilter, DeferralSpec,
-    JobKind, JobState, OnDeadLettersFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec,
-    RuntimeStatus,
+    JobKind, JobState, OnDeadLettersFull, QueueBounds, RetainPolicy, RouteSpec, RuntimeStatus,
 };
 use bridge_service::{
-    Config, Environment, Identity, JournalSettings, LogLevel, Mode, Observer, Registry, Service,
-    SharedQueue, StoreConfig, StoreSettings,
+    Config, Environment, Identity, JournalSettings, LogLevel, Mode, Observer, Registry,
+    ReloadError, Service, SharedQueue, StoreConfig, StoreSettings,
 };
 use bridge_testkit::{ProtocolLevel, ScrapedMetrics, SeededRng};
 use bridge_transport::{Address, Brokers, Endpoint, Network, SessionConfig, SessionKind};
@@ -36,13 +36,16 @@ use crate::database::{DatabaseLine, SimDatabase};
 use crate::disk::{self, FreeSpace};
 use crate::lease::{LeaseLine, PAIR, SimLeases};
 use crate::network::{SimNetwork, Uplink};
-use crate::plan::{BACK, Binding, Plan, ROUTES, SOURCE, set_steps};
+use crate::plan::{BACK, Binding, Layout, Plan, ROUTES, SOURCE, set_steps};
 use crate::server::SimServer;
 use crate::state::StateLine;
 use crate::storage::{SimJournal, SimStore};
 use crate::trace::Trace;
 use crate::world::Surroundings;
+pub use changes::ReloadAnswer;
 
+/// The id of the bridge.
+const BRIDGE_ID: &str = "bridge";
 /// The name of the session that reads from the source.
 const READER: &str = "from-source";
 /// The beginning of the client ids of a spare replica.
@@ -58,7 +61,7 @@ pub const RETRY_INTERVAL: Duration = Duration::from_secs(120);
 /// The folder on the simulated disk.
 const DATA_DIR: &str = "/data";
 /// The process numbers of an instance begin at a multiple of this.
-const LIVES: u32 = 1000;
+pub const LIVES: u32 = 1000;
 /// How often a journal may fail to open. A fault of the disk makes this many syncs fail.
 const MOST_FAILURES: u32 = 5;
 /// A process is killed within this many operations on the disk.
@@ -91,7 +94,8 @@ pub struct Bridge {
     disk_budget: Option<u64>,
     chance: SeededRng,
     routes: Vec<RouteSpec>,
-    renamed_from: BTreeMap<BindingKey, BindingKey>,
+    session_ids: BTreeMap<Name, Name>,
+    removed: BTreeSet<String>,
     longest_sync: Duration,
     /// See [`Plan::cache_limit`].
     cache_limit: Option<u64>,
@@ -105,8 +109,6 @@ pub struct Bridge {
     /// The writes that [`Self::writes`] does not count.
     earlier_writes: u64,
     sessions: BTreeMap<Name, SessionConfig>,
-    /// When this replica got each version of the configuration.
-    configured: Vec<Instant>,
     /// When processes have ended.
     ends: Vec<Instant>,
     life: u32,
@@ -133,6 +135,21 @@ struct RunningProcess {
 
 fn name(text: &str) -> Name {
     Name::parse(text).unwrap()
+}
+
+/// The name or the id of a binding.
+pub fn key(route: &str, binding: &str) -> BindingKey {
+    BindingKey::new(name(route), name(binding))
+}
+
+fn queue_key(binding: BindingKey, session: &str) -> BindingKey {
+    let (session, bridge) = (name(session), name(BRIDGE_ID));
+    QueueId {
+        binding,
+        session,
+        bridge,
+    }
+    .key()
 }
 
 fn protocol(protocol: ProtocolLevel) -> bridge_transport::Protocol {
@@ -195,7 +212,8 @@ fn spec(binding: &Binding) -> BindingSpec {
         },
         max_attempts: 5.try_into().unwrap(),
         on_expired: binding.on_expired,
-        on_removed: OnRemoved::Keep,
+        queue_key: queue_key(key(binding.route, binding.name), &sink_of(binding)),
+        retired: false,
         catch_up: CatchUp::default(),
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
@@ -213,6 +231,8 @@ fn route(
     RouteSpec {
         name: name(called),
         source: name(READER),
+        moved_from: None,
+        retired: false,
         subscriptions,
         except: Vec::new(),
         unpack: Vec::new(),
@@ -282,6 +302,7 @@ impl Bridge {
                 mode: bridge_runtime::DeliveryMode::StoreAndForward,
                 bindings: vec![BindingSpec {
                     sink: name(READER),
+                    queue_key: queue_key(key(BACK, back.binding.name), READER),
                     ..spec(&back.binding)
                 }],
                 ..routes[0].clone()
@@ -321,7 +342,8 @@ impl Bridge {
             disk_budget: plan.disk_budget,
             chance: SeededRng::new(plan.seed),
             routes,
-            renamed_from: BTreeMap::new(),
+            session_ids: BTreeMap::new(),
+            removed: BTreeSet::new(),
             longest_sync: plan.longest_sync,
             cache_limit: plan.cache_limit,
             samples: Vec::new(),
@@ -330,7 +352,6 @@ impl Bridge {
             quiet_from: Instant::now() + plan.end() + 2 * QUIET_CHECK_INTERVAL,
             earlier_writes: 0,
             sessions,
-            configured: vec![Instant::now()],
             ends: Vec::new(),
             life: instance * LIVES,
             running: None,
@@ -340,7 +361,9 @@ impl Bridge {
             unexplained: None,
         };
         if let Some(setup) = &plan.changes {
-            bridge.configure(plan, &setup.first);
+            bridge.configure(plan, &Layout::new(&setup.first));
+            // The operator needs the conditions until the end.
+            bridge.quiet_from += Duration::from_secs(3600);
         }
         bridge
     }
@@ -444,11 +467,21 @@ impl Bridge {
             };
             (name.clone(), Arc::new(session) as _)
         });
-        let exclusive = self.sessions.values().filter(|_| self.pair).map(|session| {
+        let brokers = self
+            .sessions
+            .values()
+            .filter(|one| self.server.is_none() || one.name.as_str() == READER);
+        let identities = brokers.map(|session| {
             let identity = Identity {
-                mode: Mode::Exclusive,
+                mode: match session.kind {
+                    _ if self.pair => Mode::Exclusive,
+                    SessionKind::Ephemeral => Mode::Ephemeral,
+                    SessionKind::Persistent { .. } => Mode::Persistent,
+                },
                 suffix: None,
                 client_id: session.client_id.clone(),
+                // A spare is a replica with the same file, as with `client_id_suffix`.
+                base_client_id: session.client_id.trim_start_matches(SPARE).to_owned(),
                 publisher_client_id: None,
             };
             (session.name.clone(), identity)
@@ -465,11 +498,12 @@ impl Bridge {
         let factor = if self.life == 1 { 3 } else { 1 };
         let cache_limit = self.cache_limit.map_or(u64::MAX, |bytes| factor * bytes);
         Config {
-            bridge_id: name("bridge"),
+            bridge_id: name(BRIDGE_ID),
             data_dir: DATA_DIR.into(),
             limits: bridge_service::LimitSettings::default(),
             memory: bridge_core::MemoryBudget::default().with_cache_limit(cache_limit),
-            renamed_from: self.renamed_from.clone(),
+            session_ids: self.session_ids.clone(),
+            removed: self.removed.clone(),
             store,
             journal: JournalSettings {
                 segment_size: self.journal.segment_bytes,
@@ -477,7 +511,7 @@ impl Bridge {
             trail: None,
             audit: bridge_trail::AuditSettings::default(),
             sessions: sessions.collect(),
-            identities: exclusive.collect(),
+            identities: identities.collect(),
             lease: self.pair.then(|| LeaseConfig {
                 store: LeaseLocation::File(DATA_DIR.into()),
                 name: name(PAIR),
@@ -490,8 +524,7 @@ impl Bridge {
             drain_timeout: DRAIN,
             reload: bridge_service::ReloadSettings {
                 watch: false,
-                removal_grace: Duration::ZERO,
-                abandon_sessions: Vec::new(),
+                debounce: Duration::ZERO,
             },
             threads: 1,
             log_level: LogLevel::Info,
@@ -508,23 +541,13 @@ impl Bridge {
         }
     }
 
-    /// Changes the settings of a binding, and reloads them if a process runs. If another session
-    /// exists for the same host, the binding then uses that session.
+    /// Changes the settings of a binding, and reloads them if a process runs.
     pub async fn reload_binding(&mut self, binding: &str) {
         let binding = name(binding);
         let mut bindings = self.routes.iter_mut().flat_map(|route| &mut route.bindings);
         let Some(spec) = bindings.find(|spec| spec.name == binding) else {
             return;
         };
-        let host = &self.sessions[&spec.sink].brokers;
-        let mut others = self
-            .sessions
-            .iter()
-            .filter(|(_, other)| other.brokers == *host);
-        let next = others.find(|(name, _)| **name != spec.sink);
-        if let Some((next, _)) = next {
-            spec.sink = next.clone();
-        }
         let window = if spec.max_in_flight.get() == 1 { 5 } else { 1 };
         spec.max_in_flight = window.try_into().unwrap();
         spec.deferral.retry_interval += Duration::from_secs(1);
@@ -540,14 +563,21 @@ impl Bridge {
     }
 
     async fn reload(&mut self) {
+        self.try_reload(false)
+            .await
+            .expect("a reload that removes nothing");
+    }
+
+    async fn try_reload(&mut self, force: bool) -> Result<(), ReloadError> {
         let config = self.running.as_ref().map(|one| self.config(&one.uplink));
         let running = self.running.as_mut().filter(|one| !one.clock.is_halted());
         let Some((running, config)) = running.zip(config) else {
-            return;
+            return Ok(());
         };
-        let changed = running.service.reload(config).await;
+        let changed = running.service.reload(config, force).await;
         self.trace
             .note("bridge", format_args!("reloads its settings: {changed:?}"));
+        changed.map(drop)
     }
 
     /// Halts the process.
@@ -579,7 +609,8 @@ impl Bridge {
         self.fill_disk(self.space.is_full());
         let (journal, steps) = self.open_journal().await;
         if let Some(bytes) = self.disk_budget {
-            let bindings: Vec<_> = self.routes.iter().flat_map(RouteSpec::keys).collect();
+            let bindings = self.routes.iter().flat_map(|route| &route.bindings);
+            let bindings: Vec<_> = bindings.map(|one| one.queue_key.clone()).collect();
             journal.set_budget(JournalBudget(bytes), u64::MAX, &bindings);
         }
         let chance = SeededRng::new(self.chance.below(u64::MAX));
@@ -741,7 +772,7 @@ impl Bridge {
 
     /// An operator pauses or resumes a binding, if a process runs.
     pub fn set_paused(&self, binding: &str, paused: bool) {
-        let key = BindingKey::new(name(ROUTES[0]), name(binding));
+        let key = key(ROUTES[0], binding);
         if let Some(control) = self.control() {
             let done = if paused {
                 control.pause(&key)

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 use crate::network::{End, SimHost};
 use crate::trace::Trace;
 pub use policy::{BrokerRefusal, OverlapCopies, Policy, Quota, Rule, Which};
-pub use record::{Arrival, LossCause, Record};
+pub use record::{Arrival, LossCause, Record, Transfer};
 use session::BrokerSession;
 
 /// `max_inflight_messages` of Mosquitto: its window if a client announces none, and its Receive
@@ -139,7 +139,15 @@ impl SimBrokerState {
         self.retain(publish);
         let now = Instant::now();
         let mut wanted = false;
-        for session in self.sessions.values_mut() {
+        for (id, session) in &mut self.sessions {
+            if let Some(number) = number_of(&publish.payload) {
+                let filters = session
+                    .filters
+                    .keys()
+                    .filter(|one| matches(one, &publish.topic));
+                let matched = self.record.matched.entry(number).or_default();
+                matched.extend(filters.map(|filter| (id.clone(), filter.clone())));
+            }
             wanted |= session.offer(publish, &self.policy, now, &mut self.record);
         }
         if !wanted && let Some(number) = number_of(&publish.payload) {

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, BoxFuture, ClusterState, DeadLetterSelector, MemoryState, MessageId, MoveResult,
-    ReadFrom, ReadLimit, Seq, StateStore, StoreError, StoredEntry,
+    QueueId, ReadFrom, ReadLimit, Seq, StateStore, StoreError, StoredEntry,
 };
 use bridge_queue_postgres::{
     BlockIndex, CommitResult, DeadLetterTotals, OpenedQueues, QueueDatabase, QueueOwner,
@@ -92,10 +92,16 @@ impl SimDatabase {
         self.access().loses_answers = lost;
     }
 
+    /// How many processes and pairs have a queue that nobody has adopted.
+    pub fn owners(&self) -> usize {
+        self.tables().others("").len()
+    }
+
     /// Whether an operator has deleted the dead letter of the message with this number.
     pub fn was_deleted(&self, binding: &BindingKey, number: u64) -> bool {
         self.tables().deleted.iter().any(|(key, stored)| {
-            key == binding && crate::broker::number_of(&stored.message.payload) == Some(number)
+            QueueId::of(key).is_some_and(|id| id.binding == *binding)
+                && crate::broker::number_of(&stored.message.payload) == Some(number)
         })
     }
 

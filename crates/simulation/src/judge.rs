@@ -15,6 +15,7 @@ mod order;
 mod pair;
 mod server;
 mod steps;
+mod timeline;
 mod verdicts;
 mod way_back;
 mod whereabouts;
@@ -23,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, Name, ReadLimit, Reason, View};
+use bridge_core::{BindingKey, ReadLimit, Reason, View};
 use bridge_testkit::Exception;
 use tokio::time::Instant;
 
@@ -185,7 +186,10 @@ fn excuse_for_duplicates(plan: &Plan) -> Exception {
     let is_orderly = |trouble: &Trouble| {
         matches!(
             trouble,
-            Trouble::Stop | Trouble::SessionChanges(_) | Trouble::BindingChanges(_)
+            Trouble::Stop
+                | Trouble::Change(_)
+                | Trouble::SessionChanges(_)
+                | Trouble::BindingChanges(_)
         )
     };
     match () {
@@ -279,8 +283,7 @@ async fn places(bridge: &Bridge, around: &Surroundings, binding: &Binding) -> Pl
 }
 
 fn key(binding: &Binding) -> BindingKey {
-    let name = |text| Name::parse(text).expect("a name that this crate chose");
-    BindingKey::new(name(binding.route), name(binding.name))
+    crate::bridge::key(binding.route, binding.name)
 }
 
 struct Judge<'a> {

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -38,6 +39,8 @@ struct LeaseTable {
     documents: BTreeMap<Name, Arc<MemoryState>>,
     /// The first process that wrote to a broker without the lease of the pair, and when.
     unleased_write: Option<(u32, Instant)>,
+    /// When the store became unreachable, and when it returned, in turn.
+    turns: Vec<Instant>,
 }
 
 #[derive(Debug)]
@@ -52,7 +55,21 @@ struct HeldLease {
 impl SimLeases {
     /// Makes the lease store unreachable, or reachable again.
     pub fn set_away(&self, away: bool) {
-        self.away.store(away, Ordering::Relaxed);
+        if self.away.swap(away, Ordering::Relaxed) != away {
+            self.state().turns.push(Instant::now());
+        }
+    }
+
+    /// The past outages of the lease store. Each outage of the database is one of them.
+    pub fn outages(&self) -> Vec<Range<Instant>> {
+        let state = self.state();
+        state
+            .turns
+            .as_chunks()
+            .0
+            .iter()
+            .map(|&[from, to]| from..to)
+            .collect()
     }
 
     fn state(&self) -> MutexGuard<'_, LeaseTable> {

@@ -12,7 +12,8 @@
 //! In about every sixth world the bindings have [very little memory](plan::Plan::cache_limit).
 //!
 //! The seeds from [`CHANGING`](plan::CHANGING) on give worlds in which the configuration changes, by
-//! reload and by restart, while messages wait in the queues and at the source.
+//! reload and by restart, while messages wait in the queues and at the source. An [operator] then
+//! follows the advice of the conditions.
 //!
 //! The seeds from [`BATCHING`](plan::BATCHING) on give worlds whose destination is not a broker, but a
 //! [server] that takes batches and parallel requests.
@@ -35,6 +36,7 @@ pub mod judge;
 pub mod lease;
 pub mod machine;
 pub mod network;
+pub mod operator;
 pub mod plan;
 pub mod server;
 pub mod state;

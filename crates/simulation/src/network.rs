@@ -11,7 +11,7 @@ use std::time::Duration;
 use bridge_core::BoxFuture;
 use bridge_testkit::SeededRng;
 use bridge_transport::{BrokerAddress, Dialer, Duplex};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::lease::SimLeases;
 use crate::trace::Trace;
@@ -77,6 +77,7 @@ struct NetworkState {
     hosts: BTreeMap<String, Site>,
     /// The numbers of the processes that have ended.
     dead: BTreeSet<u32>,
+    connects: Vec<(Instant, u32)>,
 }
 
 #[derive(Debug)]
@@ -96,6 +97,7 @@ impl SimNetwork {
                 chance: SeededRng::new(seed),
                 hosts: BTreeMap::new(),
                 dead: BTreeSet::new(),
+                connects: Vec::new(),
             }),
         }
     }
@@ -158,6 +160,11 @@ impl SimNetwork {
         }
     }
 
+    /// When each process has opened a connection.
+    pub fn connects(&self) -> Vec<(Instant, u32)> {
+        self.state().connects.clone()
+    }
+
     async fn connect(&self, life: u32, address: &str) -> io::Result<End> {
         let (reach, delay) = {
             let mut state = self.state();
@@ -191,6 +198,7 @@ impl SimNetwork {
         site.lines.push((life, handle));
         let host = Arc::clone(&site.host);
         drop(state);
+        self.state().connects.push((Instant::now(), life));
         host.accept(far);
         Ok(near)
     }

@@ -1,6 +1,7 @@
 //! The plan of a world: its settings, messages and faults, all generated from a seed.
 
 mod changes;
+mod edit;
 mod layout;
 mod load;
 pub(crate) mod scenario;
@@ -22,10 +23,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::broker::{BrokerRefusal, Rule, Which};
 use crate::network::{Direction, Link, Reach};
-pub use changes::{Activation, CHANGING, ChangeSetup, Rollout};
-pub use layout::{
-    Edit, Layout, LayoutBinding, LayoutName, LayoutRoute, LayoutSession, Renaming, TOPICS, stem,
-};
+pub use changes::{Activation, CHANGING, ChangeSetup, FirstRoute, Rollout};
+pub use edit::Edit;
+pub use layout::{Layout, LayoutBinding, LayoutQueue, LayoutRoute, LayoutSession, TOPICS};
 pub use load::{Bottleneck, CONGESTED};
 pub use scenario::InvalidScenario;
 pub use server::{BATCHING, ServerFault, ServerSetup};
@@ -134,6 +134,7 @@ pub struct Binding {
     /// How many messages may wait in the queue.
     pub max_entries: u64,
     /// What happens if the queue is full.
+    #[serde(with = "scenario::OnFullDef")]
     pub on_full: OnFull,
     /// The QoS to publish with; `None` keeps that of the message.
     pub qos: Option<u8>,
@@ -142,6 +143,7 @@ pub struct Binding {
     /// How many dead letters are kept.
     pub max_dead_letters: u64,
     /// What happens to messages that expire while they wait.
+    #[serde(with = "scenario::OnExpiredDef")]
     pub on_expired: OnExpired,
 }
 
@@ -305,18 +307,6 @@ impl Draw {
 }
 
 impl Plan {
-    /// Whether a change moves this binding to another session, which another binding has to the same
-    /// host.
-    pub fn has_another_session(&self, name: &str) -> bool {
-        let mut named = self.bindings.iter().filter(|binding| binding.name == name);
-        named.any(|binding| {
-            let mut others = self.bindings.iter().filter(|other| other.name != name);
-            others.any(|other| {
-                other.host == binding.host && (other.own_session || binding.own_session)
-            })
-        })
-    }
-
     /// When the last message is published, or the last fault ends.
     pub fn end(&self) -> Duration {
         let faults = self.faults.iter().map(|fault| fault.at + fault.lasts);
@@ -444,7 +434,7 @@ impl Plan {
     /// The numbers of the messages that are published after all faults have ended.
     pub const fn witnesses(&self) -> Range<u64> {
         let count = match self.bottleneck {
-            _ if self.changes.is_some() => 2 * TOPICS.len() as u64,
+            _ if self.changes.is_some() => TOPICS.len() as u64,
             // Each topic that stays denied needs accepted messages as evidence.
             None | Some(Bottleneck::ClosesAtTopics) => WITNESSES,
             Some(_) => WITNESSES / 20,
@@ -776,12 +766,12 @@ impl fmt::Display for Plan {
         for binding in &self.bindings {
             writeln!(f, "  {binding:?}")?;
         }
-        let mut layouts = self.layouts().into_iter();
-        if let Some((setup, first)) = self.changes.as_ref().zip(layouts.next()) {
+        if let Some(setup) = &self.changes {
+            let first = Layout::new(&setup.first);
             let (overlap, window) = (setup.overlap, setup.max_in_flight);
-            write!(
+            writeln!(
                 f,
-                "  copies for overlapping filters: {overlap:?}, max_in_flight {window}\n{first}"
+                "  copies for overlapping filters: {overlap:?}, max_in_flight {window}{first}"
             )?;
         }
         for fault in &self.faults {
@@ -790,11 +780,6 @@ impl fmt::Display for Plan {
                 "  at {:?} for {:?}: {:?}",
                 fault.at, fault.lasts, fault.trouble
             )?;
-            if let Trouble::Change(_) = fault.trouble
-                && let Some(layout) = layouts.next()
-            {
-                write!(f, "{layout}")?;
-            }
         }
         Ok(())
     }

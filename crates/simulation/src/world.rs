@@ -18,7 +18,8 @@ use crate::judge::{self, Finding, Times};
 use crate::lease::SimLeases;
 use crate::machine;
 use crate::network::{Direction, Reach, SimNetwork};
-use crate::plan::{Activation, DESTINATIONS, Fault, Plan, SOURCE, Trouble};
+use crate::operator::Operator;
+use crate::plan::{DESTINATIONS, Fault, Plan, SOURCE, Trouble};
 use crate::server::SimServer;
 use crate::trace::Trace;
 
@@ -87,31 +88,35 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     attend(&mut bridges, Instant::now() + BEFORE).await;
     let start = Instant::now();
     bridges.iter_mut().for_each(Bridge::count_writes_from_now);
-    let ((), (), happened) = tokio::join!(
+    let mut operator = Operator::new(plan, around.trace.clone());
+    tokio::join!(
         around.publish(plan, start),
         around.publish_back(plan, start),
-        around.disturb(plan, start, &mut bridges)
+        around.disturb(plan, start, &mut bridges, &mut operator)
     );
     around.note(format_args!("all faults have ended"));
     let times = Times {
         begun: start,
         mended: Instant::now(),
     };
+    let mut pace = PACE;
+    if plan.changes.is_some() {
+        operator.follow_advice(&mut bridges).await;
+        pace = Duration::ZERO;
+    }
     for number in plan.witnesses() {
         around.publish_one(&RawPublish::new(
             plan.witness_topic(number),
             number.to_string(),
         ));
-        attend(&mut bridges, Instant::now() + PACE).await;
+        attend(&mut bridges, Instant::now() + pace).await;
     }
     let is_short = plan.bottleneck.is_some() || plan.changes.is_some();
     let quiet = if is_short { SHORT_QUIET } else { QUIET };
     attend(&mut bridges, Instant::now() + quiet).await;
     let mut findings = match &bridges[..] {
         all if plan.has_steps => judge::judge_steps(plan, all, &around).await,
-        all if plan.changes.is_some() => {
-            judge::judge_changes(plan, &happened, all, &around, times).await
-        }
+        all if plan.changes.is_some() => judge::judge_changes(plan, &operator, all, &around, times),
         [bridge] if plan.server.is_some() => {
             judge::judge_server(plan, bridge, &around, times).await
         }
@@ -133,24 +138,11 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
 }
 
 /// Waits until `end`, while the bridges follow their stores.
-async fn attend(bridges: &mut [Bridge], end: Instant) {
+pub(crate) async fn attend(bridges: &mut [Bridge], end: Instant) {
     let following = bridges
         .iter_mut()
         .map(|bridge| Box::pin(bridge.follow_store()));
     drop(timeout_at(end, select_all(following)).await);
-}
-
-/// Changes the replica `first` when a change begins. At its end, that replica runs again, and the
-/// other one is changed.
-async fn roll_out(plan: &Plan, by: Activation, begins: bool, bridges: &mut [Bridge], first: usize) {
-    if begins {
-        return bridges[first].change(plan, by).await;
-    }
-    bridges[first].start_unless_running().await;
-    if let Some(other) = bridges.get_mut(1 - first) {
-        other.change(plan, by).await;
-        other.start_unless_running().await;
-    }
 }
 
 /// The session that reads from the source, or the session that several bindings to a destination
@@ -229,10 +221,13 @@ impl Surroundings {
 
     /// Starts and ends every fault when it is due. Samples the metrics at the last message, and
     /// before a fault ends.
-    ///
-    /// Returns the faults with their real times: a stop or a kill delays everything behind it.
-    async fn disturb(&self, plan: &Plan, start: Instant, bridges: &mut [Bridge]) -> Vec<Fault> {
-        let mut happened = plan.faults.clone();
+    async fn disturb(
+        &self,
+        plan: &Plan,
+        start: Instant,
+        bridges: &mut [Bridge],
+        operator: &mut Operator<'_>,
+    ) {
         let turns = plan.faults.iter().enumerate().flat_map(|(index, fault)| {
             let Fault { at, lasts, .. } = fault;
             // A fault ends at the same instance at which it began.
@@ -251,11 +246,8 @@ impl Surroundings {
                 bridges.iter_mut().for_each(Bridge::sample);
                 continue;
             };
-            let (fault, real) = (&plan.faults[index], &mut happened[index]);
-            if begins {
-                real.at = start.elapsed();
-            } else {
-                real.lasts = start.elapsed().saturating_sub(real.at);
+            let fault = &plan.faults[index];
+            if !begins {
                 bridges[instance].sample();
             }
             if plan.unfenced && !begins && fault.trouble == Trouble::Halt {
@@ -264,12 +256,14 @@ impl Surroundings {
             let trouble = &fault.trouble;
             let what = if begins { "begins" } else { "ends" };
             self.note(format_args!("{trouble:?} {what}"));
-            if let Trouble::Change(rollout) = trouble {
-                roll_out(plan, rollout.by, begins, bridges, instance).await;
+            match trouble {
+                Trouble::Change(rollout) if begins => {
+                    operator.begin(*rollout, bridges, instance).await;
+                }
+                Trouble::Change(rollout) => operator.finish(rollout.by, bridges, instance).await,
+                _ => self.turn(trouble, begins, &mut bridges[instance]).await,
             }
-            self.turn(trouble, begins, &mut bridges[instance]).await;
         }
-        happened
     }
 
     async fn turn(&self, trouble: &Trouble, begins: bool, bridge: &mut Bridge) {

@@ -100,10 +100,11 @@ fn i33_random_changes_lose_no_message_and_keep_the_order() {
 
 #[test]
 fn i33_the_judge_notices_a_loss_during_a_change() {
-    let path = scenario("changes/i33_a_route_moves_while_messages_wait_at_the_source_1.yaml");
+    let path = scenario("changes/i33_a_route_moves_while_messages_wait_at_the_source.yaml");
     let mut plan = Plan::read(&path).unwrap();
     // The source forgets its sessions just after the change, with the messages that wait in them.
-    let (change, _) = plan.rollouts().next().unwrap();
+    let is_change = |fault: &&Fault| matches!(fault.trouble, Trouble::Change(_));
+    let change = plan.faults.iter().find(is_change).unwrap().at;
     plan.faults.push(Fault {
         at: change + Duration::from_millis(1),
         lasts: Duration::ZERO,

@@ -20,6 +20,8 @@ pub enum Exception {
     DamagedDisk,
     DroppedByPolicy,
     LostQos0,
+    RetiredBacklog,
+    UndeclaredChange,
 
     OrderDeferred,
     OrderSuspectedRefusal,
@@ -29,17 +31,20 @@ pub enum Exception {
     OrderRedriven,
     OrderRedelivered,
     OrderAfterTakeover,
+    OrderAcrossChange,
     OrderByKey,
 
     RetainedWithoutFlag,
     RetainedAfterKill,
     RetainedAfterRedrive,
+    RetainedAfterTakeover,
     RetainedRestoreInterrupted,
 
     DuplicateAfterLostConnection,
     DuplicateFromSource,
     DuplicateAfterKill,
     DuplicateAfterStop,
+    DuplicateDuringChange,
     DuplicateRetainedReplay,
     DuplicateAfterSteps,
 
@@ -66,9 +71,9 @@ pub enum Exception {
     KnownSilentDatabase,
     KnownOlderValue,
     KnownDeniedFilter,
-    KnownUnrouted,
     KnownReplays,
     KnownRestores,
+    KnownUnrecorded,
 }
 
 /// How often a judge has used each exception.

@@ -179,6 +179,18 @@ impl Installation {
         fs::write(self.config_path(), yaml).expect("the config is writable");
     }
 
+    /// Replaces the configuration file by a rename, so that a running bridge applies it at once.
+    ///
+    /// # Panics
+    /// If the file cannot be read or written.
+    pub fn edit(&self, change: impl FnOnce(&str) -> String) {
+        let path = self.config_path();
+        let yaml = fs::read_to_string(&path).expect("the config is readable");
+        let new = path.with_extension("new");
+        fs::write(&new, change(&yaml)).expect("the folder is writable");
+        fs::rename(new, path).expect("the folder is writable");
+    }
+
     /// The path of the configuration file.
     pub fn config_path(&self) -> PathBuf {
         self.folder.path().join("bridge.yaml")

@@ -126,7 +126,7 @@ impl HttpListener {
     async fn listen(&self, inbox: &SourceInbox) -> Result<(), LinkFault> {
         let certificate = self.certificate().await?;
         let listener = self.bind().await.map_err(|error| cannot_listen(&error))?;
-        let mut log = KeyLog::new(inbox.documents(), &self.settings.name);
+        let mut log = KeyLog::new(inbox.documents(), &self.settings.id);
         let loaded = self
             .in_time(self.settings.connect_timeout, log.load())
             .await;

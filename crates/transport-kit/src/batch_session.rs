@@ -43,6 +43,14 @@ impl<T: Transport> Session for BatchSession<T> {
             && (side == Side::Writer || usage.wanted.filters() == new.1.wanted.filters())
     }
 
+    /// The login is among the options.
+    fn has_same_recipient(&self, new: &dyn Session) -> bool {
+        new.downcast_ref::<Self>().is_some_and(|new| {
+            let (old, new) = (&self.settings, &new.settings);
+            old.urls().eq(new.urls()) && old.options == new.options
+        })
+    }
+
     fn start_reader(
         &self,
         usage: &SessionUse,

@@ -56,6 +56,8 @@ pub struct Identity {
     pub suffix: Option<Suffix>,
     /// The client id of the connection that reads, or of the only connection.
     pub client_id: String,
+    /// The same without the suffix.
+    pub base_client_id: String,
     /// The client id of the connection that writes, if the session has two connections.
     pub publisher_client_id: Option<String>,
 }

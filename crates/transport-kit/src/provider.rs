@@ -73,6 +73,8 @@ pub trait TransportProvider: Send + Sync + fmt::Debug {
 pub struct SessionSection<'a> {
     /// The name of the session.
     pub name: Name,
+    /// Its id, which stays the same when it is renamed.
+    pub id: Name,
     /// Its fields.
     pub section: Cursor<'a>,
     /// The routes that read from it.
@@ -84,7 +86,7 @@ pub struct SessionSection<'a> {
 }
 
 /// What one route reads.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct SourceUse<'a> {
     /// The section `from` of the route.
     pub section: Cursor<'a>,

@@ -55,7 +55,7 @@ pub struct ReconnectSection {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct ConsumerGroup {
     /// The consumer group, whose members share the messages; the default is
-    /// `<bridge.id>.<name of the session>`.
+    /// `<bridge.id>.<id of the session>`.
     #[schemars(length(min = 1))]
     group: Option<String>,
     /// Where a new consumer group begins to read.
@@ -137,7 +137,7 @@ impl ReconnectSection {
 impl ConsumerGroup {
     /// The name of the group of `session`.
     pub fn name<O>(&self, session: &SessionSettings<O>) -> String {
-        let default = || format!("{}.{}", session.bridge, session.name);
+        let default = || format!("{}.{}", session.bridge, session.id);
         self.group.clone().unwrap_or_else(default)
     }
 }
@@ -274,6 +274,7 @@ fn read_session<T: Transport>(
     let options = options.filter(|_| section.is_valid())?;
     let settings = Arc::new(SessionSettings {
         name: session.name.clone(),
+        id: session.id.clone(),
         bridge: bridge.id.unwrap_or(&session.name).clone(),
         instance: bridge.instance.to_owned(),
         tls: tls.or_else(|| url.scheme.encrypted.then(Tls::default)),

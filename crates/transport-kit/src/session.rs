@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BoxFuture, Clock, MemoryState, Name, Outgoing, Permit, Sink, Source, SourceState, StateStore,
+    BoxFuture, Clock, MemoryState, Outgoing, Permit, Sink, Source, SourceState, StateStore,
 };
 
 use crate::{DesiredSubscriptions, ProbeOptions, ProbeReport, SessionStats};
@@ -30,16 +30,9 @@ pub trait Session: Any + Send + Sync + fmt::Debug {
         state: SessionState,
     ) -> Option<Arc<dyn SessionReader>>;
 
-    /// A session with this server and login, but another name and client id. It is persistent if it
-    /// has an `expiry`. Returns `None` if the protocol has no client ids.
-    fn with_client_id(
-        &self,
-        name: &Name,
-        client_id: &str,
-        expiry: Option<Duration>,
-    ) -> Option<Arc<dyn Session>> {
-        let _ = (name, client_id, expiry);
-        None
+    /// Whether `new` certainly sends to the same server and account. Only `plan` asks this.
+    fn has_same_recipient(&self, new: &dyn Session) -> bool {
+        self.info(Roles::SOURCE).urls == new.info(Roles::SOURCE).urls
     }
 
     /// Starts the connection that writes. With a `permit`, it sends only while the permit is
@@ -136,6 +129,14 @@ pub struct Roles {
     pub destination: bool,
 }
 
+impl Roles {
+    /// A session that is only read.
+    pub const SOURCE: Self = Self {
+        source: true,
+        destination: false,
+    };
+}
+
 /// What the routes need of a session.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SessionUse {
@@ -157,8 +158,6 @@ pub struct SessionInfo {
     pub servers: Vec<String>,
     /// How long the server keeps the session and its messages for a client id, if it does.
     pub session_expiry: Option<Duration>,
-    /// The topic on which the session says whether it is connected, if any.
-    pub status_topic: Option<String>,
     /// The version of the protocol, if there is a choice.
     pub protocol: Option<String>,
     /// What the server keeps while the bridge is disconnected, if there is a choice.

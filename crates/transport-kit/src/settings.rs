@@ -16,6 +16,8 @@ use crate::{Address, LinkFault, UrlScheme};
 pub struct SessionSettings<O: ?Sized = dyn fmt::Debug + Send + Sync> {
     /// The name of the session.
     pub name: Name,
+    /// Its id, which stays the same when it is renamed.
+    pub id: Name,
     /// The name of the bridge, which all its replicas have.
     pub bridge: Name,
     /// The name of this replica.
@@ -67,6 +69,7 @@ impl<O> SessionSettings<O> {
     /// [`bridge_config::from_yaml`] makes `options` with their defaults.
     pub fn new(name: Name, scheme: &'static UrlScheme, address: Address, options: O) -> Self {
         Self {
+            id: name.clone(),
             bridge: name.clone(),
             instance: name.to_string(),
             name,

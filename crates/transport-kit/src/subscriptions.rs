@@ -19,6 +19,8 @@ pub struct DesiredSubscriptions {
     /// The other subscriptions that the broker has do not end yet, because another session has to
     /// take their messages first.
     pub keeps_others: bool,
+    /// The filters of routes that are retired or have moved. They end even if no record has them.
+    pub retired: Vec<TopicFilter>,
 }
 
 /// Which of the routes behind a filter skip the retained values that a subscription causes.

@@ -1,9 +1,8 @@
 //! An MQTT session as the service sees it: a [`Session`] like that of every other transport.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use bridge_core::{BoxFuture, Clock, Name, Outgoing, Permit, Source as _, SourceState};
+use bridge_core::{BoxFuture, Clock, Outgoing, Permit, Source as _, SourceState};
 use bridge_transport_kit::{
     DesiredSubscriptions, ProbeOptions, ProbeReport, Roles, Session, SessionInfo, SessionReader,
     SessionState, SessionStats, SessionUse, SessionWriter, Side,
@@ -43,7 +42,6 @@ impl Session for SessionConfig {
                 SessionKind::Ephemeral => None,
                 SessionKind::Persistent { expiry } => Some(expiry),
             },
-            status_topic: self.status.as_ref().map(|status| status.topic.to_string()),
             protocol: Some(self.protocol.to_string()),
             mode: Some(match self.kind {
                 SessionKind::Ephemeral => "ephemeral",
@@ -78,24 +76,13 @@ impl Session for SessionConfig {
         Some(Arc::new(reader))
     }
 
-    fn with_client_id(
-        &self,
-        name: &Name,
-        client_id: &str,
-        expiry: Option<Duration>,
-    ) -> Option<Arc<dyn Session>> {
-        Some(Arc::new(Self {
-            name: name.clone(),
-            client_id: client_id.to_owned(),
-            publisher_client_id: None,
-            kind: expiry.map_or(SessionKind::Ephemeral, |expiry| SessionKind::Persistent {
-                expiry,
-            }),
-            filters_file: None,
-            // The status belongs to the client id of this session.
-            status: self.status.clone().filter(|_| self.client_id == client_id),
-            ..self.clone()
-        }))
+    fn has_same_recipient(&self, new: &dyn Session) -> bool {
+        let user = |it: &Self| Some(it.credentials.as_ref()?.username.clone());
+        new.downcast_ref::<Self>().is_some_and(|new| {
+            self.brokers == new.brokers
+                && self.client_id == new.client_id
+                && user(self) == user(new)
+        })
     }
 
     fn start_writer(

@@ -123,6 +123,8 @@ struct ReaderShared {
     acks: Arc<AckSender>,
     /// A message was left with the broker, and the next connection has not begun yet.
     leaving: AtomicBool,
+    /// The broker may still have subscriptions that are no longer wanted.
+    has_stale: AtomicBool,
     /// The session is ephemeral, but its client id was persistent before. The reader resumes that
     /// session until the messages that wait in it have settled.
     inherits: AtomicBool,
@@ -247,6 +249,7 @@ impl MqttReader {
             discards: DiscardQueue::default(),
             acks: Arc::new(acks),
             leaving: AtomicBool::new(false),
+            has_stale: AtomicBool::new(true),
             inherits: AtomicBool::new(false),
             subscription_status: Mutex::default(),
             draining: CancellationToken::new(),

@@ -241,7 +241,7 @@ fn read_session(
         }
     }
     let identity = identity?;
-    let filters_file = format!("{}.filters", session.name);
+    let filters_file = format!("{}.filters", session.id);
     let mut config = SessionConfig {
         name: session.name.clone(),
         brokers: brokers?,
@@ -278,6 +278,7 @@ fn read_session(
         config,
         mode: identity.mode,
         suffix: identity.suffix,
+        base_client_id: identity.base_client_id,
     })
 }
 

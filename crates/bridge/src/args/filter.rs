@@ -58,7 +58,7 @@ impl std::str::FromStr for BindingSelector {
             Some((route, name)) => (Some(Name::parse(route)?), name),
             None => (None, text),
         };
-        let name = Name::parse(name)?;
+        let name = Name::parse_binding(name)?;
         Ok(Self { route, name })
     }
 }

@@ -9,7 +9,7 @@ use anyhow::Context as _;
 use bridge_core::{Clock, Name, Store, SystemClock};
 use bridge_dlq_admin::{BridgeInfo, OfflineApi};
 use bridge_queue::{Journal, JournalSnapshot, LockHolder, OpenError, ReadOnlyStore, StateFolder};
-use bridge_runtime::{ConfigRecorder, OfflineRuntime, Trail};
+use bridge_runtime::{OfflineRuntime, QueueRecorder, Trail};
 use bridge_service::{Config, StoreConfig, TRAIL, TrackedClock};
 use bridge_trail::TrailFolder;
 
@@ -179,6 +179,7 @@ impl LocalServer<'_> {
         } else {
             trail
         };
+        let stored = self.store.bindings();
         let at_rest = OfflineRuntime::open(
             &self.described.routes,
             self.store,
@@ -187,16 +188,16 @@ impl LocalServer<'_> {
         )?;
         let folder = || Arc::new(StateFolder::of_data_dir(self.folder)) as _;
         let state = self.config.map_or_else(folder, bridge_service::state_of);
-        let recorder = Arc::new(ConfigRecorder::new(state, None));
-        match recorder.refresh().await {
-            Ok(applied) => at_rest.control().use_queues(&applied),
+        let recorder = Arc::new(QueueRecorder::new(state, true));
+        match recorder.read(&self.described.routes, &stored).await {
+            Ok(()) => {}
             // A search says by itself that it cannot read the database.
             Err(_) if self.config.and_then(Config::shared_queue).is_some() => {}
             Err(error) => output::eprint(format!(
-                "warning: renamed bindings are shown under their former names: {error}\n"
+                "warning: reassigned queues are shown as orphaned: {error}\n"
             ))?,
         }
-        at_rest.control().record_with(recorder);
+        at_rest.control().use_record(&recorder);
         if let Some(messages) = self.config.and_then(bridge_service::shared_messages) {
             at_rest.control().search_peers(messages);
         }

@@ -156,7 +156,7 @@ impl<'a> Explanation<'a> {
             let _ = writeln!(out, "no route takes {topic}");
             let routes = self.config.routes.iter();
             let asked = |route: &&RouteSpec| self.session.is_none_or(|s| route.source == *s);
-            for route in routes.filter(asked) {
+            for route in routes.filter(asked).filter(|route| !route.retired) {
                 let filters: Vec<_> = route.filters().map(TopicFilter::as_str).collect();
                 let except: Vec<_> = route.except.iter().map(TopicFilter::as_str).collect();
                 let except = if except.is_empty() {
@@ -418,7 +418,7 @@ impl<'a> RouteMatch<'a> {
         topic: &Topic,
         message: Option<&(Message, Timestamp)>,
     ) -> Option<Self> {
-        if !route.matches(topic) {
+        if route.retired || !route.matches(topic) {
             return None;
         }
         let filters: Vec<String> = route
@@ -442,6 +442,7 @@ impl<'a> RouteMatch<'a> {
         let bindings = route
             .bindings
             .iter()
+            .filter(|binding| !binding.retired)
             .map(|binding| BindingMatch {
                 binding,
                 steps: StepResult::all((route, binding), message),

@@ -1,17 +1,16 @@
 //! `mqtt-bridge plan`: shows what a reload would change.
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
 use bridge_config::{ConfigErrors, SourceFile};
-use bridge_core::BindingKey;
+use bridge_core::{Clock as _, Store as _, SystemClock};
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::ReloadPlan;
-use bridge_queue::{BindingInfo, JournalSnapshot};
-use bridge_runtime::ConfigRecorder;
-use bridge_service::{Config, ConfigDiff};
+use bridge_queue::{JournalSnapshot, ReadOnlyStore};
+use bridge_runtime::QueueRecorder;
+use bridge_service::{Config, References, StoredQueues};
 use clap::Args;
 
 use super::reload;
@@ -21,18 +20,28 @@ use crate::exit;
 use crate::output;
 use crate::registry::registry;
 
+/// The end of `--help`.
+pub(super) const HELP: &str = "Exit status: 0 if a reload would apply the file, 1 if the file is \
+invalid, 2 if the command line is wrong, 3 if neither the bridge nor its data folder could be asked, \
+4 if a reload would be refused, 5 if the file only needs a restart.";
+const REFUSED: u8 = 4;
+const NEEDS_RESTART: u8 = 5;
+
 /// The arguments of `mqtt-bridge plan`.
 #[derive(Debug, Args)]
 pub(crate) struct PlanArgs {
     /// The new configuration file. The default is the file that the bridge uses, with its latest
     /// changes
     new: Option<PathBuf>,
+    /// Compare with this file, without a bridge or a data folder. Secrets need not be there
+    #[arg(long, value_name = "OLD", conflicts_with = "url")]
+    from: Option<PathBuf>,
     #[command(flatten)]
     remote: RemoteArgs,
 }
 
 /// Asks the running bridge. If none answers, compares the new file with the configuration file,
-/// and with what the bridge has last applied.
+/// and with the messages in its data folder.
 pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
     let connection = &args.remote.connection;
     let path = args
@@ -43,10 +52,13 @@ pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
         Ok(new) => new,
         Err(errors) => return report_invalid(&errors),
     };
+    if let Some(old) = &args.from {
+        return compare_files(old, &new, args);
+    }
     let response = remote::connect(connection, async |client| {
         Ok(client.call(api::plan(new.text().to_owned().into())).await?)
     });
-    let mut plan = match response {
+    let plan = match response {
         Ok(plan) => plan,
         Err(error) => {
             if let Some(problems) = error.downcast_ref().and_then(ClientError::detail) {
@@ -61,10 +73,15 @@ pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
                 return Err(error);
             };
             output::eprint(format!(
-                "no running bridge was reached ({}); comparing with {} and with what was last applied\n",
+                "no running bridge was reached ({}); comparing with {}\n",
                 output::escape(&format!("{error:#}")),
                 current.display()
             ))?;
+            if path == current {
+                output::eprint(
+                    "this is the same file, so only the stored messages are checked; name the old file with --from\n",
+                )?;
+            }
             let files = registry().load(&current).and_then(|(old, _)| {
                 // Relative paths in both files start at the folder of the old file.
                 Ok((old, registry().load_for(new, &current)?.0))
@@ -75,8 +92,17 @@ pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
             }
         }
     };
+    show(plan, args)
+}
+
+fn show(mut plan: ReloadPlan, args: &PlanArgs) -> anyhow::Result<ExitCode> {
+    let status = ExitCode::from(match (&plan.refusals[..], &plan.restart[..]) {
+        ([], []) => 0,
+        ([], _) => NEEDS_RESTART,
+        _ => REFUSED,
+    });
     if args.remote.json {
-        return output::print_json(&plan);
+        return output::print_json(&plan).map(|_| status);
     }
     if !plan.restart.is_empty() {
         let fields = plan.restart.join(", ");
@@ -88,14 +114,30 @@ pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
         let restart = format!("this file needs a restart, because it changes {fields}{more}");
         plan.changes.insert(0, restart);
     }
-    let mut text = reload::render(&plan.changes, "nothing changes");
+    let mut text = reload::render(
+        &plan.changes,
+        if plan.refusals.is_empty() {
+            "nothing changes"
+        } else {
+            "the file does not fit the stored messages"
+        },
+    );
+    for queue in &plan.queues {
+        text.line(queue.to_string());
+    }
+    if !plan.refusals.is_empty() {
+        text.line("a reload would be refused, but a restart would apply the file:");
+    }
+    for refusal in &plan.refusals {
+        text.line(format!("  {refusal}"));
+    }
     if !plan.unchecked.is_empty() {
         text.line(format!(
             "the bridge has not read the new variables and files of {}; `mqtt-bridge check` reads them",
             plan.unchecked.join(", ")
         ));
     }
-    output::print(text)
+    output::print(text).map(|_| status)
 }
 
 fn report_invalid(ConfigErrors(report): &ConfigErrors) -> anyhow::Result<ExitCode> {
@@ -103,32 +145,45 @@ fn report_invalid(ConfigErrors(report): &ConfigErrors) -> anyhow::Result<ExitCod
     Ok(exit::status(false))
 }
 
-/// What a start with `new` changes.
+/// Compares two files. If variables or secret files are missing, both files get stand-ins for them.
+fn compare_files(old_path: &Path, new: &SourceFile, args: &PlanArgs) -> anyhow::Result<ExitCode> {
+    let old = match SourceFile::read(old_path) {
+        Ok(old) => old,
+        Err(errors) => return report_invalid(&errors),
+    };
+    let registry = registry();
+    let load = |file: &SourceFile| registry.load_for(file.clone(), old_path).map(|it| it.0);
+    let with_stand_ins = |file: &SourceFile| {
+        registry
+            .parse_for(file.text().into(), old_path, &References::default())
+            .ok()
+    };
+    let both = load(new).and_then(|new| Ok((load(&old)?, new)));
+    match both.or_else(|errors| with_stand_ins(&old).zip(with_stand_ins(new)).ok_or(errors)) {
+        Ok((old, new)) => show(
+            block_on(async { Ok(bridge_service::plan(&old, &new, None).await) })?,
+            args,
+        ),
+        Err(errors) => report_invalid(&errors),
+    }
+}
+
+/// What `new` does to the messages in the journal of `old`. Those in a database are not counted.
 fn compare(old: &Config, new: &Config) -> anyhow::Result<ReloadPlan> {
-    let state = bridge_service::state_of(old);
-    let recorded = block_on(async {
-        let applied = ConfigRecorder::new(state.clone(), None).refresh().await?;
-        let difference = ConfigDiff::since(&applied, old, new);
-        let difference = difference
-            .with_recorded_sessions(&state, &applied, new)
-            .await?;
-        Ok((applied, difference))
-    });
-    let (applied, difference) = recorded.context("cannot read what the bridge has last applied")?;
-    // If there is no data folder yet, no messages wait.
-    let waiting = JournalSnapshot::of(&old.data_dir).map(|snapshot| {
-        let bindings = snapshot.inspection().bindings.into_iter();
-        bindings.map(|info| (info.binding.clone(), info)).collect()
-    });
-    let waiting: BTreeMap<BindingKey, BindingInfo> = waiting.unwrap_or_default();
-    let count = |info: &BindingInfo| info.queue.quantity.entries + info.deferred.quantity.entries;
-    let names = applied.queue_names();
-    Ok(difference.planned(&|key| {
-        names
-            .of(key)
-            .iter()
-            .filter_map(|name| waiting.get(name))
-            .map(count)
-            .sum()
-    }))
+    block_on(async {
+        if old.shared_queue().is_some() || !JournalSnapshot::exists(&old.data_dir) {
+            return Ok(bridge_service::plan(old, new, None).await);
+        }
+        let store = ReadOnlyStore::new(JournalSnapshot::of(&old.data_dir)?);
+        let recorder = QueueRecorder::new(bridge_service::state_of(old), false);
+        let read = recorder.read(&new.routes, &store.bindings()).await;
+        read.context("cannot read the record of the reassigned queues")?;
+        let stored = StoredQueues {
+            store: &store,
+            record: recorder.record(),
+            status: None,
+            now: SystemClock::new().wall(),
+        };
+        Ok(bridge_service::plan(old, new, Some(&stored)).await)
+    })
 }

@@ -36,10 +36,10 @@ pub(crate) enum QueueCommand {
     /// Give up a waiting message: it becomes a dead letter, and can be redriven later
     #[command(after_help = exit::HELP)]
     GiveUp(EntryArgs),
-    /// Give the waiting messages and the dead letters of a removed binding to another binding
+    /// Give the waiting messages and the dead letters of an orphaned queue to another binding
     #[command(after_help = exit::HELP)]
     Reassign(unbound::ReassignArgs),
-    /// Delete the waiting messages and the dead letters of a removed binding for good
+    /// Delete the waiting messages and the dead letters of an orphaned queue for good
     #[command(after_help = exit::HELP)]
     Purge(unbound::PurgeArgs),
     /// Move everything that waits, and the dead letters, from the journal to PostgreSQL or back,

@@ -3,15 +3,31 @@
 use std::process::ExitCode;
 
 use bridge_dlq_admin::client as api;
+use clap::Args;
 
 use crate::args::RemoteArgs;
 use crate::client::{ClientError, remote};
 use crate::output::{self, Text};
 
+/// The arguments of `mqtt-bridge reload`.
+#[derive(Debug, Args)]
+pub(crate) struct ReloadArgs {
+    /// Apply the file even if messages are orphaned, left at a source or dropped
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    remote: RemoteArgs,
+}
+
 /// Asks the bridge to read its configuration file again, and shows the changes.
-pub(super) fn run(args: &RemoteArgs) -> anyhow::Result<ExitCode> {
+pub(super) fn run(
+    ReloadArgs {
+        force,
+        remote: args,
+    }: &ReloadArgs,
+) -> anyhow::Result<ExitCode> {
     let result = remote::connect(&args.connection, async |client| {
-        let call = api::reload(args.connection.timeout);
+        let call = api::reload(*force, args.connection.timeout);
         client
             .print(call, args.json, |response| {
                 render(&response.changes, "nothing has changed")

@@ -1,6 +1,7 @@
 //! Checks the error messages and warnings for wrong configurations. Each message is in a snapshot.
 
 mod admin;
+mod changes;
 mod file;
 mod lease;
 mod reach;

@@ -55,12 +55,24 @@ async fn a_folder() -> (tempfile::TempDir, Journal) {
         Journal::open(&folder.path().join("data"), JournalOptions::default()).unwrap();
     for number in 0..3 {
         let message = stored(number, "sensors/boiler/1", b"21.5");
-        put(&journal, "telemetry/cloud", message, Placement::Queue).await;
+        put(
+            &journal,
+            "telemetry/cloud@up@plant-7",
+            message,
+            Placement::Queue,
+        )
+        .await;
     }
     let message = stored(10, "sensors/boiler/2", b"22");
-    let seq = put(&journal, "telemetry/cloud", message, Placement::Queue).await;
+    let seq = put(
+        &journal,
+        "telemetry/cloud@up@plant-7",
+        message,
+        Placement::Queue,
+    )
+    .await;
     let deferred = Move::Defer {
-        binding: "telemetry/cloud".parse().unwrap(),
+        binding: "telemetry/cloud@up@plant-7".parse().unwrap(),
         seq,
         info: DeferInfo {
             reason: Reason::Broker(ReasonCode::NOT_AUTHORIZED),
@@ -83,7 +95,7 @@ async fn a_folder() -> (tempfile::TempDir, Journal) {
     let info = refused(payload_format, Some("not \u{9b}31m JSON"), 30);
     put(
         &journal,
-        "telemetry/cloud",
+        "telemetry/cloud@up@plant-7",
         hostile,
         Placement::DeadLetter(info),
     )
@@ -94,14 +106,20 @@ async fn a_folder() -> (tempfile::TempDir, Journal) {
     let info = refused(Reason::PacketTooLarge, None, 20);
     put(
         &journal,
-        "telemetry/levels",
+        "telemetry/levels@up@plant-7",
         binary,
         Placement::DeadLetter(info),
     )
     .await;
     let old = stored(22, "alarms/fire", b"!");
     let info = refused(Reason::Expired, None, 10);
-    put(&journal, "alarms/cloud", old, Placement::DeadLetter(info)).await;
+    put(
+        &journal,
+        "alarms/cloud@up@plant-7",
+        old,
+        Placement::DeadLetter(info),
+    )
+    .await;
     journal.flush().await.unwrap();
     (folder, journal)
 }
@@ -318,7 +336,13 @@ async fn a_bridge_at_work_is_looked_at_and_not_disturbed() {
     assert_eq!(answer["bridge"]["running"], true);
     assert_eq!(answer["whole"], true);
     let message = stored(50, "sensors/boiler/1", b"23");
-    put(&journal, "telemetry/cloud", message, Placement::Queue).await;
+    put(
+        &journal,
+        "telemetry/cloud@up@plant-7",
+        message,
+        Placement::Queue,
+    )
+    .await;
 }
 
 #[test]

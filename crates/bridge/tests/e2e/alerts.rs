@@ -599,12 +599,12 @@ async fn by_hand(views: &Views) {
     let renamed = String::from_utf8_lossy(&good).replace("bridge-cloud", "other");
     std::fs::write(&file, renamed).unwrap();
     views
-        .show(&line.bridge, Type::ReloadWaiting, "session cloud changes")
+        .show(&line.bridge, Type::ReloadWaiting, "it is applied at")
         .await;
     line.bridge.sighup();
     views.end(&line.bridge, Type::ReloadWaiting).await;
 
-    // The route moves to another session, while the broker of the old one is gone.
+    // The source gets another broker and client id, without `moved_from`.
     line.source.stop().await;
     let successor = Mosquitto::start().await;
     let moved = String::from_utf8_lossy(&good)
@@ -615,7 +615,7 @@ async fn by_hand(views: &Views) {
     views
         .show(&line.bridge, Type::SessionLeftBehind, "bridge-plant")
         .await;
-    let abandoned = moved + "reload: { abandon_sessions: [bridge-plant] }\n";
+    let abandoned = moved + "removed: [bridge-plant]\n";
     std::fs::write(&file, abandoned).unwrap();
     line.bridge.sighup();
     views.end(&line.bridge, Type::SessionLeftBehind).await;

@@ -268,7 +268,7 @@ async fn i32_a_dead_connection_for_both_directions_is_one_condition() {
 #[tokio::test]
 async fn i33_a_reload_adds_and_removes_a_direction_without_a_reconnect_of_the_source() {
     let site = Site::new("", "session_mode: ephemeral", "").await;
-    let (down, off) = ("  down: {", "  # down: {");
+    let (down, off) = ("  down: {", "removed: [down/out] # {");
     site.edit(down, off);
     let bridge = site.start().await;
     let mut at_cloud = receiver(&site.cloud, "up/x").await;

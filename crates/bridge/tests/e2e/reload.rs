@@ -1,9 +1,13 @@
 //! Reloads of a changed configuration while messages pass.
 
+mod edits;
 mod every_field;
-mod handover;
 mod load;
-mod renames;
+mod plan;
+mod plant;
+mod queues;
+mod sources;
+mod traffic;
 mod watcher;
 
 use std::fs;
@@ -59,10 +63,7 @@ impl Site {
 
     /// Replaces the configuration file, as an editor does.
     fn write(&self, yaml: &str) {
-        let path = self.installation.config_path();
-        let new = path.with_extension("new");
-        fs::write(&new, yaml).unwrap();
-        fs::rename(&new, &path).unwrap();
+        self.installation.edit(|_| yaml.to_owned());
     }
 
     /// Writes the file and asks for a reload. Waits until the bridge uses the file (`runs`), or
@@ -125,7 +126,7 @@ async fn a_route_is_added_changed_and_removed_and_no_session_connects_anew() {
     )
     .await;
     arrives(&mut subscriber, "two/x", "b/two/x").await;
-    site.reload(&base, true).await;
+    site.reload(&(base + "removed: [two/out]\n"), true).await;
     publish(
         site.source.port(),
         ["two/x", "one/x"].map(|topic| RawPublish::new(topic, "x")),
@@ -174,6 +175,7 @@ async fn another_topic_filter_of_a_session_loses_no_message_of_its_other_routes(
     let collector = MessageCollector::start(site.destination.port(), "t/#").await;
     let narrow = site.yaml();
     let wide = narrow.clone() + &route("all", "#", "{ session: cloud, topic: \"all/{topic}\" }");
+    let narrow = narrow + "removed: [all/out]\n";
     let load = FeedLoad {
         messages: 20_000,
         size: 64,
@@ -190,64 +192,30 @@ async fn another_topic_filter_of_a_session_loses_no_message_of_its_other_routes(
     assert_eq!(connects(&site.source, "plant"), 1);
 }
 
-/// `on_removed` decides what happens to the waiting messages of a removed binding. Kept messages
-/// are sent when the binding is added again.
 #[tokio::test]
-async fn what_waits_at_a_removed_binding_is_kept_sent_or_given_up_as_the_file_said() {
-    for then in ["keep", "drain", "dead_letter"] {
-        let other = route("other", "other/#", "{ session: spare }");
-        let mut site = Site::start(&other).await;
-        let base = site.yaml();
-        let binding = format!("{{ session: cloud, on_removed: {then} }}");
-        let with = base.clone() + &route("one", "t/#", &binding);
-        let collector = MessageCollector::start(site.destination.port(), "t/#").await;
-        site.reload(&with, true).await;
-        until_live(&site.bridge, "one/out", 1).await;
-        site.destination.stop().await;
-        let queued = async |count: u64| {
-            wait_for("the queue", TIMEOUT, async || {
-                let metrics = site.bridge.metrics().await;
-                let depth = metrics.whole("bridge_queue_depth", &[("route", "one")]);
-                (depth == Some(count)).then_some(())
-            })
-            .await;
-        };
-        publish(site.source.port(), (0..50).map(|n| numbered("t", n, 64))).await;
-        queued(50).await;
-        site.reload(&base, true).await;
-        // No binding takes these messages.
-        publish(site.source.port(), (50..60).map(|n| numbered("t", n, 64))).await;
-        site.destination.restart().await;
-        match then {
-            "drain" => collector.until(50, TIMEOUT).await,
-            "keep" => {
-                let kept = crate::setup::asked(&site.installation, "queue status DATA").await;
-                assert_eq!(kept["bindings"][0]["queue"]["entries"], 50, "{kept}");
-                site.reload(&with, true).await;
-                collector.until(50, TIMEOUT).await;
-            }
-            _ => {
-                wait_for("the dead letters", TIMEOUT, async || {
-                    let kept = crate::setup::asked(&site.installation, "queue status DATA").await;
-                    (kept["bindings"][0]["dead_letters"]["entries"] == 50).then_some(())
-                })
-                .await;
-                wait_for("the count of the dead letters", TIMEOUT, async || {
-                    let metrics = site.bridge.metrics().await;
-                    let labels = [("route", "one"), ("reason", "binding_removed")];
-                    let counted = metrics.whole("bridge_queue_dead_lettered_total", &labels);
-                    (counted == Some(50)).then_some(())
-                })
-                .await;
-            }
-        }
-        collector.barrier().await;
-        let tally = collector.tally();
-        let expected = if then == "dead_letter" { 0 } else { 50 };
-        assert_eq!(
-            (tally.distinct(), tally.duplicates()),
-            (expected, 0),
-            "{then}"
-        );
-    }
+async fn what_waits_at_a_removed_binding_is_kept_and_sent_when_the_binding_returns() {
+    let mut site = Site::start(&route("other", "other/#", "{ session: spare }")).await;
+    let with = site.yaml() + &route("one", "t/#", "{ session: cloud }");
+    let without = site.yaml() + "removed: [one/out]\n";
+    let collector = MessageCollector::start(site.destination.port(), "t/#").await;
+    site.reload(&with, true).await;
+    until_live(&site.bridge, "one/out", 1).await;
+    site.destination.stop().await;
+    publish(site.source.port(), (0..50).map(|n| numbered("t", n, 64))).await;
+    wait_for("the queue", TIMEOUT, async || {
+        let metrics = site.bridge.metrics().await;
+        (metrics.whole("bridge_queue_depth", &[("route", "one")]) == Some(50)).then_some(())
+    })
+    .await;
+    site.reload(&without, true).await;
+    // No binding takes these messages.
+    publish(site.source.port(), (50..60).map(|n| numbered("t", n, 64))).await;
+    site.destination.restart().await;
+    let kept = crate::setup::asked(&site.installation, "queue status DATA").await;
+    assert_eq!(kept["bindings"][0]["queue"]["entries"], 50, "{kept}");
+    site.reload(&with, true).await;
+    collector.until(50, TIMEOUT).await;
+    collector.barrier().await;
+    let tally = collector.tally();
+    assert_eq!((tally.distinct(), tally.duplicates()), (50, 0));
 }

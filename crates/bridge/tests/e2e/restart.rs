@@ -1,6 +1,6 @@
 //! Restarts and kills of the bridge.
 
-use bridge_core::View;
+use bridge_core::{QueueId, View};
 use bridge_queue::JournalSnapshot;
 use bridge_testkit::{
     Behaviour, BindingLedger, BridgeProcess, Installation, MessageCollector, Mosquitto,
@@ -25,7 +25,11 @@ async fn until_queue_is_empty_on_disk(installation: &Installation, binding: &str
     wait_until("the journal knows what was delivered", TIMEOUT, || {
         let mut snapshot = JournalSnapshot::of(&installation.data_dir()).unwrap();
         let mut queued = 0;
-        snapshot.visit(&binding.parse().unwrap(), View::Queue, |_, _| queued += 1);
+        for queue in snapshot.bindings() {
+            if QueueId::binding_of(&queue).to_string() == binding {
+                snapshot.visit(&queue, View::Queue, |_, _| queued += 1);
+            }
+        }
         queued == 0
     })
     .await;

@@ -32,7 +32,6 @@ fn file(broker: &Mosquitto, identity: &str) -> String {
         "bridge: {{ id: plant-7 }}\n\
          data_dir: ${{BRIDGE_DATA}}\n\
          monitor: {{ listen: \"127.0.0.1:${{BRIDGE_MONITOR_PORT}}\" }}\n\
-         reload: {{ removal_grace: 1s }}\n\
          sessions:\n\
          \x20 site: {{ url: \"{}\", client_id: bridge, {identity} }}\n\
          routes:\n\

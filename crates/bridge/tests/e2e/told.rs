@@ -72,7 +72,7 @@ async fn the_commands_tell_the_whole_story_of_what_was_refused() {
     let binding = &status["bindings"][0];
     assert_eq!(
         (&binding["route"], &binding["binding"]),
-        (&"all".into(), &"out".into())
+        (&"all".into(), &"out@cloud@test".into())
     );
     for (view, entries) in [("queue", 2), ("deferred", 1), ("dead_letters", 2)] {
         assert_eq!(binding[view]["entries"], entries, "{status}");

@@ -255,7 +255,8 @@ async fn a_reload_that_removes_the_way_back_repeats_no_value_and_stops_that_dire
     let value = (PLANT, RawPublish::new("xyz/kept", "1"));
     let mut site = Site::with_retained("protocol: 5", BOTH, [value]).await;
     site.seen().await;
-    site.set_routes(FORWARD);
+    site.installation
+        .edit(|yaml| yaml.replace(BOTH, FORWARD) + "removed: [xyz-back/back, cloud]\n");
     site.bridge.sighup();
     wait_until("the plant has replaced the subscription", TIMEOUT, || {
         site.brokers[PLANT]
@@ -421,10 +422,6 @@ async fn i08_with_new_client_ids_no_old_value_replaces_one_that_was_published_me
     let yaml = fs::read_to_string(&path).unwrap();
     fs::write(path, yaml.replace("client_id: bridge", "client_id: new")).unwrap();
     site.start_again().await;
-    wait_until("both sessions are handed over", TIMEOUT, || {
-        site.bridge.stderr().matches("handover_finished").count() == 2
-    })
-    .await;
     for mut seen in site.seen().await {
         seen.dedup();
         assert_eq!(seen, ["a=new", "b=new", "c=new", "d=new"]);
@@ -442,8 +439,10 @@ async fn new_client_ids_make_no_loop_while_the_record_cannot_be_saved() {
     let yaml = fs::read_to_string(&path).unwrap();
     fs::write(path, yaml.replace("client_id: bridge", "client_id: new")).unwrap();
     site.bridge.sighup();
-    wait_until("both sessions are handed over", TIMEOUT, || {
-        site.bridge.stderr().matches("handover_finished").count() == 2
+    wait_until("both new clients have subscribed", TIMEOUT, || {
+        site.brokers
+            .iter()
+            .all(|broker| broker.log().contains("Sending SUBACK to new"))
     })
     .await;
     site.publish(PLANT, [site.message(PLANT, "a", 1)]).await;

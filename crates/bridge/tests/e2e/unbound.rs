@@ -27,23 +27,12 @@ struct Site {
 impl Site {
     /// `all/old` has one dead letter and `waiting` waiting messages, and its broker is stopped. The
     /// last two messages are the retained values of `t/a` and `t/b`.
-    async fn with_backlog(on_removed: &str, waiting: u64) -> Self {
+    async fn with_backlog(waiting: u64) -> Self {
         let broker = || Mosquitto::builder().max_queued_messages(100_000).terse();
         let (source, new) = (broker().start().await, broker().start().await);
         let old = broker().acl("topic read #\n").start().await;
         let admin = PortLease::take();
         let installation = installation(&source, &[("old", &old)], &admin);
-        let (path, field) = (
-            installation.config_path(),
-            format!("on_removed: {on_removed}, deferred:"),
-        );
-        fs::write(
-            &path,
-            fs::read_to_string(&path)
-                .unwrap()
-                .replace("deferred:", &field),
-        )
-        .unwrap();
         let bridge = installation.bridge(BRIDGE).start().await;
         let mut site = Self {
             source,
@@ -72,7 +61,7 @@ impl Site {
         let text = fs::read_to_string(&path).unwrap();
         let text = text.replace(&self.old.url(), &self.new.url());
         fs::write(path, text.replace("old", "new")).unwrap();
-        self.run("reload").await;
+        self.run("reload --force").await;
     }
 
     async fn publish(&self, messages: impl IntoIterator<Item = RawPublish>) {
@@ -93,10 +82,10 @@ impl Site {
         said.out
     }
 
-    /// The text of the condition `binding_removed`.
+    /// The text of the condition `queue_orphaned`.
     async fn condition(&self) -> Option<String> {
         let all = Admin(self.admin.port()).get("/conditions").await;
-        let is_it = |one: &&Value| one["type"] == "binding_removed";
+        let is_it = |one: &&Value| one["type"] == "queue_orphaned";
         Some(all["items"].as_array()?.iter().find(is_it)?["text"].to_string())
     }
 
@@ -130,10 +119,10 @@ impl Site {
 #[tokio::test]
 async fn a_queue_without_a_binding_is_shown_and_another_binding_sends_it() {
     for is_offline in [false, true] {
-        let mut site = Site::with_backlog("keep", 1_002).await;
+        let mut site = Site::with_backlog(1_002).await;
         let collector = MessageCollector::start(site.new.port(), "t/n/#").await;
         site.replace_binding().await;
-        site.until_condition("still wait there: waiting at all/old: 1002, dead letters: 1")
+        site.until_condition("the queue of all/old: waiting at all/old: 1002, dead letters: 1")
             .await;
         let metrics = site.bridge.metrics().await;
         assert_eq!(metrics.whole("bridge_queue_depth", &OLD), Some(1_002));
@@ -190,7 +179,7 @@ async fn a_queue_without_a_binding_is_shown_and_another_binding_sends_it() {
 
 #[tokio::test]
 async fn i30_a_purge_answers_for_each_message_and_touches_no_other_queue() {
-    let mut site = Site::with_backlog("keep", 5_000).await;
+    let mut site = Site::with_backlog(5_000).await;
     for (command, words) in [
         (
             "queue purge all/old --yes",
@@ -248,28 +237,4 @@ async fn i30_a_purge_answers_for_each_message_and_touches_no_other_queue() {
     site.restart().await;
     assert_eq!(site.condition().await, None);
     assert!(site.run("find t/kept").await.contains("queued"));
-}
-
-#[tokio::test]
-async fn a_drain_that_is_stuck_is_shown_and_ends_with_a_reassignment_or_a_purge() {
-    let end = async |command: &str, delivered: u64| {
-        let mut site = Site::with_backlog("drain", 12).await;
-        let collector = MessageCollector::start(site.new.port(), "t/n/#").await;
-        site.replace_binding().await;
-        site.until_condition("its destination does not take the waiting messages")
-            .await;
-        site.run(command).await;
-        collector.until(delivered, TIMEOUT).await;
-        assert_eq!(site.condition().await, None);
-        site.ledger("new", BindingLedger::is_drained).await;
-        site.restart().await;
-        assert_eq!(site.condition().await, None);
-        collector.barrier().await;
-        let tally = collector.tally();
-        assert_eq!((tally.distinct(), tally.duplicates()), (delivered, 0));
-    };
-    tokio::join!(
-        end("queue reassign all/old --to all/new --yes", 10),
-        end("queue purge all/old --yes", 0)
-    );
 }

@@ -20,6 +20,7 @@ fn problem(why: &ReloadError) -> Problem {
         ReloadError::NeedsRestart(_) | ReloadError::NoFile => {
             Problem::new(ProblemKind::RestartNeeded, why.to_string())
         }
+        ReloadError::Refused(_) => Problem::new(ProblemKind::ReloadRefused, why.to_string()),
         ReloadError::Stopping => Problem::stopping(),
     }
 }
@@ -28,6 +29,7 @@ fn problem(why: &ReloadError) -> Problem {
 /// continue as before. A file with an error changes nothing.
 #[utoipa::path(
     post, path = "/api/v1/config/reload", tag = "state", operation_id = "reload",
+    params(("force" = Option<bool>, Query, description = "Apply the file even if messages are orphaned, left at a source or dropped")),
     responses(
         (status = 200, description = "The file is in use", body = ReloadResponse),
         (status = "default", description = "An error", body = ProblemDetails,
@@ -37,14 +39,25 @@ fn problem(why: &ReloadError) -> Problem {
 pub(crate) async fn reload(
     State(app): State<Arc<AppState>>,
     who: Principal,
-    query: Query,
+    mut query: Query,
 ) -> Result<Json<ReloadResponse>, Problem> {
+    let force = query.take("force", |text| {
+        text.parse().map_err(|_| "write true or false".to_owned())
+    })? == Some(true);
     query.end()?;
-    let record = app.audit(&who, "reload", "configuration");
+    let record = app.audit(
+        &who,
+        "reload",
+        if force {
+            "configuration, forced"
+        } else {
+            "configuration"
+        },
+    );
     let bridge = app.bridge.clone();
     let reloading = async move {
         let mut act = record.begin().await?;
-        let reloaded = bridge.reload().await;
+        let reloaded = bridge.reload(force).await;
         act.reloaded(&reloaded);
         reloaded.map_err(|why| problem(&why))
     };

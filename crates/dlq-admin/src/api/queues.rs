@@ -20,7 +20,7 @@ use crate::types::{JobView, PurgeRequest, ReassignRequest, ReassignResponse};
 /// How long a call waits until the database says which bindings the other replicas have.
 const REPLICAS_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Give the waiting messages and the dead letters of a removed binding to another binding.
+/// Give the waiting messages and the dead letters of an orphaned queue to another binding.
 ///
 /// That binding sends them with its own settings, among its own messages in the order of arrival.
 /// The status is 409 if the configuration of this replica or of another one has the binding.
@@ -65,7 +65,7 @@ pub(crate) async fn reassign(
     moved.await.map(Json)
 }
 
-/// Delete the waiting messages and the dead letters of a removed binding. They cannot be restored.
+/// Delete the waiting messages and the dead letters of an orphaned queue. They cannot be restored.
 ///
 /// If replicas share their queue, the job deletes the messages that wait at this replica, and the
 /// dead letters of all. The status is 409 if the configuration of this replica or of another one has
@@ -113,13 +113,11 @@ async fn unused_by_others(
             .unwrap_or(Err(StoreError::Unanswered { after }));
         answer.map_err(ControlError::Store)?;
     }
+    let queue = app.control.queue_key(&key).to_string();
     let others = app.others.latest();
     let user = others.views.iter().find(|replica| {
         let mut bindings = replica.bindings.as_array().into_iter().flatten();
-        bindings.any(|view| {
-            view.get("route").is_some_and(|name| name == route)
-                && view.get("binding").is_some_and(|name| name == binding)
-        })
+        bindings.any(|view| view.get("queue_id").is_some_and(|id| *id == queue))
     });
     user.map_or(Ok(key.clone()), |replica| {
         let detail = format!(

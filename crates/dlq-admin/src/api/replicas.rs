@@ -64,11 +64,10 @@ pub(super) async fn synchronize_once(
     };
     let news = app.others.news().clone();
     // During a rollout, the replicas may have different names for a binding.
-    let names = app.control.queue_names();
     for (binding, paused) in &news {
-        for name in names.of(binding) {
-            replicas.pause(name, *paused).await?;
-        }
+        replicas
+            .pause(&app.control.queue_key(binding), *paused)
+            .await?;
     }
     let conditions: Vec<ConditionView> = status.conditions.iter().map(Into::into).collect();
     let shown =
@@ -78,11 +77,10 @@ pub(super) async fn synchronize_once(
     newer.retain(|binding, paused| news.get(binding) != Some(paused));
     for binding in &status.bindings {
         if !newer.contains_key(&binding.key) {
-            let mut names = names.of(&binding.key).iter();
             follow(
                 app,
                 &binding.key,
-                names.any(|name| met.paused.contains(name)),
+                met.paused.contains(&app.control.queue_key(&binding.key)),
             );
         }
     }

@@ -124,14 +124,13 @@ pub(crate) async fn bridge(
             covered_outage_seconds: status.covered_outage.map(|time| time.as_secs()),
         },
         removed_bindings: status
-            .removed
+            .orphans
             .iter()
-            .map(|(key, removed)| RemovedBinding {
+            .map(|(key, usage)| RemovedBinding {
                 route: key.route.to_string(),
                 binding: key.binding.to_string(),
-                waiting: removed.usage.queue.entries + removed.usage.deferred.entries,
-                dead_letters: removed.usage.dead_letters.entries,
-                draining: removed.is_draining,
+                waiting: usage.waiting(),
+                dead_letters: usage.dead_letters.entries,
             })
             .collect(),
     }))
@@ -302,6 +301,7 @@ fn view(
     BindingView {
         route: binding.key.route.to_string(),
         binding: binding.key.binding.to_string(),
+        queue_id: spec.queue_key.to_string(),
         session: spec.sink.to_string(),
         topic: spec.topic.as_str().to_owned(),
         qos: spec.qos.map(|qos: QoS| qos as u8),

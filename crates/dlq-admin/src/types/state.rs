@@ -130,9 +130,6 @@ pub struct RemovedBinding {
     /// How many dead letters it has. With a shared queue, those that this replica counts.
     #[serde(default)]
     pub dead_letters: u64,
-    /// Whether it still sends its waiting messages, because of `on_removed: drain`.
-    #[serde(default)]
-    pub draining: bool,
 }
 
 /// One session.
@@ -207,6 +204,8 @@ pub struct BindingView {
     pub route: String,
     /// The name of the binding.
     pub binding: String,
+    /// The ids to which its queue belongs, as `route/binding@session@bridge`.
+    pub queue_id: String,
     /// The session that it publishes to.
     pub session: String,
     /// The template for the topic at the destination.

@@ -14,8 +14,8 @@ use bridge_dlq_admin::{
 };
 use bridge_runtime::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,
-    OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, Runtime, RuntimeParts,
-    RuntimeStatus, StatusReader,
+    OnExpired, OnFull, QueueBounds, RetainPolicy, RouteSpec, Runtime, RuntimeParts, RuntimeStatus,
+    StatusReader,
 };
 use bridge_testkit::http::{self, Response};
 use bridge_testkit::{MemoryStore, SteadySink, wait_for};
@@ -199,7 +199,10 @@ fn binding(name_of: &str) -> BindingSpec {
         },
         max_attempts: 5.try_into().unwrap(),
         on_expired: OnExpired::Drop,
-        on_removed: OnRemoved::Keep,
+        queue_key: format!("telemetry/{name_of}@{name_of}@test")
+            .parse()
+            .unwrap(),
+        retired: false,
         catch_up: CatchUp::default(),
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
@@ -251,6 +254,8 @@ impl Fixture {
             steps: Vec::new(),
             retained_replays: bridge_runtime::ReplayPolicy::Forward,
             expect_every: None,
+            retired: false,
+            moved_from: None,
             trail_key: Some(bridge_trail::TrailKey::parse("/order").unwrap()),
             mode: DeliveryMode::StoreAndForward,
             bindings,

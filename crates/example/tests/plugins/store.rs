@@ -103,7 +103,7 @@ async fn two_bridges_in_one_process_each_keep_their_messages_in_their_own_store(
         bridges.push((service, store, folder, messages));
     }
     for (service, store, folder, messages) in bridges {
-        let binding = "up/cloud".parse().unwrap();
+        let binding = "up/cloud@cloud@test".parse().unwrap();
         wait_until("the messages wait", Duration::from_secs(30), || {
             store.0.usage(&binding).queue.entries == messages
         })

@@ -11,7 +11,7 @@ use bridge_core::codec::ByteReader;
 /// The first bytes of every segment.
 pub(crate) const MAGIC: [u8; 8] = *b"BRDGJRNL";
 /// The version that this code writes, and the newest that it can read.
-pub(crate) const VERSION: u16 = 1;
+pub(crate) const VERSION: u16 = 2;
 /// The length of one copy of the header.
 pub(crate) const HEADER: usize = 38;
 /// The offset of the second copy of the header.
@@ -102,7 +102,7 @@ impl SegmentHeader {
         if magic != MAGIC || crc32c::crc32c(covered) != crc {
             return Ok(Err(HeaderError::Damaged));
         }
-        if version != VERSION {
+        if !(1..=VERSION).contains(&version) {
             return Ok(Err(HeaderError::Version(version)));
         }
         Ok(Ok(Self {

@@ -5,8 +5,7 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 use bridge_core::Sink;
 use tracing::info;
 
-use super::{RunningBinding, SinkHandle, SinkSlots};
-use crate::OnRemoved;
+use super::{RunningBinding, SinkSlots};
 use crate::lane::LaneConfig;
 use crate::session::SessionShare;
 
@@ -19,11 +18,7 @@ impl RunningBinding {
 
     /// The current destination; `None` when the worker of the binding has ended.
     pub(crate) fn sink(&self) -> Option<Arc<dyn Sink>> {
-        let outlets = self.outlets();
-        outlets
-            .now
-            .as_ref()
-            .map(|sink_handle| sink_handle.sink.clone())
+        self.outlets().now.clone()
     }
 
     /// Whether the worker of the binding has ended.
@@ -43,7 +38,7 @@ impl RunningBinding {
     pub(crate) fn apply_settings(
         &self,
         config: &Arc<LaneConfig>,
-        sink_handle: SinkHandle,
+        sink: Arc<dyn Sink>,
         share: SessionShare,
     ) -> bool {
         let mut lane = self.lane();
@@ -52,19 +47,20 @@ impl RunningBinding {
             return false;
         };
         let same = outlets.next.is_none()
-            && Arc::ptr_eq(&now.sink, &sink_handle.sink)
+            && Arc::ptr_eq(now, &sink)
             && lane.config().key == config.key
             && lane.config().spec.topic == config.spec.topic
             && lane.config().spec.bundling() == config.spec.bundling()
             && lane.config().spec.envelope.order_by == config.spec.envelope.order_by;
+        let was_removed = lane.lifecycle().mark_configured();
+        outlets.has_new_metrics |= was_removed || self.key() != config.key;
         *self.key.write().unwrap_or_else(PoisonError::into_inner) = config.key.clone();
         (self.steps.write().unwrap_or_else(PoisonError::into_inner)).clone_from(&config.steps);
-        let was_removed = lane.lifecycle().mark_configured();
         if same && !was_removed {
             lane.reconfigure(config.clone());
         } else {
             lane.lifecycle().set_restarting(true);
-            outlets.next = Some((config.clone(), share, sink_handle));
+            outlets.next = Some((config.clone(), share, sink));
         }
         drop((outlets, lane));
         self.wake.notify_one();
@@ -76,59 +72,30 @@ impl RunningBinding {
         let mut lane = self.lane();
         let mut outlets = self.outlets();
         // New settings that wait to take effect do this too.
-        if let (Some(sink_handle), None) = (outlets.now.clone(), &outlets.next) {
+        if let (Some(sink), None) = (outlets.now.clone(), &outlets.next) {
             let share = lane.session().join(self.wake.clone());
             lane.lifecycle().set_restarting(true);
-            outlets.next = Some((lane.config().clone(), share, sink_handle));
+            outlets.next = Some((lane.config().clone(), share, sink));
         }
         drop((outlets, lane));
         self.wake.notify_one();
     }
 
-    /// Lets a removed binding, which still sends its waiting messages, use another session.
-    pub(crate) fn set_sink(&self, sink_handle: SinkHandle, share: SessionShare) {
-        let mut lane = self.lane();
-        let mut outlets = self.outlets();
-        if outlets.now.is_some() {
-            let config = lane.config().clone();
-            lane.lifecycle().set_restarting(true);
-            outlets.next = Some((config, share, sink_handle));
-        }
-        drop((outlets, lane));
-        self.wake.notify_one();
-    }
-
-    /// The binding was removed from the configuration, so nothing more arrives. `then` says what
-    /// happens to its waiting messages.
-    pub(crate) fn remove(&self, then: OnRemoved) {
+    /// The binding was removed from the configuration, so nothing more arrives. It stores its
+    /// messages, and ends.
+    pub(crate) fn remove(&self) {
         let mut lane = self.lane();
         let usage = self.usage();
-        lane.lifecycle().mark_removed(then);
+        lane.lifecycle().mark_removed();
         drop(lane);
         info!(
             event = "binding_removed",
             binding = %self.key(),
             queued = usage.queue.entries,
             deferred = usage.deferred.entries,
-            on_removed = ?then,
             "the binding was removed from the configuration"
         );
         self.wake.notify_one();
-    }
-
-    /// If the binding was removed and still sends its waiting messages, it keeps them from now on.
-    pub(crate) fn end_drain(&self) {
-        let mut lane = self.lane();
-        if lane.lifecycle().removed() == Some(OnRemoved::Drain) {
-            lane.lifecycle().mark_removed(OnRemoved::Keep);
-        }
-        drop(lane);
-        self.wake.notify_one();
-    }
-
-    /// Whether the binding was removed and its waiting messages should become dead letters.
-    pub(crate) fn dead_letters_its_queue(&self) -> bool {
-        self.lock().lifecycle().removed() == Some(OnRemoved::DeadLetter)
     }
 
     /// Lets the next settings take effect. Returns `false` if there are none, or if the bridge
@@ -136,23 +103,19 @@ impl RunningBinding {
     pub(crate) fn start_next_settings(&self, stopping: bool) -> bool {
         let mut lane = self.lane();
         let mut outlets = self.outlets();
-        if let Some((config, share, sink_handle)) = outlets.next.take().filter(|_| !stopping) {
-            let (before, usage) = (lane.config().clone(), self.usage());
+        if let Some((config, share, sink)) = outlets.next.take().filter(|_| !stopping) {
+            let usage = self.usage();
             lane.restart(config.clone(), share, &usage);
-            if before.key != config.key {
+            if std::mem::take(&mut outlets.has_new_metrics) {
                 // The ledger of the new name begins with all messages that have not ended (I24).
-                before.metrics.forget();
                 config.metrics.set_carried_over(&usage);
                 let in_memory = i64::try_from(lane.in_memory().count());
                 config
                     .metrics
                     .add_carried_over(in_memory.unwrap_or_default());
             }
-            outlets.now = Some(sink_handle);
+            outlets.now = Some(sink);
             return true;
-        }
-        if lane.lifecycle().removed().is_some() {
-            lane.config().metrics.forget();
         }
         outlets.now = None;
         false

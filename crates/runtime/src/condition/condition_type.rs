@@ -10,7 +10,7 @@ pub enum Severity {
     /// A person should look. Messages move, or wait because of an operator: at a binding that is
     /// paused or removed, or at a standby.
     Warning,
-    /// Messages are late, and nobody has to act.
+    /// Nothing is wrong: messages are late, or a change is in progress.
     Info,
 }
 
@@ -122,6 +122,9 @@ condition_types! {
     /// A policy has recently dropped messages.
     MessagesDropped "messages_dropped", Warning, "BridgeMessagesDropped",
         "`mqtt-bridge find --state dropped` lists them; change the limit or the policy if this is not intended";
+    /// The bridge has recently acknowledged messages that no route takes.
+    MessagesUnrouted "messages_unrouted", Warning, "BridgeMessagesDropped",
+        "`mqtt-bridge find --state dropped` lists them; if you need them, add a route; the broker may have an old subscription, or may change topics";
     /// Messages were recently lost before the bridge could take them (I29).
     SourceLoss "source_loss", Warning, "BridgeMessagesLostAtSource",
         "only their publishers can send them again; the runbook says how to prevent this";
@@ -140,24 +143,30 @@ condition_types! {
     /// Messages wait at a replica that is on standby or has ended.
     QueueUnattended "queue_unattended", Warning, "BridgeQueueUnattended",
         "make a standby active for a while; the queue of an ended replica is taken over when its lease ends";
-    /// A binding that is not in the configuration still has messages, and does not send them.
-    BindingRemoved "binding_removed", Warning, "BridgeQueueUnattended",
-        "add the binding to the configuration again, give its messages to another binding with `mqtt-bridge queue reassign`, or delete them with `mqtt-bridge queue purge`";
-    /// A broker holds messages for a session of an earlier configuration, and the bridge cannot read them.
+    /// No binding of the configuration has the ids of a stored queue.
+    QueueOrphaned "queue_orphaned", Warning, "BridgeQueueUnattended",
+        "`mqtt-bridge plan` lists these queues with their ids; give a binding and its session these ids again (with `retired: true`, it only delivers the queue), or run `mqtt-bridge queue reassign QUEUE --to ROUTE/BINDING` or `mqtt-bridge queue purge QUEUE`";
+    /// A broker may keep messages for a client id that no source has any more.
     SessionLeftBehind "session_left_behind", Warning, "BridgeQueueUnattended",
-        "put the session into the file again, without routes, and let it connect; to give its messages up, add its client id to `reload.abandon_sessions`";
+        "add a session with this client id, and put the name of that session into `from.moved_from` of the routes (some messages may come twice); to give its messages up, add the client id to `removed`";
     /// The configuration file is not the one in use.
     ReloadRejected "reload_rejected", Warning, "BridgeConfigurationNotApplied",
-        "correct the file with `mqtt-bridge check`; if the change needs a restart, restart the bridge";
-    /// A changed configuration file waits for `reload.removal_grace`.
+        "`mqtt-bridge plan` shows what to correct, to declare or to confirm, and whether the change needs a restart";
+    /// A configuration file that was written in place waits for `reload.debounce`.
     ReloadWaiting "reload_waiting", Warning, "BridgeConfigurationNotApplied",
-        "if the change is intended, wait, or apply it now with `mqtt-bridge reload` or SIGHUP; if not, restore the file";
+        "if the file is complete, wait, or apply it now with `mqtt-bridge reload` or SIGHUP";
     /// A certificate of the bridge expires soon, or has expired.
     CertificateExpiring "certificate_expiring", Warning, "BridgeCertificateEnds",
         "replace the certificate and its key; the bridge reads the new files by itself";
     /// A binding sends a backlog, and its queue does not grow.
     CatchingUp "catching_up", Info, "BridgeQueueOld",
         "wait until the queue is empty";
+    /// A retired binding, or the old source of a route, still has messages.
+    Retiring "retiring", Info, "BridgeQueueUnattended",
+        "keep it in the file until it is removable";
+    /// A retired binding, or the old source of a route, has no messages at this replica.
+    Removable "removable", Info, "BridgeQueueUnattended",
+        "when no replica reports `retiring` any more, delete the retired parts and `moved_from` from the file";
 }
 
 impl ConditionType {
@@ -190,7 +199,7 @@ impl ConditionType {
                 | Self::QueueBlocked
                 | Self::QueueGrowing
                 | Self::QueueUnattended
-                | Self::BindingRemoved
+                | Self::QueueOrphaned
                 | Self::CatchingUp
         )
     }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use bridge_core::quantity::show_duration;
 use bridge_core::{
-    BindingKey, LinkState, Name, Outage, Quantity, Reason, SourceState, StoreError, StoreUsage,
-    Timestamp, TopicFilter,
+    BindingKey, LinkState, Name, Outage, Quantity, QueueId, Reason, SourceState, StoreError,
+    StoreUsage, Timestamp, TopicFilter,
 };
 
 use super::condition_type::ConditionType as Type;
@@ -41,8 +41,6 @@ pub(crate) struct BindingFacts<'a> {
     /// Whether the stored messages belong to this replica, and whether it may send them now.
     pub(crate) is_sent_here: bool,
     pub(crate) may_send: bool,
-    /// The binding that has to send its older messages first.
-    pub(crate) waits_for: Option<BindingKey>,
     /// The bytes in the queues of all bindings.
     pub(crate) queued_bytes: u64,
     pub(crate) now: ClockReading,
@@ -189,15 +187,6 @@ impl BindingFacts<'_> {
         let is_blocked = lane.is_blocked(self.usage);
         // The store or the dead letters explain why nothing is sent.
         let is_explained = lane.in_flight == 0 && (store_fails || lane.held_dead_letters > 0);
-        if let Some(other) = self
-            .waits_for
-            .as_ref()
-            .filter(|_| is_stuck && link.is_up() && lane.in_flight == 0)
-        {
-            let summary = format!("the messages of {BINDINGS} wait behind those of {other}");
-            let cause = "that binding has older messages with the same topics, from before a change of the configuration";
-            return Some(Symptom::new(Type::QueueBlocked, summary).because(cause));
-        }
         if let Some(hold) = lane.hold.as_ref().filter(|_| link.is_up()) {
             let symptom = if hold.kind == FaultKind::Overload {
                 about(Type::DestinationOverloaded, "is overloaded")
@@ -463,37 +452,72 @@ pub(crate) fn join_outages(symptoms: &mut [Symptom], session: &Name) {
     }
 }
 
-/// The symptoms of a binding that is in the store, but not in the configuration. `drain` is set
-/// while the binding still sends: for how long no message has left, and the outage of its destination.
-pub(crate) fn removed_binding(
-    key: &BindingKey,
+/// The symptoms of a queue that no binding claims. `stored` is its key in the store.
+pub(crate) fn orphaned_queue(
+    name: &BindingKey,
+    stored: &BindingKey,
     usage: &StoreUsage,
-    drain: Option<(Duration, Option<Outage>)>,
-) -> impl Iterator<Item = Symptom> + use<> {
-    let removed = |what| {
-        let summary = format!("{BINDINGS} is not in the configuration any more, {what}");
-        Symptom::new(Type::BindingRemoved, summary)
-    };
-    let (waiting, dead) = (
-        usage.queue.entries + usage.deferred.entries,
-        usage.dead_letters.entries,
+) -> Vec<Symptom> {
+    let (waiting, dead) = (usage.waiting(), usage.dead_letters.entries);
+    let owner = QueueId::of(stored).map(|QueueId { binding, session, bridge }| {
+        format!("; it belongs to the binding id {binding}, the session id {session} and the bridge id {bridge}")
+    });
+    let summary = format!("no binding of the file claims the queue of {BINDINGS}");
+    let cause = format!(
+        "waiting at {name}: {waiting}, dead letters: {dead}{}",
+        owner.unwrap_or_default()
     );
-    let counts = format!("waiting at {key}: {waiting}, dead letters: {dead}");
-    let main = match drain {
-        Some((stalled, outage)) => (waiting > 0 && stalled >= STUCK_AFTER).then(|| {
-            let stuck = removed("and its destination does not take the waiting messages");
-            let cause = format!("{counts}; the bridge keeps trying to send them");
-            stuck.because(cause).during(outage.as_ref())
-        }),
-        None if waiting > 0 => Some(removed("but messages still wait there").because(counts)),
-        None => {
-            (dead > 0).then(|| removed("so its dead letters cannot be redriven").because(counts))
-        }
+    let orphaned =
+        (waiting + dead > 0).then(|| Symptom::new(Type::QueueOrphaned, summary).because(cause));
+    let all = orphaned.into_iter().chain((dead > 0).then(dead_letters));
+    all.map(|symptom| symptom.at([name.clone()])).collect()
+}
+
+/// The symptom of a retired binding. `remaining` says why it cannot be removed yet.
+pub(crate) fn retired_binding(
+    key: &BindingKey,
+    remaining: Option<String>,
+    is_standby: bool,
+) -> Symptom {
+    let symptom = match remaining {
+        Some(remaining) => Symptom::new(
+            Type::Retiring,
+            format!("binding {key} is retired, and not empty yet"),
+        )
+        .because(remaining),
+        None => removable(
+            format!("binding {key} is retired and empty, so it is removable"),
+            is_standby,
+        ),
     };
-    let key = key.clone();
-    main.into_iter()
-        .chain((dead > 0).then(dead_letters))
-        .map(move |symptom| symptom.at([key.clone()]))
+    symptom.at([key.clone()])
+}
+
+/// The symptom of a source with routes that are retired or have moved. `remaining` says what is left to do.
+pub(crate) fn retired_source(name: &Name, remaining: Option<&str>, is_standby: bool) -> Symptom {
+    let symptom = match remaining {
+        Some(remaining) => Symptom::new(
+            Type::Retiring,
+            format!("source {name} is still needed for routes that are retired or have moved"),
+        )
+        .because(remaining),
+        None => removable(
+            format!(
+                "source {name} is drained: its retired routes and `moved_from: {name}` no longer need it"
+            ),
+            is_standby,
+        ),
+    };
+    symptom.of_session(name)
+}
+
+fn removable(summary: String, is_standby: bool) -> Symptom {
+    let symptom = Symptom::new(Type::Removable, summary);
+    if is_standby {
+        symptom.because("this replica is on standby; also ask the active one")
+    } else {
+        symptom
+    }
 }
 
 /// The symptom of a trail that fails now with `problem`, or has lost records since the start.

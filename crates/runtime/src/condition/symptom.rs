@@ -13,7 +13,7 @@ pub(super) const BINDINGS: &str = "{bindings}";
 /// [`Condition`](crate::Condition), so a summary contains nothing that changes while the cause lasts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Symptom {
-    pub(super) kind: ConditionType,
+    pub(crate) kind: ConditionType,
     pub(super) severity: Severity,
     pub(super) summary: String,
     pub(super) cause: Option<String>,

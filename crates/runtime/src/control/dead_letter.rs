@@ -66,7 +66,7 @@ impl FromStr for EntryId {
             return Err(InvalidEntryId::Parts);
         };
         Ok(Self {
-            binding: BindingKey::new(Name::parse(route)?, Name::parse(binding)?),
+            binding: BindingKey::new(Name::parse(route)?, Name::parse_binding(binding)?),
             seq: Seq::new(number_of(number).ok_or(InvalidEntryId::Number)?),
         })
     }

@@ -280,7 +280,7 @@ impl ControlShared {
 
     /// The topic of a message at the destination, if the configuration has the binding.
     pub(super) fn sent_to(&self, binding: &BindingKey, stored: &StoredMessage) -> Option<Topic> {
-        let config = self.topology.current().sending(binding)?.config();
+        let config = self.topology.current().bindings.get(binding)?.config();
         crate::mapping::topic(stored, &binding.route, &config.spec)
     }
 
@@ -521,7 +521,7 @@ impl ControlShared {
             (_, Some(info)) => MessageLocation::DeadLetter { id: entry, info },
             (Some(info), None) => {
                 let topology = self.topology.current();
-                let served = topology.sending(&entry.binding);
+                let served = topology.bindings.get(&entry.binding);
                 let window = served.map(|binding| binding.config().spec.deferral.window);
                 let next_try = served.zip(message);
                 let next_try = next_try.and_then(|(binding, it)| binding.lane().next_try(it));
@@ -539,7 +539,8 @@ impl ControlShared {
             (None, None) => {
                 let topology = self.topology.current();
                 let lane = topology
-                    .sending(&entry.binding)
+                    .bindings
+                    .get(&entry.binding)
                     .map(|binding| binding.lane());
                 let lane = lane.as_deref();
                 MessageLocation::Queued {

@@ -181,9 +181,12 @@ impl ControlShared {
         let spec = spec.ok_or(ControlError::NoSuchRoute)?;
         let names: Vec<&Name> = match target {
             InjectTarget::Binding(name) => vec![name],
-            InjectTarget::Pipeline if spec.matches(&message.topic) => {
-                spec.bindings.iter().map(|binding| &binding.name).collect()
-            }
+            InjectTarget::Pipeline if !spec.retired && spec.matches(&message.topic) => spec
+                .bindings
+                .iter()
+                .filter(|it| !it.retired)
+                .map(|binding| &binding.name)
+                .collect(),
             InjectTarget::Pipeline => return Err(ControlError::TopicNotMatched),
         };
         let bindings = names.into_iter().map(|name| {

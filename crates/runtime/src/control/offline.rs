@@ -37,7 +37,7 @@ pub struct OfflineRuntime {
 
 /// A destination that never has a connection.
 #[derive(Debug)]
-pub(crate) struct DisconnectedSink;
+struct DisconnectedSink;
 
 impl Sink for DisconnectedSink {
     fn publish(&self, _: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
@@ -82,6 +82,7 @@ impl OfflineRuntime {
             found_in,
             false,
         );
+        shared.use_names(routes);
         let (store, clock, metrics) = (shared.queues.clone(), &shared.clock, &shared.metrics);
         let mut bindings = BTreeMap::new();
         for route in routes {
@@ -108,9 +109,8 @@ impl OfflineRuntime {
                 let share = session.join(wake.clone());
                 let (store, clock) = (store.clone(), clock.clone());
                 let nowhere: Arc<dyn Sink> = Arc::new(DisconnectedSink);
-                let sink_handle = session.sink_handle(&nowhere);
                 let binding =
-                    RunningBinding::new(Arc::new(config), sink_handle, share, wake, store, clock);
+                    RunningBinding::new(Arc::new(config), nowhere, share, wake, store, clock);
                 let binding = Arc::new(binding);
                 bindings.insert(binding.key(), binding.clone());
                 workers.spawn(worker::run(binding, stop_workers.clone()));

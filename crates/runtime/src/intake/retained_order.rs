@@ -4,7 +4,6 @@
 //! It is counted in milliseconds, and several values can arrive within one.
 
 use std::collections::HashMap;
-use std::ops::Range;
 use std::time::Duration;
 
 use bridge_core::{Timestamp, Topic};
@@ -18,24 +17,11 @@ pub(super) struct RetainedOrder {
     /// Only topics whose time is not before `now`.
     latest: HashMap<Topic, Timestamp>,
     now: Timestamp,
-    /// The latest time span in which the messages were held back.
-    held_back: Range<Timestamp>,
 }
 
 impl RetainedOrder {
-    /// The messages since `received` have waited until `now` for another session. Their values are
-    /// newer than those of that session, so they get later times.
-    pub(super) fn held_back(&mut self, received: Timestamp, now: Timestamp) {
-        self.held_back = received..now.after(Duration::from_millis(1));
-    }
-
     /// The time of arrival for a retained message: `received`, or a little later.
     pub(super) fn stamp(&mut self, topic: &Topic, received: Timestamp) -> Timestamp {
-        let received = if self.held_back.contains(&received) {
-            self.held_back.end
-        } else {
-            received
-        };
         let limit = received.after(MAX_SHIFT);
         if std::mem::replace(&mut self.now, received) != received {
             self.latest.retain(|_, at| (received..=limit).contains(at));
@@ -60,13 +46,5 @@ mod tests {
         });
         assert_eq!(times, [5, 6, 5, 7, 8, 20]);
         assert_eq!(order.latest.len(), 1, "past times are forgotten");
-    }
-
-    #[test]
-    fn i08_values_that_were_held_back_count_as_arrived_when_the_wait_ended() {
-        let (mut order, topic) = (RetainedOrder::default(), Topic::parse("a").unwrap());
-        order.held_back(Timestamp::from_millis(10), Timestamp::from_millis(50));
-        let times = [10, 30, 51, 60].map(|at| order.stamp(&topic, Timestamp::from_millis(at)));
-        assert_eq!(times.map(Timestamp::as_millis), [51, 52, 53, 60]);
     }
 }

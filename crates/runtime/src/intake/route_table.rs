@@ -1,28 +1,37 @@
 //! Where the messages of one session go. No question about a message walks through all routes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bridge_core::{FilterTrie, Name, RetainedReplay, Topic};
+use bridge_core::{BindingKey, Delivery, FilterTrie, Name, RetainedReplay, Topic};
 use bridge_trail::TrailKey;
 
-use super::handover::{SourceHandovers, TopicSet};
+use super::{UnroutedMessages, in_one_order};
 use crate::binding::RunningBinding;
-use crate::{ReplayPolicy, RetainPolicy, RouteSpec};
+use crate::retirement::{NewestValues, RetirementProgress};
+use crate::topology::Topology;
+use crate::{DrainStage, ReplayPolicy, RetainPolicy, RouteSpec};
 
 /// The routes of one session at one moment.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct RouteTable {
+    session: Name,
     /// The routes, each with its bindings.
     routes: Vec<(RouteSpec, Vec<Arc<RunningBinding>>)>,
     /// The indexes of the routes, under their filters and under their exceptions.
     filters: FilterTrie<usize>,
     exceptions: FilterTrie<usize>,
-    handovers: SourceHandovers,
-    /// The routes with [`ReplayPolicy::Skip`].
-    skip_replays: BTreeSet<Name>,
-    /// The routes that unpack bundles, each with the topics that it takes from them.
-    unpacking: BTreeMap<Name, TopicSet>,
+    /// Whether a route takes only the backlog of the session.
+    drains: bool,
+    /// Whether a route moves to this session or away from it.
+    has_moves: bool,
+    retirement: Arc<RetirementProgress>,
+    moved_values: Arc<NewestValues>,
+    unrouted: Arc<UnroutedMessages>,
+    /// The index of the route of each queue. A binding may be renamed before this table is replaced.
+    route_indexes: BTreeMap<BindingKey, usize>,
+    /// Whether a route unpacks bundles.
+    unpacks: bool,
     /// Whether a binding retains messages that were not published as retained ones.
     pub(super) retains_always: bool,
     /// Whether a route or a binding has steps.
@@ -33,10 +42,23 @@ pub(super) struct RouteTable {
 }
 
 impl RouteTable {
-    pub(super) fn new(
-        routes: Vec<(RouteSpec, Vec<Arc<RunningBinding>>)>,
-        handovers: SourceHandovers,
-    ) -> Self {
+    pub(super) fn new(session: &Name, topology: &Topology) -> Self {
+        let routes = topology
+            .routes
+            .iter()
+            .filter(|route| route.sources().any(|it| it == session));
+        let routes = routes.map(|route| {
+            let fed = route
+                .keys()
+                .zip(&route.bindings)
+                .filter(|(_, spec)| route.feeds(spec));
+            let mut fed: Vec<_> = fed
+                .filter_map(|(key, _)| topology.bindings.get(&key).cloned())
+                .collect();
+            in_one_order(&mut fed);
+            (route.clone(), fed)
+        });
+        let routes: Vec<_> = routes.collect();
         let (mut filters, mut exceptions) = (FilterTrie::default(), FilterTrie::default());
         for (index, (route, _)) in routes.iter().enumerate() {
             for asked in &route.subscriptions {
@@ -46,62 +68,114 @@ impl RouteTable {
                 exceptions.insert(filter, index);
             }
         }
-        // All routes that get messages from the session.
-        let all = || {
-            routes
+        let all = || routes.iter().map(|(route, _)| route);
+        let route_indexes = all().zip(0..).flat_map(|(route, index)| {
+            route
+                .bindings
                 .iter()
-                .map(|(route, _)| route)
-                .chain(handovers.routes())
-        };
-        let skipping = all().filter(|route| route.retained_replays == ReplayPolicy::Skip);
-        let skip_replays = skipping.map(|route| route.name.clone()).collect();
-        let unpacking = all().filter(|route| !route.unpack.is_empty()).map(|route| {
-            let (filters, except) = (route.unpack.clone(), route.except.clone());
-            (route.name.clone(), TopicSet { filters, except })
+                .map(move |it| (it.queue_key.clone(), index))
         });
-        let unpacking = unpacking.collect();
         let retains_always = all()
             .flat_map(|route| &route.bindings)
             .any(|binding| binding.retain == RetainPolicy::Always);
         let has_steps = all().any(RouteSpec::has_steps);
         let trail_key = all().find_map(|route| route.trail_key.clone());
         Self {
+            session: session.clone(),
+            drains: all().any(|route| route.drains(session)),
+            has_moves: all().any(|route| route.moved_from.is_some()),
+            unpacks: all().any(|route| !route.unpack.is_empty()),
+            route_indexes: route_indexes.collect(),
+            retirement: topology.retirement.clone(),
+            moved_values: topology.moved_values.clone(),
+            unrouted: topology.unrouted.clone(),
             routes,
             filters,
             exceptions,
-            handovers,
-            skip_replays,
-            unpacking,
             retains_always,
             has_steps,
             trail_key,
         }
     }
 
-    /// The routes that read from the session.
+    /// The routes that subscribe with the session.
     pub(super) fn routes(&self) -> impl Iterator<Item = &RouteSpec> {
-        self.routes.iter().map(|(route, _)| route)
+        let routes = self.routes.iter().map(|(route, _)| route);
+        routes.filter(|route| route.subscribes_at(&self.session))
     }
 
-    /// Whether a message has to wait for other routes.
-    pub(super) fn holds_back(&self, topic: &Topic) -> bool {
-        self.handovers.holds_back(topic)
-            || self.handovers.may_be_owed(topic)
-            || (self.handovers.keeps_unrouted && self.bindings_for(topic).is_empty())
+    fn route_of(&self, binding: &RunningBinding) -> Option<&RouteSpec> {
+        Some(
+            &self
+                .routes
+                .get(*self.route_indexes.get(&binding.queue_key)?)?
+                .0,
+        )
     }
 
     /// The bindings that get a message, in the order of the routes.
     pub(super) fn bindings_for(&self, topic: &Topic) -> Vec<Arc<RunningBinding>> {
-        let (excepted, mut bindings) = (self.exceptions.matching(topic), Vec::new());
-        for index in self.filters.matching(topic) {
-            if let Some((_, of_route)) = self.routes.get(index)
-                && excepted.binary_search(&index).is_err()
+        let (matching, excepted) = (
+            self.filters.matching(topic),
+            self.exceptions.matching(topic),
+        );
+        let matching = matching.iter().filter_map(|index| {
+            self.routes
+                .get(*index)
+                .filter(|_| excepted.binary_search(index).is_err())
+        });
+        // The subscription of another route also brings new messages. A retired route must not get
+        // them, and a route that has moved would get them twice.
+        let may_be_new = self.drains
+            && matching
+                .clone()
+                .any(|(route, _)| route.subscribes_at(&self.session));
+        let is_draining = || self.retirement.stage(&self.session) < DrainStage::Fetching;
+        let mut bindings = Vec::new();
+        for (route, of_route) in matching {
+            if !may_be_new
+                || route.subscribes_at(&self.session)
+                || (!route.retired && is_draining())
             {
                 bindings.extend_from_slice(of_route);
             }
         }
-        self.handovers.add_bindings(topic, &mut bindings);
         bindings
+    }
+
+    /// Reports a message that no route takes, unless the file leaves its topic out with `except`.
+    pub(super) fn report_unrouted(&self, topic: &Topic) {
+        if self.exceptions.matching(topic).is_empty() {
+            self.unrouted.add(&self.session, topic);
+        }
+    }
+
+    /// Takes the retain flag from a message of the old session of a move, if the new session has
+    /// already brought a value of its topic (I08).
+    pub(super) fn clear_outdated_retain_flag(
+        &self,
+        delivery: &mut Delivery,
+        bindings: &[Arc<RunningBinding>],
+    ) {
+        if !self.has_moves || !delivery.message.retain {
+            return;
+        }
+        let mut is_outdated = true;
+        for binding in bindings {
+            let place = (&binding.queue_key, &delivery.message.topic);
+            let moving = self
+                .route_of(binding)
+                .filter(|route| route.moved_from.is_some());
+            is_outdated &= match moving.map(|route| &route.source) {
+                Some(new) if *new == self.session => {
+                    self.moved_values.insert((new, place), delivery.received);
+                    false
+                }
+                Some(new) => self.moved_values.get((new, place)).is_some(),
+                None => false,
+            };
+        }
+        delivery.message.retain = !is_outdated;
     }
 
     /// Removes the bindings of the routes that unpack bundles, and returns them.
@@ -109,18 +183,21 @@ impl RouteTable {
         &self,
         bindings: &mut Vec<Arc<RunningBinding>>,
     ) -> Vec<Arc<RunningBinding>> {
-        if self.unpacking.is_empty() {
+        if !self.unpacks {
             return Vec::new();
         }
-        let unpacks = |it: &mut Arc<RunningBinding>| self.unpacking.contains_key(&it.key().route);
+        let unpacks = |it: &mut Arc<RunningBinding>| {
+            self.route_of(it)
+                .is_some_and(|route| !route.unpack.is_empty())
+        };
         bindings.extract_if(.., unpacks).collect()
     }
 
     /// Of the bindings for a bundle, keeps those that take a message with this topic from it.
     pub(super) fn keep_unpacking(&self, topic: &Topic, bindings: &mut Vec<Arc<RunningBinding>>) {
         bindings.retain(|binding| {
-            let allowed = self.unpacking.get(&binding.key().route);
-            allowed.is_some_and(|topics| topics.contains(topic))
+            self.route_of(binding)
+                .is_some_and(|route| !route.unpack.is_empty() && route.matches(topic))
         });
     }
 
@@ -135,7 +212,10 @@ impl RouteTable {
             return bindings.is_empty();
         }
         let before = bindings.len();
-        bindings.retain(|binding| !self.skip_replays.contains(&binding.key().route));
+        bindings.retain(|binding| {
+            self.route_of(binding)
+                .is_none_or(|route| route.retained_replays != ReplayPolicy::Skip)
+        });
         bindings.len() < before
     }
 }

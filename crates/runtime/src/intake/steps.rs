@@ -193,8 +193,9 @@ impl Intake {
     }
 }
 
-/// Whether the message goes to every binding of the route of `steps`. During a handover, it may not.
+/// Whether the message goes to every binding that the route of `steps` feeds. A fetched value may not.
 fn has_whole_route(all: &[Option<BindingSteps>], steps: &BindingSteps) -> bool {
     let same = (all.iter().flatten()).filter(|other| Arc::ptr_eq(&other.route, &steps.route));
-    same.count() == steps.route.spec.bindings.len()
+    let route = &steps.route.spec;
+    same.count() == route.bindings.iter().filter(|it| route.feeds(it)).count()
 }

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Backoff, BindingKey, QoS, Seq, StoredMessage, Timestamp, Topic};
+use bridge_core::{Backoff, BindingKey, Seq, StoredMessage, Timestamp, Topic};
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 
 use crate::memory::RuntimeMemory;
 use crate::metrics::BindingMetrics;
 use crate::steps::BindingSteps;
 use crate::tap::{TapEventKind, TapRecord, Taps};
-use crate::{Annotate, BindingSpec, DeliveryMode, Qos0Policy};
+use crate::{Annotate, BindingSpec, DeliveryMode};
 
 /// The first delay after a refusal for now. Most quotas are counted per second.
 const FIRST_OVERLOAD_DELAY: Duration = Duration::from_millis(100);
@@ -65,16 +65,6 @@ impl LaneConfig {
     fn sent_to(&self, message: &StoredMessage) -> Topic {
         self.destination_topic(message)
             .unwrap_or_else(|| message.message.topic.clone())
-    }
-
-    /// Whether `queue.qos0` drops this message in an outage. A retained message stays, or the
-    /// destination would keep an old value (I08). A redriven message stays too (I21).
-    pub(super) fn drops_in_outage(&self, stored: &StoredMessage) -> bool {
-        let message = &stored.message;
-        self.spec.queue.qos0 == Qos0Policy::Drop
-            && message.qos == QoS::AtMostOnce
-            && !(message.retain || self.spec.retain.apply(message))
-            && stored.cause.is_none()
     }
 
     pub(super) const fn is_direct_hold(&self) -> bool {

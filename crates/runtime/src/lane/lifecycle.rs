@@ -2,10 +2,7 @@
 
 use std::time::Duration;
 
-use bridge_core::{Seq, Timestamp};
-
-use crate::OnRemoved;
-use crate::queues::Barrier;
+use bridge_core::Timestamp;
 
 /// A stop sends stored messages for this long, and waits as long again for their answers. Nothing is
 /// read from the source meanwhile, and a source drops messages that wait too long.
@@ -20,12 +17,10 @@ pub(crate) struct LaneLifecycle {
     stopping: bool,
     /// When the service began to stop, on the monotonic clock.
     stopped_at: Option<Duration>,
-    /// Set if the binding was removed from the configuration.
-    removed: Option<OnRemoved>,
+    /// The binding was removed from the configuration.
+    is_removed: bool,
     /// Nothing more is begun, because new settings take effect when nothing is in flight.
     restarting: bool,
-    /// The messages behind it wait for those of another binding.
-    barrier: Option<Barrier>,
 }
 
 impl LaneLifecycle {
@@ -38,50 +33,30 @@ impl LaneLifecycle {
         is_new
     }
 
-    /// The service stops. Pending settings take effect at the next start. Messages of removed
-    /// bindings stay in the store.
+    /// The service stops. Pending settings take effect at the next start.
     pub(crate) fn stop(&mut self, now: Duration) {
         self.stopped_at.get_or_insert(now);
         (self.stopping, self.restarting) = (true, false);
-        self.removed = self.removed.map(|_| OnRemoved::Keep);
     }
 
     /// The binding was removed from the configuration, and nothing more arrives.
-    pub(crate) fn mark_removed(&mut self, then: OnRemoved) {
-        self.removed = Some(then);
-        self.stopping = then != OnRemoved::Drain;
+    pub(crate) const fn mark_removed(&mut self) {
+        (self.is_removed, self.stopping) = (true, true);
         // An operator cannot resume a binding that is not in the configuration.
         self.paused = None;
     }
 
     /// The configuration has the binding. Returns whether it was removed before.
     pub(crate) const fn mark_configured(&mut self) -> bool {
-        let returns = self.removed.take().is_some();
+        let returns = std::mem::replace(&mut self.is_removed, false);
         if returns {
             self.stopping = false;
         }
         returns
     }
 
-    pub(crate) const fn set_barrier(&mut self, barrier: Option<Barrier>) {
-        self.barrier = barrier;
-    }
-
-    pub(super) fn is_behind_barrier(&self, received: Timestamp, seq: Option<Seq>) -> bool {
-        self.barrier.is_some_and(|it| it.holds(received, seq))
-    }
-
-    pub(super) fn holds_writes(&self) -> bool {
-        self.barrier.is_some_and(|it| it.holds_writes)
-    }
-
     pub(crate) const fn set_restarting(&mut self, restarting: bool) {
         self.restarting = restarting;
-    }
-
-    /// Set if the binding was removed: what to do with its waiting messages.
-    pub(crate) const fn removed(&self) -> Option<OnRemoved> {
-        self.removed
     }
 
     pub(super) const fn paused(&self) -> Option<Timestamp> {
@@ -111,7 +86,7 @@ impl LaneLifecycle {
     /// Whether the binding was removed and sends nothing more. Then all messages in memory are
     /// stored, also beyond the bounds, because the source would not deliver them to this binding
     /// again.
-    pub(super) const fn is_retired(&self) -> bool {
-        self.stopping && self.removed.is_some()
+    pub(super) const fn is_removed(&self) -> bool {
+        self.is_removed
     }
 }

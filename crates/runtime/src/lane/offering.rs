@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use bridge_core::{
-    DeliveryPath, Dispatch, LinkState, Message, Outgoing, QoS, StoredMessage, Topic,
+    DeliveryPath, Dispatch, LinkState, Message, Outgoing, QoS, StoredMessage, Timestamp, Topic,
 };
 use bridge_trail::DropPolicy;
 
@@ -142,13 +142,7 @@ impl Lane {
             .into_iter()
             .find_map(|group| self.entries.first(group))?;
         let may_go = match entry.seq() {
-            _ if self.lifecycle.is_retired() || !self.prefetcher.knows_deferrals() => false,
-            _ if self
-                .lifecycle
-                .is_behind_barrier(entry.message.received, entry.seq()) =>
-            {
-                false
-            }
+            _ if self.lifecycle.is_removed() || !self.prefetcher.knows_deferrals() => false,
             Some(_) if self.lifecycle.is_stopping() => self.sends_at_stop(&entry.message),
             Some(_) => !self.is_paced(&entry.message),
             None => self.config.mode != DeliveryMode::Outbox,
@@ -196,7 +190,7 @@ impl Lane {
 
     fn is_in_grace(&self) -> bool {
         self.config.mode == DeliveryMode::StoreAndForward
-            && !self.lifecycle.is_retired()
+            && !self.lifecycle.is_removed()
             && self.lifecycle.is_in_grace(self.now())
     }
 
@@ -317,7 +311,7 @@ impl Lane {
             return None;
         };
         let stored = &entry.message;
-        if self.config.drops_in_outage(stored) && self.link.had_outage_after(entry.since) {
+        if self.config.spec.drops_in_outage(stored) && self.link.had_outage_after(entry.since) {
             self.drop_message(handle, DropPolicy::Qos0);
             return None;
         }
@@ -543,11 +537,12 @@ impl Lane {
 
     /// Whether the destination has a newer retained value than this message, which is about to be
     /// offered: another replica has sent one, or this message was redriven. Then it has to be sent
-    /// without its retain flag. `in_store` asks the store.
+    /// without its retain flag. `in_store` asks the store, and `at_session` the other bindings.
     pub(crate) fn is_overtaken(
         &mut self,
         handle: EntryHandle,
         in_store: impl FnOnce(&Topic, &StoredMessage) -> bool,
+        at_session: impl FnOnce(Timestamp) -> bool,
     ) -> bool {
         // A message that has just come is the newest, whatever the clocks of the replicas say.
         let stored = self.entries.get(handle).filter(|it| it.seq().is_some());
@@ -563,7 +558,7 @@ impl Lane {
                 || (entry.message.cause.is_some() && others.any(is_newer))
         });
         let overtaken = self.entries.update(handle, |entry| {
-            entry.retain.overtaken |= has_newer;
+            entry.retain.overtaken |= has_newer || at_session(entry.message.received);
             entry.retain.overtaken
         });
         overtaken == Some(true)

@@ -67,10 +67,6 @@ impl Lane {
             Some(steps) => {
                 StepPass::new(&original, &config.memory.steps, self.now()).run(steps, false)
             }
-            None if self.lifecycle.removed().is_some() => {
-                let why = "the binding was removed, so its steps are not known".to_owned();
-                return self.give_up(handle, Reason::StepFailed, Some(why));
-            }
             None => StepRun::new(&original.message),
         };
         let new_id = || MessageId::new(original.id.created_at(), rand::random());

@@ -25,8 +25,6 @@ pub(super) struct StoreWriter {
     in_flight: u64,
     /// A request has failed, and other requests have no answer yet.
     failing: bool,
-    /// Requests under the former name of the queue have no answer yet.
-    is_renaming: bool,
     /// The number of failures in a row.
     failures: u32,
     retry_at: Duration,
@@ -50,15 +48,7 @@ pub(super) struct StoreWriter {
 impl StoreWriter {
     /// Whether the store may get another request.
     pub(super) fn is_ready(&self, now: Duration) -> bool {
-        !self.failing
-            && !self.is_renaming
-            && (self.failures == 0 || (self.is_idle() && self.retry_at <= now))
-    }
-
-    /// The queue has got another name. After a failed put, the store refuses later puts only under the
-    /// same name. So puts under the new name wait for the older ones, or they could pass them (I08).
-    pub(super) const fn rename_queue(&mut self) {
-        self.is_renaming = !self.is_idle();
+        !self.failing && (self.failures == 0 || (self.is_idle() && self.retry_at <= now))
     }
 
     pub(super) const fn is_idle(&self) -> bool {
@@ -154,7 +144,6 @@ impl StoreWriter {
     ) -> bool {
         self.in_flight = self.in_flight.saturating_sub(1);
         self.failing |= failed;
-        self.is_renaming &= !self.is_idle();
         if !failed {
             self.failures = 0;
         }

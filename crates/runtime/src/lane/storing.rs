@@ -66,10 +66,9 @@ impl Lane {
             return None;
         }
         match self.config.mode {
-            _ if lifecycle.is_retired() || entry.origin == EntryOrigin::Operator => {
+            _ if lifecycle.is_removed() || entry.origin == EntryOrigin::Operator => {
                 Some(Duration::ZERO)
             }
-            _ if lifecycle.holds_writes() => None,
             // The store is slower than the destination, and the source does not limit the delivered
             // messages any more.
             _ if memory_of(self.entries.quantity(EntryGroup::Done)) > self.memory_limit() / 2 => {
@@ -164,7 +163,7 @@ impl Lane {
     // === the bounds of the queue ===
 
     pub(super) fn queue_has_room(&self, size: u64, usage: UsageFn<'_>) -> bool {
-        self.lifecycle.is_retired() || self.fits_queue(Quantity::default(), size, &usage())
+        self.lifecycle.is_removed() || self.fits_queue(Quantity::default(), size, &usage())
     }
 
     /// Whether the bounds of the queue and the budget of the store have room for a message of `size`
@@ -317,7 +316,7 @@ impl Lane {
         {
             room.dead_letters.bytes = u64::MAX;
         }
-        if self.lifecycle.is_retired() || self.fits_dead_letters(moving, size, &stored) {
+        if self.lifecycle.is_removed() || self.fits_dead_letters(moving, size, &stored) {
             self.reporter.dead_letter_fits();
             return self.entries.update(handle, |entry| {
                 let DeliveryState::GivenUp { info, requested } = &mut entry.delivery else {
@@ -565,7 +564,7 @@ impl Lane {
             return;
         };
         let is_stuck = !self.can_send() || self.head.is_blocked(self.now());
-        let stops = self.lifecycle.is_stopping() && !self.lifecycle.is_retired();
+        let stops = self.lifecycle.is_stopping() && !self.lifecycle.is_removed();
         let cannot_go = !self.link.get().is_up() || self.lifecycle.paused().is_some();
         if stops && (cannot_go || self.has_queue() || self.entries.has(EntryGroup::Parked)) {
             // The source is about to be closed. It keeps every message that is not acknowledged.
@@ -574,7 +573,7 @@ impl Lane {
             }
         }
         // The source would not deliver a message to a removed binding again.
-        if !is_stuck || !self.config.redelivers || self.lifecycle.removed().is_some() {
+        if !is_stuck || !self.config.redelivers || self.lifecycle.is_removed() {
             return;
         }
         // Later messages are left together with an earlier one. Otherwise they would overtake it.

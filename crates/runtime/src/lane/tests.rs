@@ -25,7 +25,7 @@ use crate::session::SinkSession;
 use crate::tap::Taps;
 use crate::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,
-    OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, settlement,
+    OnExpired, OnFull, QueueBounds, RetainPolicy, settlement,
 };
 
 const UP: LinkState = LinkState::Up {
@@ -78,7 +78,8 @@ fn spec() -> BindingSpec {
         },
         max_attempts: 3.try_into().unwrap(),
         on_expired: OnExpired::Drop,
-        on_removed: OnRemoved::Keep,
+        queue_key: "all/out".parse().unwrap(),
+        retired: false,
         catch_up: CatchUp::default(),
         max_hops: None,
         envelope: bridge_core::Envelope::default(),

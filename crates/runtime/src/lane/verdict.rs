@@ -195,7 +195,7 @@ impl Lane {
 
     /// Settles the retained messages that no older value could replace after a crash.
     pub(super) fn settle_retained(&mut self) {
-        let ends = self.lifecycle.is_stopping() && !self.lifecycle.is_retired();
+        let ends = self.lifecycle.is_stopping() && !self.lifecycle.is_removed();
         let ends = ends && !self.entries.has(EntryGroup::InFlight) && self.writer.is_idle();
         let retained = self
             .entries

@@ -7,18 +7,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use bridge_core::{BindingKey, Name, Sink, Source, Store as _, process_task};
+use bridge_core::{Name, Sink, Source, process_task};
 use tokio::sync::Notify;
+use tokio_util::sync::DropGuard;
 
 use super::{Runtime, RuntimeStartError};
 use crate::binding::RunningBinding;
-use crate::control::DisconnectedSink;
 use crate::lane::LaneConfig;
 use crate::restore::Restorer;
-use crate::session::SinkSession;
 use crate::steps::{BindingSteps, RouteSteps};
 use crate::topology::Topology;
-use crate::{AppliedConfig, BindingSpec, DeliveryMode, OnRemoved, RouteSpec, worker};
+use crate::{RouteSpec, retirement, worker};
 
 /// The source sessions.
 type Sources = BTreeMap<Name, Arc<dyn Source>>;
@@ -29,8 +28,7 @@ impl Runtime {
     /// Changes to other routes and sessions. Every session that the routes name has to exist.
     ///
     /// An unchanged session is the same object as before. The caller has already closed each
-    /// session that is replaced; sources are closed with [`Runtime::end_sources`]. A removed
-    /// destination is closed here, as soon as no binding needs it.
+    /// session that is replaced or removed; sources are closed with [`Runtime::end_sources`].
     ///
     /// # Errors
     ///
@@ -52,52 +50,64 @@ impl Runtime {
             self.destinations
                 .insert(name.clone(), session.unwrap_or_default());
         }
-        let mut topology = Topology::default();
-        // The running bindings by their present names. If two bindings are merged, only one of them keeps running.
+        let mut topology = Topology {
+            unrouted: before.unrouted.clone(),
+            ..Topology::default()
+        };
+        if routes.iter().any(|route| route.moved_from.is_some()) {
+            topology.moved_values = before.moved_values.clone();
+        }
+        self.control.use_names(&routes);
         let names = self.overview.topology.names.current();
-        let running = before.removed.iter().filter(|binding| !binding.has_ended());
-        let mut running: Vec<_> = running.chain(before.bindings.values()).collect();
-        running.sort_by_key(|binding| *names.present(&binding.key()) == binding.key());
-        let running: BTreeMap<_, _> = (running.into_iter())
-            .map(|binding| (names.present(&binding.key()).clone(), binding))
-            .collect();
-        // New bindings need their share at once. Those that drain are counted below.
+        for (key, binding) in &before.bindings {
+            let name = names.owner(&binding.queue_key);
+            // Another binding may get this name now.
+            if name != Some(key) {
+                self.overview.metrics.binding(key).forget();
+            }
+        }
+        let running = before.removed.iter().chain(before.bindings.values());
+        let mut running: BTreeMap<_, _> = running.map(|it| (&it.queue_key, it)).collect();
+        // New bindings need their share at once. Removed ones are counted below.
         let bindings = routes.iter().map(|route| route.bindings.len());
         self.store.memory.set_bindings(bindings.sum());
         for route in &routes {
-            let first = route
-                .keys()
-                .next()
-                .and_then(|key| before.bindings.get(&key));
+            let first = route.keys().find_map(|key| before.bindings.get(&key));
             let steps = RouteSteps::new(route, first.and_then(|binding| binding.steps()));
+            let mut of_route = route.sources().filter_map(|name| sources.get(name));
+            let redelivers = of_route.all(|source| source.redelivers());
             for (index, (key, spec)) in route.keys().zip(&route.bindings).enumerate() {
                 if let Some(sink) = sinks.get(&spec.sink) {
-                    let source = sources.get(&route.source);
                     let config = LaneConfig {
+                        metrics: self.overview.metrics.binding(&key),
+                        key,
+                        spec: spec.clone(),
                         mode: route.mode,
                         steps: steps.clone().map(|route| BindingSteps { route, index }),
-                        redelivers: source.is_none_or(|source| source.redelivers()),
+                        backoff: self.backoff,
+                        redelivers,
+                        random: rand::random,
                         trail: self.control.trail.with_key(route.trail_key.clone()),
-                        ..self.config(key, spec)
+                        taps: self.control.taps.clone(),
+                        annotate: self.annotate,
+                        memory: self.store.memory.clone(),
                     };
-                    let known = running.get(&config.key).copied();
-                    let binding = self.binding(known, &Arc::new(config), sink);
+                    let binding =
+                        self.binding(running.remove(&spec.queue_key), Arc::new(config), sink);
                     topology.bindings.insert(binding.key(), binding);
                 }
             }
         }
         topology.routes = routes;
         self.route_sources(&mut topology, sources);
-        topology.removed = self.remove_bindings(&before, &topology.bindings);
-        self.move_removed_bindings(&topology.removed, &sinks);
-        for (name, session) in before_this {
-            if let Some(sink) = before.sinks.get(&name)
-                && !sinks.contains_key(&name)
-            {
-                self.close_when_unused(session, sink.clone());
-            }
+        for binding in running.into_values().filter(|it| !it.has_ended()) {
+            binding.remove();
+            topology.removed.push(binding.clone());
         }
         topology.sinks = sinks;
+        if topology.retired().next().is_none() {
+            self.store.offered.clear();
+        }
         let bindings = topology.bindings.len() + topology.removed.len();
         self.store.memory.set_bindings(bindings);
         let gone = before.sources.keys();
@@ -105,7 +115,8 @@ impl Runtime {
             .filter(|name| !topology.sources.contains_key(*name))
             .collect();
         self.overview.topology.set(topology);
-        self.store_at_predecessors();
+        self.retirement =
+            Some(self.spawn(retirement::watch_bindings(self.overview.topology.current())));
         self.update_restorers(&before);
         for name in gone {
             self.overview.metrics.forget_source(name);
@@ -117,15 +128,9 @@ impl Runtime {
     /// now. Every binding reads its queue again, as after a restart.
     pub fn read_again(&self) {
         let topology = self.overview.topology.current();
-        let draining = topology.removed.iter();
-        for binding in topology.bindings.values().chain(draining) {
+        for binding in topology.bindings.values().chain(&topology.removed) {
             binding.read_again();
         }
-    }
-
-    /// Lets the steps forget all messages, because another replica may have sent newer ones.
-    pub fn forget_step_state(&self) {
-        self.store.memory.steps.forget_all();
     }
 
     /// Another replica may have read the sources of these routes. Their messages that are only in
@@ -139,172 +144,40 @@ impl Runtime {
         }
     }
 
-    /// Lets the removed bindings of `applied` finish with their waiting messages, after a restart or
-    /// a takeover. `connect` is asked for a destination that no configured binding uses; it is closed
-    /// here when the last of these bindings has ended.
-    pub fn resume_removals(
-        &mut self,
-        applied: &AppliedConfig,
-        connect: &mut dyn FnMut(&Name) -> Option<Arc<dyn Sink>>,
-    ) {
-        let mut topology = Topology::clone(&self.overview.topology.current());
-        let (mut opened, count) = (BTreeMap::new(), topology.removed.len());
-        for (key, spec) in applied.removals() {
-            let usage = self.store.usage(&key);
-            if usage.queue.entries + usage.deferred.entries == 0 || topology.sending(&key).is_some()
-            {
-                continue;
-            }
-            let configured = self
-                .destinations
-                .get(&spec.sink)
-                .zip(topology.sinks.get(&spec.sink));
-            let destination = match (spec.on_removed, configured) {
-                (OnRemoved::Drain, Some((session, sink))) => Some((session.clone(), sink.clone())),
-                (OnRemoved::Drain, None) => {
-                    let open = || Some((Arc::default(), connect(&spec.sink)?));
-                    opened.entry(spec.sink.clone()).or_insert_with(open).clone()
-                }
-                _ => Some((Arc::default(), Arc::new(DisconnectedSink) as _)),
-            };
-            if let Some((session, sink)) = destination {
-                let binding = self.start_binding(self.config(key, &spec), &session, &sink);
-                binding.remove(spec.on_removed);
-                topology.removed.push(binding);
-            }
-        }
-        for (session, sink) in opened.into_values().flatten() {
-            self.close_when_unused(session, sink);
-        }
-        if topology.removed.len() > count {
-            topology.removed.retain(|binding| !binding.has_ended());
-            self.overview.topology.set(topology);
-        }
-    }
-
-    /// A binding that waits for another one stores its messages at once. So the other one has to store
-    /// the older ones too. After a kill, the source would deliver them again behind the newer ones (I08).
-    fn store_at_predecessors(&self) {
-        let topology = self.overview.topology.current();
-        let names = self.overview.topology.names.current();
-        for binding in topology.bindings.values().chain(&topology.removed) {
-            let key = binding.key();
-            let mut predecessors = names.predecessors.values().flatten();
-            if predecessors.any(|(other, _)| other == names.present(&key)) {
-                binding.lane().write_arrivals();
-                binding.wake.notify_one();
-            }
-        }
-    }
-
-    fn close_when_unused(&mut self, session: Arc<SinkSession>, sink: Arc<dyn Sink>) {
-        self.closing.spawn(async move {
-            session.unused().await;
-            sink.close().await;
-        });
-    }
-
-    /// Tells the bindings that are not in `configured` that they get no more messages. Returns all
-    /// removed bindings that have not ended.
-    fn remove_bindings(
-        &mut self,
-        before: &Topology,
-        configured: &BTreeMap<BindingKey, Arc<RunningBinding>>,
-    ) -> Vec<Arc<RunningBinding>> {
-        let names = self.overview.topology.names.current();
-        let earlier = before.removed.iter().map(|binding| (binding, true));
-        let mut removed = Vec::new();
-        for (binding, was_removed) in earlier.chain(before.bindings.values().map(|it| (it, false)))
-        {
-            match configured.get(names.present(&binding.key())) {
-                _ if binding.has_ended() => continue,
-                Some(present) if Arc::ptr_eq(present, binding) => continue,
-                Some(successor) => {
-                    // Another binding has its queue now, and gets the messages that it still stores.
-                    binding.remove(OnRemoved::Keep);
-                    let (ended, successor) = (binding.ended.clone(), successor.clone());
-                    self.closing.spawn(async move {
-                        ended.cancelled().await;
-                        successor.read_again();
-                    });
-                }
-                None if was_removed => {}
-                None if names.superseded.contains(names.present(&binding.key())) => {
-                    binding.remove(OnRemoved::Drain);
-                }
-                None => binding.remove(binding.config().spec.on_removed),
-            }
-            removed.push(binding.clone());
-        }
-        removed
-    }
-
-    /// The settings of a binding that gets no messages from a source.
-    fn config(&self, key: BindingKey, spec: &BindingSpec) -> LaneConfig {
-        LaneConfig {
-            metrics: self.overview.metrics.binding(&key),
-            key,
-            spec: spec.clone(),
-            mode: DeliveryMode::StoreAndForward,
-            steps: None,
-            backoff: self.backoff,
-            redelivers: true,
-            random: rand::random,
-            trail: self.control.trail.clone(),
-            taps: self.control.taps.clone(),
-            annotate: self.annotate,
-            memory: self.store.memory.clone(),
-        }
-    }
-
     /// The existing binding with new settings, or a new binding.
     fn binding(
         &mut self,
         known: Option<&Arc<RunningBinding>>,
-        config: &Arc<LaneConfig>,
+        config: Arc<LaneConfig>,
         sink: &Arc<dyn Sink>,
     ) -> Arc<RunningBinding> {
         let session = self
             .destinations
             .entry(config.spec.sink.clone())
-            .or_default()
-            .clone();
-        let known = known.filter(|known| {
-            let share = session.join(known.wake.clone());
-            known.apply_settings(config, session.sink_handle(sink), share)
-        });
-        if let Some(known) = known {
+            .or_default();
+        if let Some(known) = known
+            && known.apply_settings(&config, sink.clone(), session.join(known.wake.clone()))
+        {
             return known.clone();
         }
-        // A removed binding with this key may just have deleted the metrics.
-        let config = LaneConfig {
-            metrics: self.overview.metrics.binding(&config.key),
-            ..(**config).clone()
-        };
-        self.start_binding(config, &session, sink)
-    }
-
-    fn start_binding(
-        &mut self,
-        config: LaneConfig,
-        session: &Arc<SinkSession>,
-        sink: &Arc<dyn Sink>,
-    ) -> Arc<RunningBinding> {
         let wake = Arc::new(Notify::new());
-        let (sink_handle, share) = (session.sink_handle(sink), session.join(wake.clone()));
+        let share = session.join(wake.clone());
         let (store, clock) = (self.store.clone(), self.overview.clock.clone());
-        let binding = RunningBinding::new(
-            Arc::new(config),
-            sink_handle,
-            share,
-            wake,
-            store,
-            clock.clone(),
-        );
+        let binding = RunningBinding::new(config, sink.clone(), share, wake, store, clock.clone());
         let binding = Arc::new(binding);
         let work = worker::run(binding.clone(), self.stop_workers.clone());
         self.workers.spawn(process_task(clock, work));
         binding
+    }
+
+    /// Runs `work` until the result is dropped or the runtime stops.
+    fn spawn(&mut self, work: impl Future<Output = ()> + Send + 'static) -> DropGuard {
+        let stop = self.stop_workers.child_token();
+        let guard = stop.clone().drop_guard();
+        let work = async move { stop.run_until_cancelled(work).await.unwrap_or_default() };
+        self.workers
+            .spawn(process_task(self.overview.clock.clone(), work));
+        guard
     }
 
     /// Lets one [`Restorer`] run for each source and destination that a binding connects.
@@ -333,35 +206,17 @@ impl Runtime {
             };
             // A new binding gets the values anyway, so an earlier loss does not concern it.
             let work = restorer.run(sink.state_lost().filter(|_| is_kept));
-            let stop = self.stop_workers.child_token();
-            self.restorers.insert(pair, stop.clone().drop_guard());
-            let work = async move { stop.run_until_cancelled(work).await.unwrap_or_default() };
-            self.workers
-                .spawn(process_task(self.overview.clock.clone(), work));
-        }
-    }
-
-    /// If the session of a removed binding was replaced, and the binding still sends, it uses the
-    /// new session.
-    fn move_removed_bindings(&mut self, removed: &[Arc<RunningBinding>], sinks: &Sinks) {
-        for binding in removed {
-            let name = &binding.config().spec.sink;
-            let both = sinks.get(name).zip(binding.sink());
-            if let Some((sink, now)) = both
-                && !Arc::ptr_eq(sink, &now)
-            {
-                let session = self.destinations.entry(name.clone()).or_default();
-                let share = session.join(binding.wake.clone());
-                binding.set_sink(session.sink_handle(sink), share);
-            }
+            let guard = self.spawn(work);
+            self.restorers.insert(pair, guard);
         }
     }
 }
 
-/// Checks that every session that a route names exists.
+/// Checks that every session that a route names exists. A retired route needs no source.
 fn check(routes: &[RouteSpec], sources: &Sources, sinks: &Sinks) -> Result<(), RuntimeStartError> {
     for route in routes {
-        let source = Some(&route.source).filter(|name| !sources.contains_key(*name));
+        let source =
+            Some(&route.source).filter(|name| !route.retired && !sources.contains_key(*name));
         let mut named = route.bindings.iter().map(|binding| &binding.sink);
         let missing = source.or_else(|| named.find(|name| !sinks.contains_key(*name)));
         if let Some(session) = missing {

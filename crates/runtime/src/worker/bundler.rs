@@ -174,7 +174,7 @@ impl<'a> Bundler<'a> {
     }
 
     fn owns_store(&self) -> bool {
-        self.binding.store.may_send(&self.binding.key())
+        self.binding.store.may_send(&self.binding.queue_key)
     }
 
     fn now(&self) -> Duration {

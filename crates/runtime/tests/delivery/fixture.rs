@@ -14,7 +14,7 @@ use bridge_core::{
 };
 use bridge_runtime::{
     BindingSpec, BindingStatus, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode,
-    OnDeadLettersFull, OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, Runtime,
+    OnDeadLettersFull, OnExpired, OnFull, QueueBounds, RetainPolicy, RouteSpec, Runtime,
     RuntimeParts,
 };
 use bridge_trail::{OutcomeKind, Trail, TrailFolder, TrailQuery, TrailRetention, TrailThread};
@@ -26,6 +26,11 @@ pub(crate) use self::store::SwitchedStore;
 
 pub(crate) fn name(text: &str) -> Name {
     Name::parse(text).unwrap()
+}
+
+/// The key under which the store has the messages of a binding.
+pub(crate) fn queue_key(binding: &str) -> BindingKey {
+    format!("route/{binding}@{binding}@test").parse().unwrap()
 }
 
 pub(crate) fn key(binding: &str) -> BindingKey {
@@ -147,7 +152,8 @@ impl Setup {
                 },
                 max_attempts: 5.try_into().unwrap(),
                 on_expired: OnExpired::Drop,
-                on_removed: OnRemoved::Keep,
+                queue_key: queue_key(&format!("b{n}")),
+                retired: false,
                 catch_up: CatchUp::default(),
                 max_hops: None,
                 envelope: bridge_core::Envelope::default(),
@@ -169,6 +175,8 @@ impl Setup {
             unpack: Vec::new(),
             retained_replays: bridge_runtime::ReplayPolicy::Forward,
             expect_every: None,
+            retired: false,
+            moved_from: None,
             trail_key: None,
             steps: Vec::new(),
             mode: self.mode,
@@ -276,7 +284,7 @@ impl Fixture {
             entries: usize::MAX,
             bytes: u64::MAX,
         };
-        let key = key(&format!("b{n}"));
+        let key = queue_key(&format!("b{n}"));
         self.store.read(&key, view, None, limit).await.unwrap()
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bridge_core::{Reason, ReasonCode, Store, StoredEntry, View};
 use bridge_runtime::{DeadLetterFilter, DeliveryMode, OnDeadLettersFull, Selection};
 
-use crate::fixture::{Fixture, NOT_WAITED, Setup, SinkReply, key, wait_until};
+use crate::fixture::{Fixture, NOT_WAITED, Setup, SinkReply, queue_key, wait_until};
 
 fn refuse_bad(fixture: &Fixture) {
     fixture
@@ -115,7 +115,7 @@ async fn i13_dead_letters_that_must_all_be_kept_are_held_until_there_is_room() {
         }
         // The operator makes room, and an event wakes the binding.
         for entry in fixture.view(0, View::DeadLetters).await {
-            let binding = key("b0");
+            let binding = queue_key("b0");
             let seq = entry.seq;
             let delete = bridge_core::Move::Delete { binding, seq };
             fixture.store.apply(delete).await.unwrap();

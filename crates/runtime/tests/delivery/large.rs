@@ -10,7 +10,7 @@ use bridge_core::{
 };
 use bridge_runtime::{DeadLetterFilter, DeliveryMode, JobKind, JobState, MatchCount};
 
-use crate::fixture::{Fixture, Setup, key, name, wait_until};
+use crate::fixture::{Fixture, Setup, name, queue_key, wait_until};
 
 /// Puts `count` dead letters of 256 bytes into each of `bindings` bindings, one per second, with
 /// four reasons in turn.
@@ -30,7 +30,7 @@ async fn fill(fixture: &Fixture, bindings: usize, count: u64) {
             attempts: 1,
         };
         PutTarget {
-            binding: key(&format!("b{binding}")),
+            binding: queue_key(&format!("b{binding}")),
             placement: Placement::DeadLetter(info),
         }
     };

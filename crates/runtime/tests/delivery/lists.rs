@@ -12,7 +12,7 @@ use bridge_runtime::{
     Selection,
 };
 
-use crate::fixture::{Fixture, Setup, key, name};
+use crate::fixture::{Fixture, Setup, key, name, queue_key};
 use crate::job::ended;
 
 const REASONS: [Reason; 4] = [
@@ -49,7 +49,7 @@ async fn filled(fixture: &Fixture, count: u64) -> Vec<Known> {
             message: Message::new(topic.clone(), "x"),
         };
         let destination = PutTarget {
-            binding: binding.clone(),
+            binding: queue_key(binding.binding.as_str()),
             placement: Placement::DeadLetter(DeadLetterInfo {
                 reason,
                 reason_string: None,

@@ -4,7 +4,7 @@ use bridge_core::View;
 use bridge_runtime::{DeliveryMode, OnExpired, RetainPolicy};
 use futures_util::FutureExt;
 
-use crate::fixture::{Fixture, Setup, SinkReply, key, wait_until};
+use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
 fn numbers(range: std::ops::Range<u64>) -> Vec<u64> {
     range.collect()
@@ -74,13 +74,7 @@ async fn i04_a_refusal_on_the_live_path_is_a_dead_letter_at_once() {
         fixture.metric("publish_total", 0, Some(("outcome", "refused"))),
         3
     );
-    let limit = bridge_core::ReadLimit {
-        entries: 10,
-        bytes: 1 << 20,
-    };
-    let kept =
-        bridge_core::Store::read(&*fixture.store, &key("b0"), View::DeadLetters, None, limit);
-    let kept = kept.await.unwrap();
+    let kept = fixture.view(0, View::DeadLetters).await;
     let info = kept[0].dead_letter.as_ref().unwrap();
     assert_eq!(info.reason_string.as_deref(), Some("because"));
     fixture.ledger_balances(0).await;

@@ -9,7 +9,7 @@ use bridge_runtime::{
     OnFull, RedriveOptions, RouteSpec, Selection, Trail,
 };
 
-use crate::fixture::{Setup, SinkReply, key, name};
+use crate::fixture::{Setup, SinkReply, key, name, queue_key};
 
 const MODE: DeliveryMode = DeliveryMode::StoreAndForward;
 
@@ -122,7 +122,7 @@ async fn i13_a_queue_is_bounded_at_rest_too_and_a_job_does_not_wait_for_room() {
     assert_eq!((job.state, job.done), (JobState::Done, 2));
     assert_eq!(job.failed, [("queue_full", 1)].into());
     for binding in ["b0", "b1"] {
-        let usage = journal.usage(&key(binding));
+        let usage = journal.usage(&queue_key(binding));
         assert_eq!((usage.queue.entries, usage.dead_letters.entries), (4, 1));
     }
     at_rest.end().await.unwrap();
@@ -143,11 +143,13 @@ async fn i22_a_binding_that_the_configuration_has_not_is_refused_at_rest_and_can
     let job = ended(&at_rest, JobKind::Delete, of("b1")).await;
     assert_eq!((job.state, job.done), (JobState::Done, 3));
     at_rest.end().await.unwrap();
-    assert_eq!(journal.usage(&key("b1")).dead_letters.entries, 0);
+    assert_eq!(journal.usage(&queue_key("b1")).dead_letters.entries, 0);
     let limit = bridge_core::ReadLimit {
         entries: 9,
         bytes: u64::MAX,
     };
-    let queue = journal.read(&key("b0"), View::Queue, None, limit).await;
+    let queue = journal
+        .read(&queue_key("b0"), View::Queue, None, limit)
+        .await;
     assert_eq!(queue.unwrap().len(), 5);
 }

@@ -10,7 +10,7 @@ use bridge_core::{
 };
 use bridge_runtime::{
     BindingSpec, BindingStatus, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode,
-    OnDeadLettersFull, OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, Runtime,
+    OnDeadLettersFull, OnExpired, OnFull, QueueBounds, RetainPolicy, RouteSpec, Runtime,
     RuntimeParts,
 };
 use bridge_testkit::{MemoryStore, Mosquitto, RawClient, RawPublish, ScrapedMetrics, wait_until};
@@ -74,7 +74,8 @@ fn binding() -> BindingSpec {
         },
         max_attempts: 5.try_into().unwrap(),
         on_expired: OnExpired::Drop,
-        on_removed: OnRemoved::Keep,
+        queue_key: "route/binding@destination@test".parse().unwrap(),
+        retired: false,
         catch_up: CatchUp::default(),
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
@@ -120,6 +121,8 @@ impl Line {
                 unpack: Vec::new(),
                 retained_replays: bridge_runtime::ReplayPolicy::Forward,
                 expect_every: None,
+                retired: false,
+                moved_from: None,
                 trail_key: None,
                 steps: Vec::new(),
                 mode: DeliveryMode::StoreAndForward,
@@ -223,7 +226,9 @@ async fn i20_what_cannot_become_a_dead_letter_is_held_and_the_mqtt_source_keeps_
 
     line.store.set_failing(None);
     wait_until("all are acknowledged", TIMEOUT, || line.acknowledged() == 3).await;
-    let key = BindingKey::new(name("route"), name("binding"));
+    let key = "route/binding@destination@test"
+        .parse::<BindingKey>()
+        .unwrap();
     let limit = ReadLimit {
         entries: usize::MAX,
         bytes: u64::MAX,

@@ -195,7 +195,7 @@ async fn without_a_runtime_the_broker_gives_up_the_message_in_the_same_outage() 
             attempts: 1,
         };
         let there = PutTarget {
-            binding: BindingKey::new(name("route"), name("binding")),
+            binding: "route/binding@writer@test".parse::<BindingKey>().unwrap(),
             placement: Placement::DeadLetter(info),
         };
         store.put(Arc::new(stored), vec![there]).await.unwrap_err();

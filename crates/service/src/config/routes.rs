@@ -1,5 +1,7 @@
 //! The section `routes`: joins each route and each binding with its session.
 
+mod changes;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU16;
 use std::time::Duration;
@@ -21,7 +23,7 @@ use super::two_way::{self, OwnMessages, TopicMatch};
 
 /// The name of the binding of a way back, and the end of the name of its route. Stored messages
 /// have these names, so they must never change.
-const BACK: &str = "back";
+pub(crate) const BACK: &str = "back";
 /// With `direct_hold`, a source whose window is 20 sends only 20 messages in each `linger`.
 const MAX_DIRECT_LINGER: Duration = Duration::from_millis(100);
 
@@ -48,9 +50,6 @@ struct PendingRoute<'a> {
     direction: RouteDirection,
     /// Whether the file has `no_local: true`.
     no_local: bool,
-    is_way_back: bool,
-    /// The former name of the route, with its field.
-    renamed_from: Option<(Name, Cursor<'a>)>,
 }
 
 /// Reads the routes, and notes in `sessions` how the valid ones use each session.
@@ -181,34 +180,6 @@ pub(super) fn connect(
 }
 
 impl PendingRoutes<'_> {
-    /// Checks the fields `renamed_from`, and returns the former name of each binding that has one.
-    pub(super) fn former_names(&self) -> BTreeMap<BindingKey, BindingKey> {
-        let mut taken = BTreeMap::new();
-        for route in &self.routes {
-            for (key, section) in route.spec.keys().zip(&route.bindings) {
-                let Some((former, field)) = route.former_name(&key, section) else {
-                    continue;
-                };
-                if self.binding(&former).is_some() {
-                    let remedy =
-                        "remove `renamed_from`; to use the name again, first apply the rename";
-                    field.error(
-                        format_args!("the file still has the binding `{former}`"),
-                        remedy,
-                    );
-                } else if let Some(other) = taken.insert(former.clone(), key) {
-                    let message =
-                        format_args!("`{other}` already takes over the queue of `{former}`");
-                    field.error(message, "remove one `renamed_from`; a split needs none, because the old queue is sent first");
-                }
-            }
-        }
-        taken
-            .into_iter()
-            .map(|(former, key)| (key, former))
-            .collect()
-    }
-
     fn binding(&self, key: &BindingKey) -> Option<(&RouteSpec, &BindingSpec, &Cursor<'_>)> {
         let route = self.routes.iter().find(|r| r.spec.name == key.route)?;
         let mut bindings = route.spec.bindings.iter().zip(&route.bindings);
@@ -272,30 +243,7 @@ impl PendingRoutes<'_> {
     }
 }
 
-impl<'a> PendingRoute<'a> {
-    /// The former name of a binding of this route, with the field that gives it.
-    fn former_name(
-        &self,
-        key: &BindingKey,
-        section: &Cursor<'a>,
-    ) -> Option<(BindingKey, Cursor<'a>)> {
-        let (route, field) = (self.renamed_from.as_ref(), section.at("renamed_from"));
-        // The binding of a way back is always named `back`, so only its route can be renamed.
-        if !field.exists() || self.is_way_back {
-            let (route, field) = route?.clone();
-            return Some((BindingKey::new(route, key.binding.clone()), field));
-        }
-        let text = field.peek();
-        let former = match text.split_once('/') {
-            Some((route, binding)) => BindingKey::new(field.name(route)?, field.name(binding)?),
-            None => BindingKey::new(
-                route.map_or(&key.route, |it| &it.0).clone(),
-                field.name(&text)?,
-            ),
-        };
-        Some((former, field))
-    }
-
+impl PendingRoute<'_> {
     /// Reports a binding of this route that does not get the `topics` of a match, because of a No
     /// Local that the route has not asked for.
     fn report_missed(&self, publisher: &Self, topic_match: &TopicMatch, topics: &TopicShape) {
@@ -424,8 +372,13 @@ fn way_back<'a>(
         subscriptions,
         except: reverse.except,
         expect_every: None,
+        moved_from: None,
         bindings: vec![BindingSpec {
             name: Name::parse(BACK).ok()?,
+            queue_key: BindingKey::new(
+                field.name(&format!("{}-{BACK}", binding.queue_key.route))?,
+                Name::parse(BACK).ok()?,
+            ),
             sink: route.source.clone(),
             topic: reverse.topic,
             ..binding.clone()
@@ -438,10 +391,6 @@ fn way_back<'a>(
         bindings: vec![section.clone()],
         direction: RouteDirection::Forward,
         no_local: forward.no_local,
-        is_way_back: true,
-        renamed_from: forward.renamed_from.as_ref().and_then(|(name, field)| {
-            Some((field.name(&format!("{name}-{BACK}"))?, field.clone()))
-        }),
     })
 }
 
@@ -504,7 +453,12 @@ fn read_route<'a>(
         let of_bundles = binding.bundling().map(|_| QoS::AtLeastOnce);
         *highest = (*highest).max(of_bundles.or(binding.qos).or(Some(from.qos)));
     }
-    sessions.get_mut(&source)?.sources.push(usage);
+    let moved_from = from
+        .moved_from
+        .and_then(|name| sessions.resolve(&usage.section.at("moved_from"), &name));
+    for session in moved_from.iter().chain([&source]) {
+        sessions.get_mut(session)?.sources.push(usage.clone());
+    }
     let subscriptions = filters.into_iter().map(|filter| Subscription {
         filter,
         qos: from.qos,
@@ -513,6 +467,8 @@ fn read_route<'a>(
     let spec = RouteSpec {
         name,
         source,
+        moved_from,
+        retired: fields.retired,
         subscriptions: subscriptions.collect(),
         except,
         unpack,
@@ -529,11 +485,6 @@ fn read_route<'a>(
         bindings,
         direction: fields.direction,
         no_local: from.no_local,
-        is_way_back: false,
-        renamed_from: fields.renamed_from.and_then(|name| {
-            let field = section.at("renamed_from");
-            Some((field.name(&name)?, field))
-        }),
     })
 }
 
@@ -549,11 +500,23 @@ fn read_binding(
     section.check_keys(&known.binding).then_some(())?;
     let fields: BindingSection = section.parse_part()?;
     let sink = sessions.resolve(&section.at("session"), &fields.session);
+    let id = fields
+        .id
+        .as_ref()
+        .and_then(|id| changes::binding_id(&section.at("id"), id, route.name));
+    // A default with the name of the route, such as the topic of bundles, stays after a rename.
+    let by_id = RouteContext {
+        name: id.as_ref().map_or(route.name, |id| &id.route),
+        ..*route
+    };
     let target = known
         .transport
-        .read_binding(section, route, envelope(section, &fields))?;
+        .read_binding(section, &by_id, envelope(section, &fields))?;
     route.check_levels(section, &target.envelope);
     Some(BindingSpec {
+        // The ids of the session and of the bridge are added later.
+        queue_key: id.unwrap_or_else(|| BindingKey::new(route.name.clone(), name.clone())),
+        retired: fields.retired,
         name,
         sink: sink?,
         steps,
@@ -570,7 +533,6 @@ fn read_binding(
         dead_letters: fields.dead_letters(),
         max_attempts: fields.max_attempts,
         on_expired: fields.on_expired,
-        on_removed: fields.on_removed,
         catch_up: fields.catch_up,
         max_hops: fields.max_hops,
         envelope: target.envelope,

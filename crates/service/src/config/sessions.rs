@@ -1,14 +1,26 @@
 //! The section `sessions`: the scheme of each URL says which transport reads the session.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bridge_config::{Cursor, Schema, did_you_mean, listed};
 use bridge_core::Name;
 use bridge_runtime::BindingSection;
 use bridge_transport_kit::{BridgeContext, ConfiguredSession, SessionSection, TransportProvider};
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 /// The transports that are cargo features. Their schemes are these names, also with an `s`.
 const FEATURES: [&str; 3] = ["http", "kafka", "redis"];
+
+/// The fields that the sessions of all transports have.
+#[derive(Default, Deserialize, JsonSchema)]
+struct SessionChangeSection {
+    /// The identity of the session, to which queues and the default consumer group belong; after a
+    /// rename, set it to the old name; the default is the present name.
+    id: Option<String>,
+    /// `true`: all routes that read from this session and all bindings that send to it are retired.
+    retired: bool,
+}
 
 /// A transport, with all fields of its sessions and of its bindings.
 pub(super) struct TransportSchemas {
@@ -26,6 +38,7 @@ pub(super) struct SessionTable<'a> {
     /// The sessions in the order of the file. One without a transport cannot be read.
     sessions: Vec<(Option<&'a TransportSchemas>, SessionSection<'a>)>,
     by_name: BTreeMap<Name, usize>,
+    pub(super) retired: BTreeSet<Name>,
 }
 
 impl TransportSchemas {
@@ -34,7 +47,10 @@ impl TransportSchemas {
         let binding = Schema::of::<BindingSection>().and(&transport.binding_schema());
         Self {
             transport,
-            session: transport.session_schema().with_title(scheme),
+            session: transport
+                .session_schema()
+                .and(&Schema::of::<SessionChangeSection>())
+                .with_title(scheme),
             binding: binding.with_title(scheme),
         }
     }
@@ -45,6 +61,7 @@ impl<'a> SessionTable<'a> {
     pub(super) fn open(section: &Cursor<'a>, transports: &'a [TransportSchemas]) -> Option<Self> {
         let fallback = transports.last()?;
         let (mut sessions, mut by_name) = (Vec::new(), BTreeMap::new());
+        let (mut retired, mut by_id) = (BTreeSet::new(), BTreeMap::new());
         for (name, section) in section.sections("session", &fallback.session) {
             let url = section.at("url").item(0).peek();
             let scheme = url
@@ -69,7 +86,25 @@ impl<'a> SessionTable<'a> {
             };
             by_name.insert(name.clone(), sessions.len());
             let transport = transport.filter(|transport| section.check_keys(&transport.session));
+            let fields: SessionChangeSection = transport
+                .and_then(|_| section.parse_part())
+                .unwrap_or_default();
+            retired.extend(fields.retired.then(|| name.clone()));
+            let id = fields
+                .id
+                .and_then(|id| section.at("id").name(&id))
+                .unwrap_or_else(|| name.clone());
+            if let Some(other) = by_id
+                .insert(id.clone(), name.clone())
+                .filter(|it| *it != name)
+            {
+                section.error(
+                    format_args!("the sessions `{other}` and `{name}` have the same id"),
+                    "give the new one an `id` that no session has had",
+                );
+            }
             let session = SessionSection {
+                id,
                 name,
                 section,
                 sources: Vec::new(),
@@ -84,6 +119,7 @@ impl<'a> SessionTable<'a> {
             fallback,
             sessions,
             by_name,
+            retired,
         })
     }
 
@@ -111,6 +147,14 @@ impl<'a> SessionTable<'a> {
         };
         // Of equal ones this takes the last, which is the fallback.
         self.transports.iter().max_by_key(known)
+    }
+
+    /// The id of each session, by its name.
+    pub(super) fn ids(&self) -> BTreeMap<Name, Name> {
+        self.sessions
+            .iter()
+            .map(|(_, it)| (it.name.clone(), it.id.clone()))
+            .collect()
     }
 
     /// Whether the protocol of a session has No Local.

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use bridge_core::BindingKey;
 use bridge_queue::{Journal, JournalBudget};
-use bridge_runtime::{ConditionType, QueueNames, RouteSpec, Symptom};
+use bridge_runtime::{ConditionType, Symptom};
 use bridge_trail::Trail;
 use bytesize::ByteSize;
 
@@ -49,7 +49,6 @@ pub struct DiskBudget {
 pub(super) struct DiskUsers {
     journal: Arc<Journal>,
     pub(super) bindings: Vec<BindingKey>,
-    pub(super) names: Arc<QueueNames>,
     pub(super) trail: Trail,
     /// `trail.max_bytes`.
     max_trail_bytes: u64,
@@ -186,7 +185,6 @@ impl DiskUsers {
         Self {
             journal,
             bindings: bindings_of(config),
-            names: Arc::default(),
             trail: Trail::default(),
             max_trail_bytes: config.trail.map_or(0, |trail| trail.max_bytes),
             recent: RecentBudgets::default(),
@@ -195,12 +193,9 @@ impl DiskUsers {
 
     /// Gives the journal and the trail their parts of the budget.
     pub(super) fn divide(&mut self, budget: DiskBudget) {
-        // New messages of a renamed binding are stored under its first name.
-        let names = self.bindings.iter();
-        let names = names.filter_map(|key| self.names.of(key).first().cloned());
         let volume = budget.available().saturating_sub(budget.smallest_trail());
         self.journal
-            .set_budget(budget.for_journal(), volume, &names.collect::<Vec<_>>());
+            .set_budget(budget.for_journal(), volume, &self.bindings);
         let highest = self.recent.add(budget.bytes(), Instant::now());
         self.trail
             .set_max_bytes(budget.for_trail(highest).min(self.max_trail_bytes));
@@ -219,7 +214,10 @@ impl RecentBudgets {
 }
 
 pub(super) fn bindings_of(config: &Config) -> Vec<BindingKey> {
-    config.routes.iter().flat_map(RouteSpec::keys).collect()
+    config
+        .bindings()
+        .map(|it| it.spec.queue_key.clone())
+        .collect()
 }
 
 #[cfg(test)]

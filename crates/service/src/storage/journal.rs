@@ -6,7 +6,7 @@ use std::time::Duration;
 use bridge_config::{Cursor, Schema};
 use bridge_core::{BoxFuture, Store};
 use bridge_queue::{Journal, JournalOptions, JournalStats, RecoveryReport};
-use bridge_runtime::{ConditionType, QueueNames, RuntimeStartError, ServiceFacts, Symptom};
+use bridge_runtime::{ConditionType, RuntimeStartError, ServiceFacts, Symptom};
 use bridge_trail::Trail;
 use prometheus::core::Collector as _;
 use prometheus::{Histogram, HistogramOpts};
@@ -92,10 +92,6 @@ impl StoreProvider for JournalProvider {
 impl OpenStore for JournalStorage {
     fn store(&self) -> Arc<dyn Store> {
         self.journal.clone()
-    }
-
-    fn use_names(&self, names: Arc<QueueNames>) {
-        self.change_users(|users| users.names = names);
     }
 
     fn use_trail(&self, trail: &Trail) {

@@ -1,20 +1,20 @@
 # Puts under the new name of a binding passed failed ones under its old name.
 bindings: []
-changes: {"first":{"keeps_unused":false,"routes":[{"bindings":[{"is_removed":false,"name":{"former":null,"is_declared":false,"now":"one"},"on_removed":"keep","receiver":"one","sink":2}],"filters":["t/a/#"],"name":{"former":null,"is_declared":false,"now":"first"},"source":0}],"sessions":[{"client_id":"in","host":"source","name":{"former":null,"is_declared":false,"now":"in"},"port":1883},{"client_id":"other","host":"source","name":{"former":null,"is_declared":false,"now":"other"},"port":1883},{"client_id":"east","host":"east","name":{"former":null,"is_declared":false,"now":"east"},"port":1883},{"client_id":"west","host":"west","name":{"former":null,"is_declared":false,"now":"west"},"port":1883}],"version":0},"max_in_flight":5,"overlap":"Unmarked"}
+changes: {"first":[{"filters":["t/a/#"],"receivers":["one"],"source":"in1"}],"max_in_flight":5,"overlap":"Unmarked"}
 ephemeral: false
 faults:
 - {"at":"8.919s","lasts":"170.123s","trouble":{"Throttled":["east","100ms"]}}
-- {"at":"10s","lasts":"3.367s","trouble":{"Change":{"by":"Kill","choice":5411,"cleans_up":false,"edit":"Narrow"}}}
+- {"at":"10s","lasts":"3.367s","trouble":{"Change":{"by":"Kill","choice":5411,"cleans_up":false,"declared":true,"edit":"Narrow"}}}
 - {"at":"216.052s","lasts":"17.898s","trouble":{"Throttled":["east","100ms"]}}
 - {"at":"219.164s","lasts":"5.418s","trouble":{"Throttled":["east","100ms"]}}
 - {"at":"219.467s","lasts":"2.471s","trouble":{"Refused":"source"}}
 - {"at":"219.564s","lasts":"1.508s","trouble":{"Throttled":["west","100ms"]}}
 - {"at":"220.421s","lasts":"6.62s","trouble":{"Refused":"source"}}
-- {"at":"220.569s","lasts":"19ms","trouble":{"Change":{"by":"Reload","choice":1906,"cleans_up":false,"edit":"Narrow"}}}
+- {"at":"220.569s","lasts":"19ms","trouble":{"Change":{"by":"Reload","choice":1906,"cleans_up":false,"declared":true,"edit":"Narrow"}}}
 - {"at":"222.457s","lasts":"1.437s","trouble":{"DatabaseAway":"Silent"}}
 - {"at":"222.466s","lasts":"1.348s","trouble":{"Refused":"west"}}
-- {"at":"223.55s","lasts":"18.659s","trouble":{"Change":{"by":"Reload","choice":8718,"cleans_up":false,"edit":{"RenameRoute":{"back":false,"declared":true}}}}}
-- {"at":"325.672s","lasts":"205ms","trouble":{"Change":{"by":"Stop","choice":6429,"cleans_up":false,"edit":"Widen"}}}
+- {"at":"223.55s","lasts":"18.659s","trouble":{"Change":{"by":"Reload","choice":8718,"cleans_up":false,"declared":true,"edit":"RenameRoute"}}}
+- {"at":"325.672s","lasts":"205ms","trouble":{"Change":{"by":"Stop","choice":6429,"cleans_up":false,"declared":true,"edit":"Widen"}}}
 - {"at":"332.771s","lasts":"13ms","trouble":"Kill"}
 has_steps: false
 links: {"source":{"bandwidth":null,"latency":"50ms"}}

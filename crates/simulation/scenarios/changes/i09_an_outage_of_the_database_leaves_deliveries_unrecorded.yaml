@@ -1,18 +1,18 @@
 # The judge did not allow for deliveries that an outage of the database left unrecorded.
 bindings: []
-changes: {"first":{"keeps_unused":false,"routes":[{"bindings":[{"is_removed":false,"name":{"former":null,"is_declared":false,"now":"one"},"on_removed":"drain","receiver":"one","sink":2},{"is_removed":false,"name":{"former":null,"is_declared":false,"now":"two"},"on_removed":"keep","receiver":"two","sink":3}],"filters":["t/+/+"],"name":{"former":null,"is_declared":false,"now":"first"},"source":1}],"sessions":[{"client_id":"in","host":"source","name":{"former":null,"is_declared":false,"now":"in"},"port":1883},{"client_id":"other","host":"source","name":{"former":null,"is_declared":false,"now":"other"},"port":1883},{"client_id":"east","host":"east","name":{"former":null,"is_declared":false,"now":"east"},"port":1883},{"client_id":"west","host":"west","name":{"former":null,"is_declared":false,"now":"west"},"port":1883}],"version":0},"max_in_flight":1,"overlap":"Each"}
+changes: {"first":[{"filters":["t/+/+"],"receivers":["one","two"],"source":"in2"}],"max_in_flight":1,"overlap":"Each"}
 ephemeral: false
 faults:
 - {"at":"8.918s","lasts":"82.502s","trouble":{"Refused":"east"}}
 - {"at":"8.97s","lasts":"219.784s","trouble":{"Refused":"west"}}
-- {"at":"10s","lasts":"3.344s","trouble":{"Change":{"by":"Reload","choice":6499,"cleans_up":false,"edit":{"RenameBinding":{"back":true,"declared":false}}}}}
-- {"at":"141.163s","lasts":"38.707s","trouble":{"Change":{"by":"Stop","choice":9883,"cleans_up":false,"edit":{"RenameRoute":{"back":true,"declared":true}}}}}
+- {"at":"10s","lasts":"3.344s","trouble":{"Change":{"by":"Reload","choice":6499,"cleans_up":false,"declared":true,"edit":"RenameBinding"}}}
+- {"at":"141.163s","lasts":"38.707s","trouble":{"Change":{"by":"Stop","choice":9883,"cleans_up":false,"declared":true,"edit":"RenameRoute"}}}
 - {"at":"174.565s","lasts":"12.67s","trouble":{"Refused":"west"}}
 - {"at":"180s","lasts":"1.175s","trouble":{"Throttled":["east","100ms"]}}
-- {"at":"181.01s","lasts":"5.515s","trouble":{"Change":{"by":"Stop","choice":5501,"cleans_up":false,"edit":"Widen"}}}
+- {"at":"181.01s","lasts":"5.515s","trouble":{"Change":{"by":"Stop","choice":5501,"cleans_up":false,"declared":true,"edit":"Widen"}}}
 - {"at":"188.943s","lasts":"27.082s","trouble":{"DatabaseAway":"Silent"}}
 - {"at":"189.023s","lasts":"10.173s","trouble":{"Throttled":["east","100ms"]}}
-- {"at":"190.026s","lasts":"41ms","trouble":{"Change":{"by":"Stop","choice":3836,"cleans_up":true,"edit":{"RenameSession":{"back":false,"changes_id":false}}}}}
+- {"at":"190.026s","lasts":"41ms","trouble":{"Change":{"by":"Stop","choice":3836,"cleans_up":true,"declared":true,"edit":"RenameSession"}}}
 - {"at":"192.886s","lasts":"90ms","trouble":"Kill"}
 has_steps: false
 links: {"source":{"bandwidth":null,"latency":"5ms"}}

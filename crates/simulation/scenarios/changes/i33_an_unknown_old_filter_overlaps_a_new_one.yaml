@@ -1,14 +1,14 @@
 # After a start without the database, the only copy of a message was dropped as redundant.
 bindings: []
-changes: {"first":{"keeps_unused":false,"routes":[{"bindings":[{"is_removed":false,"name":{"former":null,"is_declared":false,"now":"one"},"on_removed":"dead_letter","receiver":"one","sink":2}],"filters":["t/a/#","t/b/x"],"name":{"former":null,"is_declared":false,"now":"first"},"source":0},{"bindings":[{"is_removed":false,"name":{"former":null,"is_declared":false,"now":"two"},"on_removed":"keep","receiver":"two","sink":3}],"filters":["t/+/x"],"name":{"former":null,"is_declared":false,"now":"second"},"source":0}],"sessions":[{"client_id":"in","host":"source","name":{"former":null,"is_declared":false,"now":"in"},"port":1883},{"client_id":"other","host":"source","name":{"former":null,"is_declared":false,"now":"other"},"port":1883},{"client_id":"east","host":"east","name":{"former":null,"is_declared":false,"now":"east"},"port":1883},{"client_id":"west","host":"west","name":{"former":null,"is_declared":false,"now":"west"},"port":1883}],"version":0},"max_in_flight":5,"overlap":"One"}
+changes: {"first":[{"filters":["t/a/#","t/b/x"],"receivers":["one"],"source":"in1"},{"filters":["t/+/x"],"receivers":["two"],"source":"in1"}],"max_in_flight":5,"overlap":"One"}
 ephemeral: false
 faults:
 - {"at":"7.738s","lasts":"30.313s","trouble":{"DatabaseAway":"Silent"}}
 - {"at":"8.995s","lasts":"119.299s","trouble":{"Refused":"west"}}
-- {"at":"10s","lasts":"407ms","trouble":{"Change":{"by":{"KilledReload":"1ms"},"choice":2192,"cleans_up":false,"edit":"Remove"}}}
+- {"at":"10s","lasts":"407ms","trouble":{"Change":{"by":{"KilledReload":"1ms"},"choice":2192,"cleans_up":false,"declared":false,"edit":"Remove"}}}
 - {"at":"11.826s","lasts":"19ms","trouble":"Kill"}
 - {"at":"50.381s","lasts":"186.885s","trouble":{"Refused":"east"}}
-- {"at":"51.397s","lasts":"3.166s","trouble":{"Change":{"by":"Stop","choice":6651,"cleans_up":true,"edit":"Restore"}}}
+- {"at":"51.397s","lasts":"3.166s","trouble":{"Change":{"by":"Stop","choice":6651,"cleans_up":true,"declared":false,"edit":"Revert"}}}
 has_steps: false
 links: {"source":{"bandwidth":null,"latency":"5ms"}}
 longest_sync: "10ms"

@@ -1,19 +1,19 @@
 # The record of filters was not read again while the session was connected, so messages came twice.
 bindings: []
-changes: {"first":{"keeps_unused":false,"routes":[{"bindings":[{"is_removed":false,"name":{"former":null,"is_declared":false,"now":"one"},"on_removed":"drain","receiver":"one","sink":2}],"filters":["t/+/x"],"name":{"former":null,"is_declared":false,"now":"first"},"source":0}],"sessions":[{"client_id":"in","host":"source","name":{"former":null,"is_declared":false,"now":"in"},"port":1883},{"client_id":"other","host":"source","name":{"former":null,"is_declared":false,"now":"other"},"port":1883},{"client_id":"east","host":"east","name":{"former":null,"is_declared":false,"now":"east"},"port":1883},{"client_id":"west","host":"west","name":{"former":null,"is_declared":false,"now":"west"},"port":1883}],"version":0},"max_in_flight":5,"overlap":"Each"}
+changes: {"first":[{"filters":["t/+/x"],"receivers":["one"],"source":"in1"}],"max_in_flight":5,"overlap":"Each"}
 ephemeral: false
 faults:
 - {"at":"8.967s","lasts":"23.066s","trouble":{"Throttled":["west","100ms"]}}
 - {"at":"8.971s","lasts":"1.144s","trouble":{"Throttled":["east","100ms"]}}
-- {"at":"10s","lasts":"35.746s","trouble":{"Change":{"by":"Kill","choice":9348,"cleans_up":true,"edit":"Remove"}}}
+- {"at":"10s","lasts":"35.746s","trouble":{"Change":{"by":"Kill","choice":9348,"cleans_up":true,"declared":false,"edit":"Remove"}}}
 - {"at":"44.771s","lasts":"65.034s","trouble":{"DatabaseAway":"Refused"}}
 - {"at":"45.012s","lasts":"12.824s","trouble":{"Refused":"west"}}
 - {"at":"45.123s","lasts":"2.963s","trouble":{"Throttled":["east","100ms"]}}
-- {"at":"46.132s","lasts":"17.166s","trouble":{"Change":{"by":"Kill","choice":5012,"cleans_up":true,"edit":"Split"}}}
+- {"at":"46.132s","lasts":"17.166s","trouble":{"Change":{"by":"Kill","choice":5012,"cleans_up":true,"declared":false,"edit":"Split"}}}
 - {"at":"62.164s","lasts":"21.202s","trouble":{"Throttled":["east","100ms"]}}
 - {"at":"62.488s","lasts":"1.509s","trouble":{"Throttled":["west","100ms"]}}
-- {"at":"63.492s","lasts":"35.761s","trouble":{"Change":{"by":"Reload","choice":4284,"cleans_up":true,"edit":{"RenameRoute":{"back":true,"declared":false}}}}}
-- {"at":"127.119s","lasts":"733ms","trouble":{"Change":{"by":"Reload","choice":3599,"cleans_up":false,"edit":"Remove"}}}
+- {"at":"63.492s","lasts":"35.761s","trouble":{"Change":{"by":"Reload","choice":4284,"cleans_up":true,"declared":true,"edit":"RenameRoute"}}}
+- {"at":"127.119s","lasts":"733ms","trouble":{"Change":{"by":"Reload","choice":3599,"cleans_up":false,"declared":false,"edit":"Remove"}}}
 has_steps: false
 links: {"source":{"bandwidth":null,"latency":"1ms"}}
 longest_sync: "10ms"

@@ -1,39 +1,60 @@
 //! Gives a bridge the next version of its configuration.
 
-use bridge_core::{BindingKey, QoS, Subscription, TopicFilter};
-use bridge_runtime::{BindingSpec, OnExpired, OnFull, RouteSpec};
-use bridge_transport::{Address, Brokers, Endpoint};
+use bridge_core::{BindingKey, QoS, Subscription, Template, TopicFilter};
+use bridge_runtime::{BindingSpec, Condition, OnExpired, OnFull, RouteSpec};
+use bridge_service::ReloadError;
 use tokio::time::{Instant, timeout_at};
 
-use super::{Bridge, name, route, session, spec};
+use super::{Bridge, key, name, queue_key, route, session, spec};
 use crate::plan::{
-    Activation, Binding, DESTINATIONS, Layout, LayoutBinding, LayoutName, Plan, ROUTES,
+    Activation, BINDINGS, Binding, DESTINATIONS, Layout, LayoutBinding, Plan, ROUTES,
 };
 
+/// What a process has answered to a reload without `--force`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReloadAnswer {
+    /// It has applied the file.
+    Applied,
+    /// It has refused the file.
+    Refused,
+    /// It was killed first.
+    Missing,
+}
+
 impl Bridge {
-    /// Changes to the next version. If the process ends for that, the caller starts the next one.
-    pub async fn change(&mut self, plan: &Plan, by: Activation) {
-        // Every replica sees every version: `renamed_from` names only the one before.
-        self.start_unless_running().await;
-        let layout = &plan.layouts()[self.configured.len()];
-        let number = self.configured.len();
-        self.trace.note(
-            "operator",
-            format_args!("gives life {} version {number}", self.life),
-        );
+    /// Changes to another file, and forces a reload that is refused. If the process ends for the
+    /// change, the caller starts the next one.
+    pub async fn change(
+        &mut self,
+        plan: &Plan,
+        layout: &Layout,
+        by: Activation,
+    ) -> Option<ReloadAnswer> {
         self.configure(plan, layout);
         match by {
-            Activation::Reload => self.reload().await,
+            Activation::Reload => return Some(self.reload_or_force().await),
             Activation::KilledReload(after) => {
                 let end = Instant::now() + after;
-                let _ = timeout_at(end, self.reload()).await;
+                let answer = timeout_at(end, self.reload_or_force()).await;
                 let _ = timeout_at(end, self.follow_store()).await;
                 self.kill_now();
+                return Some(answer.unwrap_or(ReloadAnswer::Missing));
             }
             Activation::Stop => self.stop().await,
             Activation::Kill => self.kill_now(),
         }
-        self.configured.push(Instant::now());
+        None
+    }
+
+    async fn reload_or_force(&mut self) -> ReloadAnswer {
+        match self.try_reload(false).await {
+            Ok(()) => ReloadAnswer::Applied,
+            Err(ReloadError::Refused(_)) => {
+                self.try_reload(true).await.expect("a forced reload");
+                ReloadAnswer::Refused
+            }
+            Err(error) => panic!("a reload has failed: {error}"),
+        }
     }
 
     /// Starts a process if none runs.
@@ -43,67 +64,74 @@ impl Bridge {
         }
     }
 
-    /// For each version of the configuration, the time from which no older one was in use here.
-    pub fn configured(&self) -> &[Instant] {
-        &self.configured
-    }
-
     /// When processes have ended.
     pub fn ends(&self) -> &[Instant] {
         &self.ends
     }
 
+    /// The conditions that `mqtt-bridge status` shows now.
+    pub fn present_conditions(&self) -> Vec<Condition> {
+        self.status()
+            .map_or_else(Vec::new, |status| status.conditions)
+    }
+
+    /// Whether the shared queue of an ended process may still wait for its adoption.
+    pub fn awaits_adoption(&self) -> bool {
+        !self.pair && self.database.as_ref().is_some_and(|one| one.owners() > 1)
+    }
+
+    /// An operator gives an orphaned queue to a binding.
+    pub async fn reassign(&self, orphan: &BindingKey, to: &BindingKey) {
+        let done = self
+            .control()
+            .expect("a running process")
+            .move_queue(orphan, to)
+            .await;
+        self.trace.note(
+            "operator",
+            format_args!("reassigns {orphan} to {to}: {done:?}"),
+        );
+    }
+
     /// Sets the sessions and routes for the next reload or start.
     pub(super) fn configure(&mut self, plan: &Plan, layout: &Layout) {
-        let sessions = layout.present_sessions().map(|one| {
+        let sessions = layout.sessions().map(|one| {
             let destination = DESTINATIONS.iter().position(|host| *host == one.host);
             let speaks = destination.map_or(plan.source_protocol, |index| plan.protocols[index]);
             let mut config = session(one.host, &one.client_id, speaks);
-            config.name = name(&one.name.now);
-            let (host, port) = (one.host.to_owned(), one.port);
-            config.brokers = Brokers::one(Endpoint::tcp(Address { host, port }));
+            config.name = name(&one.name);
             config.receive_maximum = plan.receive_maximum.try_into().unwrap();
             (config.name.clone(), config)
         });
         self.sessions = sessions.collect();
-        let routes = layout.present().map(|one| {
+        let ids = layout
+            .sessions()
+            .map(|one| (name(&one.name), name(&one.id)));
+        self.session_ids = ids.collect();
+        self.removed.clone_from(&layout.removed);
+        let routes = layout.routes.iter().map(|one| {
             let subscriptions = one.filters.iter().map(|filter| Subscription {
                 filter: TopicFilter::parse(filter).unwrap(),
                 qos: QoS::AtLeastOnce,
                 no_local: false,
             });
-            let bindings = one.present().map(|one| binding(plan, layout, one));
+            let bindings = one.bindings.iter().map(|one| binding(plan, one));
             RouteSpec {
-                source: name(&layout.sessions[one.source].name.now),
-                ..route(
-                    plan,
-                    &one.name.now,
-                    subscriptions.collect(),
-                    bindings.collect(),
-                )
+                source: name(&one.source.name),
+                moved_from: one.moved_from.as_ref().map(|old| name(&old.name)),
+                retired: one.retired,
+                ..route(plan, &one.name, subscriptions.collect(), bindings.collect())
             }
         });
         self.routes = routes.collect();
-        let former = |one: &LayoutName| name(one.renamed_from().unwrap_or(&one.now));
-        let keys = layout.present().flat_map(|route| {
-            route.present().map(move |binding| {
-                let key = BindingKey::new(name(&route.name.now), name(&binding.name.now));
-                (
-                    key,
-                    BindingKey::new(former(&route.name), former(&binding.name)),
-                )
-            })
-        });
-        self.renamed_from = keys.filter(|(key, former)| key != former).collect();
     }
 }
 
-fn binding(plan: &Plan, layout: &Layout, binding: &LayoutBinding) -> BindingSpec {
-    let sink = &layout.sessions[binding.sink];
+fn binding(plan: &Plan, binding: &LayoutBinding) -> BindingSpec {
     let settings = Binding {
         route: ROUTES[0],
-        name: binding.receiver,
-        host: sink.host,
+        name: BINDINGS[0],
+        host: binding.sink.host,
         own_session: false,
         max_in_flight: plan.changes.as_ref().map_or(1, |setup| setup.max_in_flight),
         max_entries: 10_000,
@@ -114,9 +142,11 @@ fn binding(plan: &Plan, layout: &Layout, binding: &LayoutBinding) -> BindingSpec
         on_expired: OnExpired::Drop,
     };
     BindingSpec {
-        name: name(&binding.name.now),
-        sink: name(&sink.name.now),
-        on_removed: binding.on_removed,
+        name: name(&binding.name),
+        sink: name(&binding.sink.name),
+        queue_key: queue_key(key(&binding.id.0, &binding.id.1), &binding.sink.id),
+        retired: binding.retired,
+        topic: Template::parse_topic(&format!("{}/{{topic}}", binding.receiver)).unwrap(),
         ..spec(&settings)
     }
 }

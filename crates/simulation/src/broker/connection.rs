@@ -17,7 +17,8 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::session::BrokerSession;
 use super::{
-    Arrival, BrokerRefusal, DEFAULT_WINDOW, OverlapCopies, SimBroker, expiry_of, number_of,
+    Arrival, BrokerRefusal, DEFAULT_WINDOW, OverlapCopies, SimBroker, Transfer, expiry_of,
+    number_of,
 };
 use crate::network::End;
 
@@ -169,6 +170,7 @@ impl SimClient {
         let limit = state.policy.max_packet_size;
         ack.properties
             .extend(limit.map(RawProperty::MaximumPacketSize));
+        state.record.clients.push((Instant::now(), id.clone()));
         state.record.opened.insert(number, Instant::now());
         drop(state);
         let what = if session_present { "resumed" } else { "new" };
@@ -244,6 +246,13 @@ impl SimClient {
                 state.record.publishes += 1;
                 if let Some(number) = number {
                     state.record.sent.entry(number).or_default().push(now);
+                    let transfers = state.record.transfers.entry(number).or_default();
+                    transfers.push(Transfer {
+                        client: self.id.clone(),
+                        connection: self.number,
+                        sent: now,
+                        acknowledged: None,
+                    });
                     if *qos == 0 {
                         state.record.acknowledged.insert(number, now);
                     }
@@ -380,10 +389,15 @@ impl SimClient {
         }
         if let Some(number) = session.answered(ack) {
             self.note(format_args!("hears that {} has {number}", self.id));
+            let mut transfers = state.record.transfers.entry(number).or_default().iter_mut();
+            if let Some(open) =
+                transfers.find(|one| one.connection == self.number && one.acknowledged.is_none())
+            {
+                open.acknowledged = Some(Instant::now());
+            }
             // On MQTT 3.1.1, a resumed session acknowledges and skips the replay that its SUBSCRIBE
             // causes. That does not make it responsible for a message that the broker has lost.
             let record = &mut state.record;
-            record.released.insert(number, Instant::now());
             if self.protocol == ProtocolLevel::V5 || !record.lost.contains_key(&number) {
                 record
                     .acknowledged
@@ -435,7 +449,7 @@ impl SimClient {
                 .filters
                 .insert(filter.clone(), subscription)
                 .is_some();
-            let new = (!known).then(|| (Instant::now(), filter.clone()));
+            let new = (!known).then(|| ((self.id.clone(), filter.clone()), Instant::now()));
             state.record.subscribed.extend(new);
             // Retain handling (MQTT 5 §3.8.3.1).
             let reminds = match options >> 4 & 0x03 {
@@ -445,6 +459,9 @@ impl SimClient {
             };
             for (since, publish) in state.retained.values() {
                 if reminds && super::matches(filter, &publish.topic) {
+                    if let Some(number) = number_of(&publish.payload) {
+                        *state.record.replayed.entry(number).or_default() += 1;
+                    }
                     session.add_retained(*since, publish, subscription);
                 }
             }

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::BrokerRefusal;
 
 /// The past events of a broker.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Record {
     /// The messages that clients have published here, in order. A repeated QoS 2 message is listed
     /// only once.
@@ -17,15 +17,19 @@ pub struct Record {
     pub publishes: usize,
     /// Each time that the broker has sent a message.
     pub sent: BTreeMap<u64, Vec<Instant>>,
-    /// How many copies of a message the sessions have got, without retained replays.
-    pub copies: BTreeMap<u64, usize>,
-    /// When a session got a subscription that it did not have, and its filter.
-    pub subscribed: Vec<(Instant, String)>,
+    /// The same in more detail.
+    pub transfers: BTreeMap<u64, Vec<Transfer>>,
+    /// The subscriptions that a message has matched when it was published: client ids and filters.
+    pub matched: BTreeMap<u64, Vec<(String, String)>>,
+    /// When a session last got a subscription that it did not have, by client id and filter.
+    pub subscribed: BTreeMap<(String, String), Instant>,
+    /// How often a subscription has caused the replay of a retained message.
+    pub replayed: BTreeMap<u64, usize>,
+    /// When a client connected, and its client id.
+    pub clients: Vec<(Instant, String)>,
     /// When a client first acknowledged a message, or when it was sent with QoS 0. The broker does
     /// not send these messages again.
     pub acknowledged: BTreeMap<u64, Instant>,
-    /// When a session last gave up its copy of a message: it was acknowledged, or the session ended.
-    pub released: BTreeMap<u64, Instant>,
     /// The lost messages that did not fit into the queue of a connected client.
     pub overflowed: Vec<u64>,
     /// When each connection began, by its number.
@@ -40,6 +44,19 @@ pub struct Record {
     pub silent: Vec<(Instant, String)>,
     /// When a client closed a working connection.
     pub left: Vec<(Instant, String)>,
+}
+
+/// One PUBLISH of the broker.
+#[derive(Debug, Clone)]
+pub struct Transfer {
+    /// The client id of its connection.
+    pub client: String,
+    /// The number of its connection.
+    pub connection: u64,
+    /// When it was sent.
+    pub sent: Instant,
+    /// When its acknowledgement arrived.
+    pub acknowledged: Option<Instant>,
 }
 
 /// Why a broker has lost a message.

@@ -99,7 +99,6 @@ impl BrokerSession {
     pub(super) fn end(self, record: &mut Record) {
         for number in self.unacknowledged() {
             record.lost.insert(number, LossCause::NoSession);
-            record.released.insert(number, Instant::now());
         }
     }
 
@@ -161,9 +160,6 @@ impl BrokerSession {
             retain,
             ..publish
         };
-        if let Some(number) = number {
-            *record.copies.entry(number).or_default() += 1;
-        }
         self.waiting.push_back((now, copy));
         self.wake();
     }

@@ -213,7 +213,10 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::RouteSilent
         | Type::StoreNearlyFull
         | Type::TrailIncomplete
-        | Type::BindingRemoved
+        | Type::QueueOrphaned
+        | Type::MessagesUnrouted
+        | Type::Retiring
+        | Type::Removable
         | Type::SessionLeftBehind
         | Type::ReloadRejected
         | Type::ReloadWaiting

@@ -31,11 +31,9 @@ impl Judge<'_> {
             | Trouble::DatabaseAway(_)
             | Trouble::AnswersLost
             | Trouble::Paused(_)
+            | Trouble::BindingChanges(_)
             | Trouble::Redrive
             | Trouble::Delete => true,
-            // A session without bindings closes, and the source sends its retained messages again
-            // for the new one.
-            Trouble::BindingChanges(name) => !self.plan.has_another_session(name),
             _ => false,
         })
     }

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bridge_runtime::{DeliveryMode, OnRemoved};
+use bridge_runtime::DeliveryMode;
 use bridge_testkit::codec::RawPublish;
 use bridge_testkit::{ProtocolLevel, SeededRng};
 use serde::{Deserialize, Serialize};
 
-use super::layout::{Edit, Layout, Renaming, TOPICS};
-use super::{BINDINGS, DESTINATIONS, Draw, Fault, Plan, SOURCE, Trouble};
+use super::edit::{Edit, FILTERS};
+use super::{BINDINGS, DESTINATIONS, Draw, Fault, Plan, SOURCE, TOPICS, Trouble};
 use crate::broker::OverlapCopies;
 use crate::network::{Link, Reach};
 
@@ -22,12 +22,24 @@ const SECOND: Duration = Duration::from_secs(1);
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(bound(deserialize = "'de: 'static"))]
 pub struct ChangeSetup {
-    /// The first version of the configuration.
-    pub first: Layout,
+    /// The routes in the first version of the configuration.
+    pub first: Vec<FirstRoute>,
     /// How many messages of a binding may be unanswered at a time.
     pub max_in_flight: u16,
     /// What the source sends for overlapping subscriptions.
     pub overlap: OverlapCopies,
+}
+
+/// A route in the first version of the configuration.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct FirstRoute {
+    /// The name of the session that it reads from.
+    pub source: &'static str,
+    /// Its topic filters.
+    #[serde(deserialize_with = "super::scenario::leak")]
+    pub filters: &'static [&'static str],
+    /// The names of its bindings.
+    pub receivers: Vec<&'static str>,
 }
 
 /// An edit of the configuration, and its way to the processes. One replica gets it when the fault
@@ -36,9 +48,11 @@ pub struct ChangeSetup {
 pub struct Rollout {
     /// The edit.
     pub edit: Edit,
+    /// Whether the file declares it with `id`, `retired` or `moved_from`.
+    pub declared: bool,
     /// Selects what is edited. Any number fits any version, so earlier changes can be omitted.
     pub choice: usize,
-    /// Whether old `renamed_from` lines and unused sessions are deleted too.
+    /// Whether the operator first deletes the parts that are `removable`.
     pub cleans_up: bool,
     /// How the replicas get the new file.
     pub by: Activation,
@@ -47,7 +61,7 @@ pub struct Rollout {
 /// How a replica gets a new file. A process that ends is started again when the fault ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Activation {
-    /// The process reloads it.
+    /// The process reloads it. If it refuses, the operator forces it.
     Reload,
     /// The process is killed this long after it has begun to reload.
     KilledReload(#[serde(with = "super::scenario::duration")] Duration),
@@ -59,19 +73,20 @@ pub enum Activation {
 
 impl Plan {
     /// A world with changes. The last two bits of the seed choose the journal or the shared queue,
-    /// and one process or an exclusive pair.
+    /// and one process or an exclusive pair. In half of the worlds, all edits are declared.
     pub(super) fn with_changes(seed: u64) -> Self {
         let mut draw = Draw(SeededRng::new(seed));
         let (shared, pair) = (seed & 1 != 0, seed & 2 != 0);
-        let first = draw.layout();
+        let rarity = if seed & 8 == 0 { 6 } else { 2 };
+        let first = draw.first_routes();
         let (mut faults, mut times) = (Vec::new(), Vec::new());
-        let (mut at, mut layout) = (10 * SECOND, first.clone());
+        let (mut at, all_declared) = (10 * SECOND, draw.one_in(2));
         for _ in 0..draw.between(1, 5) {
-            let rollout = draw.rollout(&layout);
-            layout = layout.edited(rollout.edit, rollout.choice, rollout.cleans_up);
+            let declared = all_declared || draw.one_in(2);
+            let rollout = draw.rollout(declared);
             let (lasts, trouble) = (draw.duration(60 * SECOND), Trouble::Change(rollout));
             faults.push(Fault { at, lasts, trouble });
-            faults.extend(draw.faults_around(at, shared, pair));
+            faults.extend(draw.faults_around(at, rarity, shared, pair));
             times.extend(draw.times_around(at));
             if pair {
                 times.extend(draw.times_around(at + lasts));
@@ -122,33 +137,10 @@ impl Plan {
             }),
         }
     }
-
-    /// The changes of the configuration, with their times.
-    pub fn rollouts(&self) -> impl Iterator<Item = (Duration, Rollout)> {
-        self.faults.iter().filter_map(|fault| match fault.trouble {
-            Trouble::Change(rollout) => Some((fault.at, rollout)),
-            _ => None,
-        })
-    }
-
-    /// All versions of the configuration, or none if this is not a world with changes.
-    pub fn layouts(&self) -> Vec<Layout> {
-        let mut rollouts = self.rollouts();
-        let first = self.changes.as_ref().map(|setup| setup.first.clone());
-        let layouts = std::iter::successors(first, |layout| {
-            let (_, next) = rollouts.next()?;
-            Some(layout.edited(next.edit, next.choice, next.cleans_up))
-        });
-        layouts.collect()
-    }
 }
 
 impl Draw {
-    fn choice(&mut self) -> usize {
-        usize::try_from(self.0.below(10_000)).unwrap_or(0)
-    }
-
-    fn layout(&mut self) -> Layout {
+    fn first_routes(&mut self) -> Vec<FirstRoute> {
         let [one, two, three] = BINDINGS;
         let routes = self.pick(&[
             vec![vec![one]],
@@ -156,37 +148,37 @@ impl Draw {
             vec![vec![one], vec![two]],
             vec![vec![one, two], vec![three]],
         ]);
-        let policies = [OnRemoved::Keep, OnRemoved::Drain, OnRemoved::DeadLetter];
-        let routes = routes.into_iter().map(|receivers| {
-            let receivers = receivers.into_iter();
-            let bindings = receivers.map(|one| (one, self.pick(&policies))).collect();
-            (self.choice(), bindings)
+        let routes = routes.into_iter().map(|receivers| FirstRoute {
+            source: self.pick(&["in1", "in2"]),
+            // These lists have several topics.
+            filters: self.pick(&FILTERS[..9]),
+            receivers,
         });
-        Layout::new(routes.collect())
+        routes.collect()
     }
 
-    fn rollout(&mut self, layout: &Layout) -> Rollout {
-        let renaming = Renaming {
-            declared: self.one_in(2),
-            back: self.one_in(2),
-        };
-        let (back, changes_id) = (renaming.back, self.one_in(2));
-        let edit = self.pick(&[
-            Edit::RenameBinding(renaming),
-            Edit::RenameRoute(renaming),
-            Edit::RenameSession { back, changes_id },
-            Edit::Move,
-            Edit::Split,
-            Edit::Widen,
-            Edit::Narrow,
+    fn rollout(&mut self, declared: bool) -> Rollout {
+        let mut edits = vec![
+            Edit::RenameBinding,
+            Edit::RenameRoute,
+            Edit::RenameSession,
             Edit::Remove,
-        ]);
-        let mut bindings = layout.routes.iter().flat_map(|route| &route.bindings);
-        let restores = bindings.any(|binding| binding.is_removed) && self.one_in(2);
+            Edit::Redirect,
+            Edit::Split,
+            Edit::Narrow,
+            Edit::Move,
+            Edit::ClientId,
+        ];
+        edits.extend(if declared {
+            [Edit::Add, Edit::Widen, Edit::SwapNames]
+        } else {
+            [Edit::Revert; 3]
+        });
         let killed = Activation::KilledReload(self.duration(4 * SECOND));
         Rollout {
-            edit: if restores { Edit::Restore } else { edit },
-            choice: self.choice(),
+            edit: self.pick(&edits),
+            declared,
+            choice: usize::try_from(self.0.below(10_000)).unwrap_or(0),
             cleans_up: self.one_in(2),
             by: self.pick(&[
                 Activation::Reload,
@@ -200,17 +192,24 @@ impl Draw {
         }
     }
 
-    /// Faults that leave messages waiting at the time of a change, and a kill soon after it.
-    fn faults_around(&mut self, change: Duration, shared: bool, pair: bool) -> Vec<Fault> {
+    /// Faults that leave messages waiting at the time of a change, and a kill soon after it. One
+    /// in `rarity` changes meets each fault of the source, the store and the process.
+    fn faults_around(
+        &mut self,
+        change: Duration,
+        rarity: u64,
+        shared: bool,
+        pair: bool,
+    ) -> Vec<Fault> {
         let mut troubles = Vec::new();
         for host in DESTINATIONS {
             let slow = Trouble::Throttled(host, SECOND / 10);
             troubles.extend(self.pick(&[None, Some(slow), Some(Trouble::Refused(host))]));
         }
-        if self.one_in(6) {
+        if self.one_in(rarity) {
             troubles.push(Trouble::Refused(SOURCE));
         }
-        if (shared || pair) && self.one_in(8) {
+        if (shared || pair) && self.one_in(rarity) {
             let reach = self.pick(&[Reach::Refused, Reach::Silent]);
             troubles.push(if shared {
                 Trouble::DatabaseAway(reach)
@@ -225,7 +224,7 @@ impl Draw {
             Fault { at, lasts, trouble }
         });
         let mut faults: Vec<_> = faults.collect();
-        if self.one_in(4) {
+        if self.one_in(rarity) {
             faults.push(Fault {
                 at: change + self.duration(30 * SECOND),
                 lasts: self.duration(30 * SECOND),
@@ -244,7 +243,7 @@ impl Draw {
             times.push(change + self.duration(30 * SECOND));
         }
         let burst = change.saturating_sub(self.duration(SECOND / 5));
-        times.extend(std::iter::repeat_n(burst, self.pick(&[0, 150])));
+        times.extend(std::iter::repeat_n(burst, self.pick(&[0, 0, 40, 150])));
         times
     }
 

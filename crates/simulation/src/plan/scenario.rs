@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use bridge_runtime::DeliveryMode;
+use bridge_runtime::{DeliveryMode, OnExpired, OnFull};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
@@ -63,6 +63,21 @@ pub(super) enum DeliveryModeDef {
         #[serde(with = "duration")]
         send_retry_budget: Duration,
     },
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "OnFull", rename_all = "snake_case")]
+pub(super) enum OnFullDef {
+    Backpressure,
+    DropOldest,
+    DropNewest,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "OnExpired", rename_all = "snake_case")]
+pub(super) enum OnExpiredDef {
+    Drop,
+    DeadLetter,
 }
 
 pub(super) fn leak<'de, D: Deserializer<'de>>(from: D) -> Result<&'de [&'de str], D::Error> {

@@ -416,7 +416,7 @@ impl<'a> RecordBlock<'a> {
 fn read_path(reader: &mut ByteReader<'_>) -> Result<MessagePath, DecodeError> {
     let name = |bytes| {
         let text = std::str::from_utf8(bytes).unwrap_or_default();
-        Name::parse(text).map_err(|_| DecodeError("a name is invalid"))
+        Name::parse_binding(text).map_err(|_| DecodeError("a name is invalid"))
     };
     let topic = |text| Topic::parse(text).map_err(|_| DecodeError("a topic is invalid"));
     Ok(MessagePath {

@@ -31,8 +31,8 @@ const MIN_DELAY: Duration = Duration::from_millis(100);
 /// A delay slows a real backlog down. So the next one comes after this multiple of its length.
 const DELAY_SPACING: u32 = 8;
 
-/// Completes when the broker has answered the subscriptions, and the messages that it had at that
-/// time have settled. A lost connection only delays this.
+/// Completes when the broker has answered the subscriptions and ended the old ones, and the messages
+/// that it had at that time have settled. A lost connection only delays this.
 pub(super) async fn settled(shared: &ReaderShared) {
     while settled_on_this_connection(shared).await.is_none() {
         sleep(PAUSE).await;
@@ -59,7 +59,12 @@ async fn settled_on_this_connection(shared: &ReaderShared) -> Option<()> {
         connection: shared.counters.connects.get(),
     };
     let line = &shared.acks.line;
-    let (window, is_known) = expected_window(shared);
+    // Without a subscription nothing new arrives, so only an empty window counts.
+    let (window, is_known) = if shared.wanted.borrow().subscriptions.is_empty() {
+        (0, true)
+    } else {
+        expected_window(shared)
+    };
     let (mut most, mut confirmations) = (if is_known { window } else { 0 }, 0);
     let mut next_delay = Instant::now();
     while confirmations < CONFIRMATIONS {
@@ -110,7 +115,8 @@ impl WindowProbe<'_> {
         sleep(PAUSE).await;
         let is_same = self.shared.counters.connects.get() == self.connection;
         let is_leaving = self.shared.leaving.load(Ordering::Relaxed);
-        (is_same && !is_leaving && self.shared.is_answered()).then_some(())
+        let has_stale = self.shared.has_stale.load(Ordering::Relaxed);
+        (is_same && !is_leaving && !has_stale && self.shared.is_answered()).then_some(())
     }
 
     /// Sends a request, and waits for its answer.

@@ -134,6 +134,14 @@ impl<'a> StaleSubscriptions<'a> {
             .into_iter()
             .partition(|(filter, _)| is_wanted(filter));
         self.filters = left.into_keys().collect();
+        if is_first && self.resumed {
+            // An earlier process may have subscribed while it could not write the record.
+            let retired = self.wanted.retired.iter().map(ToString::to_string);
+            self.filters
+                .extend(retired.filter(|filter| !is_wanted(filter)));
+            self.filters.sort_unstable();
+            self.filters.dedup();
+        }
         self.outdated = still;
         self.outdated
             .retain(|filter, saved| self.wanted.has_new_audience(filter, saved));

@@ -2,6 +2,7 @@
 
 use std::num::NonZeroU32;
 use std::pin::pin;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
 
 use bridge_core::{FilterTrie, QoS, ReasonCode, SourceState, Subscription, TopicFilter};
@@ -66,6 +67,7 @@ pub(super) async fn keep_subscribed(
     granted.retain(|known| !changes.borrow().always_replayed.contains(&known.filter));
     loop {
         let wanted = changes.borrow_and_update().clone();
+        shared.has_stale.store(true, Ordering::Relaxed);
         stale.find(shared, Arc::clone(&wanted)).await;
         set_wanted(shared, &wanted.subscriptions, &stale.filters());
         let planner = serve(shared, connack, stale, &wanted, &mut granted, &mut changes);
@@ -138,6 +140,7 @@ async fn serve(
         if let Err(failure) = exchange(shared, stale, wanted, &mut open, &mut status).await {
             return Some(disconnect_reason(shared, failure).await);
         }
+        shared.has_stale.store(!stale.is_empty(), Ordering::Relaxed);
         update_status(shared, &status);
         let refused = status.refused.iter().map(|known| &known.subscription);
         let refused: Vec<_> = refused.collect();

@@ -39,6 +39,7 @@ pub(super) struct IdentitySection {
 /// The client ids of a session on this machine, and its mode.
 pub(super) struct ClientIds {
     pub(super) client_id: String,
+    pub(super) base_client_id: String,
     pub(super) publisher_client_id: Option<String>,
     pub(super) kind: SessionKind,
     pub(super) mode: Mode,
@@ -103,6 +104,7 @@ impl IdentitySection {
                 .reject("a text has at most 65535 bytes in MQTT", "");
         }
         Some(ClientIds {
+            base_client_id: base.clone(),
             client_id,
             publisher_client_id,
             kind,

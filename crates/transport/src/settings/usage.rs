@@ -21,6 +21,7 @@ pub(super) struct CheckedSession {
     pub(super) config: SessionConfig,
     pub(super) mode: Mode,
     pub(super) suffix: Option<Suffix>,
+    pub(super) base_client_id: String,
 }
 
 /// The client ids and the status topics of the sessions so far.
@@ -103,6 +104,7 @@ impl CheckedSession {
             identity: Some(Identity {
                 mode: self.mode,
                 suffix: self.suffix,
+                base_client_id: self.base_client_id.clone(),
                 client_id: config.client_id.clone(),
                 publisher_client_id: publisher.cloned(),
             }),

@@ -32,7 +32,7 @@ use anyhow::{Context as _, bail};
 use bridge_core::{BindingKey, StateStore, Store};
 use bridge_queue::StateFolder;
 use bridge_queue::{Journal, OpenError};
-use bridge_runtime::{AppliedConfig, ConfigRecorder, QueueNames};
+use bridge_runtime::{QueueNames, QueueRecord, QueueRecorder};
 use bridge_service::{Config, SharedQueue};
 use clap::{Args, ValueEnum};
 use serde_json::json;
@@ -252,7 +252,7 @@ impl<'a> Migration<'a> {
         hidden: &StagingOwners,
     ) -> anyhow::Result<MovedCounts> {
         let names = self.copy_record(StoreKind::Postgres).await?;
-        let is_exclusive = |key: &BindingKey| self.is_exclusive(names.owner(key));
+        let is_exclusive = |key: &BindingKey| self.is_exclusive(names.owner(key).unwrap_or(key));
         let (exclusive, ordinary): (Vec<_>, Vec<_>) =
             bindings.iter().cloned().partition(is_exclusive);
         let opened = self.database.open(hidden).await?;
@@ -331,7 +331,7 @@ impl<'a> Migration<'a> {
         copied
     }
 
-    /// Gives the other store the former names of the bindings, and returns them. The database may
+    /// Gives the other store the reassigned queues, and returns all names. The database may
     /// already have the record of other replicas, but the record of an empty journal is out of date.
     async fn copy_record(&self, to: StoreKind) -> anyhow::Result<QueueNames> {
         let folder: Arc<dyn StateStore> = Arc::new(StateFolder::of_data_dir(&self.config.data_dir));
@@ -340,20 +340,23 @@ impl<'a> Migration<'a> {
             StoreKind::Postgres => (folder, database),
             StoreKind::Journal => (database, folder),
         };
-        let copied = async {
-            let record = ConfigRecorder::new(source, None).refresh().await?;
-            let edit = |known: &mut AppliedConfig| {
-                if matches!(to, StoreKind::Journal) {
-                    *known = AppliedConfig::default();
-                }
-                known.absorb(&record);
-            };
-            ConfigRecorder::new(target, None).edit(&edit).await
+        let [source, target] = [source, target].map(|state| QueueRecorder::new(state, true));
+        let edit = |known: &mut QueueRecord| {
+            if matches!(to, StoreKind::Journal) {
+                *known = QueueRecord::default();
+            }
+            for (from, to) in source.record().reassigned() {
+                known.reassign(&from, &to);
+            }
         };
-        let copied = copied.await;
-        Ok(copied
-            .context("cannot copy the former names of the bindings")?
-            .queue_names())
+        let copied = async {
+            source.read(&self.config.routes, &[]).await?;
+            target.edit(&edit).await
+        };
+        copied
+            .await
+            .context("cannot copy the record of the reassigned queues")?;
+        Ok(QueueNames::new(&self.config.routes, &target.record()))
     }
 
     fn not_written(&self) -> String {

@@ -2,9 +2,9 @@
 
 use std::process::ExitCode;
 
-use bridge_core::BindingKey;
+use bridge_core::{BindingKey, QueueId};
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{DeadLetterQuery, RemovedBinding};
+use bridge_dlq_admin::types::DeadLetterQuery;
 use bridge_runtime::ConditionType;
 use clap::Args;
 
@@ -17,7 +17,7 @@ use crate::output::{self, format};
 /// The arguments that choose the queue.
 #[derive(Debug, Args)]
 struct UnboundArgs {
-    /// The removed binding, as `mqtt-bridge status` names it
+    /// The orphaned queue, as `mqtt-bridge status` names it
     #[arg(value_name = "ROUTE/BINDING", value_parser = parse_binding)]
     queue: BindingKey,
     /// Do not ask for a confirmation
@@ -84,7 +84,7 @@ pub(super) fn purge(PurgeArgs { detach, common }: &PurgeArgs) -> anyhow::Result<
         let name = common.queue.to_string();
         for condition in client.call(api::conditions()).await?.items {
             if let Some(replica) = &condition.replica
-                && condition.kind == ConditionType::BindingRemoved.as_str()
+                && condition.kind == ConditionType::QueueOrphaned.as_str()
                 && condition.bindings.contains(&name)
             {
                 output::eprint(format!(
@@ -108,13 +108,14 @@ impl UnboundArgs {
             return confirm::ask(&format!("{verb} all messages of {key} in {target} {end}"));
         }
         let removed = client.call(api::bridge()).await?.removed_bindings;
-        let is_it = |one: &&RemovedBinding| {
-            one.route == key.route.as_str() && one.binding == key.binding.as_str()
+        // The bridge shows the whole name of a queue only if the short one is ambiguous.
+        let find = |key: &BindingKey| {
+            removed
+                .iter()
+                .find(|one| one.route == key.route.as_str() && one.binding == key.binding.as_str())
         };
-        let Some(removed) = removed.iter().find(is_it) else {
-            anyhow::bail!(
-                "{target} has no messages of a removed binding {key}: see `mqtt-bridge status`"
-            );
+        let Some(removed) = find(key).or_else(|| find(&QueueId::binding_of(key))) else {
+            anyhow::bail!("{target} has no orphaned queue {key}: see `mqtt-bridge status`");
         };
         // With a shared queue, this includes the dead letters of the other replicas.
         let filter = DeadLetterQuery {

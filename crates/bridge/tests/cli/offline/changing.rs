@@ -65,7 +65,7 @@ async fn dead_letters_are_redriven_and_deleted_while_no_bridge_runs() {
     );
     insta::assert_snapshot!("offline_changing", answers);
     let mut snapshot = JournalSnapshot::of(&folder.path().join("data")).unwrap();
-    let key: BindingKey = "telemetry/cloud".parse().unwrap();
+    let key: BindingKey = "telemetry/cloud@up@plant-7".parse().unwrap();
     let queue = snapshot.entries(&key, View::Queue);
     let last = snapshot.read(&key, *queue.last().unwrap()).unwrap();
     let stored = last.message.unwrap();
@@ -115,9 +115,11 @@ async fn many(count: u64) -> tempfile::TempDir {
     let puts: Vec<_> = (0..count)
         .map(|number| {
             let message = stored(number, "sensors/1", number.to_string().as_bytes());
-            let to = ["telemetry/cloud", "telemetry/levels"].map(|key| PutTarget {
-                binding: key.parse().unwrap(),
-                placement: Placement::DeadLetter(info()),
+            let to = ["telemetry/cloud@up@plant-7", "telemetry/levels@up@plant-7"].map(|key| {
+                PutTarget {
+                    binding: key.parse().unwrap(),
+                    placement: Placement::DeadLetter(info()),
+                }
             });
             journal.put(Arc::new(message), to.into())
         })
@@ -144,7 +146,7 @@ fn redriving(folder: &Path) -> Child {
 /// The messages of `telemetry/cloud`: the original id of each one, and whether it was redriven.
 fn places(folder: &Path) -> Vec<(MessageId, bool)> {
     let mut snapshot = JournalSnapshot::of(&folder.join("data")).unwrap();
-    let key: BindingKey = "telemetry/cloud".parse().unwrap();
+    let key: BindingKey = "telemetry/cloud@up@plant-7".parse().unwrap();
     let mut places = Vec::new();
     for (view, redriven) in [(View::Queue, true), (View::DeadLetters, false)] {
         snapshot.visit(&key, view, |_, entry| {

@@ -23,6 +23,8 @@ pub(super) async fn all(views: &Views) {
         silent(views),
         not_subscribed(views),
         overloaded(views),
+        retired(views),
+        unrouted(views),
     );
 }
 
@@ -76,8 +78,7 @@ async fn full_queue(views: &Views) {
         .until("BridgeMessagesStopped", Some(port), true)
         .await;
     fires(prometheus, port, "BridgeQueueFull", async || {
-        let file = std::fs::read_to_string(installation.config_path()).unwrap();
-        std::fs::write(installation.config_path(), file.replace(archive, "")).unwrap();
+        installation.edit(|file| file.replace(archive, "") + "removed: [archive/cloud]\n");
         bridge.sighup();
     })
     .await;
@@ -85,12 +86,47 @@ async fn full_queue(views: &Views) {
     views
         .show(
             &bridge,
-            Type::BindingRemoved,
-            "archive/cloud is not in the configuration",
+            Type::QueueOrphaned,
+            "claims the queue of archive/cloud",
         )
         .await;
     prometheus
         .until("BridgeQueueUnattended", Some(port), true)
+        .await;
+}
+
+async fn retired(views: &Views) {
+    let mut line = Line::start(with_admin).await;
+    line.destination.stop().await;
+    line.publish(messages("a", 3)).await;
+    line.queued(3).await;
+    let successor = "      next: { session: cloud, add_prefix: next/ }";
+    line.installation
+        .edit(|file| format!("{file}        retired: true\n{successor}\n"));
+    views.show(&line.bridge, Type::Retiring, "all/out").await;
+    line.destination.restart().await;
+    views.show(&line.bridge, Type::Removable, "all/out").await;
+    views.end(&line.bridge, Type::Retiring).await;
+    let old = "      out:\n        session: cloud\n        retired: true\n";
+    line.installation.edit(|file| file.replace(old, ""));
+    views.end(&line.bridge, Type::Removable).await;
+}
+
+/// The broker has a backlog for a filter that the file has lost.
+async fn unrouted(views: &Views) {
+    let mut line = Line::start(|config| with_admin(config).topics(&["old/#"])).await;
+    line.bridge.kill().await;
+    line.publish(messages("old/a", 1)).await;
+    line.installation
+        .edit(|file| file.replace("old/#", "new/#"));
+    line.bridge.relaunch();
+    let (prometheus, port) = (&views.prometheus, line.bridge.monitor_port());
+    prometheus.watch(port);
+    views
+        .show(&line.bridge, Type::MessagesUnrouted, "no route")
+        .await;
+    prometheus
+        .until("BridgeMessagesDropped", Some(port), true)
         .await;
 }
 

@@ -11,6 +11,10 @@ use crate::setup::BRIDGE;
 
 const REFERENCE: &str = include_str!("../../../../../config/reference.yaml");
 
+const MOVED: &str = "moved_from: old-plant";
+const WITH_OLD_SESSION: &str = "\nsessions:\n  \
+    old-plant: { url: 'mqtt://localhost:1', client_id: old, session_mode: exclusive }\n";
+
 /// The changes: the old text and the new text. A change applies to every line with the old text.
 const CHANGES: &[(&str, &str)] = &[
     ("  id: plant-7\n", "  id: plant-8\n"),
@@ -24,8 +28,8 @@ const CHANGES: &[(&str, &str)] = &[
     ("\n  max_bytes: 1 GiB", "\n  max_bytes: 2 GiB"),
     ("drain_timeout: 30s", "drain_timeout: 20s"),
     ("watch: true", "watch: false"),
-    ("removal_grace: 60s", "removal_grace: 2m"),
-    ("abandon_sessions: []", "abandon_sessions: [old]"),
+    ("debounce: 60s", "debounce: 2m"),
+    ("removed: []", "removed: [old]"),
     ("threads: 1", "threads: 2"),
     ("log_level: info", "log_level: debug"),
     (
@@ -129,9 +133,16 @@ const CHANGES: &[(&str, &str)] = &[
     ("retry_interval: 2m", "retry_interval: 3m"),
     ("on_full: discard_newest", "on_full: hold"),
     ("on_expired: drop", "on_expired: dead_letter"),
-    ("renamed_from: uplink", "renamed_from: link"),
-    ("renamed_from: readings", "renamed_from: values"),
-    ("on_removed: keep", "on_removed: drain"),
+    ("    id: plant\n", "    id: works\n"),
+    ("id: telemetry/cloud", "id: readings/uplink"),
+    (
+        "send to it.\n    retired: false",
+        "send to it.\n    retired: true",
+    ),
+    ("`.\n    retired: false", "`.\n    retired: true"),
+    ("        retired: false", "        retired: true"),
+    ("retired: false", "retired: true"),
+    ("# moved_from: old-plant", MOVED),
     ("rate: 500/s", "rate: 400/s"),
     ("order: oldest_first", "order: live_first"),
     ("max_hops: 8", "max_hops: 9"),
@@ -210,14 +221,17 @@ fn no_field_of_the_reference_is_left_out() {
     }
 }
 
-/// Runs a `mqtt-bridge` command. Returns whether it succeeded, and its output.
-async fn said(command: &str, files: &[&Path]) -> (bool, String) {
+/// Runs a `mqtt-bridge` command. Returns its exit status, and its output.
+async fn said(command: &str, files: &[&Path]) -> (i32, String) {
     let mut bridge = Command::new(BRIDGE);
     bridge.args(command.split(' ')).args(files).env_clear();
     let output = tokio::task::spawn_blocking(move || bridge.output());
     let output = output.await.unwrap().unwrap();
     let text = [output.stdout, output.stderr].concat();
-    (output.status.success(), String::from_utf8(text).unwrap())
+    (
+        output.status.code().unwrap(),
+        String::from_utf8(text).unwrap(),
+    )
 }
 
 #[tokio::test]
@@ -246,15 +260,21 @@ async fn each_change_takes_effect_while_the_bridge_runs_or_is_said_to_need_a_res
         for line in beside.flat_map(|(_, lines)| *lines) {
             changed = changed.replace(&format!("\n{line}\n"), "\n");
         }
+        if *then == MOVED {
+            changed = changed.replace("\nsessions:\n", WITH_OLD_SESSION);
+        }
         fs::write(&new, &changed).unwrap();
-        let (done, plan) = said("plan --json --config", &[&old, &new]).await;
-        assert!(done, "{then:?}: {plan}");
+        let (code, plan) = said("plan --json --config", &[&old, &new]).await;
+        assert!([0, 4, 5].contains(&code), "{then:?}: {plan}");
         let plan: Value = serde_json::from_str(&plan).unwrap();
         let needs_restart = plan["restart"] != serde_json::json!([]);
+        let is_refused = plan["refusals"] != serde_json::json!([]);
+        let expected = (is_refused, needs_restart && !is_refused);
+        assert_eq!((code == 4, code == 5), expected, "{then:?}: {plan}");
         fs::write(&file, &changed).unwrap();
-        let (done, answer) = said("reload --config", &[&old]).await;
+        let (code, answer) = said("reload --force --config", &[&old]).await;
         assert_eq!(
-            done,
+            code == 0,
             !needs_restart,
             "{then:?}: {answer}\n{}",
             bridge.output()
@@ -268,16 +288,16 @@ async fn each_change_takes_effect_while_the_bridge_runs_or_is_said_to_need_a_res
             !answer.contains("nothing has changed"),
             "{then:?} has no effect"
         );
-        let (done, again) = said("reload --config", &[&old]).await;
+        let (code, again) = said("reload --config", &[&old]).await;
         assert_eq!(
-            (done, again.as_str()),
-            (true, "nothing has changed\n"),
+            (code, again.as_str()),
+            (0, "nothing has changed\n"),
             "{then:?}"
         );
         live += 1;
         fs::write(&file, &reference).unwrap();
-        let (done, answer) = said("reload --config", &[&old]).await;
-        assert!(done, "back from {then:?}: {answer}");
+        let (code, answer) = said("reload --force --config", &[&old]).await;
+        assert_eq!(code, 0, "back from {then:?}: {answer}");
     }
     println!("{live} changes took effect, {restart} need a restart");
     assert!(live > 50, "{live}");

@@ -48,53 +48,83 @@ async fn an_editor_that_stalls_in_the_middle_of_the_file_costs_no_message() {
             assert!(began.elapsed() < TIMEOUT, "{}", site.bridge.stderr());
         }
     };
-    publish_until("config_waiting").await;
+    publish_until("reload_waiting").await;
     let told = site.readiness().await;
     assert!(
-        told.starts_with("ready\n") && told.contains("two/out is removed; it is applied at 2"),
+        told.starts_with("ready\n") && told.contains("it is applied at 2"),
         "{told}"
     );
 
-    // The rest of the file has a new route, which does not wait.
     fs::write(
         &path,
         whole + &route("three", "three/#", "{ session: spare }"),
     )
     .unwrap();
+    site.bridge.sighup();
     publish_until("binding three/out: is new").await;
     collector.barrier().await;
     let tally = collector.tally();
     assert_eq!((tally.distinct(), tally.duplicates()), (sent, 0));
-    assert!(!site.bridge.stderr().contains("binding_removed"));
+    assert_eq!((site.outcomes(true), site.outcomes(false)), (1, 0));
     assert!(!site.readiness().await.contains("configuration file"));
 }
 
 #[tokio::test]
-async fn a_removal_is_applied_when_the_file_has_stayed_the_same_for_the_grace_time() {
-    let grace = Duration::from_secs(6);
-    let (both, two) = two_routes();
-    let site = Site::start(&format!("{both}reload: {{ removal_grace: 6s }}\n")).await;
-    let without = site.yaml().replace(&two, "");
-    site.write(&without);
-    site.logged("config_waiting", 1).await;
+async fn a_file_that_is_written_in_place_is_applied_when_it_has_stayed_the_same() {
+    let debounce = Duration::from_secs(6);
+    let (both, _) = two_routes();
+    let site = Site::start(&format!("{both}reload: {{ debounce: 6s }}\n")).await;
+    let path = site.installation.config_path();
+    let changed = site.yaml().replace("two/#", "2/#");
+    fs::write(&path, &changed).unwrap();
+    site.logged("reload_waiting", 1).await;
     // Another content begins another wait.
     let written = Instant::now();
-    site.write(&format!("{without}# a comment\n"));
-    site.logged("config_waiting", 2).await;
-    site.logged("binding two/out: is removed", 1).await;
-    assert!(written.elapsed() > grace, "{:?}", written.elapsed());
+    fs::write(&path, changed + "# a comment\n").unwrap();
+    site.logged("config_reloaded", 1).await;
+    assert!(written.elapsed() > debounce, "{:?}", written.elapsed());
     assert_eq!(site.outcomes(true), 1);
 }
 
 #[tokio::test]
-async fn a_signal_ends_the_wait() {
+async fn a_renamed_file_and_a_swapped_link_are_applied_at_once() {
+    let (both, _) = two_routes();
+    let site = Site::start(&format!("{both}reload: {{ debounce: 1h }}\n")).await;
+    let (base, path) = (site.yaml(), site.installation.config_path());
+    site.write(&base.replace("two/#", "1/#"));
+    site.logged("config_reloaded", 1).await;
+    for version in 2..=3 {
+        let target = path.with_extension(version.to_string());
+        fs::write(&target, base.replace("two/#", &format!("{version}/#"))).unwrap();
+        let link = path.with_extension("link");
+        std::os::unix::fs::symlink(target, &link).unwrap();
+        fs::rename(link, &path).unwrap();
+        site.logged("config_reloaded", version).await;
+    }
+    assert!(!site.bridge.stderr().contains("reload_waiting"));
+}
+
+/// Some editors move the old file away, and then write a new one under its name.
+#[tokio::test]
+async fn a_file_that_is_created_under_its_name_waits_too() {
+    let site = Site::start(&two_routes().0).await;
+    let (base, path) = (site.yaml(), site.installation.config_path());
+    fs::rename(&path, path.with_extension("old")).unwrap();
+    fs::write(&path, base.replace("two/#", "2/#")).unwrap();
+    site.logged("reload_waiting", 1).await;
+    assert_eq!(site.outcomes(true), 0);
+}
+
+#[tokio::test]
+async fn an_incomplete_file_that_comes_by_a_rename_removes_no_route() {
     let (both, two) = two_routes();
-    let site = Site::start(&format!("{both}reload: {{ removal_grace: 1h }}\n")).await;
+    let site = Site::start(&both).await;
+    let collector = MessageCollector::start(site.destination.port(), "two/#").await;
     site.write(&site.yaml().replace(&two, ""));
-    site.logged("config_waiting", 1).await;
-    site.bridge.sighup();
-    site.logged("binding two/out: is removed", 1).await;
-    assert_eq!(site.readiness().await, "ready\n");
+    site.logged("config_kept", 1).await;
+    publish(site.source.port(), [numbered("two", 0, 64)]).await;
+    collector.until(1, TIMEOUT).await;
+    assert_eq!(site.outcomes(true), 0);
 }
 
 #[tokio::test]

@@ -158,11 +158,11 @@ async fn the_queues_of_removed_bindings_are_reassigned_and_purged() {
         (metrics.whole("bridge_queue_depth", &[("route", "old")]) == Some(2)).then_some(())
     })
     .await;
-    let file = stage.installation.config_path();
-    let without = std::fs::read_to_string(&file).unwrap().replace(routes, "");
-    std::fs::write(file, without).unwrap();
+    stage
+        .installation
+        .edit(|file| file.replace(routes, "") + "removed: [old/a, old/b]\n");
     stage.bridge.sighup();
-    desk.sees_condition("binding_removed", "old/a (and 1 more)")
+    desk.sees_condition("queue_orphaned", "old/a (and 1 more)")
         .await;
 
     desk.click("button", "Reassign").await;
@@ -170,7 +170,8 @@ async fn the_queues_of_removed_bindings_are_reassigned_and_purged() {
     browser.find(target).await.click().await;
     desk.click("button", "Give the messages to it").await;
     assert_eq!(until_topic(&mut at_historian, "old/1").await, []);
-    desk.sees_condition("binding_removed", "old/b is not").await;
+    desk.sees_condition("queue_orphaned", "the queue of old/b")
+        .await;
 
     desk.click("button", "Purge").await;
     browser.find("//*[@id='ask-sure']").await.click().await;

@@ -104,9 +104,9 @@ async fn a_refused_checkpoint_and_an_unrecorded_reload_are_conditions_until_they
     let refuse = format!("{table} ADD CONSTRAINT no_blocks CHECK (false) NOT VALID");
     group.database.sql(&refuse).await;
     let replica = &group.replicas[0];
-    let path = replica.installation.config_path();
-    let text = std::fs::read_to_string(&path).unwrap();
-    std::fs::write(&path, format!("{text}\ndrain_timeout: 7s\n")).unwrap();
+    replica
+        .installation
+        .edit(|text| format!("{text}\ndrain_timeout: 7s\n"));
     let conditions = ["reload_rejected", "checkpoints of the trail are not sent"];
     for words in conditions {
         until(&group, words, true).await;

@@ -89,6 +89,8 @@ async fn i11_a_route_that_moves_between_two_sessions_under_load_leaves_nothing_b
 data_dir: data
 monitor: {{ listen: "127.0.0.1:{port}" }}
 store: {{ postgres: {{ url: "{}", password_file: "{}" }} }}
+# `moved_from` cannot join an exclusive session and another one.
+removed: [pair]
 sessions:
   plant: {{ url: "{source}", client_id: plant }}
   pair: {{ url: "{source}", client_id: pair, session_mode: exclusive }}
@@ -129,6 +131,7 @@ routes:
             &format!("session: {to}, {before}"),
         );
         assert_ne!(yaml, moved);
+        let moved = moved.replace(&format!("removed: [{to}]"), &format!("removed: [{from}]"));
         fs::write(path, moved).unwrap();
         bridge.sighup();
         wait_until("the reload", TIMEOUT, || {

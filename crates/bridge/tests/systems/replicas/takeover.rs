@@ -53,12 +53,13 @@ async fn replicas_with_the_old_and_the_new_name_send_each_others_queues() {
         group.destination.stop().await;
         let path = group.replicas[1].installation.config_path();
         let yaml = std::fs::read_to_string(&path).unwrap();
+        let yaml = yaml.replace(" out:\n", " out:\n        id: all/out\n");
         std::fs::write(&path, yaml.replace("\n  all:", "\n  renamed:")).unwrap();
         let answer = group
             .ask(1, "POST", "config/reload", "{}")
             .await
             .to_string();
-        assert!(answer.contains("takes over the queue of all/"), "{answer}");
+        assert!(answer.contains("binding renamed/out"), "{answer}");
         group.publish_numbers(0..400).await;
         group.until_stored(400).await;
         group.replicas[1 - survivor].bridge.kill().await;

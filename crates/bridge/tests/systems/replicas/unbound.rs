@@ -25,14 +25,16 @@ async fn with_backlog() -> Group {
 }
 
 impl Group {
-    /// Replaces `all/out` by a binding with other topics, which is no rename.
+    /// Replaces `all/out` by a binding with other topics.
     async fn replace_binding(&self, replica: usize) {
         let path = self.replicas[replica].installation.config_path();
         let text = std::fs::read_to_string(&path).unwrap();
         let next = text.replace(" out:\n", " next:\n        add_prefix: next/\n");
         assert_ne!(text, next);
         std::fs::write(path, next).unwrap();
-        let changes = self.ask(replica, "POST", "config/reload", "{}").await;
+        let changes = self
+            .ask(replica, "POST", "config/reload?force=true", "{}")
+            .await;
         assert!(
             changes.to_string().contains("all/out: is removed"),
             "{changes}"
@@ -77,7 +79,7 @@ async fn a_queue_is_reassigned_at_all_replicas_but_not_during_the_rollout() {
     }
     group.finish_rollout(&[1]).await;
     group
-        .until_answer(0, "conditions", "all/out is not in the configuration", true)
+        .until_answer(0, "conditions", "claims the queue of all/out", true)
         .await;
     group.until_stored(SENT + 1).await;
     // A replica learns of the values of another one only after two seconds, so each sends one.
@@ -94,7 +96,7 @@ async fn a_queue_is_reassigned_at_all_replicas_but_not_during_the_rollout() {
     let mut carried_over = 0;
     for (number, replica) in group.replicas.iter().enumerate() {
         group
-            .until_answer(number, "conditions", "binding_removed", false)
+            .until_answer(number, "conditions", "queue_orphaned", false)
             .await;
         let is_drained = BindingLedger::is_drained;
         let ledger = BindingLedger::until(
@@ -128,7 +130,7 @@ async fn a_purge_takes_the_messages_of_its_replica_and_those_of_an_ended_one_sta
                 .until_answer(
                     0,
                     "conditions",
-                    ", all/out is not in the configuration",
+                    ", no binding of the file claims the queue of all/out",
                     true,
                 )
                 .await;

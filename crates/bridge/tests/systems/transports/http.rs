@@ -293,15 +293,6 @@ async fn two_bridges_speak_https_with_certificates_and_a_reload_changes_them() {
 }
 
 #[tokio::test]
-async fn a_token_in_the_query_of_a_binding_is_not_recorded() {
-    let (_app, site) = to_app("", "query: { token: very-secret }").await;
-    let path = site.installation.data_dir().join("state/applied.json");
-    let record = std::fs::read_to_string(path).unwrap();
-    assert!(record.contains("\"keep\""), "{record}");
-    assert!(!record.contains("very-secret"), "{record}");
-}
-
-#[tokio::test]
 async fn i05_too_many_headers_cost_one_message_and_a_refusal_shows_no_secret() {
     let (app, site) = to_app("token: very-secret", "").await;
     app.answer(|head, _| format!("400 No\n\nwhat is {:?}", head.header("authorization")));

@@ -96,7 +96,7 @@ async fn i27_what_a_dead_consumer_left_is_claimed_beside_a_key_that_is_no_stream
 }
 
 #[tokio::test]
-async fn i33_a_route_that_leaves_its_consumer_group_is_reported_and_the_group_keeps_its_messages() {
+async fn i33_the_default_consumer_group_follows_the_id_of_the_session() {
     let redis = RedisServer::start().await;
     let session = format!("url: '{}', start: latest", redis.source().0);
     let mut site = receiving(&session, "[s]", "outbox").await;
@@ -105,20 +105,18 @@ async fn i33_a_route_that_leaves_its_consumer_group_is_reported_and_the_group_ke
     site.bridge.kill().await;
     redis.call("XADD s * payload waiting").await;
 
-    // The name of the session is a part of the default name of the group.
+    // Without an `id`, the renamed session has a new group.
     let path = site.installation.config_path();
     let renamed = std::fs::read_to_string(&path).unwrap();
     let renamed = renamed.replace("other", "renamed");
     std::fs::write(&path, &renamed).unwrap();
-    let plan = command(&site, "plan").await.1;
-    assert!(plan.contains("outside of its consumer group"), "{plan}");
     site.bridge.relaunch();
     site.subscribed().await;
-    assert!(site.bridge.output().contains("group_not_handed_over"));
     redis.call("XADD s * payload new").await;
     assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().payload, "new");
 
-    let old_group = renamed.replace("start: latest", "group: test.other");
+    let old_group =
+        renamed.replace("start: latest", "start: latest, id: other") + "\nremoved: [renamed]\n";
     std::fs::write(&path, old_group).unwrap();
     site.bridge.sighup();
     assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().payload, "waiting");
@@ -337,4 +335,31 @@ async fn redis_is_reached_through_a_proxy_and_with_a_client_certificate() {
     site.until(|ledger| ledger.delivered == 1).await;
     assert_eq!(redis.call("XLEN numbers").await, 1);
     assert_eq!(front.handshakes()[0].client, Some(own.der()));
+}
+
+#[tokio::test]
+async fn i33_a_session_that_is_renamed_with_its_id_keeps_its_position() {
+    let redis = RedisServer::start().await;
+    let session = format!("url: '{}', start: latest", redis.source().0);
+    let mut site = receiving(&session, "[s]", "outbox").await;
+    site.subscribed().await;
+    let mut subscriber = site.subscriber().await;
+    let path = site.installation.config_path();
+    let first = std::fs::read_to_string(&path).unwrap();
+    let rename = |name| {
+        let yaml = first.replace("other", name);
+        std::fs::write(&path, yaml.replace("start:", "id: other, start:")).unwrap();
+    };
+    site.bridge.kill().await;
+    redis.call("XADD s * payload waiting").await;
+    rename("second");
+    site.bridge.relaunch();
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().payload, "waiting");
+
+    rename("third");
+    let (succeeded, output) = command(&site, "reload").await;
+    assert!(succeeded, "{output}");
+    redis.call("XADD s * payload new").await;
+    while subscriber.recv(TIMEOUT).await.unwrap().payload != "new" {}
+    assert!(redis.call("XINFO GROUPS s").await[1].is_null());
 }

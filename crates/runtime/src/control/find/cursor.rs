@@ -217,7 +217,7 @@ impl FromStr for WaitingPosition {
         let (place, last) = rest.rsplit_once('~').ok_or(InvalidCursor)?;
         let binding = || {
             let (route, binding) = place.split_once('~').ok_or(InvalidCursor)?;
-            let name = |text| Name::parse(text).map_err(|_| InvalidCursor);
+            let name = |text| Name::parse_binding(text).map_err(|_| InvalidCursor);
             Ok(BindingKey::new(name(route)?, name(binding)?))
         };
         if view == "memory" {

@@ -192,7 +192,7 @@ impl fmt::Display for MessageLocation {
                 match ahead {
                     _ if obstacle
                         .as_ref()
-                        .is_some_and(|one| one.kind == ConditionType::BindingRemoved) =>
+                        .is_some_and(|one| one.kind == ConditionType::QueueOrphaned) =>
                     {
                         f.write_str("queued")?;
                     }

@@ -34,7 +34,9 @@ impl ControlShared {
             ..READ_LIMIT
         };
         let mut entries = peers.read(id.seq, one).await?.entries.into_iter();
-        let found = entries.find(|(binding, entry)| *binding == id.binding && entry.seq == id.seq);
+        let found = entries.find(|(stored, entry)| {
+            self.queues.name_of(stored) == id.binding && entry.seq == id.seq
+        });
         Ok(found
             .map(|(_, entry)| entry)
             .filter(|entry| entry.dead_letter.is_some()))
@@ -64,7 +66,12 @@ impl ControlShared {
             }
             let page = peers.read(seq, READ_LIMIT).await?;
             next = page.next;
-            for (binding, entry) in page.entries {
+            let mut entries = page.entries;
+            for (binding, _) in &mut entries {
+                *binding = self.queues.name_of(binding);
+            }
+            entries.sort_by_key(|(binding, entry)| (entry.seq, binding.clone()));
+            for (binding, entry) in entries {
                 let view = match (&entry.deferred, &entry.dead_letter) {
                     (_, Some(_)) => View::DeadLetters,
                     (Some(_), None) => View::Deferred,

@@ -32,10 +32,9 @@ impl JobWorker {
         if !self.may_purge(&key) {
             return Ok(0);
         }
-        shared.end_drain(&key).await?;
+        shared.until_ended(&key).await;
         shared.status.show_unbound(&key);
-        let usage = shared.store.usage(&key);
-        let waiting = usage.queue.entries + usage.deferred.entries;
+        let waiting = shared.store.usage(&key).waiting();
         shared.change_job(self.job.id, |job| job.among += waiting);
         for view in [View::Deferred, View::Queue] {
             let mut after = None;
@@ -50,11 +49,6 @@ impl JobWorker {
                 let Some(last) = page.last().filter(|_| self.may_purge(&key)) else {
                     break;
                 };
-                // The drain may have been resumed just before its end was recorded.
-                if shared.topology.current().sending(&key).is_some() {
-                    shared.end_drain(&key).await?;
-                    continue;
-                }
                 // Another replica may own the messages by now.
                 if !shared.store.may_send(&key) {
                     return Err(ControlError::StoreFails);

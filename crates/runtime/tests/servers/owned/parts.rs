@@ -12,7 +12,7 @@ use bridge_core::{
 };
 use bridge_runtime::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,
-    OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, Runtime, RuntimeParts,
+    OnExpired, OnFull, QueueBounds, RetainPolicy, RouteSpec, Runtime, RuntimeParts,
 };
 use bridge_testkit::{FailingStore, MemoryStore, SteadySink, WriteKind};
 use bridge_transport_memory::MemorySource;
@@ -179,7 +179,8 @@ impl Running {
             },
             max_attempts: 5.try_into().unwrap(),
             on_expired: OnExpired::Drop,
-            on_removed: OnRemoved::Keep,
+            queue_key: "route/binding@writer@test".parse().unwrap(),
+            retired: false,
             catch_up: CatchUp::default(),
             max_hops: None,
             envelope: bridge_core::Envelope::default(),
@@ -197,6 +198,8 @@ impl Running {
                 unpack: Vec::new(),
                 retained_replays: bridge_runtime::ReplayPolicy::Forward,
                 expect_every: None,
+                retired: false,
+                moved_from: None,
                 trail_key: None,
                 steps: Vec::new(),
                 mode,
@@ -255,7 +258,7 @@ impl Running {
             entries: usize::MAX,
             bytes: u64::MAX,
         };
-        let key = BindingKey::new(name("route"), name("binding"));
+        let key = "route/binding@writer@test".parse::<BindingKey>().unwrap();
         let read = self.store.read(&key, View::DeadLetters, None, limit);
         read.await.unwrap()
     }

@@ -3,7 +3,7 @@ use std::time::Duration;
 use bridge_core::{QoS, Subscription, Template, TemplateContext, Topic, TopicFilter};
 use bridge_runtime::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,
-    OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy,
+    OnExpired, OnFull, QueueBounds, RetainPolicy,
 };
 use proptest::prelude::*;
 
@@ -41,7 +41,8 @@ fn binding(number: usize, sink: &str, topic: &str) -> BindingSpec {
         },
         max_attempts: 1.try_into().unwrap(),
         on_expired: OnExpired::Drop,
-        on_removed: OnRemoved::Keep,
+        queue_key: "all/out".parse().unwrap(),
+        retired: false,
         catch_up: CatchUp::default(),
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
@@ -52,6 +53,8 @@ fn binding(number: usize, sink: &str, topic: &str) -> BindingSpec {
 
 fn route(number: usize, source: &str, filters: &[&str], bindings: &[(&str, &str)]) -> RouteSpec {
     RouteSpec {
+        moved_from: None,
+        retired: false,
         name: name(&format!("r{number}")),
         source: name(source),
         subscriptions: filters

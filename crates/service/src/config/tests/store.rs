@@ -1,7 +1,7 @@
 //! A store is chosen by its name.
 
 use super::*;
-use crate::ConfigDiff;
+use crate::difference::ConfigDiff;
 
 fn with(section: &str) -> String {
     format!("{}{section}\n", sample("minimal.yaml"))
@@ -12,7 +12,7 @@ fn the_journal_has_the_same_settings_under_store_and_at_the_top_level() {
     let named = good(&with("store: { journal: { segment_size: 1 MiB } }"));
     assert_eq!(named.journal.segment_size, 1 << 20);
     let unnamed = good(&with("journal: { segment_size: 1 MiB }"));
-    assert!(ConfigDiff::between(&unnamed, &named).is_empty());
+    assert_eq!(ConfigDiff::between(&unnamed, &named), ConfigDiff::default());
 }
 
 #[test]

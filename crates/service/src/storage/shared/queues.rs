@@ -23,7 +23,7 @@ pub(super) struct ReplicaQueues {
     pub(super) pair: Option<Arc<SharedStore>>,
     /// The routes that read from exclusive sessions.
     pub(super) exclusive: RwLock<BTreeSet<Name>>,
-    /// A queue under a former name belongs to the store of its present route.
+    /// A queue belongs to the store of the route that sends it.
     pub(super) names: RwLock<Arc<QueueNames>>,
     /// The owner of dead letters that were redriven on standby: the active replica adopts them.
     pub(super) redriven: QueueOwner,
@@ -51,7 +51,9 @@ impl ReplicaQueues {
         let exclusive = exclusive.unwrap_or_else(PoisonError::into_inner);
         let names = self.names.read().unwrap_or_else(PoisonError::into_inner);
         match &self.pair {
-            Some(pair) if exclusive.contains(&names.owner(binding).route) => pair,
+            Some(pair) if exclusive.contains(&names.owner(binding).unwrap_or(binding).route) => {
+                pair
+            }
             _ => &self.own,
         }
     }

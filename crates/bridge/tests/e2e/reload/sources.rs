@@ -1,0 +1,327 @@
+//! Sources change while messages wait at their broker (I33).
+
+use std::fs;
+use std::process::Command;
+use std::time::Duration;
+
+use bridge_testkit::{
+    ClientOptions, Postgres, RawPacket, RawPublish, RawSubAck, ScriptedBroker, wait_until,
+};
+
+use super::plant::{By, File, Plant, Replica};
+use super::traffic::Traffic;
+use crate::setup::{TIMEOUT, publish};
+
+const MOVE: &str = "sessions.new.url: SOURCE
+    routes.r.from: { session: new, moved_from: plant, topics: [t/#] }";
+const MOVED: &str = "routes.r.from: { session: new, topics: [t/#] }";
+/// A second route keeps the session `plant` in use.
+const OTHER: &str = "routes.other.from: { session: plant, topics: [u/#] }
+    routes.other.bindings.out.session: cloud";
+
+/// Nothing is missing, and new messages arrive once.
+async fn check(plant: &Plant, bridge: &Replica, traffic: &mut Traffic) {
+    plant.until_complete(bridge, traffic).await;
+    let numbers = traffic.send(20).await;
+    plant.until_complete(bridge, traffic).await;
+    let mut events = plant.events("cloud/t");
+    events.retain(|number| numbers.contains(number));
+    assert_eq!(events, numbers.collect::<Vec<_>>());
+}
+
+async fn until_moved(bridge: &Replica) {
+    bridge.until_condition("removable", "source plant").await;
+}
+
+#[tokio::test]
+async fn i33_a_route_moves_with_its_backlog_from_a_session_that_stays_busy() {
+    for protocol in ["5", "3.1.1\nevery_session.bridge_bit: true"] {
+        let first = File::with_one_route().edit(OTHER);
+        let first = first.edit(&format!("every_session.protocol: {protocol}"));
+        let (mut plant, mut bridge, _) = Plant::running(&first).await;
+        let mut traffic = Traffic::to(&plant.source, &["t", "u"]).await;
+        plant.close_gate().await;
+        traffic.send(500).await;
+        traffic.changing = 2;
+        let moved = first.edit(MOVE).edit(MOVED);
+        let change = async || {
+            bridge.refuses(&moved, &["moved_from: plant"]).await;
+            bridge.apply(By::Reload, &first.edit(MOVE)).await;
+            bridge.refuses(&moved, &["plant"]).await;
+            bridge.apply(By::Reload, &first.edit(MOVE)).await;
+            plant.gate.accept().await;
+            until_moved(&bridge).await;
+            bridge.apply(By::Reload, &moved).await;
+        };
+        traffic.during(change).await;
+        check(&plant, &bridge, &mut traffic).await;
+        plant.until_arrived(&["cloud/u"], 0..traffic.sent).await;
+    }
+}
+
+#[tokio::test]
+async fn i33_a_kill_in_the_middle_of_a_move_loses_nothing() {
+    let first = File::with_one_route();
+    let (mut plant, mut bridge, mut traffic) = Plant::running(&first).await;
+    plant.close_gate().await;
+    traffic.send(500).await;
+    bridge.apply(By::Reload, &first.edit(MOVE)).await;
+    plant.gate.delay(Duration::from_millis(20));
+    plant.gate.accept().await;
+    plant.until_subscribed("plant", "t/#", false).await;
+    traffic.send(3).await;
+    traffic.changing = 1;
+    let change = async || {
+        bridge.apply(By::Kill, &first.edit(MOVE)).await;
+        until_moved(&bridge).await;
+    };
+    traffic.during(change).await;
+    check(&plant, &bridge, &mut traffic).await;
+}
+
+#[tokio::test]
+async fn i33_the_old_session_stays_subscribed_until_the_new_one_can_connect() {
+    for mode in ["persistent", "ephemeral"] {
+        let first = File::with_one_route().edit("sessions.plant.url: SOURCE");
+        let first = first.edit(&format!("every_session.session_mode: {mode}"));
+        let (mut plant, mut bridge, mut traffic) = Plant::running(&first).await;
+        plant.close_gate().await;
+        let file = first.edit(MOVE).edit("sessions.new.url: GATE");
+        traffic
+            .during(async || bridge.apply(By::Reload, &file).await)
+            .await;
+        bridge.until_condition("retiring", "source plant").await;
+        check(&plant, &bridge, &mut traffic).await;
+        plant.gate.accept().await;
+        traffic.during(async || until_moved(&bridge).await).await;
+        check(&plant, &bridge, &mut traffic).await;
+    }
+}
+
+#[tokio::test]
+async fn i08_a_value_that_is_cleared_during_a_move_stays_cleared() {
+    let first = File::with_one_route();
+    let (mut plant, mut bridge, mut traffic) = Plant::running(&first).await;
+    plant.close_gate().await;
+    traffic.send(100).await;
+    // Unsubscribe for the old session, so that its backlog is sure to end with old values.
+    let options = ClientOptions::new("plant").resumed(Duration::from_secs(3600));
+    let old = options.manual_acks().connect(plant.source.port()).await;
+    assert_eq!(old.unwrap().unsubscribe(&["t/#"]).await.unwrap(), [0]);
+    bridge.apply(By::Reload, &first.edit(MOVE)).await;
+    plant.until_subscribed("new", "t/#", true).await;
+    traffic.clear_a_value().await;
+    plant
+        .until_arrived(&["cloud/t"], traffic.send(1).await)
+        .await;
+    plant.gate.accept().await;
+    until_moved(&bridge).await;
+    plant.until_complete(&bridge, &traffic).await;
+}
+
+#[tokio::test]
+async fn i33_a_start_without_the_database_drops_nothing_of_a_route_that_moves() {
+    let mut database = Postgres::start().await;
+    let first = File::with_one_route().edit(OTHER).shared(&database);
+    let first = first.edit("delete every_session");
+    let (plant, mut bridge, mut traffic) = Plant::running(&first).await;
+    bridge.stop().await;
+    database.stop().await;
+    traffic.send(200).await;
+    bridge.start_with(&first.edit(MOVE)).await;
+    plant.until_subscribed("new", "t/#", true).await;
+    database.restart().await;
+    until_moved(&bridge).await;
+    check(&plant, &bridge, &mut traffic).await;
+}
+
+#[tokio::test]
+async fn i33_a_session_that_becomes_ephemeral_gets_what_waited_for_it() {
+    for by in [By::Reload, By::Restart] {
+        let first = File::with_one_route();
+        let (mut plant, mut bridge, mut traffic) = Plant::running(&first).await;
+        plant.close_gate().await;
+        traffic.send(300).await;
+        bridge
+            .apply(by, &first.edit("sessions.plant.session_mode: ephemeral"))
+            .await;
+        plant.gate.accept().await;
+        plant.until_complete(&bridge, &traffic).await;
+    }
+}
+
+#[tokio::test]
+async fn i33_a_new_client_id_loses_nothing_where_the_broker_goes_by_the_user_name() {
+    let plant = Plant::with_source_setting("use_username_as_clientid true").await;
+    let first = File::with_one_route().edit("sessions.plant.username: bridge");
+    let mut bridge = plant.replica(&first).await;
+    bridge.until_ready("full").await;
+    let mut traffic = Traffic::to(&plant.source, &["t"]).await;
+    traffic.send(300).await;
+    let file = first.edit("sessions.plant.client_id: next");
+    let change = async || {
+        bridge.apply(By::Reload, &file).await;
+        bridge.until_condition("session_left_behind", "plant").await;
+    };
+    traffic.during(change).await;
+    check(&plant, &bridge, &mut traffic).await;
+    bridge
+        .apply(By::Reload, &file.edit("removed: [plant]"))
+        .await;
+    bridge
+        .until_no_condition(&["session_left_behind", "client_id_taken"])
+        .await;
+}
+
+#[tokio::test]
+async fn i33_a_copy_of_the_data_folder_with_other_ids_leaves_production_alone() {
+    let first = File::with_one_route();
+    let (mut plant, mut production, mut traffic) = Plant::with_backlog(&first, 50).await;
+    production.stop().await;
+    let file = first.edit(
+        "bridge.id: staging
+         sessions.plant.client_id: staging
+         sessions.cloud.client_id: staging-up
+         sessions.cloud.url: PARTNER",
+    );
+    let mut staging = plant.replica(&file).await;
+    staging.stop().await;
+    let folders = [&production, &staging].map(|it| it.installation.data_dir());
+    fs::remove_dir_all(&folders[1]).unwrap();
+    assert!(
+        Command::new("cp")
+            .arg("-a")
+            .args(folders)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let connects = super::connects(&plant.source, "plant");
+    plant.open_lines().await;
+    staging.start_with(&file).await;
+    staging.until_ready("full").await;
+    staging
+        .until_condition("queue_orphaned", "r/out@cloud@test")
+        .await;
+    plant
+        .until_arrived(&["partner/t"], traffic.send(150).await)
+        .await;
+    plant.assert_none_arrived("partner/t", 0..50).await;
+    assert_eq!(super::connects(&plant.source, "plant"), connects);
+
+    production.start_with(&first).await;
+    check(&plant, &production, &mut traffic).await;
+}
+
+#[tokio::test]
+async fn i33_a_dropped_filter_is_unsubscribed_and_its_unrouted_backlog_is_a_condition() {
+    let file = File::with_one_route();
+    let first = file.edit("routes.r.from: { session: plant, topics: [t/#, u/#] }");
+    let (plant, mut bridge, _) = Plant::running(&first).await;
+    let mut traffic = Traffic::to(&plant.source, &["u", "t"]).await;
+    bridge.stop().await;
+    traffic.send(100).await;
+    bridge.start_with(&file).await;
+    plant.until_subscribed("plant", "u/#", false).await;
+    bridge.until_condition("messages_unrouted", "plant").await;
+    check(&plant, &bridge, &mut traffic).await;
+    plant.assert_none_arrived("cloud/u", 0..traffic.sent).await;
+}
+
+#[tokio::test]
+async fn i33_a_retired_route_takes_the_backlog_that_its_narrower_successor_does_not() {
+    let first = File::with_one_route().edit("routes.r.from: { session: plant, topics: [+/#] }");
+    let (mut plant, mut bridge, _) = Plant::running(&first).await;
+    let mut traffic = Traffic::to(&plant.source, &["u", "t"]).await;
+    plant.close_gate().await;
+    let backlog = traffic.send(200).await;
+    let file = first.edit(
+        "routes.r.retired: true
+         routes.part.from: { session: plant, topics: [t/#, v/#], except: [v/event] }
+         routes.part.bindings.out.session: cloud",
+    );
+    let change = async || {
+        bridge.apply(By::Reload, &file).await;
+        plant.gate.accept().await;
+        bridge.until_condition("removable", "binding r/out").await;
+        bridge
+            .apply(By::Reload, &file.edit("delete routes.r"))
+            .await;
+    };
+    traffic.during(change).await;
+    // The file says that this message is dropped, so it is no condition.
+    publish(plant.source.port(), [RawPublish::new("v/event", "0")]).await;
+    check(&plant, &bridge, &mut traffic).await;
+    plant.until_arrived(&["cloud/u"], backlog).await;
+    bridge.until_no_condition(&["messages_unrouted"]).await;
+}
+
+#[tokio::test]
+async fn i33_a_replica_with_an_empty_data_folder_ends_the_filters_of_its_predecessor() {
+    let (folder, database) = (tempfile::tempdir().unwrap(), Postgres::start().await);
+    let lease = format!(
+        "lease: {{ store: file, path: \"{}/bridge.lease\" }}
+         every_session.session_mode: exclusive",
+        folder.path().display()
+    );
+    let file = File::with_one_route();
+    for file in [file.edit(&lease), file.shared(&database)] {
+        let first = file.edit("routes.r.from: { session: plant, topics: [t/+] }");
+        let (plant, mut bridge, mut traffic) = Plant::running(&first).await;
+        let change = async || {
+            bridge.apply(By::Replacement, &file).await;
+            plant.until_subscribed("plant", "t/+", false).await;
+        };
+        traffic.during(change).await;
+        check(&plant, &bridge, &mut traffic).await;
+    }
+}
+
+#[tokio::test]
+async fn i33_a_source_whose_broker_refuses_to_unsubscribe_is_not_removable() {
+    const NOT_AUTHORIZED: u8 = 0x87;
+    let strict = ScriptedBroker::start(|mut client| async move {
+        client.accept(&[]).await;
+        while let Some(packet) = client.read_packet().await {
+            let ack = |id, codes| RawSubAck {
+                id,
+                properties: Vec::new(),
+                codes,
+            };
+            let answer = match packet {
+                RawPacket::Subscribe(it) => {
+                    RawPacket::SubAck(ack(it.id, vec![1; it.filters.len()]))
+                }
+                RawPacket::Unsubscribe(it) => {
+                    RawPacket::UnsubAck(ack(it.id, vec![NOT_AUTHORIZED; it.filters.len()]))
+                }
+                RawPacket::PingReq => RawPacket::PingResp,
+                _ => continue,
+            };
+            client.send_packet(&answer).await;
+        }
+    })
+    .await;
+    let first = File::with_one_route().edit(&format!(
+        "sessions.strict.url: {}
+         routes.s.from: {{ session: strict, topics: [u/#] }}
+         routes.s.bindings.out.session: cloud",
+        strict.url()
+    ));
+    let (mut plant, mut bridge, _) = Plant::running(&first).await;
+    plant.close_gate().await;
+    bridge
+        .apply(By::Reload, &first.edit(MOVE).edit("routes.s.retired: true"))
+        .await;
+    let is_refused = || {
+        bridge
+            .process
+            .stderr()
+            .contains("leftover_subscription_kept")
+    };
+    wait_until("the refusal", TIMEOUT, is_refused).await;
+    // The other source begins only now, so there was time enough for a drain.
+    plant.gate.accept().await;
+    until_moved(&bridge).await;
+    bridge.until_condition("retiring", "source strict").await;
+}

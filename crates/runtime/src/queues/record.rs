@@ -1,0 +1,205 @@
+//! Records what operators have done to queues: pauses and reassignments.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{BindingKey, QueueId, StateStore, StoreError};
+use serde::{Deserialize, Serialize};
+use tokio::sync::{Mutex, watch};
+use tokio::time::timeout;
+use tracing::error;
+
+use crate::RouteSpec;
+
+/// The name of the record in a [`StateStore`].
+const DOCUMENT: &str = "queues.json";
+/// How long a call waits for the store.
+const STORE_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a start waits for a local disk. Only the record knows which bindings are paused.
+const DISK_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The paused and the reassigned queues, by their keys in the store.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct QueueRecord {
+    /// A store that replicas share keeps the pauses by itself.
+    paused: BTreeSet<String>,
+    reassigned: BTreeMap<String, String>,
+}
+
+/// Reads and writes the [`QueueRecord`].
+#[derive(Debug)]
+pub struct QueueRecorder {
+    state: Arc<dyn StateStore>,
+    is_shared: bool,
+    known: watch::Sender<QueueRecord>,
+    /// Held during each call, so that an older result never replaces a newer one.
+    calling: Mutex<()>,
+}
+
+// === impl QueueRecord ===
+
+impl QueueRecord {
+    /// The queues that an operator has paused.
+    pub fn paused(&self) -> impl Iterator<Item = BindingKey> {
+        self.paused.iter().filter_map(|queue| queue.parse().ok())
+    }
+
+    pub(crate) fn set_paused(&mut self, queue: &BindingKey, is_paused: bool) {
+        self.paused.remove(&queue.to_string());
+        self.paused.extend(is_paused.then(|| queue.to_string()));
+    }
+
+    /// Each reassigned queue, with the one to which it belongs.
+    pub fn reassigned(&self) -> impl Iterator<Item = (BindingKey, BindingKey)> {
+        let all = self.reassigned.iter();
+        all.filter_map(|(from, to)| Some((from.parse().ok()?, to.parse().ok()?)))
+    }
+
+    /// Gives the queue `from`, and those that it has got, to the queue `to`.
+    pub fn reassign(&mut self, from: &BindingKey, to: &BindingKey) {
+        let (from, to) = (from.to_string(), to.to_string());
+        self.reassigned.remove(&to);
+        for owner in self.reassigned.values_mut().filter(|it| **it == from) {
+            owner.clone_from(&to);
+        }
+        self.reassigned.insert(from, to);
+    }
+
+    /// Gives each binding the queue with its ids, even if that was reassigned. Of the `stored` keys,
+    /// those of older versions have no session; they go to the binding with their id, once.
+    pub fn claim(&mut self, routes: &[RouteSpec], stored: &[BindingKey]) {
+        let old: BTreeSet<_> = stored
+            .iter()
+            .filter(|it| QueueId::of(it).is_none())
+            .collect();
+        for spec in routes.iter().flat_map(|route| &route.bindings) {
+            let queue = spec.queue_key.to_string();
+            if let Some(old) = old.get(&QueueId::binding_of(&spec.queue_key)) {
+                self.reassigned
+                    .entry(old.to_string())
+                    .or_insert_with(|| queue.clone());
+            }
+            self.reassigned.remove(&queue);
+        }
+    }
+
+    /// A damaged record counts as an empty one, because the bridge can always start (I34).
+    fn parse(text: Option<&str>) -> Self {
+        serde_json::from_str(text.unwrap_or("{}")).unwrap_or_else(|error| {
+            error!(
+                event = "queue_record_damaged",
+                %error,
+                "{DOCUMENT} is damaged: pauses have ended, and reassigned queues are orphaned again"
+            );
+            Self::default()
+        })
+    }
+
+    fn to_text(&self) -> Option<String> {
+        (*self != Self::default()).then(|| serde_json::json!(self).to_string())
+    }
+}
+
+// === impl QueueRecorder ===
+
+impl QueueRecorder {
+    /// A recorder that knows nothing yet. `is_shared` says that replicas share the queues.
+    pub fn new(state: Arc<dyn StateStore>, is_shared: bool) -> Self {
+        Self {
+            state,
+            is_shared,
+            known: watch::Sender::default(),
+            calling: Mutex::default(),
+        }
+    }
+
+    /// Whether replicas share the record.
+    pub const fn is_shared(&self) -> bool {
+        self.is_shared
+    }
+
+    /// The record as it was last read.
+    pub fn record(&self) -> QueueRecord {
+        self.known.borrow().clone()
+    }
+
+    /// Reads the record and [claims](QueueRecord::claim) the queues of `routes`, but writes nothing.
+    ///
+    /// # Errors
+    /// The store has failed or has not answered.
+    pub async fn read(
+        &self,
+        routes: &[RouteSpec],
+        stored: &[BindingKey],
+    ) -> Result<(), StoreError> {
+        self.call(STORE_TIMEOUT, async {
+            let mut record = QueueRecord::parse(self.state.load(DOCUMENT).await?.as_deref());
+            record.claim(routes, stored);
+            Ok(record)
+        })
+        .await
+    }
+
+    /// Like [`Self::read`], and saves the result without the entries that are of no use any more.
+    ///
+    /// # Errors
+    /// The store has failed or has not answered. If only the write has failed, the record is known.
+    pub async fn refresh(
+        &self,
+        routes: &[RouteSpec],
+        stored: &[BindingKey],
+    ) -> Result<(), StoreError> {
+        let update = self.state.update(DOCUMENT, |text| {
+            let mut record = QueueRecord::parse(text);
+            record.claim(routes, stored);
+            // Other replicas may have other bindings and other messages.
+            if !self.is_shared {
+                let specs = || routes.iter().flat_map(|route| &route.bindings);
+                record
+                    .paused
+                    .retain(|queue| specs().any(|it| it.queue_key.to_string() == *queue));
+                record
+                    .reassigned
+                    .retain(|from, _| from.parse().is_ok_and(|it| stored.contains(&it)));
+            }
+            self.known.send_replace(record.clone());
+            (record.to_text(), record)
+        });
+        let limit = if self.is_shared {
+            STORE_TIMEOUT
+        } else {
+            DISK_TIMEOUT
+        };
+        self.call(limit, update).await
+    }
+
+    /// Changes the record, and saves it.
+    ///
+    /// # Errors
+    /// The store has failed or has not answered.
+    pub async fn edit(&self, edit: &(dyn Fn(&mut QueueRecord) + Sync)) -> Result<(), StoreError> {
+        let update = self.state.update(DOCUMENT, |text| {
+            let mut record = QueueRecord::parse(text);
+            edit(&mut record);
+            (record.to_text(), record)
+        });
+        self.call(STORE_TIMEOUT, update).await
+    }
+
+    async fn call(
+        &self,
+        after: Duration,
+        call: impl Future<Output = Result<QueueRecord, StoreError>>,
+    ) -> Result<(), StoreError> {
+        let calling = async {
+            let _one = self.calling.lock().await;
+            self.known.send_replace(call.await?);
+            Ok(())
+        };
+        timeout(after, calling)
+            .await
+            .unwrap_or(Err(StoreError::Unanswered { after }))
+    }
+}

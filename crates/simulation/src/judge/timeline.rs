@@ -1,0 +1,78 @@
+//! Which file was in force at which time.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::bridge::LIVES;
+use crate::operator::Operator;
+use crate::plan::Layout;
+
+/// How long a broker may still get packets that the bridge has sent with the file before.
+const IN_TRANSIT: Duration = Duration::from_millis(250);
+
+/// The files of the active replica. Two periods overlap during a reload.
+pub(super) struct Timeline<'a>(Vec<Period<'a>>);
+
+struct Period<'a> {
+    during: Range<Instant>,
+    version: usize,
+    layout: &'a Layout,
+    /// Whether the change from the period before was declared. A takeover by a replica with an older
+    /// file is not.
+    is_declared: bool,
+}
+
+impl<'a> Timeline<'a> {
+    /// `connects` says when each process has opened a connection. Only an active replica does so.
+    pub(super) fn new(operator: &'a Operator<'_>, connects: &[(Instant, u32)]) -> Self {
+        let replica_of = |life| (life / LIVES) as usize;
+        let starts = connects.iter().map(|&(at, life)| {
+            let mut all = operator.deployments.iter();
+            let last = all.rfind(|one| one.replica == replica_of(life) && one.during.start <= at);
+            (at..at, last.map_or(0, |one| one.version))
+        });
+        let reloads = operator.deployments.iter().filter(|one| {
+            let last = connects.iter().rfind(|(at, _)| *at <= one.during.start);
+            one.reload.is_some() && last.is_some_and(|(_, life)| replica_of(*life) == one.replica)
+        });
+        let reloads = reloads.map(|one| (one.during.clone(), one.version));
+        let mut changes: Vec<_> = reloads.chain(starts).collect();
+        changes.sort_by_key(|(during, _)| during.start);
+        changes.dedup_by_key(|(_, version)| *version);
+        let mut periods: Vec<Period<'_>> = Vec::new();
+        for (change, version) in changes {
+            let mut is_declared = true;
+            if let Some(last) = periods.last_mut() {
+                last.during.end = change.end + IN_TRANSIT;
+                let edits = operator.versions.get(last.version + 1..=version);
+                is_declared = edits.is_some_and(|all| all.iter().all(|one| one.is_declared));
+            }
+            periods.push(Period {
+                during: change.start..Instant::now(),
+                version,
+                layout: &operator.versions[version].layout,
+                is_declared,
+            });
+        }
+        Self(periods)
+    }
+
+    /// The files that were in force at some moment of this time.
+    pub(super) fn files(&self, time: Range<Instant>) -> impl Iterator<Item = &'a Layout> {
+        let periods = self.0.iter();
+        let periods =
+            periods.filter(move |one| one.during.start <= time.end && time.start <= one.during.end);
+        periods.map(|period| period.layout)
+    }
+
+    /// Whether a change without a declaration took effect in this time.
+    pub(super) fn has_undeclared(&self, time: Range<Instant>) -> bool {
+        self.0.windows(2).any(|pair| {
+            !pair[1].is_declared
+                && pair[1].during.start <= time.end
+                && time.start <= pair[0].during.end
+        })
+    }
+}
