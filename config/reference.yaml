@@ -259,7 +259,8 @@ sessions:
     # How long the line may take for 16 KiB of a message; raise it for lines below 32 kbit/s.
     write_timeout: 10s
 
-    # The back-off between attempts to connect. It doubles from min to max, with some randomness.
+    # The back-off between attempts to connect. It doubles from min to max, with some randomness. A session that subscribes
+    # tries an unreachable broker each second, or after min if that is longer.
     reconnect:
       min: 1s
       max: 1m

@@ -59,12 +59,15 @@ pub(crate) fn losses(session: &Name, stats: &SessionStats) -> impl Iterator<Item
 
 /// Other clients that have used the client id of a connection (I17).
 pub(crate) fn collisions(session: &Name, stats: &SessionStats) -> Option<Symptom> {
-    let cause = match (stats.takeovers, stats.suspected_collisions) {
+    let (verb, cause) = match (stats.takeovers, stats.suspected_collisions) {
         (0, 0) => return None,
-        (0, _) => "suspected, because the broker has closed new connections again and again",
-        _ => "session_taken_over (0x8e)",
+        (0, _) => (
+            "may have",
+            "a guess, because new connections end again and again; a line that breaks looks the same",
+        ),
+        _ => ("has", "session_taken_over (0x8e)"),
     };
-    let summary = format!("another client has used the client id of session {session}");
+    let summary = format!("another client {verb} used the client id of session {session}");
     let symptom = Symptom::new(ConditionType::ClientIdTaken, summary).because(cause);
     Some(
         symptom

@@ -65,7 +65,6 @@ pub enum Exception {
     TrailOnFullDisk,
     ConditionLate,
 
-    KnownSourceBackoff,
     KnownSmallBundles,
     KnownSuspectedRefusal,
     KnownSilentDatabase,

@@ -29,6 +29,10 @@ impl ConnectionRole {
         }
     }
 
+    pub(crate) const fn subscribes(&self) -> bool {
+        self.reads
+    }
+
     pub(crate) fn publishes(&self) -> bool {
         *self.writers.borrow() > 0
     }

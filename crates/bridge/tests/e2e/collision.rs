@@ -126,10 +126,14 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
             println!(
                 "{session}: {connects} connects, {takeovers} takeovers, {suspected} suspected; {busy:?} CPU"
             );
-            assert!(
-                (2..=8 * minutes).contains(&connects),
-                "{session}: {connects}"
-            );
+            // On a mere suspicion, the bridges take turns at the source, for at least half a second each.
+            let takes_turns = manner == Manner::OnlyCloses && session == "plant";
+            let most = if takes_turns {
+                seconds + 4
+            } else {
+                8 * minutes
+            };
+            assert!((2..=most).contains(&connects), "{session}: {connects}");
             if manner == Manner::OnlyCloses {
                 assert_eq!(takeovers, 0, "{session}");
                 // On the writing connection, the bridge may suspect a message that was sent alone
@@ -277,7 +281,7 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_damped() {
     println!("all are named after {:?}", began.elapsed());
     feeding.abort();
     for (session, bridge) in naming {
-        let condition = format!("another client has used the client id of session {session}:");
+        let condition = format!("another client may have used the client id of session {session}:");
         wait_until(&condition, TIMEOUT, || bridge.output().contains(&condition)).await;
         let log = bridge.output();
         let delays: Vec<u64> = (log.lines())
@@ -288,6 +292,13 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_damped() {
             .collect();
         let connects = of_session(bridge, "bridge_session_connects_total", session).await;
         println!("{session}: {connects} connects, delays {delays:?}");
+        if session.starts_with("both") {
+            let is_soon = delays.iter().all(|delay| (500..=1_000).contains(delay));
+            assert!(is_soon, "{session}: {delays:?}");
+            let unnamed = connects.saturating_sub(delays.len() as u64);
+            assert!(unnamed <= 50, "{session}: {unnamed}");
+            continue;
+        }
         let is_damped = delays[0] >= 1_600 && delays[1..].iter().all(|delay| *delay >= 3_200);
         assert!(is_damped, "{delays:?}");
         // If the line turns every close into a reset, it takes 38.

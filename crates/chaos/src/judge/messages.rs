@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_testkit::Exception;
 
-use super::timing::{long_source_waits, store_hangs_since};
+use super::timing::store_hangs_since;
 use super::{Anomaly, Judgement};
 use crate::history::{
     DENIED_TOPIC, ExportedLetter, ObservedMessage, Publication, RunHistory, digest, number_in,
@@ -19,8 +19,6 @@ const MARGIN: Duration = Duration::from_secs(2);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(25);
 /// The highest latency on a way that no fault touches.
 const HEALTHY_LATENCY: Duration = Duration::from_secs(5);
-/// How many messages a stock Mosquitto keeps for a client.
-const STOCK_QUEUE: u64 = 1_000;
 /// The default of `receive_maximum`.
 const SOURCE_WINDOW: u64 = 256;
 /// Only the fault `large` makes a payload above this many bytes.
@@ -155,8 +153,6 @@ impl<'a> FlowJudge<'a> {
             acknowledged().filter(|(number, _)| reference.is_some_and(|got| !got.contains(number)));
         let missed: BTreeSet<_> = missed.map(|(_, sent)| sent.at).collect();
         let can_overflow = self.plan.stock_source && self.flow.from == Node::Plant;
-        // After a wait, the queue of the source has less room for the next outage.
-        let filling = Duration::from_secs(STOCK_QUEUE) / self.plan.rate;
         // At a high rate, the whole queue of the source would fit into the usual margin.
         let margin = MARGIN.min(Duration::from_secs(SOURCE_WINDOW) / self.plan.rate);
         let margin = if self.has(FaultKind::Kill, self.flow.from) {
@@ -180,8 +176,6 @@ impl<'a> FlowJudge<'a> {
                     && (fault.start.saturating_sub(MARGIN / 4)..fault.start + MARGIN / 4)
                         .contains(&sent.at)
             });
-            let has_waited = long_source_waits(self.history)
-                .any(|(from, until)| from <= sent.at + MARGIN && sent.at <= until + filling);
             let excuse = match () {
                 () if !(can_overflow || was_killed) || reference.is_none() => None,
                 () if is_unavoidable && was_killed || was_on_its_way => {
@@ -191,7 +185,7 @@ impl<'a> FlowJudge<'a> {
                 () if store_hangs.is_some_and(|since| since <= sent.at) => {
                     Some(Exception::KnownSilentDatabase)
                 }
-                () => has_waited.then_some(Exception::KnownSourceBackoff),
+                () => None,
             };
             judgement.record(Anomaly::Lost, excuse, self.describe(number));
         }
@@ -268,9 +262,7 @@ impl<'a> FlowJudge<'a> {
     /// begins: an earlier fault may have held up the answers, the writes or the acknowledgements.
     fn unrecorded_since(&self, fault: &TimedFault) -> Duration {
         let holds_up = |other: &&TimedFault| {
-            let waits = long_source_waits(self.history)
-                .any(|(from, until)| from <= fault.start && fault.start <= until + MARGIN);
-            let is_open = waits || fault.start <= other.end + lingers(other) + MARGIN;
+            let is_open = fault.start <= other.end + lingers(other) + MARGIN;
             is_open && !matches!(other.kind, FaultKind::Deny | FaultKind::Large)
         };
         self.faults

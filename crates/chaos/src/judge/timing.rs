@@ -21,8 +21,6 @@ const SILENT_CONNECTION: Duration = Duration::from_secs(180);
 const STORE_TIMEOUT: Duration = Duration::from_secs(35);
 /// The time to report an outage: 7 s to notice a silent source, and the 5 s of I32.
 const REPORT: Duration = Duration::from_secs(12);
-/// How long the bridge may let a source wait that it could reach.
-const SOURCE_WAIT: Duration = Duration::from_secs(2);
 /// These conditions tell of earlier events, and do not report an outage.
 const PAST_EVENTS: [&str; 6] = [
     "client_id_taken",
@@ -37,15 +35,6 @@ const PAST_EVENTS: [&str; 6] = [
 pub(crate) fn recovery_deadline(plan: &ChaosPlan, history: &RunHistory) -> Duration {
     let delays = delays(plan, history).map(|(until, _)| until);
     delays.fold(history.end_of_faults(), Duration::max) + RECOVERY
-}
-
-/// The times at which the bridge has said that it lets a source wait for longer than [`SOURCE_WAIT`].
-pub(super) fn long_source_waits(
-    history: &RunHistory,
-) -> impl Iterator<Item = (Duration, Duration)> {
-    history
-        .waits("source_down")
-        .filter(|(from, until)| *from + SOURCE_WAIT < *until)
 }
 
 /// When a connection to the database fell silent, if the store still failed long after its last fault.
@@ -134,7 +123,6 @@ fn delays(plan: &ChaosPlan, history: &RunHistory) -> impl Iterator<Item = (Durat
             Exception::DelaySilentConnection,
         )
     }))
-    .chain(long_source_waits(history).map(move |wait| (until(wait), Exception::KnownSourceBackoff)))
 }
 
 /// Whether the line has broken several times, and in the end bundles arrived with few messages each.

@@ -135,6 +135,18 @@ impl DisconnectReason {
         }
     }
 
+    /// Whether an attempt has failed because the broker or the line is down, and not because of a
+    /// login, a certificate or another setting.
+    pub(crate) fn is_unreachable(&self) -> bool {
+        match self {
+            Self::Unreachable(error) => error.is_unreachable(),
+            // "Server unavailable", from a broker that starts or stops.
+            Self::Refused((code, _)) => code.get() == 0x88,
+            Self::ClosedUnanswered | Self::NoConnAck => true,
+            _ => self.is_unexplained() || self.is_outage(),
+        }
+    }
+
     /// Whether the broker said that another client has taken over the session.
     pub(crate) fn is_takeover(&self) -> bool {
         matches!(self, Self::Disconnected((code, _)) if code.rule().closing == DisconnectClass::TakenOver)

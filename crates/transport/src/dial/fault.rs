@@ -23,6 +23,29 @@ impl EndpointError {
         matches!(*self.fault, EndpointFault::Dial(DialError::UnknownIssuer))
     }
 
+    /// Whether the broker or the way to it is down. A gateway says so with HTTP 502 to 504.
+    pub(crate) fn is_unreachable(&self) -> bool {
+        match &*self.fault {
+            EndpointFault::Dial(error) | EndpointFault::NotTls(error) => matches!(
+                error,
+                DialError::Name { .. }
+                    | DialError::NoAddress { .. }
+                    | DialError::Connect { .. }
+                    | DialError::Silent { .. }
+                    | DialError::TimedOut { .. }
+                    | DialError::Socket(_)
+                    | DialError::ClosedInHandshake
+                    | DialError::ProxyUnreachable(_)
+                    | DialError::ProxyLost(_)
+                    | DialError::ProxyRefused { status: 502..=504 }
+            ),
+            EndpointFault::Unix { .. }
+            | EndpointFault::ClosedInUpgrade
+            | EndpointFault::WebSocketRefused { status: 502..=504 } => true,
+            _ => false,
+        }
+    }
+
     pub(super) fn new(endpoint: &Endpoint, fault: EndpointFault) -> Self {
         Self {
             endpoint: endpoint.to_string(),
@@ -116,4 +139,37 @@ fn refused_upgrade(status: u16) -> String {
         _ => "it refused the request",
     };
     format!("no WebSocket (HTTP {status}): {why}")
+}
+
+#[cfg(test)]
+mod tests {
+    use bridge_core::ReasonCode;
+
+    use super::*;
+    use crate::connection::DisconnectReason;
+
+    #[test]
+    fn a_refused_login_or_certificate_is_not_an_unreachable_broker() {
+        let dial = |error| {
+            DisconnectReason::Unreachable(EndpointError {
+                endpoint: String::new(),
+                fault: Box::new(EndpointFault::Dial(error)),
+            })
+        };
+        let connack = |code| DisconnectReason::Refused((ReasonCode::new(code), None));
+        let (at, error) = (
+            ([127, 0, 0, 1], 1).into(),
+            io::ErrorKind::ConnectionRefused.into(),
+        );
+        for (reason, expected) in [
+            (dial(DialError::Connect { at, error }), true),
+            (DisconnectReason::ClosedUnanswered, true),
+            (connack(0x88), true),
+            (connack(0x86), false),
+            (dial(DialError::Expired), false),
+            (dial(DialError::ProxyCredentialsRefused), false),
+        ] {
+            assert_eq!(reason.is_unreachable(), expected, "{reason}");
+        }
+    }
 }

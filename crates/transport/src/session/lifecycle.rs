@@ -94,7 +94,7 @@ impl SessionLifecycle {
         });
         let status = StatusPublisher::new(&config);
         Self {
-            reconnect: ReconnectPolicy::new(config.backoff),
+            reconnect: ReconnectPolicy::new(config.backoff).subscribing(role.subscribes()),
             connected_at: Duration::ZERO,
             replaced: false,
             shares: Arc::default(),
@@ -245,7 +245,11 @@ impl SessionLifecycle {
                  sent without the retain flag, or with QoS 0"
             );
         }
-        let delay = self.reconnect.failed(all, rand::random());
+        let delay = if disconnect_reason.is_unreachable() {
+            self.reconnect.unreachable(all, rand::random())
+        } else {
+            self.reconnect.failed(all, rand::random())
+        };
         let reason = disconnect_reason.to_string();
         self.record_outage(broker, &reason, delay);
         if self.logged.is_new(broker, &reason) {
@@ -442,10 +446,9 @@ impl SessionLifecycle {
             reason = disconnect_reason.to_string(),
             in_a_row = row,
             reconnect_in_ms = millis(delay),
-            "the broker accepts the connection and soon closes it without a reason, again and \
-             again; most likely another client uses this client id: {}. If there is none, the \
-             broker's log may have the reason, or something on the network path closes the \
-             connection",
+            "new connections end without a reason, again and again. The bridge can only guess why: \
+             the line breaks, or another client uses this client id. The broker's log shows which. \
+             If it is another client: {}",
             self.likely_cause()
         );
     }

@@ -22,6 +22,9 @@
 //!   third                         2 s         2 s, suspected           the same
 //!   …                             … 64 s      … the longest back-off
 //! ```
+//!
+//! A source drops messages while it waits. So a session that subscribes waits at most a second after
+//! a close without a reason, and while its broker cannot be reached.
 
 use std::time::Duration;
 
@@ -117,6 +120,7 @@ pub(crate) enum TakeoverFinding {
 #[derive(Debug, Clone)]
 pub(crate) struct ReconnectPolicy {
     backoff: Backoff,
+    subscribes: bool,
     /// Failed attempts and lost connections since the last useful connection.
     failures: u32,
     /// Connections that ended because of a refusal since the last useful connection. An earlier
@@ -137,6 +141,7 @@ impl ReconnectPolicy {
     pub(crate) const fn new(backoff: Backoff) -> Self {
         Self {
             backoff,
+            subscribes: false,
             failures: 0,
             refused: 0,
             refusals_in_a_row: 0,
@@ -146,6 +151,12 @@ impl ReconnectPolicy {
             unexplained: 0,
             latest_takeover: None,
         }
+    }
+
+    /// Sets whether the session subscribes.
+    pub(crate) const fn subscribing(mut self, subscribes: bool) -> Self {
+        self.subscribes = subscribes;
+        self
     }
 
     /// Records a failed attempt and returns the delay before the next one. Only a complete round of
@@ -158,6 +169,24 @@ impl ReconnectPolicy {
         }
         self.failures = self.failures.saturating_add(u32::from(all));
         self.backoff.delay(self.failures, random)
+    }
+
+    /// Like [`Self::failed`], for an attempt that nobody has refused.
+    pub(crate) fn unreachable(&mut self, all: bool, random: u32) -> Duration {
+        let delay = self.failed(all, random);
+        self.cap_for_source(delay, random)
+    }
+
+    /// If the session subscribes, limits `delay` to a second, or to a longer `reconnect.min`.
+    fn cap_for_source(&mut self, delay: Duration, random: u32) -> Duration {
+        let second = Backoff::default().delay(1, random);
+        let longest = self.backoff.delay(1, random).max(second);
+        if !self.subscribes || delay <= longest {
+            return delay;
+        }
+        // The back-off must not grow meanwhile, or one refusal after an outage would cost a minute.
+        self.failures = self.failures.saturating_sub(1);
+        longest
     }
 
     /// Records that the session itself closed a connection after the time `uptime`. This is no
@@ -208,7 +237,7 @@ impl ReconnectPolicy {
         } else {
             self.backoff.delay(self.failures, random)
         };
-        match lost.end {
+        let (finding, delay) = match lost.end {
             LossKind::TakenOver => self.taken_over(backoff, now, random),
             LossKind::Unexplained(LossHint::Refusal) => {
                 self.refused = self.refused.saturating_add(1);
@@ -239,6 +268,10 @@ impl ReconnectPolicy {
                 self.unexplained = 0;
                 (TakeoverFinding::Nothing, backoff)
             }
+        };
+        match lost.end {
+            LossKind::Unexplained(_) => (finding, self.cap_for_source(delay, random)),
+            LossKind::TakenOver | LossKind::Otherwise => (finding, delay),
         }
     }
 
@@ -248,7 +281,7 @@ impl ReconnectPolicy {
         now: Duration,
         random: u32,
     ) -> (TakeoverFinding, Duration) {
-        if self.taken_over == 0 && self.unexplained < SUSPICIOUS_CLOSES {
+        if self.taken_over == 0 && (self.subscribes || self.unexplained < SUSPICIOUS_CLOSES) {
             self.unexplained = 0;
         }
         self.taken_over = self.taken_over.saturating_add(1);

@@ -194,6 +194,7 @@ async fn i17_what_a_broker_does_that_only_closes_is_suspected_from_the_third_tim
         assert_eq!((count(&lines, LOST), count(&lines, SUSPECTED)), (2, 3));
         let text = lines.text();
         for cure in [
+            "can only guess why: the line breaks, or another client",
             "two replicas run with the same client_id",
             "`client_id_suffix: hostname` (or `nonce`)",
             "`session_mode: exclusive` with a `lease`",

@@ -145,6 +145,42 @@ fn fifty_bridges_come_back_neither_as_one_nor_ever_more_slowly() {
     );
 }
 
+// === sessions that subscribe ===
+
+#[test]
+fn an_unreachable_source_is_tried_each_second_and_only_refusals_raise_the_delay() {
+    let mut policy = slow_reconnect().subscribing(true);
+    for _ in 0..100 {
+        assert_eq!(policy.unreachable(true, 0), SECOND / 2);
+        assert_eq!(policy.unreachable(true, u32::MAX), SECOND);
+    }
+    let delays = [(); 6].map(|()| policy.failed(true, u32::MAX).as_secs());
+    assert_eq!(delays, [2, 4, 8, 16, 32, 60]);
+}
+
+#[test]
+fn a_raised_minimum_holds_for_a_source_and_doubles_for_a_destination() {
+    let backoff = Backoff::try_new(SECOND * 5, LONGEST_BACKOFF).unwrap();
+    for (subscribes, expected) in [(true, [5, 5, 5]), (false, [5, 10, 20])] {
+        let mut policy = ReconnectPolicy::new(backoff).subscribing(subscribes);
+        let delays = [(); 3].map(|()| policy.unreachable(true, u32::MAX).as_secs());
+        assert_eq!(delays, expected);
+    }
+}
+
+#[test]
+fn i17_a_source_waits_long_only_after_takeovers_that_the_broker_reports() {
+    use LossHint::{Collision, Nothing, Refusal, Work};
+    for hint in [Nothing, Refusal, Work, Collision] {
+        let mut policy = slow_reconnect().subscribing(true);
+        let mut delay = |end| policy.lost(lost(end, SECOND), SECOND, u32::MAX).1;
+        let delays = [LossKind::Unexplained(hint); 20].map(&mut delay);
+        assert_eq!(delays.iter().max(), Some(&SECOND), "{hint:?}");
+        let delays = [LossKind::TakenOver; 8].map(delay);
+        assert_eq!((delays[0], delays[7]), (Duration::ZERO, LONGEST_BACKOFF));
+    }
+}
+
 // === other clients with the same client id ===
 
 #[test]
