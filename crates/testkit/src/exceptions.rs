@@ -65,7 +65,6 @@ pub enum Exception {
     TrailOnFullDisk,
     ConditionLate,
 
-    KnownSmallBundles,
     KnownSuspectedRefusal,
     KnownSilentDatabase,
     KnownOlderValue,

@@ -493,7 +493,7 @@ impl<'a> FlowJudge<'a> {
 }
 
 /// How often `fault` can end a connection.
-pub(super) fn interruptions(fault: &TimedFault) -> u64 {
+fn interruptions(fault: &TimedFault) -> u64 {
     match fault.kind {
         FaultKind::Flap => {
             1 + u64::try_from(fault.length().as_millis()).unwrap() / u64::from(fault.amount)

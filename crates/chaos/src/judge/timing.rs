@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use bridge_testkit::Exception;
 
-use super::messages::interruptions;
 use super::{Anomaly, Judgement};
 use crate::history::RunHistory;
 use crate::plan::{ChaosPlan, FaultKind, TimedFault};
@@ -61,10 +60,9 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
             );
         }
     } else {
-        let excuse = has_small_bundles(plan, history).then_some(Exception::KnownSmallBundles);
         judgement.record(
             Anomaly::Slow,
-            excuse.or(store_hangs),
+            store_hangs,
             "the receivers have not caught up after the faults",
         );
     }
@@ -123,26 +121,4 @@ fn delays(plan: &ChaosPlan, history: &RunHistory) -> impl Iterator<Item = (Durat
             Exception::DelaySilentConnection,
         )
     }))
-}
-
-/// Whether the line has broken several times, and in the end bundles arrived with few messages each.
-fn has_small_bundles(plan: &ChaosPlan, history: &RunHistory) -> bool {
-    let of_cloud = history
-        .faults
-        .iter()
-        .filter(|fault| fault.node == Node::Cloud);
-    if plan.profile != Profile::Bundles || of_cloud.map(interruptions).sum::<u64>() < 2 {
-        return false;
-    }
-    let last = history.servers[&Node::Plant].published.last();
-    let end = last.map(|sent| sent.at).unwrap_or_default();
-    let period = end.saturating_sub(REPORT)..end;
-    let [bundles, messages] = [Node::Cloud, Node::Mirror].map(|node| {
-        let times = history.servers[&node]
-            .receipts
-            .iter()
-            .filter_map(|receipt| receipt.at);
-        times.filter(|at| period.contains(at)).count() as u64
-    });
-    messages > 0 && 2 * messages < bundles * plan.profile.window(Node::Cloud)
 }

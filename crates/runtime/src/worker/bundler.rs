@@ -3,6 +3,8 @@
 //! To the lane, the bundler is a sink like any other: each message is admitted, and gets an answer of its
 //! own. One bundle is in flight at a time, so no message overtakes a bundle that is refused.
 
+mod size_limit;
+
 use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::fmt::Display;
@@ -18,12 +20,11 @@ use bridge_core::{
 use tokio::sync::{Notify, oneshot};
 use tokio::time::timeout;
 
+use self::size_limit::SizeLimit;
 use crate::binding::RunningBinding;
 
 /// The parts of a PUBLISH beside its topic and its payload have at most this many bytes.
 const PACKET_OVERHEAD: u64 = 16;
-/// A limit for the size that the broker has not announced is tested again after this time.
-const LIMIT_LIFETIME: Duration = Duration::from_secs(600);
 /// The lowest [`BundlerState::next_try`], so that one large message does not make the next bundles small.
 const MIN_TRY: usize = 32;
 /// MQTT 5 §2.4.
@@ -61,14 +62,6 @@ struct AdmittedMessage {
     /// Whether this replica owned the queue then.
     owned_store: bool,
     answer: oneshot::Sender<Answer>,
-}
-
-/// What the answers of a broker show about the largest payload that it accepts. Sizes are bytes.
-#[derive(Debug, Default)]
-struct SizeLimit {
-    largest_accepted: u64,
-    /// The limit, and the monotonic time until which it holds.
-    assumed: Option<(u64, Duration)>,
 }
 
 // === impl Bundler ===
@@ -125,7 +118,7 @@ impl<'a> Bundler<'a> {
             },
             Err(why) => too_large(why),
         };
-        let is_too_large = count > 1 && size_limit.learn(size, &answer, self.now());
+        let is_too_large = size_limit.learn(count, size, &answer, self.now());
         let mut state = self.state();
         state.is_sending = false;
         if !is_too_large {
@@ -147,7 +140,7 @@ impl<'a> Bundler<'a> {
         state.is_sending = true;
         let announced = limits.maximum_packet_size.map_or(u64::MAX, u64::from);
         let room = announced.saturating_sub(self.topic.as_str().len() as u64 + PACKET_OVERHEAD);
-        let room = room.min(size_limit.at(now));
+        let room = room.min(size_limit.bytes());
         let wanted = state.next_count(&self.limits);
         let mut count = state.next_try.map_or(wanted, |most| wanted.min(most));
         loop {
@@ -275,41 +268,6 @@ impl BundlerState {
         for admitted in std::mem::take(self).waiting {
             let _ = admitted.answer.send(Answer::Unanswered(how));
         }
-    }
-}
-
-// === impl SizeLimit ===
-
-impl SizeLimit {
-    fn at(&self, now: Duration) -> u64 {
-        let assumed = self.assumed.filter(|(_, until)| now < *until);
-        assumed.map_or(u64::MAX, |(limit, _)| limit)
-    }
-
-    /// Notes the answer to a bundle with several messages. Returns whether they have to be sent again in
-    /// smaller bundles.
-    fn learn(&mut self, size: u64, answer: &Answer, now: Duration) -> bool {
-        let is_too_large = match answer {
-            Answer::Answered { by, code, .. } if Verdict::of(*by, *code) == Verdict::Accepted => {
-                self.largest_accepted = self.largest_accepted.max(size);
-                return false;
-            }
-            Answer::Answered { code, .. } if *code == PACKET_TOO_LARGE => true,
-            // Some brokers refuse a large packet by closing the connection.
-            Answer::Unanswered(Unanswered::MayHaveBeenSent | Unanswered::TimedOut) => {
-                if size <= self.largest_accepted {
-                    // Probably an outage. If it happens again, the broker may have a new limit.
-                    self.largest_accepted /= 2;
-                    return false;
-                }
-                false
-            }
-            _ => return false,
-        };
-        self.largest_accepted *= u64::from(self.largest_accepted < size);
-        let limit = self.largest_accepted.max(size / 2);
-        self.assumed = Some((limit, now + LIMIT_LIFETIME));
-        is_too_large
     }
 }
 
