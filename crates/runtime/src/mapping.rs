@@ -4,7 +4,7 @@
 use std::num::NonZeroU8;
 
 use bridge_core::{
-    ConnectionLimits, Envelope, Expiry, Message, Name, OrderBy, Outgoing, Reason, Refusal,
+    ConnectionLimits, Envelope, Expiry, Message, Name, OrderBy, Outgoing, QoS, Reason, Refusal,
     RenderError, StoredMessage, TemplateContext, Timestamp, Topic, UserProperties,
 };
 
@@ -101,11 +101,11 @@ pub(crate) fn outgoing(
     let message = Message {
         topic,
         payload: stored.message.payload.clone(),
-        // If the broker allows only a lower QoS, the message is sent with that QoS instead of being
-        // given up. The broker does not see the QoS of a message in a bundle.
+        // QoS 1 instead of 2 loses no message. QoS 0 can, so the sink decides that by its settings.
+        // The broker does not see the QoS of a message in a bundle.
         qos: match binding.bundling() {
             Some(_) => qos,
-            None => qos.min(limits.maximum_qos),
+            None => qos.min(limits.maximum_qos.max(QoS::AtLeastOnce)),
         },
         retain: binding.retain.apply(&stored.message),
         properties,
@@ -167,7 +167,7 @@ pub(crate) fn order_key(
 mod tests {
     use std::time::Duration;
 
-    use bridge_core::{MessageId, QoS, Template};
+    use bridge_core::{MessageId, Template};
 
     use super::*;
     use crate::{

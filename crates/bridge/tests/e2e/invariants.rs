@@ -76,6 +76,22 @@ async fn i05_a_packet_above_the_announced_limit_is_never_sent() {
 }
 
 #[tokio::test]
+async fn i05_on_qos_unavailable_decides_at_a_broker_that_has_only_qos_0() {
+    for binding in ["qos: keep", "batch: { linger: 100ms }"] {
+        for (policy, expected) in [("refuse", (3, 0)), ("downgrade", (0, 3))] {
+            let destination = Mosquitto::builder().config_line("max_qos 0").start().await;
+            let setting = format!("on_qos_unavailable: {policy}");
+            let config = |it: TestConfig| it.cloud(&setting).binding(binding);
+            let line = Line::between(Mosquitto::start().await, destination, config).await;
+            line.publish(messages(["a", "b", "c"])).await;
+            let ledger = line.drained(3).await;
+            let outcome = (ledger.dead_letters, ledger.delivered);
+            assert_eq!(outcome, expected, "{binding}, {policy}: {ledger}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn i06_permitted_messages_pass_a_broker_that_closes_after_each_refusal() {
     // With an unlimited queue, Mosquitto 2.0.11 closes the connection after it has answered.
     let destination = Mosquitto::builder().acl(DENYING).max_queued_messages(0);

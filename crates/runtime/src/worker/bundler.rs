@@ -112,11 +112,14 @@ impl<'a> Bundler<'a> {
             Ok(bundle) => match self.sink.publish(bundle.into()).await {
                 Ok(answer) => answer.await,
                 Err(AdmissionError::Refused(why @ LocalRefusal::PacketTooLarge { .. })) => {
-                    too_large(why)
+                    not_sent(PACKET_TOO_LARGE, why)
+                }
+                Err(AdmissionError::Refused(why @ LocalRefusal::QosUnavailable { .. })) => {
+                    not_sent(ReasonCode::QOS_NOT_SUPPORTED, why)
                 }
                 Err(_) => Answer::Unanswered(Unanswered::NeverSent),
             },
-            Err(why) => too_large(why),
+            Err(why) => not_sent(PACKET_TOO_LARGE, why),
         };
         let is_too_large = size_limit.learn(count, size, &answer, self.now());
         let mut state = self.state();
@@ -148,7 +151,7 @@ impl<'a> Bundler<'a> {
             let messages = messages.map(|it| (&it.message, now.saturating_sub(it.since)));
             let mut packed = bundle::pack(self.topic.clone(), self.binding.clock.wall(), messages);
             let size = packed.as_mut().map(|bundle| {
-                bundle.qos = limits.maximum_qos.min(QoS::AtLeastOnce);
+                bundle.qos = QoS::AtLeastOnce;
                 bundle.payload.len() as u64
             });
             count = match size {
@@ -271,12 +274,12 @@ impl BundlerState {
     }
 }
 
-/// The size of a bundle is known only after its messages were admitted. So a refusal by the bridge itself
+/// A bundle is packed only after its messages were admitted. So a refusal by the bridge itself
 /// takes the form of the broker's.
-fn too_large(why: impl Display) -> Answer {
+fn not_sent(code: ReasonCode, why: impl Display) -> Answer {
     Answer::Answered {
         by: AckPacket::PubAck,
-        code: PACKET_TOO_LARGE,
+        code,
         reason_string: Some(format!("not sent: {why}")),
     }
 }
