@@ -23,7 +23,9 @@ impl DemoClient {
         port: u16,
         mut arrived: impl FnMut(Publish) + Send + 'static,
     ) -> Self {
-        let options = MqttOptions::new(client_id, ("127.0.0.1", port));
+        let mut options = MqttOptions::new(client_id, ("127.0.0.1", port));
+        // The cost of an acknowledgement grows with the window, which is 65,535 by default.
+        options.set_outgoing_inflight_upper_limit(16);
         let (requests, mut events) = AsyncClient::builder(options).capacity(REQUESTS).build();
         // After an error this loop ends, and then calls that wait for an answer fail.
         let connection = tokio::spawn(async move {
