@@ -9,7 +9,7 @@ data_dir: data
 sessions:
   plant: { url: 'mqtt://plant', client_id: plant-7 }
   other: { url: 'mqtt://plant', client_id: plant-8 }
-  cloud: { url: 'mqtt://cloud', client_id: up, username: a }
+  cloud: { url: 'mqtts://cloud', client_id: up, username: a }
 routes:
   one:
     from: { session: plant, topics: ['a/#'] }

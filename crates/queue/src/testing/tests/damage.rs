@@ -293,7 +293,7 @@ fn a_newer_format_is_refused_and_left_alone() {
     disk.put(&path, bytes.clone());
     let error = try_open(&disk).unwrap_err();
     assert!(
-        matches!(error, OpenError::NewerFormat { found: 2, .. }),
+        matches!(error, OpenError::NewerFormat { found, .. } if found == VERSION + 1),
         "{error}"
     );
     assert_eq!(segments(&disk)[&path], bytes);

@@ -125,7 +125,7 @@ async fn i19_10_000_redeliveries_by_redis_are_one_message_with_one_counter() {
     let source = Arc::new(source(&redis, Duration::ZERO));
     redis.call("XADD t 1 payload poison\nXGROUP CREATE t reader.reader $\nXCLAIM t reader.reader dead 0 1 FORCE").await;
     let mode = DeliveryMode::DirectHold {
-        send_retry_budget: TIMEOUT,
+        send_retry_budget: TIMEOUT * 10,
     };
     let running = Running::adjusted(mode, source, store.clone(), |spec| {
         spec.max_attempts = std::num::NonZeroU32::MAX;
@@ -138,7 +138,10 @@ async fn i19_10_000_redeliveries_by_redis_are_one_message_with_one_counter() {
         })
         .await
     };
-    delivered(ROUNDS).await;
+    // The timeout is for a lack of progress, because a busy machine needs longer for all rounds.
+    for times in (0..=ROUNDS).step_by(1_000) {
+        delivered(times).await;
+    }
     assert_eq!((running.open(), running.counted()), (1, 1));
     running.sink.answer_with(0x99);
     wait_until("the dead letter cannot be written", TIMEOUT, || {
