@@ -295,8 +295,10 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_damped() {
         if session.starts_with("both") {
             let is_soon = delays.iter().all(|delay| (500..=1_000).contains(delay));
             assert!(is_soon, "{session}: {delays:?}");
-            let unnamed = connects.saturating_sub(delays.len() as u64);
-            assert!(unnamed <= 50, "{session}: {unnamed}");
+            // Sessions that subscribe take turns until the slowest session is named, so only the
+            // rate has a limit: half a second for each connection.
+            let most = 50 + 2 * began.elapsed().as_secs();
+            assert!(connects <= most, "{session}: {connects}");
             continue;
         }
         let is_damped = delays[0] >= 1_600 && delays[1..].iter().all(|delay| *delay >= 3_200);
