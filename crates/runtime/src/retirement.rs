@@ -15,7 +15,7 @@ use tracing::warn;
 
 use crate::binding::RunningBinding;
 use crate::condition::diagnosis;
-use crate::restore::filters_of;
+use crate::restore::{fetch, filters_of};
 use crate::topology::Topology;
 use crate::{
     BindingSpec, ConditionType, ReplayPolicy, RetainPolicy, RouteSpec, RuntimeStatus, ServiceFacts,
@@ -76,7 +76,7 @@ impl Retirements {
 // === impl RetirementProgress ===
 
 impl RetirementProgress {
-    pub(crate) fn stage(&self, session: &Name) -> DrainStage {
+    fn stage(&self, session: &Name) -> DrainStage {
         lock(&self.stages).get(session).copied().unwrap_or_default()
     }
 }
@@ -152,11 +152,13 @@ pub(crate) fn check(
         status
             .draining_sources
             .extend(remaining.map(|_| session.clone()));
-        symptoms.push(diagnosis::retired_source(
-            session,
-            remaining,
-            standby.contains(session),
-        ));
+        let is_standby = standby.contains(session);
+        let mut symptom = diagnosis::retired_source(session, remaining, is_standby);
+        let is_in_use = topology.routes.iter().any(|it| it.subscribes_at(session));
+        if remaining.is_none() && !is_standby && is_in_use {
+            symptom = symptom.because("a guess, because other routes still read with this session");
+        }
+        symptoms.push(symptom);
     }
     for (route, spec, binding) in topology.retired() {
         let (dead, is_standby) = (
@@ -220,7 +222,7 @@ async fn fetch_values(topology: &Topology, is_chosen: impl Fn(&RouteSpec, &Bindi
             && route.retained_replays != ReplayPolicy::Skip
             && !request.bindings.is_empty();
         while let Some((source, _)) = topology.sources.get(&route.source).filter(|_| is_needed) {
-            match source.fetch_retained(request.clone()).await {
+            match fetch(&**source, request.clone(), route.has_steps()).await {
                 Err(RetainedError::Disconnected | RetainedError::Interrupted) => {
                     sleep(POLL_INTERVAL).await;
                 }

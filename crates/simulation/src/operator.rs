@@ -285,13 +285,14 @@ fn clean_up(layout: &mut Layout, bridges: &[Bridge]) -> bool {
             one.kind == ConditionType::Removable && one.summary.starts_with(&subject)
         };
         // A standby adds a cause, which says to ask the active replica too.
+        let is_standby = |one: &Condition| one.cause.iter().any(|it| it.contains("standby"));
         shown
             .iter()
             .all(|conditions| conditions.iter().any(says_so))
             && shown
                 .iter()
                 .flatten()
-                .any(|one| says_so(one) && one.cause.is_none())
+                .any(|one| says_so(one) && !is_standby(one))
     };
     let before = layout.clone();
     layout.routes.retain_mut(|route| {

@@ -8,9 +8,9 @@ use bridge_trail::TrailKey;
 
 use super::{UnroutedMessages, in_one_order};
 use crate::binding::RunningBinding;
-use crate::retirement::{NewestValues, RetirementProgress};
+use crate::retirement::NewestValues;
 use crate::topology::Topology;
-use crate::{DrainStage, ReplayPolicy, RetainPolicy, RouteSpec};
+use crate::{ReplayPolicy, RetainPolicy, RouteSpec};
 
 /// The routes of one session at one moment.
 #[derive(Debug)]
@@ -25,7 +25,6 @@ pub(super) struct RouteTable {
     drains: bool,
     /// Whether a route moves to this session or away from it.
     has_moves: bool,
-    retirement: Arc<RetirementProgress>,
     moved_values: Arc<NewestValues>,
     unrouted: Arc<UnroutedMessages>,
     /// The index of the route of each queue. A binding may be renamed before this table is replaced.
@@ -86,7 +85,6 @@ impl RouteTable {
             has_moves: all().any(|route| route.moved_from.is_some()),
             unpacks: all().any(|route| !route.unpack.is_empty()),
             route_indexes: route_indexes.collect(),
-            retirement: topology.retirement.clone(),
             moved_values: topology.moved_values.clone(),
             unrouted: topology.unrouted.clone(),
             routes,
@@ -125,18 +123,14 @@ impl RouteTable {
                 .filter(|_| excepted.binary_search(index).is_err())
         });
         // The subscription of another route also brings new messages. A retired route must not get
-        // them, and a route that has moved would get them twice.
+        // them. A route that has moved gets them twice, because the end of its backlog is a guess (I36).
         let may_be_new = self.drains
             && matching
                 .clone()
                 .any(|(route, _)| route.subscribes_at(&self.session));
-        let is_draining = || self.retirement.stage(&self.session) < DrainStage::Fetching;
         let mut bindings = Vec::new();
         for (route, of_route) in matching {
-            if !may_be_new
-                || route.subscribes_at(&self.session)
-                || (!route.retired && is_draining())
-            {
+            if !may_be_new || !route.retired {
                 bindings.extend_from_slice(of_route);
             }
         }

@@ -5,7 +5,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use bridge_testkit::{
-    ClientOptions, Postgres, RawPacket, RawPublish, RawSubAck, ScriptedBroker, wait_until,
+    ClientOptions, Mosquitto, Postgres, RawPacket, RawPublish, RawSubAck, ScriptedBroker,
+    wait_until,
 };
 
 use super::plant::{By, File, Plant, Replica};
@@ -57,6 +58,24 @@ async fn i33_a_route_moves_with_its_backlog_from_a_session_that_stays_busy() {
         check(&plant, &bridge, &mut traffic).await;
         plant.until_arrived(&["cloud/u"], 0..traffic.sent).await;
     }
+}
+
+/// The old broker is another one, so only the old session can bring the late messages.
+#[tokio::test]
+async fn i36_a_moved_route_takes_a_backlog_that_comes_after_its_guessed_end() {
+    let old = Mosquitto::start().await;
+    let first = File::with_one_route().edit(&format!(
+        "sessions.old.url: {}
+         routes.other.from: {{ session: old, topics: [t/#] }}
+         routes.other.bindings.out: {{ session: cloud, topic: 'other/{{topic}}' }}",
+        old.url()
+    ));
+    let (plant, mut bridge, _) = Plant::running(&first).await;
+    let moved = first.edit("routes.r.from: { session: plant, moved_from: old, topics: [t/#] }");
+    bridge.apply(By::Reload, &moved).await;
+    bridge.until_condition("removable", "a guess").await;
+    let late = Traffic::to(&old, &["t"]).await.send(50).await;
+    plant.until_arrived(&["cloud/t"], late).await;
 }
 
 #[tokio::test]
