@@ -230,6 +230,9 @@ sessions:
     # session with two-way routes.
     # bridge_bit: false
 
+    # true: if a broker refuses the bridge bit, the session connects without it.
+    # bridge_bit_fallback: false
+
     # Required. The client id. If the session has two connections, this is the one that reads.
     client_id: plant-7
 
@@ -273,6 +276,15 @@ sessions:
     # How many messages the broker may send before the bridge has acknowledged one.
     receive_maximum: 256
 
+    # How much the broker sends without an acknowledgement, and without dropping a message. Up to half of it may wait
+    # for a destination or for a common sync. By default, the bridge estimates `messages`, and `bytes` is 64 KiB.
+    # source_window:
+    #   messages: 256
+    #   bytes: 1 MiB
+
+    # The topic on which a source retains the number of messages that it has dropped. A rise is a condition.
+    # drop_counter: $SYS/broker/publish/messages/dropped
+
     # The largest packet that the bridge accepts from the broker.
     max_packet_size: 4 MiB
 
@@ -283,14 +295,19 @@ sessions:
     on_too_large: report
 
     # What happens to a message whose QoS the broker does not support:
-    #   refuse      it becomes a dead letter
-    #   downgrade   it is sent with the highest QoS that the broker supports, and counted
-    on_qos_unavailable: refuse
+    #   refuse           it becomes a dead letter
+    #   downgrade_to_1   QoS 2 is sent as 1, and counted. At a broker that has only QoS 0, the same as refuse
+    #   downgrade        it is sent with the highest QoS that the broker supports, and counted
+    on_qos_unavailable: downgrade_to_1
 
     # What happens to a retained message if the broker does not support retained messages:
     #   refuse      it becomes a dead letter
     #   strip       it is sent without the retain flag, and counted
     on_retain_unavailable: refuse
+
+    # Whether the bridge sends all retained values again when this destination seems to have lost them. Set false for
+    # a broker that keeps no session for a client that only publishes, such as RabbitMQ or ActiveMQ.
+    restore_retained: true
 
     # Publishes whether the session is connected: a retained message at each connect, and a last will for a lost
     # connection. Without this section, nothing is published.
@@ -401,11 +418,15 @@ routes:
     #           `topic`, and MQTT on both sides. The way back removes add_prefix and adds strip_prefix
     direction: forward
 
+    # With `direction: both`: the session whose broker decides the order of retained messages, so that both sides may
+    # write the same topic. It needs MQTT 5. All bridges at one hub must name the hub.
+    # ordered_by: cloud
+
     # When the bridge acknowledges a message to the source:
     #   store_and_forward    when each destination has accepted the message, or it is on disk for that destination
     #   outbox               when the message is on disk for each destination
-    #   direct_hold          when each destination has accepted the message, or it is a dead letter. Until then the source
-    #                        keeps it
+    #   direct_hold          when each destination has accepted the message, or it is a dead letter or deferred on
+    #                        suspicion. Until then the source keeps it
     delivery: store_and_forward
 
     # Where a message has the value by which `mqtt-bridge find --key` finds it: the name of a header (in MQTT 5: a user
@@ -442,7 +463,7 @@ routes:
         # If a message does not have a level or a value that is used here, it becomes a dead letter.
         topic: "{topic}"
 
-        # The QoS to publish with: keep (that of the received message), 0, 1 or 2.
+        # The QoS to publish with: keep (that of the received message, but at least 1 if it is retained), 0, 1 or 2.
         qos: keep
 
         # The retain flag: keep (that of the received message), always or never.

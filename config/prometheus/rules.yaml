@@ -128,6 +128,10 @@ groups:
             bridge_session_deleted_unread_total == last_over_time(bridge_session_deleted_unread_total[1h] offset 1h)
             and on (job, instance) changes(process_start_time_seconds[2h]) == 0
           )
+          or bridge_session_broker_dropped_total > 0 unless (
+            bridge_session_broker_dropped_total == last_over_time(bridge_session_broker_dropped_total[1h] offset 1h)
+            and on (job, instance) changes(process_start_time_seconds[2h]) == 0
+          )
           or bridge_session_overflow_dropped_total > 0 unless (
             bridge_session_overflow_dropped_total == last_over_time(bridge_session_overflow_dropped_total[1h] offset 1h)
             and on (job, instance) changes(process_start_time_seconds[2h]) == 0
@@ -147,7 +151,7 @@ groups:
           increase(bridge_session_takeover_total[15m]) + increase(bridge_session_collision_suspected_total[15m]) >= 3
         labels: { severity: page }
         annotations:
-          summary: "Another client uses the client id of session {{ $labels.session }} ({{ $labels.role }}) of {{ $labels.instance }}"
+          summary: "Another client may use the client id of session {{ $labels.session }} ({{ $labels.role }}) of {{ $labels.instance }}"
           runbook: alerts.md#bridgeclientidtaken
 
       - alert: BridgeDiskAlmostFull

@@ -337,7 +337,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, job: bridge, instance: "a:9090", session: plant, role: reader }
             exp_annotations:
-              summary: Another client uses the client id of session plant (reader) of a:9090
+              summary: Another client may use the client id of session plant (reader) of a:9090
               runbook: alerts.md#bridgeclientidtaken
       - { <<: *taken, eval_time: 30m30s }
 

@@ -32,9 +32,6 @@ pub(crate) struct BrokersArgs {
     /// Write the tables of the book
     #[arg(long, conflicts_with_all = ["only", "trial", "protocol"])]
     write: bool,
-    /// Let the known failures of the book fail too
-    #[arg(long)]
-    strict: bool,
     /// Test this executable instead of building one
     #[arg(long, value_name = "FILE")]
     bridge: Option<PathBuf>,
@@ -111,10 +108,7 @@ pub(crate) fn run(args: &BrokersArgs) -> Result<()> {
         )?;
         println!("written: {PAGE}");
     }
-    let faults = reports
-        .iter()
-        .flat_map(|report| report.faults(args.strict))
-        .count();
+    let faults = reports.iter().flat_map(BrokerReport::faults).count();
     ensure!(
         faults == 0,
         "the bridge is at fault in {faults} trials; its logs are in target/brokers"
@@ -164,7 +158,7 @@ async fn try_one(
     println!("{report}");
     let folder = root().join("target/brokers");
     fs::create_dir_all(&folder)?;
-    for (trial, log) in report.faults(true) {
+    for (trial, log) in report.faults() {
         let name = format!(
             "{}-{:?}-{trial}.log",
             broker.name.replace(' ', "-"),

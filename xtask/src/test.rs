@@ -61,6 +61,7 @@ const QUICK_SYSTEM_TESTS: &[&str] = &[
     "one_connection::i33_a_reload_adds_and_removes_a_direction_without_a_reconnect_of_the_source",
     "memory::i34_messages_of_qos_0_and_2_stay_within_the_budget",
     "invariants::i35_a_failed_login_at_a_broker_makes_no_dead_letter",
+    "reload::sources::i36_a_moved_route_takes_a_backlog_that_comes_after_its_guessed_end",
     "chaos::random_faults_with_mqtt_5",
     "chaos::random_faults_with_both_directions",
 ];

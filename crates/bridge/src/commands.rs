@@ -18,6 +18,7 @@ mod journal;
 mod plan;
 mod queue;
 mod reconnect;
+mod record_values;
 mod reload;
 mod resync;
 mod run;
@@ -35,6 +36,7 @@ use bridge_queue::OpenError;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use clap_complete::Shell;
 
+use crate::args::ConfigArgs;
 use crate::client::ClientError;
 use crate::exit::{self, UsageError};
 use crate::output;
@@ -62,6 +64,9 @@ enum Command {
     /// Write a configuration that replaces the bridges of a mosquitto.conf
     #[command(after_help = format!("{}\n\n{}", help::IMPORT, import::EXIT_HELP))]
     Import(import::MosquittoImportArgs),
+    /// Before a switch from Mosquitto's bridge: record the retained values of two-way routes until
+    /// Mosquitto restarts, so that the first start reverts none
+    RecordValues(ConfigArgs),
     /// Check a configuration file, and show all errors at once
     #[command(after_help = help::CHECK)]
     Check(check::CheckArgs),
@@ -157,6 +162,7 @@ impl Command {
             Self::Run(args) => run::run(*args),
             Self::Init(args) => init::run(&args),
             Self::Import(args) => import::run(&args),
+            Self::RecordValues(args) => record_values::run(&args),
             Self::Check(args) => check::run(&args),
             Self::Plan(args) => plan::run(&args),
             Self::Reload(args) => reload::run(&args),
@@ -201,6 +207,7 @@ impl Command {
             Self::Run(_)
             | Self::Init(_)
             | Self::Import(_)
+            | Self::RecordValues(_)
             | Self::Check(_)
             | Self::Explain(_)
             | Self::Health(_)

@@ -64,7 +64,7 @@ pub use sink::{
 };
 pub use source::{
     Acknowledge, Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, Source, SourceState,
-    Subscription, UnsettledMessages,
+    SourceWindow, Subscription, UnsettledMessages,
 };
 pub use state::{MemoryState, StateStore};
 pub use step::{

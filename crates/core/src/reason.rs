@@ -141,6 +141,9 @@ pub enum Reason {
     /// The connection ended each time this message was sent, while other messages were delivered
     /// (I06).
     SuspectedRefusal,
+    /// Like [`Reason::SuspectedRefusal`], for a message that is larger than all accepted ones. Later
+    /// messages of its topic pass it while it is deferred (I36).
+    SuspectedTooLarge,
     /// The message expired while it waited.
     Expired,
     /// A step of the route or the binding failed on the message.
@@ -163,13 +166,14 @@ pub enum Reason {
 }
 
 /// All reasons that are not reason codes of a broker.
-const LOCAL: [(Reason, &str); 17] = [
+const LOCAL: [(Reason, &str); 18] = [
     // The broker's code 0x95 has the same name on purpose: cause and remedy are the same.
     (Reason::PacketTooLarge, "packet_too_large"),
     (Reason::TopicInvalid, "topic_invalid"),
     (Reason::RetainUnavailable, "retain_unavailable"),
     (Reason::QosUnavailable, "qos_unavailable"),
     (Reason::SuspectedRefusal, "suspected_refusal"),
+    (Reason::SuspectedTooLarge, "suspected_too_large"),
     (Reason::Expired, "expired"),
     (Reason::StepFailed, "step_failed"),
     (Reason::RetriesExhausted, "retries_exhausted"),

@@ -48,6 +48,16 @@ pub enum RetainedError {
     /// The connection has ended before the last value.
     #[error("the connection to its source ended before all values had arrived; try again")]
     Interrupted,
+    /// The values have arrived, but without the mark of a [`RetainedReplay`].
+    #[error(
+        "its source has sent {values} values that look like live messages, so steps that drop \
+         repeats have dropped them; use `protocol: 5` and allow the filters that fetch values, or \
+         restart the bridge, which clears the state of the steps, and try again"
+    )]
+    Unrecognised {
+        /// How many values arrived.
+        values: u64,
+    },
     /// The broker or the bridge had no room for all values.
     #[error(
         "only {values} values arrived, and the bridge or the broker had no room for the others; \

@@ -382,6 +382,8 @@ pub enum LinkState {
         /// deferred messages keep their retry interval; after any other reconnect they are retried
         /// immediately (I10).
         after_refusal: bool,
+        /// For how long the session has kept the connection idle on purpose before the link came up.
+        idle_for: Duration,
         /// The limits that the broker announced.
         limits: ConnectionLimits,
     },

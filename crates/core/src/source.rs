@@ -77,6 +77,11 @@ pub trait Source: Send + Sync + fmt::Debug {
         Box::pin(async { Err(RetainedError::Unsupported) })
     }
 
+    /// The filters whose retained values have arrived without the mark of a [`RetainedReplay`].
+    fn unrecognised_replays(&self) -> Vec<TopicFilter> {
+        Vec::new()
+    }
+
     /// Whether the source delivers a message again after it was [left](Acknowledge::leave). A
     /// source that does not keep unacknowledged messages would lose it.
     fn redelivers(&self) -> bool {
@@ -90,10 +95,9 @@ pub trait Source: Send + Sync + fmt::Debug {
         let _ = (bytes, reserve);
     }
 
-    /// How many messages the source probably delivers without an acknowledgement. The bridge lets at
-    /// most half of them wait for one sync. The default is for a sender that waits for each answer.
-    fn window(&self) -> u64 {
-        1
+    /// What is known about the window of the source. Called for each message.
+    fn window(&self) -> SourceWindow {
+        SourceWindow::default()
     }
 
     /// Begins an orderly stop. Some sources lose unacknowledged messages when their session ends.
@@ -107,6 +111,31 @@ pub trait Source: Send + Sync + fmt::Debug {
 
     /// Sends the acknowledgements that were given so far, disconnects from the broker, and stops.
     fn close(&self) -> BoxFuture<'_, ()>;
+}
+
+/// How much a source delivers without an acknowledgement. The bridge delays at most half of it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SourceWindow {
+    /// The largest possible number of messages.
+    pub messages: u64,
+    /// Whether the user has declared `messages`. If not, the bridge estimates the real number.
+    pub is_declared: bool,
+    /// Above this many unacknowledged bytes, the source may drop messages.
+    pub bytes: u64,
+    /// How many messages are unacknowledged now; 0 if the transport does not count them.
+    pub in_use: u64,
+}
+
+impl Default for SourceWindow {
+    /// A sender that waits for each answer, and drops nothing.
+    fn default() -> Self {
+        Self {
+            messages: 1,
+            is_declared: false,
+            bytes: u64::MAX,
+            in_use: 0,
+        }
+    }
 }
 
 /// Why a subscription could not be [marked as owned](Source::mark_subscription_owned).

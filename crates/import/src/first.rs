@@ -38,6 +38,9 @@ pub fn first_configuration(settings: &FirstSettings<'_>) -> String {
                     yaml.comment("username: bridge");
                     yaml.comment(&format!("password_file: {name}.password"));
                     yaml.comment("protocol: 3.1.1");
+                    if name == "source" {
+                        yaml::propose_drop_counter(yaml);
+                    }
                 }
             });
         }

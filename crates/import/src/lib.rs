@@ -23,6 +23,7 @@
 mod conf;
 mod directive;
 mod first;
+mod limits;
 mod listener;
 mod notes;
 mod routes;

@@ -56,14 +56,23 @@ impl LocalListener {
             ("acl_file", security),
             ("plugin", security),
             ("clientid_prefixes", &conf.broker),
+            ("accept_protocol_versions", &conf.broker),
+            ("max_connections", &conf.broker),
+            ("global_max_connections", &conf.broker),
+            ("global_max_clients", &conf.broker),
         ] {
-            if let Some(option) = options.get(name) {
+            if let Some(option) = options.get(name).filter(|it| it.word() != "-1") {
                 let text = format!(
                     "`{name}` did not restrict Mosquitto's bridge, but it may restrict this one, which is a \
-                     client; let its local session read and write the bridged topics"
+                     client; let its local session connect with MQTT 5, and read and write the bridged topics"
                 );
                 notes.differs(&option.line, text);
             }
+        }
+        if let Some(option) = conf.broker.get("persistent_client_expiration") {
+            let text = "if the bridge is stopped for longer than `persistent_client_expiration`, the local broker \
+                        deletes the messages that wait for it";
+            notes.differs(&option.line, text);
         }
         match chosen {
             Some(chosen) => chosen.accept(notes),
@@ -168,7 +177,12 @@ impl<'a> ListenerCandidate<'a> {
 }
 
 fn limits_qos(listener: &Directives, notes: &mut ImportNotes) -> bool {
-    listener.number("max_qos", notes).is_some_and(|qos| qos < 2)
+    let limits = listener.number("max_qos", notes).is_some_and(|qos| qos < 2);
+    if let Some(option) = listener.get("max_qos").filter(|_| limits) {
+        let text = "`max_qos` now also lowers the QoS of bridged messages; to keep it, give the bridge a listener of its own";
+        notes.differs(&option.line, text);
+    }
+    limits
 }
 
 /// A host name or an IP address as it is written in a URL.

@@ -1,5 +1,6 @@
 //! What the user has to know about a translation.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
@@ -19,6 +20,8 @@ pub enum NoteKind {
     ToDo,
     /// The bridge works, but not exactly as Mosquitto's.
     Differs,
+    /// A case in which the bridge does worse than Mosquitto's, whichever way the options are translated.
+    Limit,
 }
 
 /// Something that could not be translated, and what to do. It never contains a password.
@@ -45,6 +48,7 @@ impl fmt::Display for ImportNote {
         let kind = match self.kind {
             NoteKind::ToDo => "to do",
             NoteKind::Differs => "differs",
+            NoteKind::Limit => "limit",
         };
         write!(f, "{kind}: {}: {}", self.line, self.text)
     }
@@ -59,15 +63,22 @@ impl ImportNotes {
         self.add(NoteKind::Differs, line, text.into());
     }
 
+    pub(crate) fn limit(&mut self, line: &ConfLine, text: impl Into<String>) {
+        self.add(NoteKind::Limit, line, text.into());
+    }
+
     fn add(&mut self, kind: NoteKind, line: &ConfLine, text: String) {
         let line = line.clone();
         self.0.push(ImportNote { kind, line, text });
     }
 
-    /// Each note once, by kind and then by line.
+    /// Each note once, by kind and then by line. A limit is named only at its first line.
     pub(crate) fn finish(mut self) -> Vec<ImportNote> {
         self.0.sort();
         self.0.dedup();
+        let mut limits = BTreeSet::new();
+        self.0
+            .retain(|note| note.kind != NoteKind::Limit || limits.insert(note.text.clone()));
         self.0
     }
 }

@@ -23,8 +23,8 @@ pub(crate) struct ImportedRoute<'a> {
     /// Whether the source session publishes topics that it also reads. Mosquitto's bridge does not
     /// get its own messages.
     no_local: bool,
-    /// Whether the route asks for the retained values with each connection, as Mosquitto does.
-    always_replays: bool,
+    /// Whether the route reads topics that the opposite direction publishes.
+    pub(crate) is_two_way: bool,
 }
 
 /// The options that apply to messages on their way out.
@@ -52,8 +52,8 @@ impl OutgoingOptions {
             keeps_qos0: queues_qos0 && is_clean != Some(true),
             upgrades_qos: broker.enabled("upgrade_outgoing_qos", notes).is_some(),
             strips_retain: options.flag("bridge_outgoing_retain", notes) == Some(false),
-            max_entries: broker.limit("max_queued_messages", notes),
-            max_bytes: broker.limit("max_queued_bytes", notes),
+            max_entries: larger_limit(broker, "max_queued_messages", 1_000_000, notes),
+            max_bytes: larger_limit(broker, "max_queued_bytes", 1 << 30, notes),
         }
     }
 
@@ -65,6 +65,25 @@ impl OutgoingOptions {
     const fn is_limited(&self) -> bool {
         self.max_entries.is_some() || self.max_bytes.is_some()
     }
+}
+
+/// A limit of Mosquitto's queue, if it is above the `default` of ours. A lower one would drop messages
+/// that Mosquitto delivers: our queue also holds those in flight, and retained ones of QoS 0.
+fn larger_limit(
+    broker: &Directives,
+    name: &str,
+    default: u64,
+    notes: &mut ImportNotes,
+) -> Option<u64> {
+    let limit = broker.number(name, notes)?;
+    if limit < default {
+        let text = format!(
+            "`{name}` is not translated: a million messages or 1 GiB can wait for each route; `queue` at \
+             the bindings sets other limits"
+        );
+        notes.differs(&broker.get(name)?.line, text);
+    }
+    (limit > default).then_some(limit)
 }
 
 /// The routes of a connection, in the order of their lines.
@@ -107,6 +126,7 @@ pub(crate) fn plan<'a>(
     for route in paired {
         match routes.iter_mut().find(|other| other.can_take(&route)) {
             Some(other) => {
+                other.is_two_way |= route.is_two_way;
                 other.lines.extend(route.lines);
                 other.filters.extend(route.filters);
             }
@@ -175,9 +195,7 @@ fn exclude_earlier<'a>(
             qos: rule.qos,
             mapping: rule.mapping.clone(),
             no_local: no_local && rule.filter.share_group().is_none(),
-            // After a kill, the old value of one broker could replace the new value of the other.
-            // With QoS 0 that is the smaller risk: else no value of an outage would ever cross.
-            always_replays: rule.qos == 0 || !opposite.iter().any(|other| rule.reads_from(other)),
+            is_two_way: opposite.iter().any(|other| rule.reads_from(other)),
         });
         earlier.push(rule);
     }
@@ -201,6 +219,50 @@ fn note_sys_topics(route: &ImportedRoute<'_>, notes: &mut ImportNotes) {
 }
 
 impl ImportedRoute<'_> {
+    /// Whether the route asks for the retained values with each connection, as Mosquitto does. After a
+    /// kill, the old value of one broker could then replace the new value of the other. With QoS 0 that
+    /// is the smaller risk: else no value of an outage would ever cross.
+    const fn always_replays(&self) -> bool {
+        self.qos == 0 || !self.is_two_way
+    }
+
+    /// Notes where this route does worse than its lines.
+    pub(crate) fn note_limits(&self, notes: &mut ImportNotes) {
+        for (filter, Directive { line, .. }) in self.filters.iter().zip(&self.lines) {
+            if self.is_two_way {
+                let text = "on a two-way route, the older retained value can come back if a topic changes just before \
+                            a crash of the bridge, and again before its start; after a crash, publish such values again";
+                notes.limit(line, text);
+            }
+            if !self.always_replays() {
+                let text = "on a two-way route, a retained value that is published with QoS 0 while the bridge is \
+                            not connected to its broker may not cross; publish it with QoS 1, or set \
+                            `from.retained_replays: always`";
+                notes.limit(line, text);
+            }
+            if self.qos == 0 && self.direction != TopicDirection::In {
+                let text = "retained messages go out with QoS 1; if the remote broker has only QoS 0, set `qos: 0` at the binding";
+                notes.limit(line, text);
+            }
+            if let TopicMapping::Prefix { strip, add } = &self.mapping
+                && filter.pattern().strip_prefix(strip.as_str()) == Some("#")
+            {
+                let back = Some(add).filter(|_| self.direction == TopicDirection::Both);
+                for topic in [strip]
+                    .into_iter()
+                    .chain(back)
+                    .filter_map(|it| it.strip_suffix('/'))
+                {
+                    let text = format!(
+                        "a message to `{topic}` itself becomes a dead letter, because it lacks the prefix \
+                         `{topic}/`; if that topic is used, give it a route of its own"
+                    );
+                    notes.limit(line, text);
+                }
+            }
+        }
+    }
+
     /// Whether messages go to the remote broker with QoS 1 or 2.
     pub(crate) fn sends_acknowledged(&self) -> bool {
         self.direction != TopicDirection::In && self.qos > 0
@@ -217,7 +279,7 @@ impl ImportedRoute<'_> {
 
     fn can_take(&self, other: &Self) -> bool {
         (self.direction, self.qos, &self.mapping) == (other.direction, other.qos, &other.mapping)
-            && (self.no_local, self.always_replays) == (other.no_local, other.always_replays)
+            && (self.no_local, self.always_replays()) == (other.no_local, other.always_replays())
             && self.is_simple()
             && other.is_simple()
     }
@@ -255,14 +317,14 @@ impl ImportedRoute<'_> {
                     yaml.field("except", yaml::list(self.except.iter().map(TopicFilter::as_str)));
                 }
                 if self.qos == 0 {
-                    yaml.comment("Every message travels with QoS 0, as before. With 1, messages of QoS 1 and 2 outlast an outage.");
+                    yaml.comment("Messages are read with QoS 0, as before. With 1, messages of QoS 1 and 2 outlast an outage.");
                 }
                 yaml.field("qos", self.qos);
                 if self.no_local && (source == local || remote_has_no_local) {
                     yaml.comment("Messages that have just come from the other broker do not go back.");
                     yaml.field("no_local", true);
                 }
-                if self.always_replays {
+                if self.always_replays() {
                     yaml.field("retained_replays", "always");
                 }
             });
@@ -307,9 +369,8 @@ impl ImportedRoute<'_> {
                 yaml.field("max_entries", entries.min(1_000_000_000));
             }
             if let Some(bytes) = options.max_bytes {
-                yaml.field("max_bytes", format_args!("{} B", bytes.clamp(1 << 10, 1 << 40)));
+                yaml.field("max_bytes", format_args!("{} B", bytes.min(1 << 40)));
             }
-            yaml.field("on_full", "drop_newest");
         });
     }
 }

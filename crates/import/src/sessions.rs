@@ -10,6 +10,8 @@ use crate::conf::ConnectionBlock;
 use crate::directive::{ConfFiles, Directives};
 use crate::listener::{LocalListener, is_loopback, url_host};
 use crate::notes::ImportNotes;
+use crate::routes::ImportedRoute;
+use crate::topic::TopicDirection;
 use crate::yaml::{self, YamlWriter, quote};
 
 /// The default of `max_packet_size`.
@@ -83,6 +85,9 @@ pub(crate) struct SessionTranslator<'a> {
     pub(crate) files: &'a dyn ConfFiles,
     /// The client id at the remote broker.
     pub(crate) client_id: &'a str,
+    pub(crate) routes: &'a [ImportedRoute<'a>],
+    /// Whether a message that the remote broker sends back could go round through another connection.
+    pub(crate) echo_may_loop: bool,
     pub(crate) place: SecretPlace<'a>,
     pub(crate) secrets: &'a mut Vec<ImportedSecret>,
     pub(crate) notes: &'a mut ImportNotes,
@@ -134,6 +139,14 @@ impl SessionTranslator<'_> {
             yaml.field("on_retain_unavailable", "strip");
         }
         self.max_packet_size(yaml);
+        yaml.field("reconnect", "{ min: 100ms, max: 500ms }");
+        if self
+            .routes
+            .iter()
+            .any(|it| it.direction != TopicDirection::In)
+        {
+            yaml::propose_drop_counter(yaml);
+        }
     }
 
     /// Returns whether the broker can leave out the messages of this session.
@@ -153,6 +166,12 @@ impl SessionTranslator<'_> {
                 "Chosen by the host name: the bridge stays within the limits of this service.",
             );
             yaml.field("preset", preset);
+            let text = format!(
+                "with `preset: {preset}`, the bridge sets no bridge bit, and keeps to the rate, the message size and \
+                 the QoS that the service documents, which Mosquitto did not; `mqtt-bridge check` shows them; if your \
+                 account allows more, set `limits`"
+            );
+            self.notes.differs(&self.block.head.line, text);
         } else if self
             .block
             .topics
@@ -174,7 +193,9 @@ impl SessionTranslator<'_> {
                         certificate; so does the import; to encrypt, write `mqtts://` and add `tls`";
             self.notes.differs(&option.line, text);
         }
-        let window = self.broker.limit("max_inflight_messages", self.notes);
+        let window = self.broker.number("max_inflight_messages", self.notes);
+        // In Mosquitto, 0 means no limit.
+        let window = window.map(|window| if window == 0 { 1_000 } else { window });
         if let Some(window) = window.filter(|_| preset.is_none()) {
             yaml.field("max_in_flight", window.min(65_535));
         }
@@ -183,12 +204,20 @@ impl SessionTranslator<'_> {
                 yaml.comment("Mosquitto drops a larger message. Here it becomes a dead letter.");
                 yaml.field(
                     "max_message_size",
-                    format_args!("{} B", bytes.clamp(1 << 10, 255 << 20)),
+                    format_args!("{} B", bytes.clamp(128, 255 << 20)),
                 );
             });
         }
         self.max_packet_size(yaml);
         self.status(yaml, preset.is_some());
+        if preset.is_none()
+            && self
+                .routes
+                .iter()
+                .any(|it| it.direction != TopicDirection::Out)
+        {
+            yaml::propose_drop_counter(yaml);
+        }
         self.note_the_rest();
         has_no_local
     }
@@ -314,17 +343,20 @@ impl SessionTranslator<'_> {
             Some((version, _)) => version.note_invalid("`mqttv31`, `mqttv311` or `mqttv50`", self.notes),
         }
         yaml.comment(
-            "With 5, a broker says when it refuses a message. If the broker has it, use it, and remove `bridge_bit`.",
+            "With 5, a broker says when it refuses a message. If the broker has it, use it in place of the bridge bit.",
         );
         yaml.field("protocol", "3.1.1");
-        // No cloud documents the bit. Mosquitto connects again without it after a refusal; we do not.
+        // No cloud documents the bit.
         let is_private = options.flag("try_private", self.notes) != Some(false) && !is_cloud;
-        if is_private {
-            yaml.comment(
-                "`try_private`. Write `false` if the broker refuses the protocol version.",
-            );
-        }
         yaml.field("bridge_bit", is_private);
+        if is_private && self.echo_may_loop {
+            let text = "the bridge does not connect if the remote broker refuses the bridge bit (`try_private`): without \
+                        it, messages could go round through another two-way connection; `mqtt-bridge check --connect` \
+                        shows whether the broker accepts it";
+            self.notes.differs(&self.block.head.line, text);
+        } else if is_private {
+            yaml.field("bridge_bit_fallback", true);
+        }
         is_private
     }
 
@@ -341,9 +373,14 @@ impl SessionTranslator<'_> {
         let last = options
             .get("restart_timeout")
             .and_then(|option| option.words().nth(1)?.parse().ok());
-        let min = first.unwrap_or(5).clamp(1, 3_600);
-        let max = last.or(first).unwrap_or(30).clamp(min, 3_600);
-        yaml.field("reconnect", format_args!("{{ min: {min}s, max: {max}s }}"));
+        // A source drops messages while it waits, so the first delay is not translated.
+        let max = last.max(first).unwrap_or(30).clamp(1, 3_600);
+        yaml.field("reconnect", format_args!("{{ max: {max}s }}"));
+        if let Some(option) = options.get("restart_timeout").filter(|_| first > Some(1)) {
+            let text = "the bridge reconnects sooner than `restart_timeout` says, and each second to a broker that it \
+                        reads from; if attempts cost money, set `reconnect.min`";
+            self.notes.differs(&option.line, text);
+        }
     }
 
     /// Raises the limit of received packets to that of the local broker.
@@ -396,6 +433,9 @@ impl SessionTranslator<'_> {
             let text = "only the authorities of `tls.ca_file` are trusted; if the broker needs one of the operating system, remove that field";
             self.notes.differs(&option.line, text);
         }
+        let text = "the bridge refuses some certificates and old ciphers that Mosquitto accepts; run \
+                    `mqtt-bridge check --connect` before you switch";
+        self.notes.limit(&self.block.head.line, text);
         yaml.text("ca_file", ca_file.as_deref());
         yaml.text("certificate_file", path("bridge_certfile").as_deref());
         yaml.text("key_file", path("bridge_keyfile").as_deref());
@@ -461,6 +501,10 @@ impl SessionTranslator<'_> {
                 "the remote broker would not accept the state at `{topic}`; to publish it, set `status.topic`"
             );
             return self.notes.differs(line, text);
+        }
+        if options.word("bridge_protocol_version") == Some("mqttv50") {
+            let text = "with MQTT 5, the remote broker publishes the state `0` only 5 s after a lost connection";
+            self.notes.limit(line, text);
         }
         yaml.comment("`notifications`");
         yaml.field(

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use proptest::prelude::*;
 
 use crate::conf::CONNECTION_OPTIONS;
-use crate::{ConfFiles, ImportSettings, SecretPlace, Translation, translate};
+use crate::{ConfFiles, ImportSettings, NoteKind, SecretPlace, Translation, translate};
 
 struct MemoryFiles<'a>(&'a [(&'a str, &'a str)]);
 
@@ -69,6 +69,7 @@ fn notes(translation: &Translation) -> String {
     translation
         .notes
         .iter()
+        .filter(|note| note.kind != NoteKind::Limit)
         .map(ToString::to_string)
         .collect::<Vec<_>>()
         .join("\n")
@@ -79,11 +80,11 @@ fn each_option_becomes_its_field() {
     for (lines, expected) in [
         (
             "",
-            r#"c-local: url: "mqtt://localhost:1883" client_id: "local.gw.c" c-remote: url: "mqtt://far:1883" client_id: "gw.c" protocol: 3.1.1 bridge_bit: true keep_alive: 60s reconnect: { min: 5s, max: 30s }"#,
+            r#"c-local: url: "mqtt://localhost:1883" client_id: "local.gw.c" reconnect: { min: 100ms, max: 500ms } c-remote: url: "mqtt://far:1883" client_id: "gw.c" protocol: 3.1.1 bridge_bit: true bridge_bit_fallback: true keep_alive: 60s reconnect: { max: 30s }"#,
         ),
         (
             "clientid old",
-            r#"client_id: "local.old" c-remote: url: "mqtt://far:1883" client_id: "old""#,
+            r#"client_id: "local.old" reconnect: { min: 100ms, max: 500ms } c-remote: url: "mqtt://far:1883" client_id: "old""#,
         ),
         (
             "addresses a:1 ::1:2 [fe80::1%eth0] A:1 # b",
@@ -99,7 +100,7 @@ fn each_option_becomes_its_field() {
         ),
         (
             "local_clientid l\nlocal_username u\nlocal_password p",
-            r#"client_id: "l" username: "u" password_file: "bridge.c-local.password" c-remote"#,
+            r#"client_id: "l" username: "u" password_file: "bridge.c-local.password" reconnect"#,
         ),
         (
             "cleansession true\ntry_private false",
@@ -111,9 +112,9 @@ fn each_option_becomes_its_field() {
         ),
         (
             "keepalive_interval 1\nrestart_timeout 10",
-            "keep_alive: 5s reconnect: { min: 10s, max: 10s }",
+            "keep_alive: 5s reconnect: { max: 10s }",
         ),
-        ("restart_timeout 2 99999", "{ min: 2s, max: 3600s }"),
+        ("restart_timeout 2 99999", "{ max: 3600s }"),
         (
             "bridge_capath /etc/ssl/certs/",
             r#"url: "mqtts://far:1883""#,
@@ -141,8 +142,8 @@ fn each_option_becomes_its_field() {
             "max_in_flight: 3 max_packet_size: 9000000 B",
         ),
         (
-            "max_queued_messages 50",
-            "qos0: drop max_entries: 50 on_full: drop_newest",
+            "max_queued_messages 5000000",
+            "qos0: drop max_entries: 5000000",
         ),
         (
             "address a1-ats.iot.eu-west-1.amazonaws.com:8883",
@@ -345,7 +346,7 @@ fn included_files_are_read_once_and_in_the_order_of_mosquitto() {
     ] {
         assert!(notes.contains(expected), "{expected}\n{notes}");
     }
-    assert_eq!(translation.notes.len(), 4, "{notes}");
+    assert_eq!(notes.lines().count(), 4, "{notes}");
 }
 
 #[test]
@@ -365,6 +366,49 @@ fn no_option_of_a_connection_is_left_out_in_silence() {
             fields(&with) != fields(&without) || notes(&with) != notes(&without),
             "{name}"
         );
+    }
+}
+
+#[test]
+fn each_way_to_do_worse_is_named_only_where_it_applies() {
+    for (text, with, without) in [
+        ("`persistence true`", "topic t", "topic t\npersistence true"),
+        ("`drop_counter`", "topic t", "topic t in"),
+        (
+            "loses incoming",
+            "topic t in 1\ncleansession true",
+            "topic t in 1",
+        ),
+        ("matches no `topic`", "topic t both", "topic t"),
+        ("their order", "topic a\ntopic b out 1", "topic a\ntopic b"),
+        ("4 MiB", "topic t", "topic t\nmax_packet_size 9000000"),
+        (
+            "may not cross",
+            "topic t in 1\ntopic t out 1",
+            "topic t both",
+        ),
+        ("`r` itself", "topic # both 1 l/ r/", "topic # out 1 l/ r/"),
+        (
+            "fall back",
+            "topic t\nbridge_protocol_version mqttv50",
+            "topic t",
+        ),
+        (
+            "refuses the bridge bit",
+            "topic t both\nconnection d\ntopic t both",
+            "topic t both\nconnection d\ntopic t",
+        ),
+        ("the rate", "topic t\naddress thingsboard.cloud", "topic t"),
+        ("`max_qos`", "topic t\nmax_qos 1", "topic t\nmax_qos 2"),
+        ("a million", "topic t\nmax_queued_messages 0", "topic t"),
+    ] {
+        let is_named = |lines| {
+            of_connection(lines)
+                .notes
+                .iter()
+                .any(|note| note.to_string().contains(text))
+        };
+        assert!(is_named(with) && !is_named(without), "{text}");
     }
 }
 

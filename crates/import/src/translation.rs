@@ -6,6 +6,7 @@ use std::path::Path;
 
 use crate::conf::{ConnectionBlock, MosquittoConf};
 use crate::directive::ConfFiles;
+use crate::limits;
 use crate::listener::LocalListener;
 use crate::notes::{ImportNote, ImportNotes};
 use crate::routes::{self, ImportedRoute, OutgoingOptions};
@@ -55,23 +56,25 @@ pub fn translate(
     let (mut sessions, mut all_routes) = (YamlWriter::default(), YamlWriter::default());
     let (mut secrets, mut connections) = (Vec::new(), Vec::new());
     let (mut taken, mut id) = (BTreeSet::new(), None);
-    for block in &conf.connections {
-        let (line, written) = (
-            &block.head.line,
-            block
-                .head
-                .value
-                .split([' ', '\t'])
-                .next()
-                .unwrap_or_default(),
-        );
+    let plans = conf.connections.iter().map(|block| {
         let outgoing = OutgoingOptions::of(block, &conf.broker, &mut notes);
-        let routes = routes::plan(block, &outgoing, &mut notes);
+        (block, routes::plan(block, &outgoing, &mut notes), outgoing)
+    });
+    let plans: Vec<_> = plans.collect();
+    let is_two_way = |routes: &[ImportedRoute<'_>]| routes.iter().any(|route| route.is_two_way);
+    let two_way = plans
+        .iter()
+        .filter(|(_, routes, _)| is_two_way(routes))
+        .count();
+    for (block, routes, outgoing) in plans {
+        let (line, mut words) = (&block.head.line, block.head.value.split([' ', '\t']));
+        let written = words.next().unwrap_or_default();
         if routes.is_empty() {
             notes.needs_action(line, "this connection has no valid `topic` line, and was left out; add one, and import again");
             continue;
         }
         note_clean_session(block, &routes, &mut notes);
+        limits::note(block, &conf.broker, &routes, &mut notes);
         let name = unique_name(written, &mut taken);
         let (local, remote) = (format!("{name}-local"), format!("{name}-remote"));
         let default_id = format!("{}.{written}", settings.hostname);
@@ -80,6 +83,8 @@ pub fn translate(
             broker: &conf.broker,
             files,
             client_id: block.options.text("remote_clientid").unwrap_or(&default_id),
+            routes: &routes,
+            echo_may_loop: two_way > 1 && is_two_way(&routes),
             place: settings.secrets,
             secrets: &mut secrets,
             notes: &mut notes,

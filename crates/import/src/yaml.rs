@@ -114,3 +114,10 @@ pub(crate) fn head(yaml: &mut YamlWriter, id: &str, data_dir: &str) {
     yaml.comment(r#"monitor: { listen: "127.0.0.1:9090" }"#);
     yaml.empty_line();
 }
+
+/// Proposes `drop_counter` for a source. It stays a comment, because some brokers close the
+/// connection of a client that asks for it.
+pub(crate) fn propose_drop_counter(yaml: &mut YamlWriter) {
+    yaml.comment("To learn when the broker drops messages; `mqtt-bridge check --connect` shows whether it counts them:");
+    yaml.comment("drop_counter: $SYS/broker/publish/messages/dropped");
+}

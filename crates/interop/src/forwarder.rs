@@ -52,8 +52,9 @@ impl TrialBridge {
         ends: [ForwarderEnd<'_>; 2],
         client: &str,
         routes: &Value,
+        restore_retained: bool,
     ) -> Self {
-        let [from, to] = ends.map(|ForwarderEnd { broker, port }| {
+        let [from, mut to] = ends.map(|ForwarderEnd { broker, port }| {
             let mut session = json!({
                 "url": format!("mqtt://127.0.0.1:{port}"),
                 "client_id": broker.client_id(client),
@@ -67,6 +68,7 @@ impl TrialBridge {
             }
             session
         });
+        to["restore_retained"] = json!(restore_retained);
         let admin = PortLease::take();
         let installation = Installation::with(|monitor| {
             let config = json!({

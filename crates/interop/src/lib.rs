@@ -32,7 +32,6 @@ pub use report::{BrokerReport, update_book};
 pub use trial::Trial;
 
 use crate::report::Outcome;
-use crate::trial::Role;
 use crate::trial_run::TrialRun;
 
 /// How many trials run at a time. They mostly wait.
@@ -67,7 +66,7 @@ pub async fn run(
         };
         (
             (role, trial),
-            Box::pin(judge(program, broker, (role, trial), play)).await,
+            Box::pin(judge(program, broker, trial, play)).await,
         )
     });
     Ok(BrokerReport {
@@ -80,7 +79,7 @@ pub async fn run(
 async fn judge<'a>(
     program: &'a Path,
     broker: &TestedBroker,
-    (role, trial): (Role, Trial),
+    trial: Trial,
     play: impl AsyncFn(Option<&'a Path>, usize) -> trial_run::Observations,
 ) -> Outcome {
     if !trial.is_possible(broker) {
@@ -98,7 +97,6 @@ async fn judge<'a>(
     }
     Outcome::BridgeFault {
         problems: seen.summary(),
-        known: trial.known_failure(role, &seen),
         log: seen.log,
     }
 }

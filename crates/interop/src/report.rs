@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 
-use bridge_testkit::Exception;
 use clap::ValueEnum as _;
 
 use crate::trial::{Role, Trial};
@@ -21,7 +20,6 @@ pub(crate) enum Outcome {
     BrokerLimit(String),
     BridgeFault {
         problems: String,
-        known: Option<Exception>,
         log: String,
     },
     NotTried,
@@ -40,10 +38,7 @@ impl Outcome {
         match self {
             Self::Passed(_) => PASSED.to_owned(),
             Self::BrokerLimit(_) => "limit".to_owned(),
-            Self::BridgeFault {
-                known: Some(known), ..
-            } => format!("[**fault**](guarantees.md#{known})"),
-            Self::BridgeFault { known: None, .. } => "**fault**".to_owned(),
+            Self::BridgeFault { .. } => "**fault**".to_owned(),
             Self::NotTried => "–".to_owned(),
         }
     }
@@ -58,15 +53,12 @@ impl Outcome {
 }
 
 impl BrokerReport {
-    /// The faults of the bridge, each with its name and the log of the bridge. Known failures count
-    /// only if `strict` is set.
-    pub fn faults(&self, strict: bool) -> impl Iterator<Item = (String, &str)> {
+    /// The faults of the bridge, each with its name and the log of the bridge.
+    pub fn faults(&self) -> impl Iterator<Item = (String, &str)> {
         self.outcomes
             .iter()
-            .filter_map(move |((role, trial), outcome)| match outcome {
-                Outcome::BridgeFault { known, log, .. } if strict || known.is_none() => {
-                    Some((format!("{trial}-{role}"), log.as_str()))
-                }
+            .filter_map(|((role, trial), outcome)| match outcome {
+                Outcome::BridgeFault { log, .. } => Some((format!("{trial}-{role}"), log.as_str())),
                 _ => None,
             })
     }
@@ -126,10 +118,7 @@ impl fmt::Display for BrokerReport {
             let word = match outcome {
                 Outcome::Passed(_) => "passed".to_owned(),
                 Outcome::BrokerLimit(_) => "limit of the broker".to_owned(),
-                Outcome::BridgeFault {
-                    known: Some(known), ..
-                } => format!("known failure (docs/src/guarantees.md#{known})"),
-                Outcome::BridgeFault { known: None, .. } => "FAULT of the bridge".to_owned(),
+                Outcome::BridgeFault { .. } => "FAULT of the bridge".to_owned(),
                 Outcome::NotTried => "not tried".to_owned(),
             };
             let detail = outcome.detail().map(|text| format!(": {text}"));

@@ -3,13 +3,13 @@
 use std::io;
 use std::time::Duration;
 
-use bridge_testkit::{CutMode, Exception, ProtocolLevel, RawClient, RawProperty, RawPublish};
+use bridge_testkit::{CutMode, ProtocolLevel, RawClient, RawProperty, RawPublish};
 use clap::ValueEnum;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::broker::TestedBroker;
-use crate::trial_run::{NOTHING_CROSSES, Observations, POLL, QUIET, TIMEOUT, TrialRun, label};
+use crate::trial_run::{POLL, QUIET, TIMEOUT, TrialRun, label};
 
 /// No Local in the options of a subscription (MQTT 5 §3.8.3.1).
 const NO_LOCAL: u8 = 0x04;
@@ -86,33 +86,6 @@ impl Trial {
             self,
             Self::Dots | Self::Resync | Self::Denied | Self::TwoWay
         )
-    }
-
-    /// The entry on the page of guarantees, if the bridge is known to have exactly these problems
-    /// with some brokers.
-    pub(crate) fn known_failure(self, role: Role, seen: &Observations) -> Option<Exception> {
-        let problems = seen.summary();
-        let closes = seen
-            .note
-            .as_ref()
-            .is_some_and(|note| note.ends_with("the connection"));
-        match (self, role, problems.as_str()) {
-            (Self::Resync, _, "a replay reaches the route that skips replays") => {
-                Some(Exception::KnownReplays)
-            }
-            (Self::Reconnect, Role::Destination, "a value arrives again") => {
-                Some(Exception::KnownRestores)
-            }
-            // Some permitted messages cross between the closes, or none.
-            (Self::Denied, Role::Source, _)
-                if closes
-                    && (problems.contains("a permitted message")
-                        || problems.contains(NOTHING_CROSSES)) =>
-            {
-                Some(Exception::KnownDeniedFilter)
-            }
-            _ => None,
-        }
     }
 
     pub(crate) async fn run(self, run: &mut TrialRun<'_>) -> io::Result<()> {
@@ -359,7 +332,31 @@ async fn cuts(run: &mut TrialRun<'_>) -> io::Result<()> {
     run.expect_at_least_once(&messages).await
 }
 
+/// Whether the tested broker keeps a session that has no subscription.
+async fn keeps_empty_sessions(run: &TrialRun<'_>) -> io::Result<bool> {
+    let options = run
+        .tested
+        .client(&run.client("x"))
+        .resumed(Duration::from_secs(300));
+    options
+        .clone()
+        .connect(run.tested.port)
+        .await?
+        .disconnect()
+        .await?;
+    Ok(options
+        .connect(run.tested.port)
+        .await?
+        .connack()
+        .session_present)
+}
+
 async fn reconnect(run: &mut TrialRun<'_>) -> io::Result<()> {
+    if run.role == Role::Destination && !keeps_empty_sessions(run).await? {
+        run.restore_retained = false;
+        let note = "it keeps no session for a mere publisher, and needs `restore_retained: false`";
+        run.observations.note = Some(note.to_owned());
+    }
     run.start().await?;
     let values = publish_values(run).await?;
     run.expect_at_least_once(&values).await?;

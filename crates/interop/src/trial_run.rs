@@ -21,7 +21,7 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(45);
 /// A missing message counts as lost if nothing has arrived for this long, and later ones have passed.
 pub(crate) const QUIET: Duration = Duration::from_secs(8);
 pub(crate) const POLL: Duration = Duration::from_millis(100);
-pub(crate) const NOTHING_CROSSES: &str = "no further message crosses";
+const NOTHING_CROSSES: &str = "no further message crosses";
 const LOST: &str = "does not arrive";
 
 /// What a run has found.
@@ -45,6 +45,8 @@ pub(crate) struct TrialRun<'a> {
     pub(crate) line: Proxy,
     /// The QoS of the subscriptions.
     pub(crate) qos: u8,
+    /// The setting of the destination's session.
+    pub(crate) restore_retained: bool,
     pub(crate) observations: Observations,
     /// The executable. Without it, a plain relay carries the messages.
     program: Option<&'a Path>,
@@ -99,6 +101,7 @@ impl<'a> TrialRun<'a> {
             role,
             line: Proxy::start(tested.port).await,
             qos: 1,
+            restore_retained: true,
             observations: Observations::default(),
             program,
             bridge: None,
@@ -180,7 +183,13 @@ impl<'a> TrialRun<'a> {
                 "bindings": { "out": { "session": "to" } },
             } });
             edit(&mut routes);
-            self.bridge = Some(TrialBridge::start(program, ends, &client, &routes));
+            self.bridge = Some(TrialBridge::start(
+                program,
+                ends,
+                &client,
+                &routes,
+                self.restore_retained,
+            ));
         } else {
             let relay = PlainRelay::new(ends, &client, filters, self.qos);
             let task = relay.spawn();

@@ -58,6 +58,10 @@ pub struct Client<C> {
     digests: RandomState,
     keep_alive: KeepAlive,
     progress: ConnectionProgress,
+    /// The latest time at which a connection is known to have been up.
+    up_at: Duration,
+    /// The latest bytes from the broker have completed no packet.
+    is_within_packet: bool,
     timeouts: Timeouts,
 }
 
@@ -158,6 +162,8 @@ impl<C> Client<C> {
             digests: RandomState::default(),
             keep_alive: KeepAlive::new(0, Duration::ZERO),
             progress: ConnectionProgress::default(),
+            up_at: Duration::ZERO,
+            is_within_packet: false,
             timeouts: Timeouts::default(),
         }
     }
@@ -184,7 +190,7 @@ impl<C> Client<C> {
             follows,
             since: now,
         };
-        self.progress = ConnectionProgress::default();
+        self.progress.reset();
         self.keep_alive = KeepAlive::new(connect.keep_alive, now);
         self.enqueue(now, |out, protocol| encode::connect(out, protocol, connect));
     }
@@ -373,6 +379,11 @@ impl<C> Client<C> {
         self.unknown_ids.is_releasing()
     }
 
+    /// The numbers of the unanswered pings of this connection, counted from 0.
+    pub const fn pings(&self) -> std::ops::Range<u64> {
+        self.progress.pings()
+    }
+
     /// Whether the broker has read all messages and pings, as far as they have answers.
     pub fn is_confirmed(&self) -> bool {
         self.progress.is_confirmed()
@@ -526,6 +537,7 @@ impl<C> Client<C> {
 
     /// Processes a packet from the broker.
     pub fn received(&mut self, packet: Packet, now: Duration) -> ClientEvent<C> {
+        self.is_within_packet = false;
         match packet {
             Packet::ConnAck(connack) if connack.code.is_refusal() => {
                 ClientEvent::Refused(Box::new(connack))
@@ -533,6 +545,8 @@ impl<C> Client<C> {
             Packet::ConnAck(connack) => match self.phase {
                 ConnectionPhase::Connecting { follows, since } => {
                     self.progress.connected(now.saturating_sub(since));
+                    self.progress.keep_load(now.saturating_sub(self.up_at));
+                    self.up_at = now;
                     let params = self.on_connack(connack, follows, now);
                     ClientEvent::Connected(Box::new(params))
                 }
@@ -697,6 +711,13 @@ impl<C> Client<C> {
 
     /// Reports that bytes have arrived from the broker.
     pub fn bytes_received(&mut self, now: Duration) {
+        if self.phase == ConnectionPhase::Up {
+            if self.is_within_packet {
+                let since = self.keep_alive.last_received();
+                self.progress.keep_load(now.saturating_sub(since));
+            }
+            (self.up_at, self.is_within_packet) = (now, true);
+        }
         self.keep_alive.received(now);
     }
 
@@ -709,6 +730,7 @@ impl<C> Client<C> {
         ) {
             return KeepAliveStatus::Alive(Duration::MAX);
         }
+        self.up_at = now;
         let heard = self.keep_alive.last_received();
         let silence = now.saturating_sub(heard);
         if listen
@@ -769,7 +791,7 @@ impl<C> Client<C> {
         self.phase = ConnectionPhase::Down;
         self.output.clear();
         self.subscribe_requests.clear();
-        self.progress = ConnectionProgress::default();
+        self.progress.reset();
         self.inbound.end();
         let mut all = self.outbound.interrupt();
         if self.unknown_ids.interrupted(self.protocol) {

@@ -20,9 +20,8 @@ pub enum RetainHandling {
     IfNew,
     /// Never.
     Never,
-    /// Always, and with QoS 0. The packet has each filter twice: first with QoS 0, and then with its
-    /// own QoS, which replaces the first (MQTT 5 §3.8.4). The SUBACK has a code for each.
-    AtQos0,
+    /// Always, and only the values have the retain flag: Retain As Published is off.
+    Fetch,
 }
 
 /// The highest number of topic aliases that a broker may use. Each alias keeps a topic of up to 64
@@ -219,29 +218,21 @@ pub(crate) fn subscribe(
 ) {
     let mut body = begin_request(protocol, packet_id, identifier);
     for subscription in subscriptions {
-        let mut put = |qos: QoS, retain_handling: u8| {
-            put_text(&mut body, subscription.filter.as_str().as_bytes());
-            let mut options = qos as u8;
-            if protocol == Protocol::V5 {
-                // The broker keeps the retain flag as it was published: a bridge has to forward it.
-                options |= 0b1000 | retain_handling << 4;
-                // No Local is a protocol error in a shared subscription, §3.8.3.1.
-                let no_local = subscription.no_local && subscription.filter.share_group().is_none();
-                options |= u8::from(no_local) << 2;
-            }
-            body.put_u8(options);
-        };
-        match (retained, subscription.qos) {
-            (RetainHandling::Always, qos) | (RetainHandling::AtQos0, qos @ QoS::AtMostOnce) => {
-                put(qos, 0);
-            }
-            (RetainHandling::IfNew, qos) => put(qos, 1),
-            (RetainHandling::Never, qos) => put(qos, 2),
-            (RetainHandling::AtQos0, qos) => {
-                put(QoS::AtMostOnce, 0);
-                put(qos, 2);
-            }
+        put_text(&mut body, subscription.filter.as_str().as_bytes());
+        let mut options = subscription.qos as u8;
+        if protocol == Protocol::V5 {
+            // With bit 3, the broker keeps the retain flag as it was published.
+            options |= match retained {
+                RetainHandling::Fetch => 0,
+                RetainHandling::Always => 0b00_1000,
+                RetainHandling::IfNew => 0b01_1000,
+                RetainHandling::Never => 0b10_1000,
+            };
+            // No Local is a protocol error in a shared subscription, §3.8.3.1.
+            let no_local = subscription.no_local && subscription.filter.share_group().is_none();
+            options |= u8::from(no_local) << 2;
         }
+        body.put_u8(options);
     }
     put_packet(out, 0x82, &body);
 }

@@ -105,6 +105,21 @@ impl ConnectionProgress {
         self.round_trip = round_trip;
     }
 
+    /// Forgets the connection but not its load: a busy source fills its queue on the next one too.
+    pub(crate) fn reset(&mut self) {
+        *self = Self {
+            drained: self.drained,
+            busy_until: self.busy_until,
+            ..Self::default()
+        };
+    }
+
+    /// No message could arrive for this time, so the load has not drained.
+    pub(crate) fn keep_load(&mut self, time: Duration) {
+        self.drained += time;
+        self.busy_until += time;
+    }
+
     // === towards the broker ===
 
     /// Records a QoS 0 message. Returns whether a PINGREQ should follow.
@@ -231,6 +246,10 @@ impl ConnectionProgress {
 
     pub(crate) const fn has_read(&self, request: u64) -> bool {
         request <= self.confirmed.requests
+    }
+
+    pub(crate) const fn pings(&self) -> std::ops::Range<u64> {
+        self.pings_answered..self.sent.pings
     }
 
     /// Whether the broker has read every request.

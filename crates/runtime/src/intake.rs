@@ -5,7 +5,6 @@ mod bundles;
 mod retained_order;
 mod route_table;
 mod steps;
-mod sync_pacer;
 mod unrouted;
 
 use std::pin::{Pin, pin};
@@ -14,8 +13,8 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, Clock, Delivery, DiscardReason, DiscardedMessage, FilterTrie, MarkOwnedError, Message,
-    MessageId, MessageIds, Name, QoS, Source, Store, StoredMessage, Subscription, Topic,
-    TopicFilter, UnsettledMessages,
+    MessageId, MessageIds, Name, Source, Store, StoredMessage, Subscription, Topic, TopicFilter,
+    UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use tokio::sync::futures::Notified;
@@ -28,15 +27,14 @@ use self::bundles::OpenBundle;
 use self::retained_order::RetainedOrder;
 use self::route_table::RouteTable;
 use self::steps::StepDebt;
-use self::sync_pacer::{PacedMessage, SyncPacer};
 pub(crate) use self::unrouted::UnroutedMessages;
 use crate::RouteSpec;
 use crate::binding::{self, RunningBinding};
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
 use crate::metrics::SourceMetrics;
-use crate::pressure::SourcePressure;
 use crate::settlement::{self, Urgency};
 use crate::topology::Topology;
+use crate::window::WindowTracker;
 
 /// The memory for the unsettled messages of one session has this many parts. Their size changes with
 /// the number of sessions.
@@ -150,7 +148,6 @@ pub(crate) struct Intake {
     pub(crate) metrics: SourceMetrics,
     pub(crate) unsettled: Arc<Semaphore>,
     pub(crate) memory: Arc<RuntimeMemory>,
-    pub(crate) pressure: Arc<SourcePressure>,
     /// Records the messages that no binding gets.
     pub(crate) trail: Trail,
     /// Signals that the intake has ended.
@@ -220,7 +217,7 @@ impl Intake {
 
     async fn serve(&self, stop: &IntakeStop) {
         let mut over = pin!(self.stopped(stop));
-        let (mut order, mut syncs) = (RetainedOrder::default(), SyncPacer::default());
+        let (mut order, mut window) = (RetainedOrder::default(), WindowTracker::default());
         // The most bindings that a message has had. Those of the next one are known only with the routes.
         let mut fan_out = 1;
         let mut debt = StepDebt::default();
@@ -284,7 +281,7 @@ impl Intake {
                     (rest, bindings),
                     share,
                     &mut order,
-                    &mut syncs,
+                    &mut window,
                     &mut debt,
                 );
                 fan_out = fan_out.max(taken);
@@ -360,40 +357,25 @@ impl Intake {
         self.unsettled.available_permits() < UNSETTLED_PARTS as usize / 4
     }
 
-    /// How soon a message that arrives now has to be written, so that the source does not wait (I31).
-    fn urgency(&self, qos: QoS) -> Urgency {
-        if self.is_short_of_memory() {
-            return Urgency::SourceWaits;
-        }
-        match qos {
-            QoS::AtMostOnce => Urgency::None,
-            _ => self
-                .pressure
-                .arrive()
-                .map_or(Urgency::SourceWaits, |slot| Urgency::HoldsWindow {
-                    _slot: Arc::new(slot),
-                }),
-        }
-    }
-
-    /// Tells the store how long it may wait with this message and the next ones.
-    fn pace_syncs(
+    /// Returns how soon a new message has to be written, so that the source does not wait (I31). Also
+    /// tells the store how long it may wait with the sync of this message and the next ones.
+    fn urgency(
         &self,
-        syncs: &mut SyncPacer,
-        (id, new): (MessageId, &Delivery),
+        window: &mut WindowTracker,
+        (id, message): (MessageId, &Message),
         to: &[Arc<RunningBinding>],
-    ) {
-        let message = PacedMessage {
-            received: new.received,
-            bytes: new.message.size(),
-            is_in_window: new.message.qos != QoS::AtMostOnce,
-        };
-        let is_urgent = || {
-            self.is_short_of_memory() || to.iter().any(|binding| binding.lock().waits_for_sync())
-        };
-        if let Some(delay) = syncs.arrive(message, || self.source.window(), is_urgent) {
+    ) -> Urgency {
+        let is_short = self.is_short_of_memory();
+        let is_urgent = || is_short || to.iter().any(|binding| binding.lock().waits_for_sync());
+        let (urgency, delay) = window.arrive(message, self.source.window(), is_urgent, &self.clock);
+        if let Some(delay) = delay {
             let delay = (!delay.is_zero()).then_some((id, delay));
             self.store.delay_puts(&self.session, delay);
+        }
+        if is_short {
+            Urgency::SourceWaits
+        } else {
+            urgency
         }
     }
 
@@ -404,7 +386,7 @@ impl Intake {
         (mut delivery, mut bindings): (Delivery, Vec<Arc<RunningBinding>>),
         mut share: tokio::sync::OwnedSemaphorePermit,
         order: &mut RetainedOrder,
-        syncs: &mut SyncPacer,
+        window: &mut WindowTracker,
         debt: &mut StepDebt,
     ) -> usize {
         self.metrics.received.inc();
@@ -427,8 +409,7 @@ impl Intake {
             let key = routes.trail_key.clone();
             self.trail.with_key(key).record(message, record);
         }
-        let urgency = self.urgency(delivery.message.qos);
-        self.pace_syncs(syncs, (id, &delivery), &bindings);
+        let urgency = self.urgency(window, (id, &delivery.message), &bindings);
         if let Some(replay) = &delivery.replay {
             delivery.message.qos = replay.qos;
             if routes.keep_receivers(replay, &mut bindings) {
@@ -462,6 +443,7 @@ impl Intake {
 
 #[cfg(test)]
 mod tests {
+    use bridge_core::QoS;
 
     use super::*;
     use crate::{DeliveryMode, ReplayPolicy};
@@ -481,6 +463,7 @@ mod tests {
             except: Vec::new(),
             unpack: Vec::new(),
             retained_replays: ReplayPolicy::Forward,
+            ordered_by: None,
             expect_every: None,
             trail_key: None,
             steps: Vec::new(),

@@ -28,6 +28,7 @@ mod link;
 mod offering;
 mod operator;
 mod ordered;
+mod oversized;
 mod prefetcher;
 mod reading;
 mod reporter;
@@ -307,7 +308,8 @@ impl Lane {
             }
             Some(Reconnected::AfterRefusal(None)) => {}
         }
-        self.session.detector(|detector| detector.reconnected(now));
+        self.session
+            .detector(|detector| detector.reconnected(self.link.up_since()));
         self.window.resume();
         self.head.retry_now();
     }
@@ -319,7 +321,7 @@ impl Lane {
         let before = std::mem::replace(&mut self.config, config);
         self.reporter.reconfigure(self.config.clone());
         if before.spec.deferral != self.config.spec.deferral {
-            for class in [KeyClass::Safe, KeyClass::Closing] {
+            for class in [KeyClass::Safe, KeyClass::Closing, KeyClass::Oversized] {
                 self.scheduler.retry_all_by(class, self.next_retry());
             }
         }

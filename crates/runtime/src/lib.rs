@@ -21,7 +21,6 @@ mod mapping;
 mod memory;
 mod metrics;
 mod poison;
-mod pressure;
 mod queues;
 mod refusal_log;
 mod refusals;
@@ -37,6 +36,7 @@ mod status;
 mod steps;
 mod tap;
 mod topology;
+mod window;
 mod worker;
 
 pub use bridge_trail::{GapCause, MessageOutcome, PayloadDigest, Trail, TrailGap, TrailQuery};

@@ -77,7 +77,11 @@ pub(crate) fn outgoing(
         };
         MappingError::Template(Reason::TopicInvalid, words)
     })?;
-    let qos = binding.qos.unwrap_or(stored.message.qos);
+    let qos = if limits.retain_available && limits.maximum_qos > QoS::AtMostOnce {
+        binding.qos_of(&stored.message)
+    } else {
+        binding.qos.unwrap_or(stored.message.qos)
+    };
     let envelope = &binding.envelope;
     for (name, template) in &envelope.headers {
         let value = template.render(&context);
@@ -101,12 +105,7 @@ pub(crate) fn outgoing(
     let message = Message {
         topic,
         payload: stored.message.payload.clone(),
-        // QoS 1 instead of 2 loses no message. QoS 0 can, so the sink decides that by its settings.
-        // The broker does not see the QoS of a message in a bundle.
-        qos: match binding.bundling() {
-            Some(_) => qos,
-            None => qos.min(limits.maximum_qos.max(QoS::AtLeastOnce)),
-        },
+        qos,
         retain: binding.retain.apply(&stored.message),
         properties,
     };

@@ -67,6 +67,8 @@ struct ProbeBudget {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct PoisonEvidence {
     strikes: u8,
+    /// The strikes count as a refusal.
+    is_enough: bool,
     /// How many messages the session had accepted at the first and at the latest strike.
     accepted_at_first: u64,
     accepted_at_latest: u64,
@@ -116,6 +118,8 @@ pub(crate) enum StrikeKind {
     SizeProbe,
     /// As a probe of a topic that is already known to end connections.
     KnownTopic,
+    /// As the retry of a message that was deferred because of its size.
+    KnownSize,
     /// The broker did not answer it.
     TimedOut,
 }
@@ -152,6 +156,11 @@ impl PoisonDetector {
         if cleared {
             self.budget = ProbeBudget::default();
         }
+    }
+
+    /// The broker has accepted a message that counted as refused, so no earlier finding is a precedent.
+    pub(crate) fn was_wrong(&mut self) {
+        (self.closes_on_topics, self.too_large, self.budget) = Default::default();
     }
 
     /// Forgets that the broker has accepted a topic. Returns whether this was known.
@@ -240,6 +249,9 @@ impl PoisonDetector {
             StrikeKind::Unplanned => self.probes_left = PROBES_UNTIL_TRUSTED,
             _ => self.connection_spent(strike.sent_at),
         }
+        if strike.kind == StrikeKind::KnownSize {
+            return (worked || strike.had_old_connection()).then_some(PoisonCause::Size);
+        }
         let known = self.last_accepted(strike.topic);
         // For a topic that was never accepted, the topic is the more likely cause.
         let margin = if known.is_some() { 1 } else { 2 };
@@ -252,9 +264,9 @@ impl PoisonDetector {
             {
                 PoisonCause::Size
             }
+            // A source must not wait for the whole window, so its message is deferred with the topic.
             StrikeKind::TimedOut
-                if known > Some(evidence.accepted_at_first)
-                    || (evidence.skipped && known.is_some()) =>
+                if !strike.holds_source && known > Some(evidence.accepted_at_first) =>
             {
                 PoisonCause::Message
             }
@@ -275,12 +287,13 @@ impl PoisonDetector {
                 || strike.kind == StrikeKind::TimedOut
                 || strike.holds_source);
         let has_precedent = match cause {
-            PoisonCause::Size => self.too_large.is_some_and(|limit| limit <= strike.size),
+            PoisonCause::Size => self
+                .too_large
+                .is_some_and(|limit| limit - limit / 4 <= strike.size),
             PoisonCause::Topic | PoisonCause::Message => self.closes_on_topics && known.is_none(),
         };
         // Its topic flows, so it gets its second chance in the queue and is not deferred (I10).
         let has_time_left = cause == PoisonCause::Message
-            && !strike.holds_source
             && evidence
                 .since
                 .is_some_and(|since| strike.sent_at.saturating_sub(since) < strike.retry_window);
@@ -294,6 +307,7 @@ impl PoisonDetector {
             StrikeKind::Probe if worked && has_precedent => true,
             _ => evidence.strikes >= MAX_STRIKES,
         };
+        evidence.is_enough |= is_proven;
         match is_proven.then_some(cause)? {
             PoisonCause::Topic => self.closes_on_topics |= worked,
             PoisonCause::Size if worked && !has_precedent => self.too_large = Some(strike.size),
@@ -344,6 +358,10 @@ impl PoisonEvidence {
         }
     }
 
+    pub(crate) const fn is_enough(&self) -> bool {
+        self.is_enough
+    }
+
     pub(crate) const fn not_before(&self) -> Duration {
         self.not_before
     }
@@ -380,11 +398,15 @@ impl PoisonEvidence {
 // === impl Strike ===
 
 impl Strike<'_> {
-    /// Whether the connection existed for half a retry interval before the message was sent, and then
-    /// ended within a tenth of its age.
+    /// Whether the connection existed for half a retry interval before the message was sent.
+    fn had_old_connection(&self) -> bool {
+        self.sent_at.saturating_sub(self.connected_at) >= self.retry_interval / 2
+    }
+
+    /// Whether such a connection then ended within a tenth of its age.
     fn was_stable(&self) -> bool {
         let before = self.sent_at.saturating_sub(self.connected_at);
-        before >= self.retry_interval / 2 && self.now.saturating_sub(self.sent_at) <= before / 10
+        self.had_old_connection() && self.now.saturating_sub(self.sent_at) <= before / 10
     }
 }
 

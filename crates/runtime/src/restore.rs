@@ -12,7 +12,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use crate::topology::{SharedTopology, Topology};
-use crate::{ReplayPolicy, RetainPolicy, RouteSpec};
+use crate::{ConditionType, ReplayPolicy, RetainPolicy, RouteSpec, Symptom};
 
 /// How often a restore checks whether it can begin.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -39,6 +39,7 @@ pub(crate) struct Restorer {
 impl Restorer {
     /// Restores the values after each loss other than `handled`. Never returns.
     pub(crate) async fn run(self, mut handled: Option<Duration>) {
+        let started = self.clock.monotonic();
         let (mut in_a_row, mut latest) = (0_u32, Duration::ZERO);
         loop {
             let link = self.sink.link();
@@ -56,21 +57,25 @@ impl Restorer {
             if let Some(doublings) = in_a_row.checked_sub(UNDAMPED_RESTORES) {
                 sleep(Duration::from_secs(1 << doublings.min(10)).min(MAX_DAMPING)).await;
             }
-            handled = self.restore().await;
+            handled = self.restore(started).await;
             (in_a_row, latest) = (in_a_row.saturating_add(1), self.clock.monotonic());
         }
     }
 
     /// Fetches the values, as soon as that is possible. Returns the loss that this has repaired.
-    async fn restore(&self) -> Option<Duration> {
+    async fn restore(&self, started: Duration) -> Option<Duration> {
         let mut failures = 0_u32;
         loop {
             self.until_source_is_up_to_date().await;
             let lost = self.sink.state_lost();
-            let Some((source, request)) = self.request(lost) else {
+            let Some((source, mut request, has_steps)) = self.request(lost) else {
                 return lost;
             };
-            match source.fetch_retained(request).await {
+            // Steps that have seen the values before drop a replay that was not requested.
+            request
+                .unless_sent_since
+                .take_if(|lost| has_steps && *lost > started);
+            match fetch(&*source, request, has_steps).await {
                 Ok(0) | Err(RetainedError::Unsupported | RetainedError::Shared) => return lost,
                 Ok(values) => {
                     info!(
@@ -79,20 +84,21 @@ impl Restorer {
                         destination = %self.destination,
                         values,
                         "the destination has no session for the bridge or is another broker, so it \
-                         may lack retained values; the bridge sends them again"
+                         may lack retained values; the bridge sends them again; if this broker keeps its \
+                         values, set `restore_retained: false`"
                     );
                     return lost;
                 }
-                Err(RetainedError::Incomplete { values }) => {
+                Err(
+                    error @ (RetainedError::Incomplete { .. } | RetainedError::Unrecognised { .. }),
+                ) => {
                     warn!(
                         event = "retained_not_restored",
                         source = %self.source,
                         destination = %self.destination,
-                        values,
-                        "the destination may lack retained values, because the bridge or the source \
-                         broker had no room for all of them; if bridge_session_qos0_dropped_total has \
-                         risen, wait until the bindings have caught up; otherwise, with Mosquitto, \
-                         raise max_queued_messages; then run `mqtt-bridge resync ROUTE`"
+                        %error,
+                        "the destination may lack retained values; remove the cause, and run \
+                         `mqtt-bridge resync ROUTE`"
                     );
                     return lost;
                 }
@@ -105,10 +111,11 @@ impl Restorer {
         }
     }
 
-    /// The request for the bindings that retain values at the destination; `None` if there are none.
-    fn request(&self, lost: Option<Duration>) -> Option<(Arc<dyn Source>, RetainedRequest)> {
+    /// The request for the bindings that retain values at the destination, and whether one of them has
+    /// steps; `None` if there are none.
+    fn request(&self, lost: Option<Duration>) -> Option<(Arc<dyn Source>, RetainedRequest, bool)> {
         let topology = self.topology.current();
-        let (mut filters, mut bindings) = (Vec::new(), Vec::new());
+        let (mut filters, mut bindings, mut has_steps) = (Vec::new(), Vec::new(), false);
         for (route, spec, binding) in topology.in_order() {
             if (&route.source, &spec.sink) == (&self.source, &self.destination)
                 && route.retained_replays != ReplayPolicy::Skip
@@ -117,6 +124,7 @@ impl Restorer {
             {
                 filters.extend(filters_of(route));
                 bindings.push(binding.key());
+                has_steps |= route.steps_of(spec).next().is_some();
             }
         }
         let (source, _) = topology.sources.get(&self.source)?;
@@ -125,7 +133,7 @@ impl Restorer {
             bindings: bindings.into(),
             unless_sent_since: lost,
         };
-        (!request.bindings.is_empty()).then(|| (source.clone(), request))
+        (!request.bindings.is_empty()).then(|| (source.clone(), request, has_steps))
     }
 
     /// If a route leads back, the destination may have newer values than the source. Waits until
@@ -177,6 +185,38 @@ impl Restorer {
             }
         })
     }
+}
+
+/// Fetches values. Without steps, unrecognised ones reach their bindings too.
+pub(crate) async fn fetch(
+    source: &dyn Source,
+    request: RetainedRequest,
+    has_steps: bool,
+) -> Result<u64, RetainedError> {
+    match source.fetch_retained(request).await {
+        Err(RetainedError::Unrecognised { values }) if !has_steps => Ok(values),
+        result => result,
+    }
+}
+
+/// The routes that cannot skip replays, although they should.
+pub(crate) fn unrecognised_replays(topology: &Topology) -> impl Iterator<Item = Symptom> {
+    let skipping = topology
+        .routes
+        .iter()
+        .filter(|route| route.retained_replays == ReplayPolicy::Skip);
+    skipping.filter_map(|route| {
+        let (source, _) = topology.sources.get(&route.source)?;
+        let mut filters = source.unrecognised_replays().into_iter();
+        let filter = filters.find(|it| filters_of(route).any(|own| own.overlaps(it)))?;
+        let summary = format!(
+            "route {} cannot skip the replays of source {}",
+            route.name, route.source
+        );
+        let cause = format!("the retained values of {filter} look like live messages");
+        let symptom = Symptom::new(ConditionType::ReplaysUnrecognised, summary);
+        Some(symptom.because(cause).of_session(&route.source))
+    })
 }
 
 /// The topic filters of a route.

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bridge_core::Acknowledge;
 use tokio::sync::OwnedSemaphorePermit;
 
-use crate::pressure::WindowSlot;
+use crate::window::WindowSlot;
 
 /// A message that waits until its bindings have settled it (I07).
 #[derive(Debug)]

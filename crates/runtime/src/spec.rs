@@ -37,6 +37,8 @@ pub struct RouteSpec {
     pub unpack: Vec<TopicFilter>,
     /// What happens to the retained values that the source sends after a subscription.
     pub retained_replays: ReplayPolicy,
+    /// For both directions of a two-way route: the session whose broker orders the retained messages.
+    pub ordered_by: Option<Name>,
     /// When the source is acknowledged.
     pub mode: DeliveryMode,
     /// The route is silent, which is a condition, if it receives nothing for this long.
@@ -178,6 +180,18 @@ impl BindingSpec {
     pub fn bundling(&self) -> Option<(&Template, BatchLimits)> {
         let limits = self.envelope.batch?;
         Some((self.envelope.parameter(bundle::TOPIC_PARAMETER)?, limits))
+    }
+
+    /// The QoS to publish `message` with. A retained message needs an acknowledgement: if it were lost,
+    /// the destination would keep an old value (I08). A bundle has its own acknowledgement.
+    pub(crate) fn qos_of(&self, message: &Message) -> QoS {
+        match self.qos {
+            Some(qos) => qos,
+            None if self.retain.apply(message) && self.bundling().is_none() => {
+                message.qos.max(QoS::AtLeastOnce)
+            }
+            None => message.qos,
+        }
     }
 
     /// Whether `queue.qos0` drops this message in an outage. A retained message stays, or the

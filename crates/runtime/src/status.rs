@@ -169,6 +169,7 @@ impl StatusReader {
         }
         symptoms.extend(retirement::check(&topology, &service, &mut status));
         symptoms.extend(topology.unrouted.symptoms());
+        symptoms.extend(crate::restore::unrecognised_replays(&topology));
         symptoms.push(diagnosis::trail(self.trail.problem(), self.trail.lost()));
         let of_service = service.symptoms.into_iter();
         let of_service =

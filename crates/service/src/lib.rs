@@ -30,6 +30,7 @@ mod service;
 mod sessions;
 mod storage;
 mod symptoms;
+mod value_recorder;
 
 pub use bridge_config::References;
 pub use bridge_dlq_admin::{ReloadError, ReloadPlan};
@@ -61,3 +62,4 @@ pub use storage::postgres::{shared_messages, shared_state, shared_trail};
 pub use storage::shared::{Replica, SharedDatabase};
 pub use storage::state_of;
 pub use storage::{OpenStore, StoreChange, StoreContext, StoreProvider, TRAIL};
+pub use value_recorder::{RecordValuesError, record_values};

@@ -152,7 +152,7 @@ const SESSION_GAUGES: [Metric<SessionStats>; 3] = [
 ];
 
 /// The counters of a session.
-const SESSION_COUNTERS: [Metric<SessionStats>; 25] = [
+const SESSION_COUNTERS: [Metric<SessionStats>; 27] = [
     ("connects_total", "Established connections.", |stats| {
         stats.connects
     }),
@@ -187,6 +187,11 @@ const SESSION_COUNTERS: [Metric<SessionStats>; 25] = [
         |stats| stats.deleted_unread,
     ),
     (
+        "broker_dropped_total",
+        "The rise of drop_counter: messages that the broker dropped for any of its clients.",
+        |stats| stats.broker_dropped,
+    ),
+    (
         "answer_timeouts_total",
         "Connections given up because the broker did not answer a published message.",
         |stats| stats.answer_timeouts,
@@ -210,6 +215,11 @@ const SESSION_COUNTERS: [Metric<SessionStats>; 25] = [
         "overlap_copies_total",
         "Further copies of messages that match overlapping filters: acknowledged and dropped.",
         |stats| stats.overlap_copies,
+    ),
+    (
+        "echoes_total",
+        "Messages of this session that came back because of ordered_by: acknowledged and dropped.",
+        |stats| stats.echoes,
     ),
     (
         "too_large_total",

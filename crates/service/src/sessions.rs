@@ -207,6 +207,9 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
     let filters: FilterTrie<usize> = filters.collect();
     let mut desired = DesiredSubscriptions {
         subscriptions: subscriptions_of(routes.iter().copied()),
+        ordered_bindings: (routes.iter().filter(|route| is_ordered_by_source(route)))
+            .flat_map(|route| route.keys())
+            .collect(),
         keeps_others: draining().any(|route| !route.retired),
         retired: draining()
             .flat_map(|route| &route.subscriptions)
@@ -214,10 +217,14 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
             .collect(),
         ..DesiredSubscriptions::default()
     };
-    for asked in &desired.subscriptions {
+    for asked in &mut desired.subscriptions {
         // Of overlapping subscriptions, any one may be the one whose copy is taken.
         let fed = filters.overlapping(&asked.filter).into_iter();
         let fed: Vec<_> = fed.filter_map(|index| routes.get(index).copied()).collect();
+        if asked.no_local && fed.iter().any(|route| is_ordered_by_source(route)) {
+            asked.no_local = false;
+            desired.ordered.insert(asked.filter.clone());
+        }
         if fed
             .iter()
             .any(|route| route.retained_replays == ReplayPolicy::Always)
@@ -232,6 +239,10 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
             .extend(skipped_by(&fed).map(|by| (asked.filter.clone(), by)));
     }
     desired
+}
+
+fn is_ordered_by_source(route: &RouteSpec) -> bool {
+    route.ordered_by.as_ref() == Some(&route.source)
 }
 
 fn skips_replays(route: &RouteSpec) -> bool {
@@ -269,6 +280,9 @@ fn audience(asked: &Subscription, fed: &[&RouteSpec]) -> String {
                 let filters = filters.filter(|filter| filter.overlaps(&asked.filter));
                 let prefix = DesiredSubscriptions::ROUTE_FILTER;
                 let lines = filters.map(move |filter| format!("{prefix}{route_id} {filter}"));
+                // The brokers may differ when `ordered_by` is added.
+                let lines =
+                    lines.chain(is_ordered_by_source(route).then(|| format!("={route_id}")));
                 lines.chain([format!("{sink} {} {route_id}{except}", binding.topic)])
             })
         });

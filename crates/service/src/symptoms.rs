@@ -47,14 +47,23 @@ pub(crate) fn losses(session: &Name, stats: &SessionStats) -> impl Iterator<Item
         ),
     ];
     let occurred = causes.into_iter().filter(|(count, _)| *count > 0);
-    occurred.map(move |(count, what)| {
+    let certain = occurred.map(move |(count, what)| {
         let summary =
             format!("messages of source {session} were lost before the bridge could take them");
         Symptom::new(ConditionType::SourceLoss, summary)
             .because(format!("{what}: {count}"))
             .of_session(session)
             .counted(count)
-    })
+    });
+    let count = stats.broker_dropped;
+    certain.chain((count > 0).then(|| {
+        let summary = format!("source {session} has dropped messages");
+        let cause = format!("up to {count} may be lost; its counter includes other clients");
+        Symptom::new(ConditionType::SourceLoss, summary)
+            .because(cause)
+            .of_session(session)
+            .counted(count)
+    }))
 }
 
 /// Other clients that have used the client id of a connection (I17).

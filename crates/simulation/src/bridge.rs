@@ -237,6 +237,7 @@ fn route(
         except: Vec::new(),
         unpack: Vec::new(),
         retained_replays: bridge_runtime::ReplayPolicy::Forward,
+        ordered_by: None,
         expect_every: None,
         trail_key: None,
         steps: Vec::new(),

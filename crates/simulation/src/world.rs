@@ -19,7 +19,7 @@ use crate::lease::SimLeases;
 use crate::machine;
 use crate::network::{Direction, Reach, SimNetwork};
 use crate::operator::Operator;
-use crate::plan::{DESTINATIONS, Fault, Plan, SOURCE, Trouble};
+use crate::plan::{Bottleneck, DESTINATIONS, Fault, Plan, SOURCE, Trouble};
 use crate::server::SimServer;
 use crate::trace::Trace;
 
@@ -111,7 +111,10 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
         ));
         attend(&mut bridges, Instant::now() + pace).await;
     }
-    let is_short = plan.bottleneck.is_some() || plan.changes.is_some();
+    let is_short = plan
+        .bottleneck
+        .is_some_and(|it| it != Bottleneck::ClosesAtSize)
+        || plan.changes.is_some();
     let quiet = if is_short { SHORT_QUIET } else { QUIET };
     attend(&mut bridges, Instant::now() + quiet).await;
     let mut findings = match &bridges[..] {

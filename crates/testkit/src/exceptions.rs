@@ -65,12 +65,7 @@ pub enum Exception {
     TrailOnFullDisk,
     ConditionLate,
 
-    KnownSuspectedRefusal,
     KnownSilentDatabase,
-    KnownOlderValue,
-    KnownDeniedFilter,
-    KnownReplays,
-    KnownRestores,
     KnownUnrecorded,
 }
 

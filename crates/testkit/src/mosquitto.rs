@@ -49,7 +49,8 @@ pub struct MosquittoBuilder {
     program: Option<PathBuf>,
     persistence: bool,
     acl: Option<String>,
-    denied: Option<String>,
+    /// The configuration of the security plugin.
+    security: Option<String>,
     users: Vec<(String, String)>,
     max_queued_messages: Option<u32>,
     nodelay: bool,
@@ -101,7 +102,17 @@ impl MosquittoBuilder {
     /// nothing. So this uses the security plugin, which refuses them. The plugin overrides the
     /// list.
     pub fn denying(mut self, topic: impl Into<String>) -> Self {
-        self.denied = Some(topic.into());
+        let topic = format!("{}/#", topic.into());
+        let deny = |action| json!({ "acltype": action, "topic": topic, "allow": false });
+        let rules = ["publishClientSend", "subscribePattern"].map(deny);
+        self.security = Some(security(&rules, true));
+        self
+    }
+
+    /// Refuses each subscription that is not spelled exactly like `filter`.
+    pub fn only_filter(mut self, filter: &str) -> Self {
+        let rule = json!({ "acltype": "subscribeLiteral", "topic": filter, "allow": true });
+        self.security = Some(security(&[rule], false));
         self
     }
 
@@ -221,7 +232,7 @@ impl MosquittoBuilder {
         if self.acl.is_some() {
             let _ = writeln!(config, "acl_file {folder}/acl");
         }
-        if self.denied.is_some() {
+        if self.security.is_some() {
             let plugin = find_security_plugin();
             let _ = writeln!(config, "plugin {}", plugin.display());
             let _ = writeln!(config, "plugin_opt_config_file {folder}/security.json");
@@ -268,7 +279,7 @@ impl Mosquitto {
             program: None,
             persistence: false,
             acl: None,
-            denied: None,
+            security: None,
             users: Vec::new(),
             max_queued_messages: Some(1_000_000),
             nodelay: true,
@@ -467,9 +478,9 @@ impl Mosquitto {
         if let Some(acl) = &builder.acl {
             fs::write(path.join("acl"), acl).expect("the ACL file is writable");
         }
-        if let Some(denied) = &builder.denied {
+        if let Some(security) = &builder.security {
             let file = path.join("security.json");
-            fs::write(file, security(denied)).expect("the plugin's file is writable");
+            fs::write(file, security).expect("the plugin's file is writable");
         }
         if !builder.users.is_empty() {
             write_passwords(&path.join("passwords"), &builder.users);
@@ -558,19 +569,16 @@ impl Mosquitto {
     }
 }
 
-/// The configuration of the plugin: everybody may do everything, except with `denied` and the
-/// topics below it.
-fn security(denied: &str) -> String {
-    let deny = ["publishClientSend", "subscribePattern"]
-        .map(|action| json!({ "acltype": action, "topic": format!("{denied}/#"), "allow": false }));
+/// The configuration of the plugin, with the same `rules` for everybody.
+fn security(rules: &[serde_json::Value], may_subscribe: bool) -> String {
     json!({
         "defaultACLAccess": {
             "publishClientSend": true,
             "publishClientReceive": true,
-            "subscribe": true,
+            "subscribe": may_subscribe,
             "unsubscribe": true,
         },
-        "roles": [{ "rolename": "everyone", "acls": deny }],
+        "roles": [{ "rolename": "everyone", "acls": rules }],
         "groups": [{ "groupname": "everyone", "roles": [{ "rolename": "everyone" }] }],
         "anonymousGroup": "everyone",
     })

@@ -84,6 +84,7 @@ impl Sink for SteadySink {
         LinkState::Up {
             epoch: 1,
             after_refusal: false,
+            idle_for: std::time::Duration::ZERO,
             limits: ConnectionLimits {
                 window: 100,
                 maximum_packet_size: None,

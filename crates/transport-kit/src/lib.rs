@@ -41,7 +41,7 @@ pub use bridge_net::settings::LoginSettings;
 pub use bridge_net::{Activity, Address, MonitoredStream, keys};
 pub use identity::{Identity, Mode, Suffix};
 pub use inbox::{SettleState, SourceInbox};
-pub use probe::{BrokerLimits, ProbeOptions, ProbeReport, TableReport};
+pub use probe::{BrokerLimits, ProbeFinding, ProbeOptions, ProbeReport, TableReport};
 pub use provider::{
     BindingTarget, BridgeContext, ConfiguredSession, EchoCause, NoLocal, ReverseRoute,
     RouteContext, SessionSection, SourceUse, TransportProvider, accept_template,

@@ -1,5 +1,6 @@
 //! What a test of a session has found out, for `mqtt-bridge check --connect`.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bridge_core::QoS;
@@ -11,6 +12,10 @@ pub struct ProbeOptions {
     pub publish: bool,
     /// A bridge with this configuration may be connected, and must stay so.
     pub spares_bridge: bool,
+    /// The highest QoS with which a binding sends to the session.
+    pub published_qos: Option<QoS>,
+    /// A binding may send retained messages to the session.
+    pub retains: bool,
 }
 
 /// The result of testing a session at one server.
@@ -36,6 +41,19 @@ pub struct ProbeReport {
     pub tables: Vec<TableReport>,
     /// What an operator should know about things that cannot be tested.
     pub advice: Vec<String>,
+    /// Where the server and the configuration do not fit together.
+    pub findings: Vec<ProbeFinding>,
+}
+
+/// A fact about the server that matters to this configuration.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ProbeFinding {
+    /// The bridge could not do what the configuration says. Otherwise this is a proposal.
+    pub is_problem: bool,
+    /// The fact and its effect.
+    pub text: String,
+    /// The lines that the section of the session needs, as YAML.
+    pub settings: Vec<String>,
 }
 
 impl ProbeOptions {
@@ -44,10 +62,17 @@ impl ProbeOptions {
 }
 
 impl ProbeReport {
-    /// Whether the session can connect, and nothing was refused.
+    /// The settings of all findings, each once.
+    pub fn settings(&self) -> BTreeSet<&str> {
+        let all = self.findings.iter().flat_map(|finding| &finding.settings);
+        all.map(String::as_str).collect()
+    }
+
+    /// Whether the session can connect, and the server can do all that it needs.
     pub fn is_ok(&self) -> bool {
         let mut answers = self.filters.iter().chain(&self.topics);
         self.failure.is_none()
+            && !self.findings.iter().any(|finding| finding.is_problem)
             && answers.all(|(_, why)| why.is_none())
             && self.tables.iter().all(|table| table.problem.is_none())
     }

@@ -43,10 +43,11 @@ pub struct ConnectionSection {
 /// The back-off between attempts to connect.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct ReconnectSection {
-    /// The delay after the first failure; it doubles with each further failure.
+    /// The delay after the first failure; it doubles with each further failure, but for an MQTT source
+    /// that cannot be reached only up to a second.
     #[schemars(transform = duration("10ms", "1h"), extend("default" = "1s"))]
     min: Duration,
-    /// The longest delay.
+    /// The longest delay, for destinations and for refused logins.
     #[schemars(transform = duration("10ms", "1h"), extend("default" = "1m"))]
     max: Duration,
 }

@@ -229,6 +229,7 @@ impl SinkDriver {
         self.link.send_replace(LinkState::Up {
             epoch,
             after_refusal: false,
+            idle_for: Duration::ZERO,
             limits,
         });
         let (mut calls, mut lost) = (FuturesUnordered::new(), sender.lost());

@@ -36,6 +36,8 @@ pub struct SessionStats {
     pub sessions_lost: u64,
     /// Messages that the server deleted before the bridge had taken them, as far as it shows this.
     pub deleted_unread: u64,
+    /// Messages that the broker has dropped by its own count, for any of its clients.
+    pub broker_dropped: u64,
     /// Connections that were ended because a PUBLISH was not answered in time.
     pub answer_timeouts: u64,
     /// Messages with an invalid topic; acknowledged and dropped.
@@ -44,6 +46,8 @@ pub struct SessionStats {
     pub invalid_properties: u64,
     /// Further copies of messages that match overlapping subscriptions; acknowledged and dropped.
     pub overlap_copies: u64,
+    /// Messages of this session that came back because of `ordered_by`; acknowledged and dropped.
+    pub echoes: u64,
     /// Messages that were larger than the session accepts, from a broker that does not know the
     /// limit (MQTT 3.1.1); acknowledged and lost.
     pub too_large: u64,

@@ -1,8 +1,9 @@
 //! The subscriptions that a reader should have. They may change while the reader is connected.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use bridge_core::{Subscription, TopicFilter};
+use bridge_core::{BindingKey, Subscription, TopicFilter};
 
 /// The subscriptions that a session should have.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -16,6 +17,11 @@ pub struct DesiredSubscriptions {
     pub skipped: BTreeMap<TopicFilter, SkippedBy>,
     /// The filters whose retained values are requested with each connection.
     pub always_replayed: BTreeSet<TopicFilter>,
+    /// The filters of two-way routes whose order this broker decides. They have no No Local: the
+    /// session recognises its own messages.
+    pub ordered: BTreeSet<TopicFilter>,
+    /// The bindings that carry this order to the other broker.
+    pub ordered_bindings: Arc<[BindingKey]>,
     /// The other subscriptions that the broker has do not end yet, because another session has to
     /// take their messages first.
     pub keeps_others: bool,
@@ -69,6 +75,11 @@ impl DesiredSubscriptions {
     /// Which routes skip the retained values of `filter`.
     pub fn skipped_by(&self, filter: &TopicFilter) -> SkippedBy {
         self.skipped.get(filter).copied().unwrap_or_default()
+    }
+
+    /// Whether the routes of a subscription do not take what the session itself publishes.
+    pub fn is_two_way(&self, asked: &Subscription) -> bool {
+        asked.no_local || self.ordered.contains(&asked.filter)
     }
 
     /// The topic filters.

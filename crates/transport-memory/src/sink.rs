@@ -26,8 +26,7 @@ impl MemorySink {
         let limits = ConnectionLimits {
             window: u16::MAX,
             maximum_packet_size: None,
-            // The two steps of QoS 2 have no benefit within one process.
-            maximum_qos: QoS::AtLeastOnce,
+            maximum_qos: QoS::ExactlyOnce,
             retain_available: options.retained.is_some(),
         };
         Self {
@@ -36,6 +35,7 @@ impl MemorySink {
             link: watch::Sender::new(LinkState::Up {
                 epoch: 1,
                 after_refusal: false,
+                idle_for: std::time::Duration::ZERO,
                 limits,
             }),
         }
@@ -76,11 +76,6 @@ fn refused(outgoing: &Message, limits: ConnectionLimits, max_bytes: u64) -> Opti
         return Some(LocalRefusal::PacketTooLarge {
             size,
             maximum: max_bytes,
-        });
-    }
-    if outgoing.qos > limits.maximum_qos {
-        return Some(LocalRefusal::QosUnavailable {
-            maximum: limits.maximum_qos,
         });
     }
     (outgoing.retain && !limits.retain_available).then_some(LocalRefusal::RetainUnavailable)

@@ -4,6 +4,7 @@ mod endpoint;
 mod limits;
 mod network;
 mod preset;
+mod window;
 
 use std::num::NonZeroU16;
 use std::path::PathBuf;
@@ -22,6 +23,7 @@ pub use endpoint::{BrokerAddress, Brokers, Endpoint, WebSocket};
 pub use limits::SessionLimits;
 pub use network::{Dialer, Duplex, Network};
 pub use preset::Preset;
+pub use window::DeclaredWindow;
 
 /// The settings of one session: its client id and its broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -60,6 +62,10 @@ pub struct SessionConfig {
     pub max_in_flight: NonZeroU16,
     /// How many unacknowledged messages the broker may send: our Receive Maximum.
     pub receive_maximum: NonZeroU16,
+    /// What the user has declared about the window of the broker.
+    pub source_window: DeclaredWindow,
+    /// The topic on which the broker retains the number of messages that it has dropped, if any.
+    pub drop_counter: Option<Topic>,
     /// The largest packet in bytes that the session accepts.
     pub max_packet_size: u32,
     /// What happens to larger messages on a session that receives.
@@ -68,10 +74,16 @@ pub struct SessionConfig {
     /// brokers then keep the retain flag of the messages that they send; on MQTT 5 every client can
     /// request this.
     pub bridge_bit: bool,
+    /// A source waits for the connection that only publishes, so it reconnects as fast as a reader (I36).
+    pub holds_source: bool,
+    /// Whether the session connects without the bridge bit to a broker that refuses it.
+    pub bridge_bit_fallback: bool,
     /// What happens to a message whose QoS the broker does not support.
     pub qos_unavailable: QosUnavailable,
     /// What happens to a retained message if the broker does not support retained messages.
     pub retain_unavailable: RetainUnavailable,
+    /// Whether all retained values are sent again when the broker seems to have lost them.
+    pub restore_retained: bool,
     /// The cloud service whose values are already filled into the other fields, if any.
     pub preset: Option<Preset>,
     /// The limits that the broker does not announce.
@@ -115,11 +127,16 @@ impl SessionConfig {
             backoff: Backoff::try_new(seconds(1), seconds(60)).expect("1 s is less than 60 s"),
             max_in_flight: protocol.default_window(),
             receive_maximum: NonZeroU16::new(256).expect("256 is not 0"),
+            source_window: DeclaredWindow::default(),
+            drop_counter: None,
             max_packet_size: 4 << 20,
             oversized: Oversized::default(),
             bridge_bit: false,
+            holds_source: false,
+            bridge_bit_fallback: false,
             qos_unavailable: QosUnavailable::default(),
             retain_unavailable: RetainUnavailable::default(),
+            restore_retained: true,
             preset: None,
             limits: SessionLimits::default(),
             filters_file: None,
@@ -139,6 +156,7 @@ impl SessionConfig {
         if let Some(preset) = self.preset {
             let qos = match self.qos_unavailable {
                 QosUnavailable::Refuse => "refuse",
+                QosUnavailable::DowngradeTo1 => "downgrade_to_1",
                 QosUnavailable::Downgrade => "downgrade",
             };
             fields.extend([
@@ -189,8 +207,12 @@ pub enum Oversized {
 #[serde(rename_all = "snake_case")]
 pub enum QosUnavailable {
     /// The session refuses the message without sending it, and it becomes a dead letter.
-    #[default]
     Refuse,
+    /// A message of QoS 2 is sent with QoS 1, and counted; if the broker has only QoS 0, which can lose
+    /// messages, it is the same as `refuse`.
+    #[default]
+    #[serde(rename = "downgrade_to_1")]
+    DowngradeTo1,
     /// The message is sent with the highest QoS that the broker supports, and counted.
     Downgrade,
 }

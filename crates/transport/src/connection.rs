@@ -36,9 +36,9 @@ use tokio::time::{Instant, Sleep, sleep, timeout};
 use tracing::warn;
 
 use crate::dial::{BrokerStream, SocketHandle};
+use crate::session::close_cause::{AFTER_QOS0, CloseFacts};
 use crate::session::connector::BrokerConnector;
 use crate::session::gate::ConnectionPermit;
-use crate::session::reconnect::LossHint;
 use crate::session::status::StatusPublisher;
 use crate::stats::{ConnectedGuard, Counters};
 use crate::{Oversized, SessionConfig};
@@ -63,12 +63,6 @@ const MAX_POLL_ROUNDS: usize = 16;
 const READ_AFTER_WRITE_ERROR: Duration = Duration::from_millis(500);
 /// How long each step of an orderly disconnect may take.
 const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// If the broker closes the connection without a reason within this time after a refusal, the
-/// refusal is the cause.
-const AFTER_A_REFUSAL: Duration = Duration::from_secs(2);
-/// If the broker closes the connection within this time after a QoS 0 message, the message may be
-/// the cause.
-const AFTER_A_MESSAGE: Duration = Duration::from_millis(500);
 /// If the broker closes the connection within this time after an answer, both have the same cause.
 pub(crate) const IMMEDIATE_CLOSE: Duration = Duration::from_millis(10);
 /// The longest time between two checks of the deadlines.
@@ -82,6 +76,8 @@ pub(crate) trait MessageHandler: Send {
     /// Whether the connection expects messages.
     const READS: bool;
 
+    /// The socket is open, and the CONNECT is about to be sent.
+    fn connecting(&mut self) {}
     /// The broker has accepted the connection. Later packets have not been handled yet.
     fn connected(&mut self, params: &ConnectionParams);
     /// Whether there is room for more messages. If not, `cx` is woken when there is room.
@@ -90,8 +86,6 @@ pub(crate) trait MessageHandler: Send {
     fn message(&mut self, publish: Publish, ticket: Option<AckTicket>);
     /// A SUBACK or UNSUBACK has arrived. Later messages have not been handled yet.
     fn request_answered(&mut self) {}
-    /// A PINGRESP has arrived. Later messages have not been handled yet.
-    fn ping_answered(&mut self) {}
 }
 
 /// The parameters of a new connection.
@@ -166,26 +160,20 @@ pub(crate) struct MqttConnection<R: MessageHandler> {
     ignored_errors: u64,
 }
 
-/// The events on a connection that help to explain why it ended.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct ConnectionHistory {
-    /// The broker accepted a message or sent one.
-    pub(crate) made_progress: bool,
-    /// A hint at why the connection ended, if the broker gave no reason.
-    pub(crate) hint: LossHint,
-    /// When the broker last refused something, if it has not accepted anything since.
-    refused: Option<Instant>,
-    /// The broker has answered a SUBSCRIBE or UNSUBSCRIBE, or has kept the subscriptions.
+/// The events on a connection from which its [`CloseFacts`] are made.
+#[derive(Debug, Default)]
+struct ConnectionHistory {
+    made_progress: bool,
     subscribed: bool,
-    /// When the broker last accepted something.
+    /// When the broker last refused a message or a filter, if it has answered nothing since.
+    refused_message: Option<Instant>,
+    refused_filter: Option<Instant>,
+    /// When the broker last accepted a message.
     accepted: Option<Instant>,
-    /// The same time, while that answer is the last packet and a close may still belong to it. Only
-    /// kept on MQTT 3.1.1 after a suspicious close, because it costs a ping.
-    pub(crate) unconfirmed_accept: Option<Instant>,
-    /// The connection ended before the broker had answered the birth message.
-    pub(crate) birth_in_flight: bool,
-    /// A SUBSCRIBE or UNSUBSCRIBE was pending at the end, and no message was.
-    pub(crate) only_request: bool,
+    /// Whether a ping follows the last acknowledgement.
+    confirms_acks: bool,
+    /// That acknowledgement is still the last packet of the broker.
+    has_unconfirmed_ack: bool,
 }
 
 impl<R: MessageHandler> MqttConnection<R> {
@@ -194,11 +182,12 @@ impl<R: MessageHandler> MqttConnection<R> {
         line: &Arc<SharedClient>,
         opening: ConnectOptions<'_>,
         connector: &mut BrokerConnector,
-        receive: R,
+        mut receive: R,
     ) -> Result<(Self, ConnAckInfo), DisconnectReason> {
         let began = Instant::now();
         let way = connector.open().await?;
         let held = way.stream.hold()?;
+        receive.connecting();
         let config = Arc::clone(connector.config());
         let password = way.keys.password.as_ref();
         let credentials = config.credentials.as_ref();
@@ -217,7 +206,7 @@ impl<R: MessageHandler> MqttConnection<R> {
             receive_maximum: config.receive_maximum.get(),
             maximum_packet_size: declared,
             topic_alias_maximum: if R::READS { TOPIC_ALIASES } else { 0 },
-            bridge: config.bridge_bit,
+            bridge: connector.sets_bridge_bit(),
         };
         line.with_client(|client, now| client.connect(&connect, opening.follows, now));
         let mut connection = Self {
@@ -243,10 +232,7 @@ impl<R: MessageHandler> MqttConnection<R> {
             listening: true,
             cause: Unanswered::MayHaveBeenSent,
             connected_guard: connector.connected_guard(),
-            status: opening
-                .status
-                .filter(|status| status.is_enabled(line.now()))
-                .cloned(),
+            status: opening.status.filter(|status| status.is_enabled()).cloned(),
             connack_info: None,
             early_disconnect: None,
             window_permits: Arc::new(Semaphore::new(0)),
@@ -299,9 +285,32 @@ impl<R: MessageHandler> MqttConnection<R> {
         }
     }
 
-    /// The events that help to explain the end of the connection.
-    pub(crate) const fn history(&self) -> ConnectionHistory {
-        self.history
+    /// The state of the connection, for explaining its end.
+    pub(crate) fn facts(&self) -> CloseFacts {
+        let (history, client) = (&self.history, self.line.lock());
+        let age = |at: Option<Instant>| at.map(|at| at.elapsed());
+        let is_v311 = self.config.protocol == Protocol::V311;
+        let (first_qos0, last_qos0) = self.written_off.unzip();
+        let unconfirmed = history.has_unconfirmed_ack.then_some(Duration::ZERO);
+        CloseFacts {
+            made_progress: history.made_progress || age(first_qos0) > Some(AFTER_QOS0),
+            subscribed: R::READS && history.subscribed,
+            messages: client.unanswered(),
+            requests: client.requests(),
+            unconfirmed_qos0: client.unconfirmed_qos0(),
+            was_receiving: client.has_pending_acks(),
+            was_releasing: is_v311 && client.is_releasing_unknown(),
+            birth_in_flight: false,
+            refused_message: age(history.refused_message),
+            refused_filter: age(history.refused_filter),
+            acknowledged: unconfirmed.or(age(history.accepted)).filter(|_| is_v311),
+            qos0_written: age(last_qos0),
+        }
+    }
+
+    /// On MQTT 3.1.1, sends a ping behind the last acknowledgement, for [`CloseFacts::acknowledged`].
+    pub(crate) fn confirm_acks(&mut self) {
+        self.history.confirms_acks = self.config.protocol == Protocol::V311;
     }
 
     /// The free places in the window, for publishing the status messages.
@@ -459,60 +468,10 @@ impl<R: MessageHandler> MqttConnection<R> {
         self.output.is_empty() && !self.unflushed && !self.line.lock().has_output()
     }
 
-    /// Records what explains the end.
     fn ended(&mut self, disconnect_reason: DisconnectReason) -> DisconnectReason {
-        if disconnect_reason.is_outage() {
-            self.cause = Unanswered::Interrupted;
+        if self.cause != Unanswered::TimedOut {
+            self.cause = self.facts().verdict(&disconnect_reason);
         }
-        let refused = self.history.refused.take();
-        let refused = refused.is_some_and(|at| at.elapsed() < AFTER_A_REFUSAL);
-        let client = self.line.lock();
-        let open = client.unanswered() + client.requests();
-        let busy = open > 1 || client.has_pending_acks();
-        let publishing = client.unanswered() > 0 || client.unconfirmed_qos0() > 0;
-        self.history.only_request = client.requests() > 0 && !publishing;
-        // A broker of MQTT 5 has announced QoS 2, so it does not close on a PUBREL.
-        let releasing = client.is_releasing_unknown() && self.config.protocol == Protocol::V311;
-        if (client.requests() > 0 || releasing) && self.cause == Unanswered::MayHaveBeenSent {
-            // The broker may have closed the connection on a packet that is no message.
-            self.cause = Unanswered::Interrupted;
-        }
-        drop(client);
-        // On MQTT 3.1.1, Mosquitto with `max_queued_messages 0` acknowledges a message that it
-        // denies, and then closes the connection.
-        let accepted = self
-            .history
-            .accepted
-            .is_some_and(|at| at.elapsed() < IMMEDIATE_CLOSE);
-        let accepted = (accepted && self.config.protocol == Protocol::V311)
-            || self.history.unconfirmed_accept.is_some();
-        // A QoS 0 message has no answer, but a broker may refuse it by closing the connection.
-        let (mut unheard, mut passed) = (false, false);
-        if let Some((first, last)) = self.written_off {
-            unheard = last.elapsed() < AFTER_A_MESSAGE;
-            passed = first.elapsed() > AFTER_A_MESSAGE;
-        }
-        self.history.made_progress |= passed;
-        self.history.hint = match disconnect_reason {
-            DisconnectReason::Disconnected(_)
-                if (refused || open == 1) && !disconnect_reason.is_takeover() =>
-            {
-                LossHint::Refusal
-            }
-            _ if !disconnect_reason.is_unexplained() => LossHint::Nothing,
-            _ if refused || accepted || unheard || releasing || open == 1 => LossHint::Refusal,
-            _ if busy && self.history.made_progress => LossHint::Work,
-            _ => LossHint::Nothing,
-        };
-        // The back-off after refused messages would also keep the received messages out. The
-        // bindings limit how often they try such messages.
-        self.history.made_progress |= R::READS
-            && self.history.hint == LossHint::Refusal
-            && self.history.subscribed
-            && !self.history.only_request;
-        // `Drop` reads this: other messages were in flight when the broker closed the connection
-        // because of one message.
-        self.history.refused = refused.then(Instant::now);
         disconnect_reason
     }
 }
@@ -540,8 +499,6 @@ impl<R: MessageHandler> Drop for MqttConnection<R> {
         let unanswered = self.line.lock().disconnected(self.written);
         let begun = if self.pass.is_revoked() {
             Unanswered::SteppedDown
-        } else if self.history.hint == LossHint::Refusal && self.history.refused.is_some() {
-            Unanswered::AfterAnother
         } else {
             self.cause
         };

@@ -50,11 +50,11 @@
 
 mod adapter;
 mod config;
-mod connect_check;
 mod connection;
 mod dial;
 mod keys;
 mod link;
+mod ordering;
 mod probe;
 mod reader;
 mod retained_echoes;
@@ -67,11 +67,11 @@ mod writer;
 pub use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 pub use bridge_transport_kit::{BrokerLimits, DesiredSubscriptions, SessionState, SessionStats};
 pub use config::{
-    Address, BrokerAddress, Brokers, ClientCertificate, Credentials, Dialer, Duplex, Endpoint,
-    HttpProxy, Network, Oversized, Password, Preset, QosUnavailable, RetainUnavailable, Secret,
-    SessionConfig, SessionKind, SessionLimits, StatusTopic, Tls, TlsVersion, Trust, WebSocket,
+    Address, BrokerAddress, Brokers, ClientCertificate, Credentials, DeclaredWindow, Dialer,
+    Duplex, Endpoint, HttpProxy, Network, Oversized, Password, Preset, QosUnavailable,
+    RetainUnavailable, Secret, SessionConfig, SessionKind, SessionLimits, StatusTopic, Tls,
+    TlsVersion, Trust, WebSocket,
 };
-pub use connect_check::ConnectCheck;
 pub use reader::{DowngradedSubscription, MqttReader, ReaderTuning, RefusedSubscription};
 pub use settings::Mqtt;
 pub use writer::{MqttWriter, WriterIdentity};

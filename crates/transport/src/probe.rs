@@ -1,32 +1,45 @@
-//! Tests whether a session can connect, subscribe and publish.
+//! Tests whether a broker can do what the configuration needs, and finds the settings for it.
 //!
-//! A broker may allow one connection for each login, or replace the client id by the user name. So
-//! no login is safe while a bridge may be connected with it: then the test only opens the connection.
-//! Otherwise it logs in with a client id of its own, or with that of the session if the broker
-//! accepts no other. It has no will. It resumes what the broker keeps, acknowledges nothing, and
-//! changes no subscription of a session that may be that of the bridge (decision 32).
+//! A session that may be that of the bridge is only resumed: the test acknowledges none of its
+//! messages, and changes none of its subscriptions. A session of the test is removed at the end.
 
-use std::sync::Arc;
+mod client;
+mod findings;
+mod login;
+
 use std::time::Duration;
 
-use bridge_core::{
-    AdmissionError, Answer, Clock, Message, Outgoing, QoS, Sink as _, Source as _, Subscription,
-    SystemClock, Topic, TopicFilter,
-};
+use bridge_core::{Outgoing, QoS, Subscription, Topic, TopicFilter};
+use bridge_mqtt::{ConnAck, Protocol};
 use bridge_transport_kit::{ProbeOptions, ProbeReport, SessionUse};
-use tokio::time::{sleep, timeout};
 
-use crate::{Brokers, ConnectCheck, Endpoint, MqttReader, MqttWriter, SessionConfig, SessionKind};
+use self::client::{ProbeClient, RequestError};
+use self::findings::{note, problem};
+use crate::reader::unsupported_code;
+use crate::{Brokers, Endpoint, SessionConfig, SessionKind};
 
-/// How long the broker may take to answer to the subscriptions, and to each test message.
-const TIMEOUT: Duration = Duration::from_secs(10);
-/// How long to wait for the version of the broker, which not every broker publishes.
-const FOR_VERSION: Duration = Duration::from_millis(500);
-/// The topic where some brokers publish their name and version.
-const VERSION: &str = "$SYS/broker/version";
-/// What the operator can do if the test has left out the login.
-const LOGIN_REMEDY: &str = "`mqtt-bridge status` shows whether the bridge is connected; to try it here, stop \
-                            the bridge, or add --force-login, which may disconnect it once";
+/// How long to wait for a message that has to arrive.
+const EXPECTED_WITHIN: Duration = Duration::from_secs(3);
+/// How long to wait for a message that need not arrive.
+const OPTIONAL_WITHIN: Duration = Duration::from_millis(500);
+/// Where some brokers count the messages that they have dropped.
+const DROP_COUNTER: &str = "$SYS/broker/publish/messages/dropped";
+const QUEUE_ADVICE: &str = "a broker does not say how many messages it keeps for a client that is away or slow (in \
+                            Mosquitto: `max_queued_messages`, 1000 by default); see \"Prepare your broker\" in the book";
+
+/// The test of one session at one broker, after the login.
+struct BrokerProbe<'a> {
+    /// The session, with the client id and the version of MQTT that the broker has accepted.
+    config: SessionConfig,
+    /// What the broker has announced, also to a client of MQTT 5 if the session has 3.1.1.
+    said: ConnAck,
+    has_mqtt5: bool,
+    /// The broker allows only the session of the bridge.
+    is_bridges_session: bool,
+    usage: &'a SessionUse,
+    options: ProbeOptions,
+    report: ProbeReport,
+}
 
 /// Tests a session at one of its brokers.
 pub(crate) async fn probe(
@@ -36,10 +49,7 @@ pub(crate) async fn probe(
     tests: &[Outgoing],
     options: ProbeOptions,
 ) -> ProbeReport {
-    let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
     let own = SessionConfig {
-        status: None,
-        filters_file: None,
         brokers: Brokers::one(broker.clone()),
         ..session.clone()
     };
@@ -47,185 +57,391 @@ pub(crate) async fn probe(
         server: broker.to_string(),
         ..ProbeReport::default()
     };
-    let has_certificate = broker.tls.as_ref().is_some_and(|tls| tls.client.is_some());
-    if options.spares_bridge && (own.credentials.is_some() || has_certificate) {
-        (report.steps, report.failure) = ConnectCheck::reach(own, clock).await;
-        return skip_login(report, "some brokers allow one connection for each login");
-    }
-    let mut test_session = SessionConfig {
-        client_id: format!("{}-check-{}", own.client_id, std::process::id()),
-        ..own.clone()
+    let is_two_way = usage.wanted.subscriptions.iter().any(|it| it.no_local);
+    let login = login::log_in(&own, options.spares_bridge, is_two_way, &mut report);
+    let Some((mut config, said)) = Box::pin(login).await else {
+        return report;
     };
-    let mut trial = ConnectCheck::run(test_session.clone(), clock.clone()).await;
-    let needs_own_id = trial.is_refused;
-    if needs_own_id && options.spares_bridge {
-        report.steps = trial.steps;
-        let why = trial.result.err().unwrap_or_default();
-        return skip_login(report, &format!("another client id did not work ({why})"));
+    let has_own_id = config.client_id == own.client_id;
+    if !has_own_id && let Some(second) = &mut config.publisher_client_id {
+        *second = format!("{second}-check-{}", std::process::id());
     }
-    if needs_own_id {
-        test_session = own;
-        pause(session).await;
-        trial = ConnectCheck::run(test_session.clone(), clock.clone()).await;
+    let probe = BrokerProbe {
+        // A broker has a session for a new client id only if it has replaced this id.
+        is_bridges_session: own.kind != SessionKind::Ephemeral
+            && (has_own_id || said.session_present),
+        has_mqtt5: config.protocol == Protocol::V5,
+        config,
+        said,
+        usage,
+        options,
+        report,
+    };
+    Box::pin(probe.run(tests)).await
+}
+
+impl BrokerProbe<'_> {
+    async fn run(mut self, tests: &[Outgoing]) -> ProbeReport {
+        let roles = self.usage.roles;
+        self.test_publishers_session().await;
+        if !self.is_bridges_session {
+            self.learn_limits().await;
+            let granted = self.test_filters().await;
+            self.test_sharing(&granted).await;
+            self.test_no_local(&granted, tests).await;
+            self.test_drop_counter().await;
+            self.test_subscribers_session(&granted).await;
+        } else if roles.source {
+            self.skip_filters();
+        }
+        self.test_second_connection().await;
+        self.test_topics(tests).await;
+        if !self.is_bridges_session && self.is_persistent() {
+            let mut client = ProbeClient::new(self.test_config());
+            if let Err(why) = client.reconnect().await {
+                let id = &self.config.client_id;
+                let text = format!(
+                    "cannot remove the session `{id}` of this test, so delete it at the broker: {why}"
+                );
+                self.report.findings.push(problem(text, &[]));
+            }
+            client.disconnect().await;
+        }
+        if roles.destination || (roles.source && self.is_persistent()) {
+            self.report.advice.push(QUEUE_ADVICE.to_owned());
+        }
+        let (config, said) = (&self.config, &self.said);
+        let announced = [
+            findings::published_qos(config, self.options, said.maximum_qos),
+            findings::retain(config, self.options, said),
+            findings::session_expiry(config, said).filter(|_| roles.source),
+            findings::identifiers(config, self.usage, said),
+        ];
+        self.report.findings.extend(announced.into_iter().flatten());
+        self.report.limits = Some(findings::limits(said));
+        self.report
     }
-    report.steps = trial.steps;
-    match trial.result {
-        Ok(limits) => report.limits = Some(limits),
-        Err(why) => {
-            report.failure = Some(why);
-            return report;
+
+    fn is_persistent(&self) -> bool {
+        self.config.kind != SessionKind::Ephemeral
+    }
+
+    /// The settings for requests: within the QoS of the broker, and with a clean start if that is safe.
+    fn test_config(&self) -> SessionConfig {
+        let mut config = self.config.clone();
+        config.limits.max_qos = Some(config.limits.highest_qos().min(self.said.maximum_qos) as u8);
+        if !self.is_bridges_session {
+            config.kind = SessionKind::Ephemeral;
+        }
+        config
+    }
+
+    /// A broker announces nothing on MQTT 3.1.1. It may on MQTT 5, and a SUBACK shows its QoS.
+    async fn learn_limits(&mut self) {
+        if self.has_mqtt5 || self.config.preset.is_some() {
+            return;
+        }
+        let mut client = ProbeClient::new(SessionConfig {
+            protocol: Protocol::V5,
+            bridge_bit: false,
+            ..self.test_config()
+        });
+        if let Ok(said) = client.connect().await {
+            self.said = ConnAck {
+                session_expiry: None,
+                keep_alive: None,
+                ..said
+            };
+            self.has_mqtt5 = true;
+            let text = "the broker also has MQTT 5, in which it can say that it refuses a message: \
+                        `protocol: 5` replaces `bridge_bit` and `bridge_bit_fallback`";
+            self.report.findings.push(note(text, &[]));
+        } else if let Some(qos) = self.options.published_qos
+            && let Some(asked) = subscription(ProbeOptions::LEVEL, qos)
+        {
+            client = ProbeClient::new(self.test_config());
+            let granted = client.subscribe(&asked).await.ok();
+            self.said.maximum_qos = granted
+                .filter(|it| *it < qos)
+                .unwrap_or(self.said.maximum_qos);
+        }
+        client.disconnect().await;
+    }
+
+    /// The bridge takes a missing session for a sign that the broker has lost its retained values.
+    async fn test_publishers_session(&mut self) {
+        let roles = self.usage.roles;
+        let only_publishes = !roles.source || self.config.second_client_id(roles).is_some();
+        if !(only_publishes && self.is_persistent() && self.restores()) {
+            return;
+        }
+        let mut client = ProbeClient::new(self.config.clone());
+        if client.reconnect().await.is_ok_and(|it| !it.session_present) {
+            self.propose_no_restores();
+        }
+        client.disconnect().await;
+    }
+
+    const fn restores(&self) -> bool {
+        self.options.retains && self.config.restore_retained
+    }
+
+    fn propose_no_restores(&mut self) {
+        let text = "the broker reports no session after a reconnect, so the bridge would send it all \
+                    retained values again each time";
+        self.report
+            .findings
+            .push(note(text, &["restore_retained: false"]));
+    }
+
+    fn skip_filters(&mut self) {
+        for filter in self.usage.wanted.filters() {
+            if let Some(code) = unsupported_code(&self.said, &filter) {
+                self.report
+                    .filters
+                    .push((filter.to_string(), Some(code.to_string())));
+            }
+        }
+        let text = "the topic filters: the broker allows only the session of the bridge, and a subscription \
+                    would change it; start the bridge, and `mqtt-bridge status` names each refused filter";
+        self.report.not_tried = Some(text.to_owned());
+    }
+
+    /// Returns the subscriptions that the broker grants, as they were requested.
+    async fn test_filters(&mut self) -> Vec<Subscription> {
+        let mut client = ProbeClient::new(self.test_config());
+        let (mut granted, mut is_silent) = (Vec::new(), false);
+        for wanted in &self.usage.wanted.subscriptions {
+            let qos = wanted.qos.min(self.config.limits.highest_qos());
+            let Some(mut asked) = subscription(&in_own_group(&wanted.filter), qos) else {
+                continue;
+            };
+            asked.no_local = wanted.no_local;
+            let answer = match unsupported_code(&self.said, &asked.filter) {
+                Some(code) => Err(RequestError::Refused(code)),
+                None if is_silent => Err(RequestError::Unanswered),
+                None => client.subscribe(&asked).await,
+            };
+            is_silent |= matches!(answer, Err(RequestError::Unanswered));
+            if let Ok(given) = answer {
+                granted.push(asked);
+                let lower = (given < qos).then(|| findings::granted_qos(&wanted.filter, given));
+                self.report.findings.extend(lower);
+            }
+            let why = answer.err().map(|why| why.to_string());
+            self.report.filters.push((wanted.filter.to_string(), why));
+        }
+        client.disconnect().await;
+        granted
+    }
+
+    /// A broker without MQTT 5 may grant `$share/…` as a plain topic. Only a message shows this.
+    async fn test_sharing(&mut self, granted: &[Subscription]) {
+        let shared = granted.iter().find(|it| it.filter.share_group().is_some());
+        let is_known = self.has_mqtt5 || self.config.preset.is_some();
+        let Some((asked, topic)) = shared.filter(|_| !is_known).and_then(narrowed) else {
+            return;
+        };
+        let config = SessionConfig {
+            bridge_bit: false,
+            ..self.test_config()
+        };
+        let mut client = ProbeClient::watching(config, &topic);
+        let is_subscribed = client.subscribe(&asked).await.is_ok();
+        if !(is_subscribed && self.comes_back(&mut client, &topic, EXPECTED_WITHIN).await) {
+            let text = format!(
+                "the broker grants `$share`, but may take it for a plain topic and send nothing ({}); \
+                 use `session_mode: exclusive` and filters without `$share`",
+                self.unconfirmed(&topic)
+            );
+            self.report.findings.push(problem(text, &[]));
+        }
+        client.disconnect().await;
+    }
+
+    /// A broker may accept No Local or the bridge bit, and ignore it.
+    async fn test_no_local(&mut self, granted: &[Subscription], tests: &[Outgoing]) {
+        let is_requested = self.config.protocol == Protocol::V5 || self.config.bridge_bit;
+        let two_way = granted.iter().filter(|it| it.no_local && is_requested);
+        let is_published = |topic: &Topic| tests.iter().any(|it| it.message.topic == *topic);
+        let found = two_way
+            .filter_map(narrowed)
+            .find(|(_, topic)| is_published(topic));
+        let Some((asked, topic)) = found.filter(|_| self.options.publish) else {
+            return;
+        };
+        let mut client = ProbeClient::watching(self.test_config(), &topic);
+        let is_subscribed = client.subscribe(&asked).await.is_ok();
+        if is_subscribed && self.comes_back(&mut client, &topic, OPTIONAL_WITHIN).await {
+            let text = "the broker sends the session its own messages in spite of No Local or the bridge \
+                        bit; use different topics for each direction";
+            self.report.findings.push(problem(text, &[]));
+        }
+        client.disconnect().await;
+    }
+
+    async fn test_drop_counter(&mut self) {
+        let declared = self.config.drop_counter.as_ref().map(ToString::to_string);
+        let name = declared.as_deref().unwrap_or(DROP_COUNTER);
+        let is_useful = self.usage.roles.source && self.config.preset.is_none();
+        let counter = subscription(name, QoS::AtMostOnce).zip(Topic::parse(name).ok());
+        let Some((asked, topic)) = counter.filter(|_| is_useful || declared.is_some()) else {
+            return;
+        };
+        let within = declared
+            .as_ref()
+            .map_or(OPTIONAL_WITHIN, |_| EXPECTED_WITHIN);
+        let mut client = ProbeClient::watching(self.test_config(), &topic);
+        let is_readable = client.subscribe(&asked).await.is_ok()
+            && client.receive(within).await.is_some_and(|it| {
+                it.retain
+                    && String::from_utf8_lossy(&it.payload)
+                        .trim()
+                        .parse::<u64>()
+                        .is_ok()
+            });
+        client.disconnect().await;
+        self.report.findings.extend(match (&declared, is_readable) {
+            (None, true) => Some(note(
+                "the broker counts the messages that it drops, so the bridge can report a loss",
+                &[&format!("drop_counter: {name}")],
+            )),
+            (Some(_), false) => Some(problem(
+                format!("no retained number arrives on `{name}`; let this login read it, or remove `drop_counter`"),
+                &[],
+            )),
+            _ => None,
+        });
+    }
+
+    /// Some brokers keep only a session that has subscriptions, and some keep it and do not say so.
+    async fn test_subscribers_session(&mut self, granted: &[Subscription]) {
+        let is_promised = self.is_persistent() && self.said.session_expiry != Some(0);
+        let acknowledged = granted
+            .iter()
+            .filter(|it| it.qos > QoS::AtMostOnce && is_promised);
+        let first = acknowledged.min_by_key(|it| it.filter.share_group().is_some());
+        let Some((mut asked, topic)) = first.and_then(narrowed) else {
+            return;
+        };
+        asked.no_local = false;
+        let config = SessionConfig {
+            kind: self.config.kind,
+            bridge_bit: false,
+            ..self.test_config()
+        };
+        let mut client = ProbeClient::watching(config, &topic);
+        if client.subscribe(&asked).await.is_ok()
+            && client.reconnect().await.is_ok_and(|it| !it.session_present)
+        {
+            if self.comes_back(&mut client, &topic, EXPECTED_WITHIN).await {
+                let text = "the broker keeps the session but says that it has none, so the bridge warns \
+                            of a lost session after each reconnect";
+                self.report.findings.push(note(text, &[]));
+            } else {
+                // No setting is proposed: it would end a session that the broker may keep after all.
+                let text = format!(
+                    "the broker says that it keeps no session, so messages may be lost while the bridge is not \
+                     connected ({}); change that at the broker, or accept it with `session_mode: ephemeral`",
+                    self.unconfirmed(&topic)
+                );
+                self.report.findings.push(problem(text, &[]));
+            }
+            if self.restores() && self.config.publisher_client_id.is_none() {
+                self.propose_no_restores();
+            }
+        }
+        client.disconnect().await;
+    }
+
+    async fn test_second_connection(&mut self) {
+        let Some(client_id) = self.config.second_client_id(self.usage.roles).cloned() else {
+            return;
+        };
+        let mut first = ProbeClient::new(self.test_config());
+        let mut second = ProbeClient::new(SessionConfig {
+            client_id,
+            ..self.test_config()
+        });
+        let both = async {
+            first.reconnect().await?;
+            second.connect().await?;
+            first.ping().await
+        };
+        if let Err(why) = both.await {
+            let text = format!(
+                "two connections at a time do not work ({why}); remove `publisher_client_id`"
+            );
+            self.report.findings.push(problem(text, &[]));
+        }
+        first.disconnect().await;
+        second.disconnect().await;
+    }
+
+    async fn test_topics(&mut self, tests: &[Outgoing]) {
+        let mut client = ProbeClient::new(self.test_config());
+        for topic in tests.iter().map(|test| &test.message.topic) {
+            let why = if self.options.publish {
+                client.publish(topic).await.err()
+            } else {
+                None
+            };
+            self.report
+                .topics
+                .push((topic.to_string(), why.map(|why| why.to_string())));
+        }
+        client.disconnect().await;
+    }
+
+    /// Whether the test may publish, and `client` then receives its own message.
+    async fn comes_back(&self, client: &mut ProbeClient, topic: &Topic, within: Duration) -> bool {
+        self.options.publish
+            && client.publish(topic).await.is_ok()
+            && client
+                .receive(within)
+                .await
+                .is_some_and(|it| it.payload.is_empty())
+    }
+
+    /// Why no message has shown that a subscription works.
+    fn unconfirmed(&self, topic: &Topic) -> String {
+        if self.options.publish {
+            format!("a test message to `{topic}` was denied or did not arrive")
+        } else {
+            format!("--publish tries it with a message to `{topic}`")
         }
     }
-    let asked = &usage.wanted.subscriptions;
-    // A broker has a session for a new client id only if it has replaced this id.
-    let is_kept = session.kind != SessionKind::Ephemeral && (needs_own_id || trial.session_present);
-    let mut version = None;
-    if is_kept {
-        report.not_tried = (!asked.is_empty()).then(|| {
-            "the topic filters: the broker allows only the session of the bridge, and a subscription \
-             would change it; start the bridge, and `mqtt-bridge status` names each refused filter"
-                .to_owned()
-        });
-    } else {
-        // This also removes the session of the first connection.
-        test_session.kind = SessionKind::Ephemeral;
-        (report.filters, version) = subscribe(test_session.clone(), asked, &clock).await;
-    }
-    if usage.roles.destination || (usage.roles.source && session.kind != SessionKind::Ephemeral) {
-        report.advice.push(advice(version.as_deref()));
-    }
-    let topics = tests.iter().map(|test| test.message.topic.clone());
-    report.topics = if options.publish && usage.roles.destination {
-        publish_to(test_session, topics.collect(), clock).await
-    } else {
-        topics.map(|topic| (topic.to_string(), None)).collect()
-    };
-    report
 }
 
-/// Waits until the broker allows the next connection.
-async fn pause(session: &SessionConfig) {
-    if let Some(interval) = session.limits.connect_interval {
-        sleep(interval).await;
+fn subscription(filter: &str, qos: QoS) -> Option<Subscription> {
+    Some(Subscription {
+        filter: TopicFilter::parse(filter).ok()?,
+        qos,
+        no_local: false,
+    })
+}
+
+/// In the group of the bridge, the test would take messages away from it.
+fn in_own_group(filter: &TopicFilter) -> String {
+    match filter.share_group() {
+        Some(_) => format!("$share/check{}/{}", std::process::id(), filter.pattern()),
+        None => filter.to_string(),
     }
 }
 
-/// The report of a test that has reached the broker at most.
-fn skip_login(mut report: ProbeReport, why: &str) -> ProbeReport {
-    if report.failure.is_none() {
-        report.skipped_login = true;
-        report.not_tried = Some(format!(
-            "the login, the topic filters and the topics: a bridge with this configuration may be \
-             running, and {why}. {LOGIN_REMEDY}"
-        ));
-    }
-    report
-}
-
-/// Publishes an empty message to each topic. Returns for each topic why the broker refuses it.
-async fn publish_to(
-    test_session: SessionConfig,
-    topics: Vec<Topic>,
-    clock: Arc<dyn Clock>,
-) -> Vec<(String, Option<String>)> {
-    pause(&test_session).await;
-    // The connection of a closed reader resumes a persistent session, and takes no message.
-    let reader = MqttReader::start(test_session, Vec::new(), clock);
-    let writer = reader.writer(None);
-    reader.close().await;
-    let mut answers = Vec::new();
-    for topic in topics {
-        let answer = timeout(TIMEOUT, why_not_accepted(&writer, topic.clone())).await;
-        let answer = answer.unwrap_or_else(|_| Some("no answer arrived".to_owned()));
-        answers.push((topic.to_string(), answer));
-    }
-    writer.close().await;
-    answers
-}
-
-async fn why_not_accepted(writer: &MqttWriter, topic: Topic) -> Option<String> {
-    while !writer.link().is_up() {
-        writer.changed(writer.link()).await;
-    }
-    match writer.publish(Message::new(topic, Vec::new()).into()).await {
-        Ok(answer) => match answer.await {
-            Answer::Answered { code, .. } if !code.is_refusal() => None,
-            Answer::Answered { code, .. } => Some(code.to_string()),
-            _ => Some("the broker closed the connection because of it".to_owned()),
-        },
-        Err(AdmissionError::LinkDown) => Some("the connection ended".to_owned()),
-        Err(AdmissionError::KeyBusy) => Some("the session is busy".to_owned()),
-        Err(AdmissionError::Refused(reason)) => Some(reason.to_string()),
-    }
-}
-
-/// Subscribes to the filters. Returns for each filter why the broker does not grant it, and the
-/// version of the broker. With a shared subscription, this test would take messages away from the
-/// running bridge, so it subscribes to the filter without the group.
-async fn subscribe(
-    test_session: SessionConfig,
-    asked: &[Subscription],
-    clock: &Arc<dyn Clock>,
-) -> (Vec<(String, Option<String>)>, Option<String>) {
-    let without_group = |asked: &Subscription| {
-        let filter = TopicFilter::parse(asked.filter.pattern()).ok()?;
-        Some(Subscription {
+/// A subscription to one topic of `asked`, which has no traffic if it replaces a wildcard.
+fn narrowed(asked: &Subscription) -> Option<(Subscription, Topic)> {
+    let filter = asked
+        .filter
+        .as_str()
+        .replace(['+', '#'], ProbeOptions::LEVEL);
+    let filter = TopicFilter::parse(&filter).ok()?;
+    let topic = Topic::parse(filter.pattern()).ok()?;
+    Some((
+        Subscription {
             filter,
             ..asked.clone()
-        })
-    };
-    let mut subscriptions: Vec<_> = asked.iter().filter_map(without_group).collect();
-    // Clouds close the connection on a filter that they do not know, or on one too many.
-    let may_ask = test_session.preset.is_none() && test_session.limits.max_filters.is_none();
-    let version = TopicFilter::parse(VERSION).ok().filter(|_| may_ask);
-    subscriptions.extend(version.map(|filter| Subscription {
-        filter,
-        qos: QoS::AtMostOnce,
-        no_local: false,
-    }));
-    pause(&test_session).await;
-    let reader = MqttReader::start(test_session, subscriptions, clock.clone());
-    let answered = timeout(TIMEOUT, reader.answered()).await.is_ok();
-    let version = async {
-        loop {
-            let delivery = reader.next().await?;
-            if delivery.message.topic.as_str() == VERSION {
-                return Some(String::from_utf8_lossy(&delivery.message.payload).into_owned());
-            }
-        }
-    };
-    let version = timeout(FOR_VERSION, version).await.ok().flatten();
-    let refused = reader.refused_subscriptions();
-    let said = asked.iter().map(|asked| {
-        let mut refused = refused.iter();
-        let refused =
-            refused.find(|known| known.subscription.filter.as_str() == asked.filter.pattern());
-        let why = match refused {
-            Some(refused) if refused.by_closing => {
-                Some("the broker closes the connection".to_owned())
-            }
-            Some(refused) => Some(refused.code.to_string()),
-            None => (!answered).then(|| "no answer arrived".to_owned()),
-        };
-        (asked.filter.to_string(), why)
-    });
-    let said = said.collect();
-    reader.close().await;
-    (said, version)
-}
-
-/// How to configure the broker, so that it does not drop messages: at a source while the bridge is
-/// away, and at a destination when a subscriber cannot follow a backlog.
-fn advice(version: Option<&str>) -> String {
-    let version = version.unwrap_or_default().to_ascii_lowercase();
-    if version.contains("mosquitto") {
-        "by default, Mosquitto keeps 1000 messages for a client that is away or slow, and drops the others without \
-         telling anyone: unless you have raised `max_queued_messages` in mosquitto.conf, set it to 1000000 (not to 0, \
-         which closes connections on refusals)"
-            .to_owned()
-    } else {
-        "a broker does not say how many messages it keeps for a client that is away or slow: see \"Prepare your \
-         broker\" in the book"
-            .to_owned()
-    }
+        },
+        topic,
+    ))
 }

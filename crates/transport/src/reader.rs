@@ -10,8 +10,11 @@
 
 mod ack;
 mod backlog;
+mod contested;
 mod discards;
 mod drain;
+mod drop_counter;
+mod fetched;
 mod fetching;
 mod inbox;
 mod known_filters;
@@ -21,7 +24,6 @@ mod planner;
 mod receiving;
 mod replays;
 mod restart;
-mod second_copies;
 mod stale;
 mod subscribing;
 
@@ -33,7 +35,8 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BoxFuture, Clock, Delivery, DiscardedMessage, Outage, Permit, ReconnectOutcome,
-    RetainedError, RetainedRequest, Source, SourceState, TopicFilter, UnsettledMessages,
+    RetainedError, RetainedRequest, Source, SourceState, SourceWindow, StateStore, TopicFilter,
+    UnsettledMessages,
 };
 use bridge_mqtt::ConnAck;
 use bridge_transport_kit::{DesiredSubscriptions, SessionState};
@@ -53,7 +56,9 @@ use crate::writer::{WriterRole, WriterShared};
 use crate::{MqttWriter, SessionConfig, SessionStats};
 
 use ack::AckSender;
+use contested::UnsavedTopics;
 use discards::DiscardQueue;
+use drop_counter::DropCounter;
 use fetching::RetainedFetcher;
 use inbox::Inbox;
 use known_filters::KnownFilters;
@@ -62,6 +67,7 @@ use planner::SubscribePlanner;
 use receiving::DeliveryHandler;
 use stale::StaleSubscriptions;
 use subscribing::SubscriptionStatus;
+pub(crate) use subscribing::unsupported_code;
 pub use subscribing::{DowngradedSubscription, RefusedSubscription};
 
 /// How many QoS 0 messages may wait in the inbox.
@@ -120,6 +126,8 @@ struct ReaderShared {
     state: Observable<SourceState>,
     inbox: Inbox,
     discards: DiscardQueue,
+    drop_counter: DropCounter,
+    unsaved_topics: UnsavedTopics,
     acks: Arc<AckSender>,
     /// A message was left with the broker, and the next connection has not begun yet.
     leaving: AtomicBool,
@@ -225,6 +233,7 @@ impl MqttReader {
             Arc::clone(&line),
             role.clone(),
         );
+        writer.order().set_wanted(&wanted);
         let acks = AckSender {
             line,
             counters: Arc::clone(&counters),
@@ -247,6 +256,8 @@ impl MqttReader {
             state: Observable::new(SourceState::Down),
             inbox: Inbox::new(INBOX_MAX_QOS0, INBOX_MAX_BYTES),
             discards: DiscardQueue::default(),
+            drop_counter: DropCounter::new(Arc::clone(&state.own)),
+            unsaved_topics: UnsavedTopics::default(),
             acks: Arc::new(acks),
             leaving: AtomicBool::new(false),
             has_stale: AtomicBool::new(true),
@@ -292,6 +303,7 @@ impl MqttReader {
         self.shared.wanted.send_if_modified(|current| {
             let changed = **current != wanted;
             if changed {
+                self.shared.writer.order().set_wanted(&wanted);
                 *current = Arc::new(wanted);
             }
             changed
@@ -399,13 +411,20 @@ impl Source for MqttReader {
         Box::pin(fetching::request(&self.shared, request))
     }
 
+    fn unrecognised_replays(&self) -> Vec<TopicFilter> {
+        let tracker = &self.shared.retained.lock().tracker;
+        let filters = tracker.unrecognised().filter(|_| !tracker.flag_is_proof());
+        filters.cloned().collect()
+    }
+
     fn redelivers(&self) -> bool {
         self.shared.session_expiry().is_some()
     }
 
-    fn window(&self) -> u64 {
-        let offered = self.shared.config.receive_maximum.get().into();
-        backlog::expected_window(&self.shared).0.min(offered)
+    fn window(&self) -> SourceWindow {
+        let open = self.shared.acks.line.unacknowledged();
+        let in_use = open.end.saturating_sub(open.start);
+        self.shared.config.window(in_use)
     }
 
     /// If the broker keeps the session, there is nothing to do.
@@ -482,6 +501,7 @@ async fn run(
     cancel: CancellationToken,
 ) {
     let _over = InboxCloseGuard(Arc::clone(&shared));
+    let store = Arc::clone(&state.own);
     let known_filters = KnownFilters::new(Arc::clone(&shared.config), state);
     // Another replica may change the subscriptions of an exclusive session until its lease ends.
     if !is_exclusive {
@@ -496,6 +516,7 @@ async fn run(
     let side = ReaderRole {
         shared: Arc::clone(&shared),
         known_filters: &known_filters,
+        store: &store,
         is_exclusive,
         writer: WriterRole(Arc::clone(&shared.writer)),
     };
@@ -525,7 +546,11 @@ async fn run(
             known_values::keep_saved(&shared, path, &ended).await;
         }
     };
-    tokio::join!(running, saving);
+    tokio::join!(
+        running,
+        saving,
+        contested::keep_saved(&shared, &store, &ended)
+    );
     if !is_exclusive {
         restart::save_subscriptions(&shared, &known_filters).await;
     }
@@ -546,6 +571,7 @@ impl Drop for InboxCloseGuard {
 struct ReaderRole<'a> {
     shared: Arc<ReaderShared>,
     known_filters: &'a KnownFilters,
+    store: &'a Arc<dyn StateStore>,
     is_exclusive: bool,
     writer: WriterRole,
 }
@@ -556,16 +582,7 @@ impl ReaderRole<'_> {
         let shared = &self.shared;
         let now = shared.clock.monotonic();
         shared.planner(|planner| {
-            planner.connected(
-                broker.endpoint,
-                broker.closed_on_request,
-                now,
-                rand::random(),
-            );
-            if broker.after_collision {
-                // The other client may have ended the connections that were blamed on filters.
-                planner.retry_now();
-            }
+            planner.connected(broker.endpoint, broker.last_close, now, rand::random());
         });
         let mut stale = StaleSubscriptions::new(self.known_filters, broker);
         let inheritance = async {
@@ -582,10 +599,13 @@ impl ReaderRole<'_> {
                 () = shared.draining.cancelled() => {}
                 // The subscriptions of this connection end now, unless a stop comes first.
                 () = shared.reconnecting.notified() => shared.draining.cancelled().await,
+                never = shared.drop_counter.watch(shared, broker.endpoint) => match never {},
                 disconnect_reason = subscribing::keep_subscribed(shared, broker.connack, &mut stale) => {
                     return CloseReason::Useless(disconnect_reason);
                 }
             }
+            // The drain reports a broker that does not answer.
+            let _ = stale.end_temporary(shared).await;
             drain::drain_session(shared, broker.connack, Duration::MAX).await;
             // An inherited session is empty now too, so the next reader has nothing to resume.
             if shared.inherits.swap(false, Ordering::Relaxed) {
@@ -655,6 +675,7 @@ impl SessionRole for ReaderRole<'_> {
     /// A full inbox delays the next connection, unless that connection is needed to publish.
     async fn ready(&self) {
         self.known_filters.load().await;
+        contested::load(&self.shared, self.store).await;
         let room = usize::from(self.shared.config.receive_maximum.get());
         tokio::select! {
             biased;
@@ -696,7 +717,7 @@ impl SessionRole for ReaderRole<'_> {
     }
 
     fn is_subscribing(&self) -> bool {
-        self.shared.planner(|planner| planner.awaits_answer())
+        self.shared.planner(|planner| planner.may_cause_close())
     }
 
     fn retire(&self) {
@@ -713,6 +734,7 @@ impl SessionRole for ReaderRole<'_> {
     fn forget(&self) {
         if self.is_exclusive {
             self.known_filters.mark_outdated();
+            self.shared.writer.order().mark_outdated();
         }
         if self.shared.session_expiry().is_some() {
             self.shared.inbox.forget_acknowledgeable();

@@ -5,10 +5,12 @@
 //! they could replace newer values at the other broker. A replay is not taken if it has the value
 //! that the session last knew at this broker (decision 33).
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
-use bridge_core::{FilterTrie, Message, Subscription};
+use bridge_core::{FilterTrie, Message};
+
+use crate::DesiredSubscriptions;
 
 /// How many topics are remembered. The replays of further topics are taken.
 const MAX_TOPICS: usize = 100_000;
@@ -16,7 +18,7 @@ const MAX_TOPICS: usize = 100_000;
 /// has replayed no known topic for this long.
 const REPLAYS_END_AFTER: Duration = Duration::from_secs(2);
 
-/// The retained values of one session on the topics of its No Local subscriptions. Topics and
+/// The retained values of one session on the topics of its two-way subscriptions. Topics and
 /// payloads are digests.
 #[derive(Debug, Default)]
 pub(crate) struct RetainedEchoes {
@@ -26,6 +28,8 @@ pub(crate) struct RetainedEchoes {
     expected: HashMap<u64, KnownValue>,
     /// The replays that have arrived. The broker repeats one if its acknowledgement was lost.
     arrived: HashMap<u64, u64>,
+    /// If the broker may replay each value twice: the topics whose second replay has arrived.
+    repeated: Option<HashSet<u64>>,
     /// `None` until the broker has answered a SUBSCRIBE in this session.
     replays_end: Option<Duration>,
 }
@@ -55,9 +59,12 @@ pub(crate) fn digest_of(bytes: &[u8]) -> u64 {
 
 impl RetainedEchoes {
     /// Sets the subscriptions of the session.
-    pub(crate) fn set_wanted(&mut self, wanted: &[Subscription]) {
-        let no_local = wanted.iter().filter(|asked| asked.no_local);
-        self.filters = no_local.map(|asked| (&asked.filter, ())).collect();
+    pub(crate) fn set_wanted(&mut self, wanted: &DesiredSubscriptions) {
+        let two_way = wanted
+            .subscriptions
+            .iter()
+            .filter(|it| wanted.is_two_way(it));
+        self.filters = two_way.map(|asked| (&asked.filter, ())).collect();
     }
 
     /// A connection begins. A resumed session only brings the replays that the last connection has
@@ -66,6 +73,7 @@ impl RetainedEchoes {
         if !session_present {
             self.expected.clone_from(&self.known);
             self.arrived.clear();
+            self.repeated = None;
         }
         let is_interrupted = session_present && self.replays_end.is_some();
         self.replays_end = is_interrupted.then_some(now + REPLAYS_END_AFTER);
@@ -87,9 +95,14 @@ impl RetainedEchoes {
         self.replays_end = Some(now + REPLAYS_END_AFTER);
     }
 
+    /// A second subscription with the same topics may bring the values too.
+    pub(crate) fn expect_twice(&mut self) {
+        self.repeated.get_or_insert_default();
+    }
+
     /// Whether a replay may still be taken for an echo.
     pub(crate) fn expects_echoes(&self) -> bool {
-        !self.expected.is_empty()
+        !self.expected.is_empty() || (self.repeated.is_some() && !self.arrived.is_empty())
     }
 
     /// The session asks for the retained messages on purpose, so all of them are taken.
@@ -125,7 +138,10 @@ impl RetainedEchoes {
         if self.have_replays_ended(now) {
             self.take_all();
         }
-        if dup && self.arrived.get(&topic) == Some(&payload) {
+        if self.arrived.get(&topic) == Some(&payload)
+            && (dup || self.repeated.as_mut().is_some_and(|it| it.insert(topic)))
+        {
+            self.replays_end = Some(now + REPLAYS_END_AFTER);
             return true;
         }
         self.arrived.remove(&topic);
@@ -148,6 +164,19 @@ impl RetainedEchoes {
         false
     }
 
+    /// Records a fetched value. Returns whether it has crossed before, or is about to be replaced.
+    pub(crate) fn is_known(&mut self, message: &Message) -> bool {
+        let Some(RetainedDigest(topic, payload)) = self.digest(message) else {
+            return false;
+        };
+        self.expected.remove(&topic);
+        self.entry(topic).is_some_and(|known| {
+            let is_unchanged = known.payload.replace(payload) == Some(payload);
+            // The message may have expired. If it is published again, it is recorded again.
+            known.unanswered.take().is_some() || (is_unchanged && known.crossed == Some(payload))
+        })
+    }
+
     /// Records that all bindings have stored or delivered a message that has arrived.
     pub(crate) fn settled(&mut self, RetainedDigest(topic, payload): RetainedDigest) {
         if let Some(known) = self.known.get_mut(&topic) {
@@ -155,12 +184,13 @@ impl RetainedEchoes {
         }
     }
 
-    /// The values that this broker has, and that the other one has too or gets from its queue.
+    /// The values that this broker has, and that the other one has too or gets from its queue. A
+    /// value stays while its successor is unanswered: its replay would replace the successor.
     pub(crate) fn crossed_values(&self) -> Vec<RetainedDigest> {
         let cleared = digest_of(&[]);
         let values = self.known.iter().filter_map(|(topic, known)| {
             let payload = known.crossed.filter(|payload| *payload != cleared)?;
-            let is_current = known.payload == known.crossed && known.unanswered.is_none();
+            let is_current = known.payload == known.crossed;
             is_current.then_some(RetainedDigest(*topic, payload))
         });
         values.collect()
@@ -192,7 +222,7 @@ impl RetainedEchoes {
 
 #[cfg(test)]
 mod tests {
-    use bridge_core::{QoS, Topic, TopicFilter};
+    use bridge_core::{QoS, Subscription, Topic, TopicFilter};
 
     use super::*;
 
@@ -207,11 +237,14 @@ mod tests {
     /// A session that has published `on`, and is connected again.
     fn reconnected(answer: Option<bool>, session_present: bool) -> RetainedEchoes {
         let mut echoes = RetainedEchoes::default();
-        echoes.set_wanted(&[Subscription {
-            filter: TopicFilter::parse("a/#").unwrap(),
-            qos: QoS::AtLeastOnce,
-            no_local: true,
-        }]);
+        echoes.set_wanted(
+            &vec![Subscription {
+                filter: TopicFilter::parse("a/#").unwrap(),
+                qos: QoS::AtLeastOnce,
+                no_local: true,
+            }]
+            .into(),
+        );
         let digest = echoes.published(&value("on")).unwrap();
         if let Some(is_accepted) = answer {
             echoes.answered(digest, is_accepted);
@@ -231,6 +264,13 @@ mod tests {
         assert!(!reconnected(Some(true), false).is_echo(&value("off"), false, NOW));
         assert!(!reconnected(Some(true), true).is_echo(&value("on"), false, NOW));
         assert!(!reconnected(Some(false), false).is_echo(&value("on"), false, NOW));
+    }
+
+    #[test]
+    fn live_messages_in_place_of_a_replay_lose_only_one_repeat_of_the_value() {
+        let mut echoes = reconnected(Some(true), false);
+        let dropped = ["on", "on", "off", "on"].map(|it| echoes.is_echo(&value(it), false, NOW));
+        assert_eq!(dropped, [true, false, false, false]);
     }
 
     #[test]
@@ -258,7 +298,11 @@ mod tests {
         echoes.settled(off);
         assert_eq!(echoes.crossed_values(), [off]);
         echoes.published(&value("on"));
-        assert_eq!(echoes.crossed_values(), [], "the broker may have either");
+        assert_eq!(
+            echoes.crossed_values(),
+            [off],
+            "the broker may still have it"
+        );
     }
 
     #[test]

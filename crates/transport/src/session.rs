@@ -9,7 +9,7 @@
 //! A [`SessionRole`] says what the connection is used for. The role of a reader contains that of a
 //! writer, so one connection can carry both directions.
 
-pub(crate) mod collision;
+pub(crate) mod close_cause;
 pub(crate) mod connector;
 mod failover;
 pub(crate) mod gate;
@@ -29,14 +29,14 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use self::collision::CloseKind;
+use self::close_cause::{CloseCause, CloseFacts, CloseHistory};
 use self::connector::{BrokerConnector, ReconnectCause};
 use self::gate::PermitGate;
 use self::lifecycle::SessionLifecycle;
-use self::reconnect::LossHint;
+use self::reconnect::LASTING_AFTER;
 use crate::connection::{
-    ConnAckInfo, ConnectOptions, ConnectionHistory, DisconnectReason, MessageHandler,
-    MqttConnection, SharedClient, WITH_WILL,
+    ConnAckInfo, ConnectOptions, DisconnectReason, MessageHandler, MqttConnection, SharedClient,
+    WITH_WILL,
 };
 use crate::stats::Counters;
 use crate::{Endpoint, SessionConfig};
@@ -114,13 +114,10 @@ pub(crate) struct ConnectedBroker<'a> {
     pub(crate) window_permits: &'a Arc<Semaphore>,
     /// The number of this connection within the session.
     pub(crate) epoch: u64,
-    /// The broker closed the last connection because it refused something.
-    pub(crate) after_refusal: bool,
-    /// The broker closed the last connection, and only a pending SUBSCRIBE or UNSUBSCRIBE explains
-    /// this.
-    pub(crate) closed_on_request: bool,
-    /// Another client with the same client id has ended the last connection, or seems to have.
-    pub(crate) after_collision: bool,
+    /// Why the last connection has ended.
+    pub(crate) last_close: CloseCause,
+    /// For how long the connection publishes nothing; usually zero.
+    pub(crate) idle_test: Duration,
 }
 
 /// Why the session closes an open connection.
@@ -128,7 +125,7 @@ pub(crate) struct ConnectedBroker<'a> {
 pub(crate) enum CloseReason {
     /// The connection can no longer be used.
     Useless(DisconnectReason),
-    /// The session will reconnect to the same broker immediately: to use changed keys, or to
+    /// The session will reconnect to the same broker immediately: to use changed keys or its will, or to
     /// receive again the messages that were left.
     Reconnect,
     /// The session is no longer permitted to connect.
@@ -148,8 +145,7 @@ pub(crate) struct MqttSession {
     /// The broker of the last connection, as long as no other client can have used the session
     /// since.
     last_broker: Option<Endpoint>,
-    /// The history of the last connection, unless an attempt to connect has failed since.
-    last_history: ConnectionHistory,
+    closes: CloseHistory,
 }
 
 impl MqttSession {
@@ -175,7 +171,7 @@ impl MqttSession {
             line,
             lifecycle,
             last_broker: None,
-            last_history: ConnectionHistory::default(),
+            closes: CloseHistory::default(),
         }
     }
 
@@ -199,25 +195,24 @@ impl MqttSession {
             };
             let broker = self.connector.endpoint().clone();
             self.line.limiter.attempted();
-            let has_failed = opened.is_err();
             let delay = match opened {
                 Ok((connection, connack_info)) => {
                     self.connector.connected();
                     self.lifecycle.connected(&broker, &connack_info);
-                    let (disconnect_reason, history) = self
+                    let (disconnect_reason, facts) = self
                         .run_connection(&side, connection, connack_info, &cancel)
                         .await;
-                    self.close_connection(&side, &broker, &disconnect_reason, history)
+                    self.close_connection(&side, &broker, &disconnect_reason, facts)
                 }
+                Err(reason) if self.connector.falls_back(&reason) => continue,
                 Err(disconnect_reason) => {
                     // The broker is not available, and may behave differently when it returns.
-                    self.last_history = ConnectionHistory::default();
-                    self.line.collisions().reset();
+                    self.closes = CloseHistory::default();
                     let all = self.connector.failed();
                     self.lifecycle.failed(&broker, &disconnect_reason, all)
                 }
             };
-            let is_collision = !has_failed && self.lifecycle.was_replaced();
+            let is_collision = self.closes.latest().is_collision();
             tokio::select! {
                 biased;
                 () = side.finished(&cancel) => return,
@@ -257,7 +252,7 @@ impl MqttSession {
         mut connection: MqttConnection<S::Receive>,
         connack_info: ConnAckInfo,
         cancel: &CancellationToken,
-    ) -> (DisconnectReason, ConnectionHistory) {
+    ) -> (DisconnectReason, CloseFacts) {
         let ConnAckInfo {
             connack,
             limits,
@@ -268,9 +263,12 @@ impl MqttSession {
             line,
             lifecycle,
             connector,
-            last_history,
+            closes,
             ..
         } = self;
+        if closes.has_closes() {
+            connection.confirm_acks();
+        }
         let pass = connector.pass().clone();
         let status = lifecycle.status();
         let endpoint = connector.endpoint().to_string();
@@ -282,9 +280,8 @@ impl MqttSession {
             limits,
             window_permits: &window_permits,
             epoch: lifecycle.epoch(),
-            after_collision: lifecycle.was_replaced(),
-            after_refusal: last_history.hint == LossHint::Refusal,
-            closed_on_request: last_history.hint == LossHint::Refusal && last_history.only_request,
+            last_close: closes.latest(),
+            idle_test: closes.idle_test(),
         };
         let born = AtomicBool::new(birth.is_none());
         let working = async {
@@ -306,7 +303,14 @@ impl MqttSession {
         };
         let renewal = async {
             let due = async {
-                let renewal = connector.reconnect_due().await;
+                let renewal = tokio::select! {
+                    biased;
+                    cause = connector.reconnect_due() => match cause {
+                        ReconnectCause::Keys => CloseReason::Reconnect,
+                        ReconnectCause::FailBack => CloseReason::Closing,
+                    },
+                    () = status::StatusPublisher::will_due(status) => CloseReason::Reconnect,
+                };
                 side.before_reconnect(&connack).await;
                 renewal
             };
@@ -320,21 +324,18 @@ impl MqttSession {
             disconnect_reason = connection.run() => {
                 // The replica that now holds the lease has taken over the session.
                 let disconnect_reason = if pass.is_revoked() { DisconnectReason::SteppedDown } else { disconnect_reason };
-                let mut history = connection.history();
-                history.birth_in_flight = !born.load(Ordering::Relaxed);
-                return (disconnect_reason, history);
+                let mut facts = connection.facts();
+                facts.birth_in_flight = !born.load(Ordering::Relaxed);
+                return (disconnect_reason, facts);
             }
             close_reason = working => close_reason,
             () = telling => CloseReason::Closing,
             () = pass.revoked() => CloseReason::SteppingDown,
-            renewal = renewal => match renewal {
-                ReconnectCause::Keys => CloseReason::Reconnect,
-                ReconnectCause::FailBack => CloseReason::Closing,
-            },
+            close_reason = renewal => close_reason,
             () = cancel.cancelled() => CloseReason::Closing,
         };
         if let CloseReason::Useless(disconnect_reason) = close_reason {
-            return (disconnect_reason, ConnectionHistory::default());
+            return (disconnect_reason, CloseFacts::default());
         }
         // Publishers should now wait for the next connection instead of trying this one again and
         // again.
@@ -352,13 +353,13 @@ impl MqttSession {
                 CloseReason::SteppingDown => DisconnectReason::SteppedDown,
                 _ => disconnect_reason,
             };
-            return (disconnect_reason, connection.history());
+            return (disconnect_reason, connection.facts());
         }
         let offline_status = status.map(|status| status.offline(&limits));
         match close_reason {
             CloseReason::SteppingDown => {
                 connection.step_down(offline_status).await;
-                return (DisconnectReason::SteppedDown, ConnectionHistory::default());
+                return (DisconnectReason::SteppedDown, CloseFacts::default());
             }
             CloseReason::Reconnect
                 if status.is_some_and(|status| status.min_session_expiry().is_some()) =>
@@ -372,7 +373,7 @@ impl MqttSession {
                     .await;
             }
         }
-        (DisconnectReason::Closed, ConnectionHistory::default())
+        (DisconnectReason::Closed, CloseFacts::default())
     }
 
     /// Handles the end of a connection. Returns the delay before the next attempt.
@@ -381,7 +382,7 @@ impl MqttSession {
         side: &S,
         broker: &Endpoint,
         disconnect_reason: &DisconnectReason,
-        mut history: ConnectionHistory,
+        mut facts: CloseFacts,
     ) -> Duration {
         let stepped_down = matches!(disconnect_reason, DisconnectReason::SteppedDown);
         if stepped_down {
@@ -391,27 +392,17 @@ impl MqttSession {
             self.gate.on_takeover();
         }
         let uptime = self.lifecycle.uptime();
-        // The reader paces the filters that cost a connection. A back-off would only keep out the
-        // messages of the other filters (I27).
-        history.made_progress |=
-            history.hint == LossHint::Refusal && history.only_request && side.is_subscribing();
-        let kind = match disconnect_reason {
-            _ if !disconnect_reason.is_unexplained() => CloseKind::Explained,
-            _ if history.only_request || history.birth_in_flight => CloseKind::OnRequest,
-            _ if disconnect_reason.is_reset() => CloseKind::Reset,
-            _ => CloseKind::Closed,
-        };
-        // The broker may have decided to close when it sent its last answer.
-        let delay = history.unconfirmed_accept.map(|at| at.elapsed());
-        let closed_at = self.line.now().saturating_sub(delay.unwrap_or_default());
-        if self.line.collisions().ended(kind, uptime, closed_at) {
-            history.hint = LossHint::Collision;
-        }
-        self.connector
-            .ended(disconnect_reason, history.hint, uptime);
-        self.last_history = history;
-        let delay = self.lifecycle.ended(broker, disconnect_reason, history);
-        let ours = !self.lifecycle.was_replaced() && !stepped_down;
+        let cause = self.closes.explain(disconnect_reason, &facts, uptime);
+        // The reader and the bindings pace what costs a connection. A back-off would only keep out the
+        // messages of the granted filters (I27).
+        facts.made_progress |= (cause == CloseCause::RefusedMessage && facts.subscribed)
+            || (cause.is_refused_subscription() && side.is_subscribing());
+        let has_worked = facts.made_progress || uptime >= LASTING_AFTER;
+        self.connector.ended(disconnect_reason, cause, has_worked);
+        let delay = self
+            .lifecycle
+            .ended(broker, disconnect_reason, cause, &facts);
+        let ours = !cause.is_collision() && !stepped_down;
         self.last_broker = ours.then(|| broker.clone());
         delay
     }

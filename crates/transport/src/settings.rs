@@ -28,8 +28,8 @@ pub(crate) use self::brokers::broker_key;
 use self::identity::{IdentitySection, whole_seconds};
 use self::usage::{CheckedSession, TakenNames};
 use crate::config::{
-    Credentials, Network, Oversized, Preset, QosUnavailable, RetainUnavailable, SessionConfig,
-    SessionLimits, StatusTopic,
+    Credentials, DeclaredWindow, Network, Oversized, Preset, QosUnavailable, RetainUnavailable,
+    SessionConfig, SessionLimits, StatusTopic,
 };
 
 /// The transport for `mqtt://`, `mqtts://`, `ws://`, `wss://` and `mqtt+unix://`.
@@ -59,6 +59,9 @@ struct MqttSessionSection {
     /// retain flag of the messages that it sends, and does not send the session its own messages;
     /// the default is `true` only for a session with two-way routes.
     bridge_bit: Option<bool>,
+    /// `true`: if a broker refuses the bridge bit, the session connects without it; the routes must
+    /// form no loop without the bit.
+    bridge_bit_fallback: bool,
     /// After this time without a packet, the bridge checks with a ping whether the broker still
     /// answers; whole seconds.
     #[schemars(transform = duration("1s", "18h12m15s"), extend("default" = "30s"))]
@@ -77,6 +80,12 @@ struct MqttSessionSection {
     /// How many messages the broker may send before the bridge has acknowledged one; only for MQTT 5.
     #[schemars(range(min = 1, max = 65_535), extend("default" = 256))]
     receive_maximum: NonZeroU16,
+    /// How much the broker sends without an acknowledgement, and without dropping a message; up to
+    /// half of it may wait for a destination or for a common sync.
+    source_window: DeclaredWindow,
+    /// The topic on which a source retains the number of messages that it has dropped, for Mosquitto
+    /// `$SYS/broker/publish/messages/dropped`; a rise is the condition `source_loss`.
+    drop_counter: Option<String>,
     /// The largest packet that the bridge accepts from the broker.
     #[schemars(transform = size("1 KiB", "255 MiB"), extend("default" = "4 MiB"))]
     max_packet_size: u32,
@@ -86,12 +95,16 @@ struct MqttSessionSection {
     on_too_large: Oversized,
     /// What happens to a message whose QoS the broker does not support; only for MQTT 5, or with
     /// `limits.max_qos`.
-    #[schemars(extend("default" = "refuse"))]
+    #[schemars(extend("default" = "downgrade_to_1"))]
     on_qos_unavailable: QosUnavailable,
     /// What happens to a retained message if the broker does not support retained messages; only for
     /// MQTT 5.
     #[schemars(extend("default" = "refuse"))]
     on_retain_unavailable: RetainUnavailable,
+    /// Whether the bridge sends all retained values again when this destination seems to have lost
+    /// them; set `false` for a broker that keeps no session for a client that only publishes.
+    #[schemars(extend("default" = true))]
+    restore_retained: bool,
     /// Publishes whether the session is connected: a retained message at each connect, and a last
     /// will for a lost connection.
     status: Option<StatusSection>,
@@ -225,6 +238,10 @@ fn read_session(
     let identity = fields.identity.check(section);
     let login = fields.login.check(section);
     let status = fields.status.and_then(|status| status.check(section));
+    let drop_counter = fields.drop_counter.and_then(|text| {
+        let topic = Topic::parse(&text).map_err(|why| format!("this is not a topic: {why}"));
+        section.at("drop_counter").accept(topic, "")
+    });
     whole_seconds(&section.at("keep_alive"), fields.keep_alive);
     match Some(fields.protocol).filter(|_| section.at("protocol").is_valid())? {
         Protocol::V5 => section.no_effect(
@@ -247,6 +264,8 @@ fn read_session(
         brokers: brokers?,
         network: Network::System,
         protocol: fields.protocol,
+        holds_source: session.holds_source
+            && (session.sources.is_empty() || identity.publisher_client_id.is_some()),
         client_id: identity.client_id,
         publisher_client_id: identity.publisher_client_id,
         kind: identity.kind,
@@ -260,18 +279,28 @@ fn read_session(
             .max_in_flight
             .unwrap_or(fields.protocol.default_window()),
         receive_maximum: fields.receive_maximum,
+        source_window: fields.source_window,
+        drop_counter,
         max_packet_size: fields.max_packet_size,
         oversized: fields.on_too_large,
         bridge_bit: fields
             .bridge_bit
             .unwrap_or(session.two_way && fields.protocol == Protocol::V311),
+        bridge_bit_fallback: fields.bridge_bit_fallback,
         qos_unavailable: fields.on_qos_unavailable,
         retain_unavailable: fields.on_retain_unavailable,
+        restore_retained: fields.restore_retained,
         preset: fields.preset,
         limits: fields.limits,
         filters_file: Some(bridge.data_dir.join("sessions").join(filters_file)),
         status,
     };
+    if config.bridge_bit_fallback && !config.bridge_bit {
+        section.no_effect(
+            "bridge_bit_fallback",
+            "the session does not set the bridge bit",
+        );
+    }
     limits::apply_preset(section, &mut config);
     limits::check(session, &config);
     Some(CheckedSession {

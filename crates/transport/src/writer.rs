@@ -27,6 +27,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::connection::{MessageHandler, SharedClient};
 use crate::link::LinkWatch;
+use crate::ordering::BrokerOrder;
 use crate::retained_echoes::RetainedEchoes;
 use crate::role::{ConnectionRole, WriterGuard};
 use crate::session::lifecycle::{SessionLifecycle, log_protocol};
@@ -81,6 +82,7 @@ pub(crate) struct WriterShared {
     /// Publishes on the current connection; `None` without a connection.
     publish_handle: Mutex<Option<Arc<PublishHandle>>>,
     retained_echoes: Arc<Mutex<RetainedEchoes>>,
+    order: Mutex<BrokerOrder>,
 }
 
 impl MqttWriter {
@@ -184,7 +186,8 @@ impl Sink for MqttWriter {
     }
 
     fn state_lost(&self) -> Option<Duration> {
-        self.shared.state_loss().lost()
+        let lost = self.shared.state_loss().lost();
+        lost.filter(|_| self.shared.config.restore_retained)
     }
 
     fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {
@@ -200,6 +203,10 @@ impl Sink for MqttWriter {
 }
 
 impl WriterShared {
+    pub(crate) fn order(&self) -> MutexGuard<'_, BrokerOrder> {
+        self.order.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// The retained values that this connection has published and received.
     pub(crate) fn retained_echoes(&self) -> MutexGuard<'_, RetainedEchoes> {
         self.retained_echoes
@@ -216,6 +223,7 @@ impl WriterShared {
         let is_persistent = config.kind != SessionKind::Ephemeral;
         let brokers = config.brokers.iter().count();
         Arc::new(Self {
+            order: Mutex::new(BrokerOrder::new(config.client_id.clone())),
             state_loss: Mutex::new(StateLossDetector::new(is_persistent, brokers, line.now())),
             has_subscriptions: AtomicBool::new(false),
             found_subscriptions: Notify::new(),
@@ -309,18 +317,18 @@ impl SessionRole for WriterRole {
 
     async fn work(&self, broker: ConnectedBroker<'_>) -> CloseReason {
         let Self(shared) = self;
-        let silence = shared.line.collisions().begin_silence(shared.line.now());
-        if let Some(silence) = silence {
-            sleep(silence).await;
+        if !broker.idle_test.is_zero() {
+            sleep(broker.idle_test).await;
         }
         let publish_handle = PublishHandle::new(broker.limits, Arc::clone(broker.window_permits));
         shared.set(Some(Arc::new(publish_handle)));
         shared
             .state_loss()
-            .publishing(broker.endpoint, broker.after_refusal);
+            .publishing(broker.endpoint, broker.last_close.is_refusal());
         shared.link.set(LinkState::Up {
             epoch: broker.epoch,
-            after_refusal: broker.after_refusal,
+            after_refusal: broker.last_close.is_refusal(),
+            idle_for: broker.idle_test,
             limits: broker.limits,
         });
         while !shared.has_subscriptions.load(Ordering::Relaxed) {
@@ -355,6 +363,7 @@ impl MessageHandler for WriterHandler {
     const READS: bool = false;
 
     fn connected(&mut self, params: &ConnectionParams) {
+        self.shared.order().forget_payloads();
         self.resumed = params.connack.session_present;
         self.shared.state_loss().connected(self.resumed);
         self.shared

@@ -3,6 +3,7 @@
 mod budgets;
 mod connect;
 mod limits;
+mod two_way;
 
 use std::process::ExitCode;
 
@@ -41,6 +42,9 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         let brokers = brokers.transpose()?.flatten();
         if let Some(limits) = config.as_ref().and_then(limits::to_json) {
             answer.insert("limits".to_owned(), limits);
+        }
+        if let Some(note) = config.as_ref().and_then(two_way::note) {
+            answer.insert("notes".to_owned(), vec![note].into());
         }
         if let Some(config) = &config {
             answer.insert("budgets".to_owned(), budgets::to_json(config)?);
@@ -81,6 +85,9 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
             limits::render(&config),
             budgets::render(&config)
         ))?;
+        if let Some(note) = two_way::note(&config) {
+            output::print(format!("note: {note}\n"))?;
+        }
         if let Some(brokers) = args.connect.run(&config)? {
             output::print(brokers.render(paint))?;
             if !brokers.is_ok() {

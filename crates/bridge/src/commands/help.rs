@@ -10,7 +10,14 @@ pub(super) const GROUPS: [(&str, &[&str]); 6] = [
     (
         "Configure it",
         &[
-            "init", "import", "check", "explain", "plan", "reload", "schema",
+            "init",
+            "import",
+            "record-values",
+            "check",
+            "explain",
+            "plan",
+            "reload",
+            "schema",
         ],
     ),
     ("Watch it", &["status", "health", "find", "tap", "actions"]),

@@ -1,5 +1,7 @@
 //! `mqtt-bridge check --connect`, and a loop across several bridges.
 
+mod needs;
+
 use std::time::Duration;
 
 use bridge_testkit::{Installation, Mosquitto, PortLease, RawPublish, TestConfig};

@@ -1,4 +1,4 @@
-//! The disk budget and the number of syncs, with a stock Mosquitto as the source.
+//! The disk budget, the number of syncs, and what a stock Mosquitto drops as the source.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -43,12 +43,18 @@ struct Variant {
     queue: &'static str,
     protocol: Option<&'static str>,
     window: Option<u16>,
+    /// Lines for the source broker, and fields for its session.
+    broker: &'static str,
+    session: &'static str,
     volume_mib: Option<u64>,
 }
 
 impl TwoRoutes {
     async fn start(variant: Variant) -> Self {
-        let mut source = Mosquitto::builder().stock().terse();
+        let mut source = Mosquitto::builder()
+            .stock()
+            .terse()
+            .config_line(variant.broker);
         if let Some(window) = variant.window {
             source = source.max_inflight_messages(window);
         }
@@ -67,7 +73,7 @@ data_dir: data
 monitor: {{ listen: '127.0.0.1:{monitor}' }}
 admin: {{ listen: '127.0.0.1:{}', token_file: token }}
 sessions:
-  plant: {{ url: '{}', client_id: bridge, protocol: '{}' }}
+  plant: {{ url: '{}', client_id: bridge, protocol: '{}', {} }}
   cloud: {{ url: '{}', client_id: bridge }}
   away: {{ url: '{}', client_id: bridge, reconnect: {{ min: 20ms, max: 200ms }} }}
 routes:
@@ -81,6 +87,7 @@ routes:
                 admin.port(),
                 source.url(),
                 variant.protocol.unwrap_or("5"),
+                variant.session,
                 cloud.url(),
                 away.url(),
             )
@@ -382,4 +389,54 @@ async fn an_outage_syncs_as_rarely_as_the_window_of_the_source_allows() {
     assert!(large <= 30 && stock <= 100, "{large} and {stock} syncs");
     // With a window of 1, the source gets one message through for each sync, as fast as the disk is.
     assert!(single >= 30, "{single} syncs");
+}
+
+#[tokio::test]
+async fn i36_late_syncs_lose_nothing_at_a_source_that_drops_above_64_kib() {
+    const SENT: u64 = 80;
+    let mut site = TwoRoutes::start(Variant {
+        broker: "max_inflight_bytes 65536\nmax_queued_bytes 1",
+        ..Variant::default()
+    })
+    .await;
+    let mut ticks = tokio::time::interval(Duration::from_millis(100));
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    for number in 0..SENT {
+        ticks.tick().await;
+        publish(site.source.port(), [numbered("far", number, 16_000)]).await;
+    }
+    site.deliver(0..SENT).await;
+}
+
+#[tokio::test]
+async fn i29_what_the_source_drops_while_the_bridge_is_off_is_a_condition() {
+    let mut site = TwoRoutes::start(Variant {
+        broker: "sys_interval 1",
+        session: "drop_counter: $SYS/broker/publish/messages/dropped",
+        ..Variant::default()
+    })
+    .await;
+    wait_until("the counter is saved", TIMEOUT, || {
+        let files = fs::read_dir(site.installation.data_dir().join("state"));
+        let mut names = files
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|it| it.file_name());
+        names.any(|name| name.to_string_lossy().starts_with("dropped-"))
+    })
+    .await;
+    site.bridge.sigterm();
+    site.bridge.wait().await;
+    let messages = (0..3_000).map(|number| numbered("live", number, 64));
+    publish(site.source.port(), messages).await;
+    site.bridge.relaunch();
+    site.live.until(1_000, TIMEOUT).await;
+    wait_for("the loss is a condition", TIMEOUT, async || {
+        let status = ask(&site.admin, &site.installation, "status").await.out;
+        // The full queue may also drop the first value of the counter.
+        let says = |count| status.contains(&format!("up to {count} may be lost"));
+        (says(2_000) || says(2_001)).then_some(())
+    })
+    .await;
 }

@@ -1,11 +1,13 @@
 //! The same traffic runs through Mosquitto's bridge, and through ours after `mqtt-bridge import`.
 //! Each test names all differences, and `docs/src/mosquitto-bridge.md` explains them.
 
+mod restarts;
 mod site;
+mod switch;
 
 use std::collections::BTreeMap;
 
-use bridge_testkit::{Mosquitto, RawPublish, wait_until};
+use bridge_testkit::{ClientOptions, Mosquitto, Nats, ProtocolLevel, RawPublish, wait_until};
 
 use self::site::{BridgeCase, BridgedSite, run_result_of};
 use crate::setup::{TIMEOUT, publish, subscriber};
@@ -36,7 +38,8 @@ async fn publish_everywhere(
     }
 }
 
-async fn observe(case: &BridgeCase, is_imported: bool) -> Observations {
+/// Returns what was seen, and what `import` has printed.
+async fn observe(case: &BridgeCase, is_imported: bool) -> (Observations, String) {
     const PLAIN: [(u8, bool); 3] = [(0, false), (1, false), (2, false)];
     let mut site = BridgedSite::start(case, is_imported).await;
     publish_everywhere(&mut site, case, "before", &[(1, true)]).await;
@@ -74,7 +77,7 @@ async fn observe(case: &BridgeCase, is_imported: bool) -> Observations {
             }
         }
     }
-    all
+    (all, site.report())
 }
 
 /// Adds the messages that have arrived and, `with_retained`, the retained messages and values.
@@ -110,7 +113,7 @@ async fn record(
 
 /// Compares the two bridges. `crossing` is one message that both must have carried.
 async fn compare(case: BridgeCase, crossing: &str, differences: &[&str]) {
-    let (theirs, ours) = tokio::join!(observe(&case, false), observe(&case, true));
+    let ((theirs, _), (ours, report)) = tokio::join!(observe(&case, false), observe(&case, true));
     assert!(
         theirs.keys().any(|seen| seen.starts_with(crossing)),
         "{theirs:#?}"
@@ -131,6 +134,14 @@ async fn compare(case: BridgeCase, crossing: &str, differences: &[&str]) {
     }
     found.sort();
     assert!(found == differences, "the differences are {found:#?}");
+    for difference in found {
+        let warning = match difference.strip_prefix("only we: ") {
+            Some(seen) if seen.contains("old value") => "may not cross",
+            Some(_) => continue,
+            None => "the state of the connection is no longer published",
+        };
+        assert!(report.contains(warning), "{difference}\n{report}");
+    }
 }
 
 fn two_way(case: BridgeCase) -> BridgeCase {
@@ -189,11 +200,10 @@ async fn in_with_prefixes() {
 #[tokio::test]
 async fn both_on_mqtt_3_1_1() {
     let case = one!("topic # both 2", ["a/1"], ["a/2"]);
-    let differences = ["only we: local retains an old value of a/2"];
     compare(
         two_way(case),
         "local gets a/2: remote1 outage plain q2",
-        &differences,
+        &[],
     )
     .await;
 }
@@ -236,11 +246,10 @@ async fn empty_patterns_and_prefixes_that_are_no_whole_levels() {
         ["door", "a-t/1"],
         ["there", "y/z/1"]
     );
-    let differences = ["only we: local retains an old value of here"];
     compare(
         two_way(case),
         "remote1 gets b_t/1: local outage plain q1",
-        &differences,
+        &[],
     )
     .await;
 }
@@ -354,18 +363,7 @@ async fn included_connections_pass_messages_on_to_each_other() {
         topics: &[&["a/0"], &["a/1"], &["hub/a/2"]],
         ..BridgeCase::default()
     };
-    let differences = [
-        "only we: local retains an old value of a/1",
-        "only we: local retains an old value of a/2",
-        "only we: remote1 retains an old value of a/2",
-        "only we: remote2 retains an old value of hub/a/1",
-    ];
-    compare(
-        case,
-        "remote2 gets hub/a/1: remote1 live plain q1",
-        &differences,
-    )
-    .await;
+    compare(case, "remote2 gets hub/a/1: remote1 live plain q1", &[]).await;
 }
 
 #[tokio::test]
@@ -411,4 +409,41 @@ async fn the_configuration_of_init_runs() {
     .await;
     publish(source.port(), [RawPublish::new("any/topic", "42")]).await;
     assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "any/topic");
+}
+
+#[tokio::test]
+async fn a_broker_that_refuses_the_bridge_bit_gets_all_messages_and_none_goes_round() {
+    let (local, remote) = tokio::join!(Mosquitto::builder().stock().start(), Nats::start());
+    let folder = tempfile::tempdir().unwrap();
+    let conf = format!(
+        "listener {} 127.0.0.1\nallow_anonymous true\nconnection c\naddress 127.0.0.1:{}\nclientid edge\ntopic a/# both 1",
+        local.port(),
+        remote.port()
+    );
+    std::fs::write(folder.path().join("mosquitto.conf"), conf).unwrap();
+    let (mut bridge, _port) = run_result_of(&["import", "mosquitto.conf"], folder.path()).await;
+    bridge.ready().await;
+    let far = ClientOptions::new("far").protocol(ProtocolLevel::V311);
+    let mut far = far.connect(remote.port()).await.unwrap();
+    far.subscribe(&[("a/up", 1)]).await.unwrap();
+    let mut near = subscriber(local.port()).await;
+    // A message that went round would arrive before those of the second round.
+    for round in [0..20, 20..40] {
+        let sent: Vec<_> = round.map(|n| n.to_string()).collect();
+        publish(
+            local.port(),
+            sent.iter().map(|n| RawPublish::new("a/up", n.clone())),
+        )
+        .await;
+        let arrived = far.collect(20, TIMEOUT).await.unwrap();
+        assert_eq!(
+            arrived.iter().map(RawPublish::text).collect::<Vec<_>>(),
+            sent
+        );
+        // Each one comes back once, as with Mosquitto's bridge.
+        near.collect(40, TIMEOUT).await.unwrap();
+        far.publish(RawPublish::new("a/down", "x")).await.unwrap();
+        assert_eq!(near.recv(TIMEOUT).await.unwrap().topic, "a/down");
+    }
+    assert_eq!(bridge.stderr().matches("bridge_bit_refused").count(), 1);
 }

@@ -78,7 +78,11 @@ async fn i05_a_packet_above_the_announced_limit_is_never_sent() {
 #[tokio::test]
 async fn i05_on_qos_unavailable_decides_at_a_broker_that_has_only_qos_0() {
     for binding in ["qos: keep", "batch: { linger: 100ms }"] {
-        for (policy, expected) in [("refuse", (3, 0)), ("downgrade", (0, 3))] {
+        for (policy, expected) in [
+            ("downgrade_to_1", (3, 0)),
+            ("refuse", (3, 0)),
+            ("downgrade", (0, 3)),
+        ] {
             let destination = Mosquitto::builder().config_line("max_qos 0").start().await;
             let setting = format!("on_qos_unavailable: {policy}");
             let config = |it: TestConfig| it.cloud(&setting).binding(binding);
@@ -88,6 +92,27 @@ async fn i05_on_qos_unavailable_decides_at_a_broker_that_has_only_qos_0() {
             let outcome = (ledger.dead_letters, ledger.delivered);
             assert_eq!(outcome, expected, "{binding}, {policy}: {ledger}");
         }
+    }
+}
+
+#[tokio::test]
+async fn i05_on_qos_unavailable_decides_at_a_broker_that_has_no_qos_2() {
+    for (policy, expected) in [
+        ("refuse", (3, 0)),
+        ("downgrade_to_1", (0, 3)),
+        ("downgrade", (0, 3)),
+    ] {
+        let destination = Mosquitto::builder().config_line("max_qos 1").start().await;
+        let setting = format!("on_qos_unavailable: {policy}");
+        let config = |it: TestConfig| it.cloud(&setting).binding("qos: 2");
+        let line = Line::between(Mosquitto::start().await, destination, config).await;
+        line.publish(messages(["a", "b", "c"])).await;
+        let ledger = line.drained(3).await;
+        assert_eq!(
+            (ledger.dead_letters, ledger.delivered),
+            expected,
+            "{policy}"
+        );
     }
 }
 

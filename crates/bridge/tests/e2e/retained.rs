@@ -1,5 +1,6 @@
 //! Retained messages.
 
+mod fetch;
 mod other_brokers;
 mod redrive;
 mod replays;

@@ -90,6 +90,26 @@ pub(crate) async fn subscriber(port: u16) -> RawClient {
     client
 }
 
+/// The retained values of a Mosquitto below `prefix`, as sorted `name=payload`.
+pub(crate) async fn values_below(port: u16, prefix: &str) -> Vec<String> {
+    let mut client = RawClient::connect(port, "values").await.unwrap();
+    client
+        .subscribe(&[(format!("{prefix}#").as_str(), 0)])
+        .await
+        .unwrap();
+    // Mosquitto answers the ping after it has sent the values.
+    client.ping().await.unwrap();
+    let arrived = client
+        .collect_until_quiet(Duration::from_millis(1))
+        .await
+        .unwrap();
+    let mut values: Vec<_> = (arrived.iter().filter(|it| it.retain))
+        .map(|it| format!("{}={}", it.topic.trim_start_matches(prefix), it.text()))
+        .collect();
+    values.sort();
+    values
+}
+
 /// Waits until `messages` messages are in the queue, and the ledger balances.
 pub(crate) async fn until_queued(bridge: &BridgeProcess, messages: u64) {
     let what = format!("{messages} messages are queued");

@@ -17,7 +17,7 @@ async fn passes_its_trials(broker: InstalledBroker, protocol: ProtocolLevel) {
         .await
         .unwrap();
     println!("{report}");
-    if let Some((trial, log)) = report.faults(false).next() {
+    if let Some((trial, log)) = report.faults().next() {
         panic!("the bridge is at fault in {trial}:\n{log}");
     }
     let Some(worse) = report.worse_than(BOOK) else {

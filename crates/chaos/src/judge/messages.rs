@@ -90,14 +90,7 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
     }
     for letter in &history.dead_letters {
         if !flows.iter().any(|flow| flow.was_refused(letter)) {
-            let is_known = letter.reason == "suspected_refusal"
-                && flows.iter().any(|flow| {
-                    letter
-                        .number
-                        .is_some_and(|number| flow.is_large_and_was_cut(number))
-                });
-            let excuse = is_known.then_some(Exception::KnownSuspectedRefusal);
-            judgement.record(Anomaly::DeadLettered, excuse, format_args!("{letter:?}"));
+            judgement.record(Anomaly::DeadLettered, None, format_args!("{letter:?}"));
         }
     }
 }
@@ -341,34 +334,13 @@ impl<'a> FlowJudge<'a> {
                 // Nobody restores a value that the source no longer has, or for a route that skips replays.
                 let is_gone = self.has(FaultKind::Kill, self.flow.to)
                     && (self.flow.skips_replays || !can_be_restored);
-                let is_known =
-                    retained.is_some_and(|older| self.has_passed_a_full_source(number, older));
-                let excuse = Exception::first_of([
-                    (
-                        is_gone || self.was_restore_interrupted(number),
-                        Exception::RetainedRestoreInterrupted,
-                    ),
-                    (is_known, Exception::KnownOlderValue),
-                ]);
+                let excuse = (is_gone || self.was_restore_interrupted(number))
+                    .then_some(Exception::RetainedRestoreInterrupted);
                 let example =
                     format_args!("{}, but {retained:?} is retained", self.describe(number));
                 judgement.record(Anomaly::WrongRetainedValue, excuse, example);
             }
         }
-    }
-
-    /// Whether the replay of `number` has passed `older` while the source had no room for messages.
-    fn has_passed_a_full_source(&self, number: usize, older: usize) -> bool {
-        let replay = self.first[&number];
-        let is_lost = |other: usize| {
-            other < self.published.len()
-                && !self.first.contains_key(&other)
-                && self.expected(other).is_some()
-        };
-        self.plan.stock_source
-            && self.may_replay(&self.published[number], replay)
-            && self.first.get(&older).is_some_and(|it| replay.at <= it.at)
-            && (older..=number + 1).any(is_lost)
     }
 
     /// Whether the destination was killed with this value, and the bridge or its new connection ended afterwards.
@@ -457,14 +429,6 @@ impl<'a> FlowJudge<'a> {
         let is_destination = |node| node != self.flow.from && self.plan.profile.is_mqtt(node);
         let faults = self.faults.iter();
         faults.filter(move |fault| is_destination(fault.node) && interruptions(fault) > 0)
-    }
-
-    /// Whether a message is large, and the connection has broken several times after its publication.
-    fn is_large_and_was_cut(&self, number: usize) -> bool {
-        self.published.get(number).is_some_and(|sent| {
-            let later = self.breaks().filter(|fault| sent.at <= fault.end);
-            sent.payload.len() > LARGE && later.map(interruptions).sum::<u64>() > 1
-        })
     }
 
     fn has(&self, kind: FaultKind, node: Node) -> bool {

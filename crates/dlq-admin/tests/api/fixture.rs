@@ -253,6 +253,7 @@ impl Fixture {
             unpack: Vec::new(),
             steps: Vec::new(),
             retained_replays: bridge_runtime::ReplayPolicy::Forward,
+            ordered_by: None,
             expect_every: None,
             retired: false,
             moved_from: None,

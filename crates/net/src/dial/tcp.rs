@@ -1,12 +1,16 @@
 //! Opens a TCP socket to a host name.
 
 use std::io;
+use std::time::Duration;
 
 use tokio::net::TcpStream;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{Deadline, DialError, RESOLVING, Resolver};
 use crate::Address;
+
+/// How often another handshake begins while an address does not answer.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Resolves the name and connects to the first of its addresses that answers.
 ///
@@ -24,7 +28,12 @@ pub(super) async fn connect(
     let began = Instant::now();
     for (tried, &at) in found.iter().enumerate() {
         let others = u32::try_from(found.len() - tried).unwrap_or(1);
-        last = match timeout(deadline.left() / others, TcpStream::connect(at)).await {
+        last = match timeout(
+            deadline.left() / others,
+            first_answer(|| TcpStream::connect(at)),
+        )
+        .await
+        {
             Ok(Ok(stream)) => {
                 configure_socket(&stream).map_err(DialError::Socket)?;
                 deadline.took("connecting", began);
@@ -36,6 +45,25 @@ pub(super) async fn connect(
     }
     deadline.took("connecting", began);
     Err(last)
+}
+
+/// The operating system repeats a lost SYN with growing delays, and so notices late that a line is
+/// back. So short handshakes run beside the first one, which a slow line needs.
+async fn first_answer<F: Future>(handshake: impl Fn() -> F) -> F::Output {
+    let retries = async {
+        // Between the repetitions of the first handshake, so that only one of them succeeds.
+        sleep(RETRY_INTERVAL * 3 / 2).await;
+        loop {
+            if let Ok(answer) = timeout(RETRY_INTERVAL, handshake()).await {
+                return answer;
+            }
+        }
+    };
+    tokio::select! {
+        biased;
+        answer = handshake() => answer,
+        answer = retries => answer,
+    }
 }
 
 fn configure_socket(stream: &TcpStream) -> io::Result<()> {
@@ -50,7 +78,6 @@ fn configure_socket(stream: &TcpStream) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use std::net::SocketAddr;
-    use std::time::Duration;
 
     use super::*;
     use crate::dial::DialTimings;
@@ -64,6 +91,21 @@ mod tests {
         Address {
             host: host.to_owned(),
             port,
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_line_that_returns_is_used_within_a_second_and_a_slow_one_gets_its_time() {
+        for (back_after, round_trip, expected) in [(7_100, 100, 7_600), (0, 6_000, 6_000)] {
+            let began = Instant::now();
+            first_answer(|| async {
+                if began.elapsed().as_millis() < back_after {
+                    std::future::pending::<()>().await;
+                }
+                sleep(Duration::from_millis(round_trip)).await;
+            })
+            .await;
+            assert_eq!(began.elapsed().as_millis(), expected);
         }
     }
 

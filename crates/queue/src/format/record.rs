@@ -333,6 +333,7 @@ fn encode_refusals(
         Reason::Refused(Refusal::Rejected) => (15, 0),
         Reason::DestinationFailed => (16, 0),
         Reason::InvalidBundle => (17, 0),
+        Reason::SuspectedTooLarge => (18, 0),
     };
     out.extend_from_slice(&[tag | flags, code]);
     out.extend_from_slice(&first.as_millis().to_le_bytes());
@@ -360,6 +361,7 @@ fn decode_reason([tag, code]: [u8; 2]) -> Result<Reason, DecodeError> {
         15 => Reason::Refused(Refusal::Rejected),
         16 => Reason::DestinationFailed,
         17 => Reason::InvalidBundle,
+        18 => Reason::SuspectedTooLarge,
         _ => return Err(DecodeError("the reason is unknown")),
     })
 }

@@ -125,6 +125,9 @@ condition_types! {
     /// The bridge has recently acknowledged messages that no route takes.
     MessagesUnrouted "messages_unrouted", Warning, "BridgeMessagesDropped",
         "`mqtt-bridge find --state dropped` lists them; if you need them, add a route; the broker may have an old subscription, or may change topics";
+    /// A route that skips replays gets them, because they look like live messages.
+    ReplaysUnrecognised "replays_unrecognised", Warning, "BridgeSubscriptionRefused",
+        "give this route a session of its own, without `bridge_bit`";
     /// Messages were recently lost before the bridge could take them (I29).
     SourceLoss "source_loss", Warning, "BridgeMessagesLostAtSource",
         "only their publishers can send them again; the runbook says how to prevent this";

@@ -3,7 +3,7 @@
 use bridge_core::{Name, RetainedRequest};
 
 use super::{Control, ControlError};
-use crate::restore::filters_of;
+use crate::restore::{fetch, filters_of};
 
 impl Control {
     /// Asks the source of a route for its retained values, and gives them to the bindings of this
@@ -17,7 +17,7 @@ impl Control {
     /// the route, [`ControlError::NotResynced`] if the source has not sent all values, or
     /// [`ControlError::Stopping`] if the bridge is stopping.
     pub async fn resync(&self, route: &Name) -> Result<u64, ControlError> {
-        let (source, request, stopping) = {
+        let (source, request, has_steps, stopping) = {
             let shared = self.running()?;
             let topology = shared.topology.current();
             let route = topology.routes.iter().find(|known| known.name == *route);
@@ -34,9 +34,14 @@ impl Control {
                 bindings: route.keys().collect(),
                 unless_sent_since: None,
             };
-            (source.clone(), request, shared.stopping.clone())
+            (
+                source.clone(),
+                request,
+                route.has_steps(),
+                shared.stopping.clone(),
+            )
         };
-        let fetched = stopping.run_until_cancelled(source.fetch_retained(request));
+        let fetched = stopping.run_until_cancelled(fetch(&*source, request, has_steps));
         let fetched = fetched.await.ok_or(ControlError::Stopping)?;
         fetched.map_err(ControlError::NotResynced)
     }

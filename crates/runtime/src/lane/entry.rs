@@ -88,6 +88,8 @@ pub(super) enum OfferKind {
     Probe,
     /// Whether the broker accepts a smaller message than the suspect before it. It is sent alone.
     SizeProbe,
+    /// Whether the broker accepts a [message that seemed too large](super::oversized). It is sent alone.
+    Oversized,
     /// Whether the destination accepts the message behind those of its key that always fail.
     Bypass,
 }
@@ -162,7 +164,7 @@ pub(super) struct LaneEntry {
 
 impl OfferKind {
     pub(super) const fn is_probe(self) -> bool {
-        matches!(self, Self::Probe | Self::SizeProbe)
+        matches!(self, Self::Probe | Self::SizeProbe | Self::Oversized)
     }
 }
 

@@ -96,10 +96,15 @@ impl LinkTracker {
             self.refusal
                 .take_if(|(.., at)| now.saturating_sub(*at) >= AFTER_A_REFUSAL);
         }
-        let LinkState::Up { after_refusal, .. } = link else {
+        let LinkState::Up {
+            after_refusal,
+            idle_for,
+            ..
+        } = link
+        else {
             return None;
         };
-        self.up_since = now;
+        self.up_since = now.saturating_sub(idle_for);
         if before != LinkState::Overloaded {
             self.outage_ended = now;
         }

@@ -6,7 +6,8 @@
 use std::time::Duration;
 
 use bridge_core::{
-    DeliveryPath, Dispatch, LinkState, Message, Outgoing, QoS, StoredMessage, Timestamp, Topic,
+    DeliveryPath, Dispatch, LinkState, Message, Outgoing, QoS, Reason, StoredMessage, Timestamp,
+    Topic,
 };
 use bridge_trail::DropPolicy;
 
@@ -14,7 +15,8 @@ use super::entries::{EntryGroup, EntryHandle};
 use super::entry::{DeliveryState, EntryOrigin, LaneEntry, Offer, OfferKind};
 use super::prefetcher::{PARKED_PAGE, READ_AHEAD, is_below};
 use super::scheduler::{KeyClass, KeyGate, Scheduled};
-use super::{Lane, LaneEffect, UsageFn};
+use super::verdict::TOO_LARGE;
+use super::{Lane, LaneEffect, UsageFn, oversized};
 use crate::mapping::{self, MappingError};
 use crate::poison::PoisonDetector;
 use crate::{CatchUpOrder, DeliveryMode};
@@ -230,6 +232,12 @@ impl Lane {
             return None;
         }
         let at = match (probe.class, self.scheduler.evidence(&probe.key)) {
+            (KeyClass::Oversized, _) => {
+                let latest = probe
+                    .at
+                    .saturating_add(self.config.spec.deferral.retry_interval);
+                (self.link.up_since() + oversized::MIN_UPTIME).clamp(probe.at, latest)
+            }
             (KeyClass::Closing, _) => probe
                 .at
                 .max(detector.next_retry_at(self.config.spec.deferral.retry_interval)),
@@ -257,7 +265,7 @@ impl Lane {
 
     fn needs_probe(&self, key: &Topic, stored: &StoredMessage) -> bool {
         // A message of QoS 0 has no answer, so a probe would show nothing.
-        self.config.spec.qos.unwrap_or(stored.message.qos) != QoS::AtMostOnce
+        self.config.spec.qos_of(&stored.message) != QoS::AtMostOnce
             && self
                 .session
                 .detector(|detector| detector.needs_probe(key, stored.message.size()))
@@ -344,6 +352,23 @@ impl Lane {
         let Some(entry) = self.entries.get(handle) else {
             return true;
         };
+        if scheduled.is_some_and(|next| next.class == KeyClass::Oversized) {
+            match self.scheduler.oversized.given_up() {
+                Some((_, at)) if !self.was_overdue(entry, at) => {
+                    self.scheduler.oversized.retry_at(self.next_retry());
+                    self.park(handle);
+                }
+                Some((size, _)) if entry.size() >= size => {
+                    self.give_up(
+                        handle,
+                        Reason::SuspectedTooLarge,
+                        Some(TOO_LARGE.to_owned()),
+                    );
+                }
+                _ => return false,
+            }
+            return true;
+        }
         let (key, live) = (&entry.key().clone(), entry.seq().is_none());
         let gate = self.scheduler.gate(key);
         let passes_deferred = live && !self.config.orders_by_key();
@@ -354,7 +379,12 @@ impl Lane {
             (Some(refusal), _) if entry.origin == EntryOrigin::Queue => {
                 self.defer_behind(handle, refusal.reason);
             }
-            (Some(refusal), _) if live && refusal.closes && self.config.is_direct_hold() => {
+            (Some(refusal), _)
+                if live
+                    && refusal.closes
+                    && !refusal.is_guess()
+                    && self.config.is_direct_hold() =>
+            {
                 self.give_up_unsent(handle, refusal.reason);
             }
             _ if is_behind_others => self.park(handle),
@@ -459,7 +489,9 @@ impl Lane {
                 || self
                     .deferrals
                     .of(entry)
-                    .is_some_and(|(_, deferral)| deferral.info.overtaken);
+                    .is_some_and(|(_, deferral)| deferral.info.overtaken)
+                // Only an oversized message does not wait for the answer to a newer value.
+                || (next.kind == OfferKind::Oversized && self.competing_value(entry, message).is_some());
         }
         if let Some(rate) = self.config.spec.catch_up.rate
             && entry.origin == EntryOrigin::Queue
@@ -598,7 +630,7 @@ impl Lane {
         let key = entry.key();
         if entry
             .offer()
-            .is_some_and(|offer| offer.kind != OfferKind::SizeProbe)
+            .is_some_and(|offer| !matches!(offer.kind, OfferKind::SizeProbe | OfferKind::Oversized))
             && self
                 .session
                 .detector(|detector| detector.last_accepted(key).is_some())

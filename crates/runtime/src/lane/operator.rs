@@ -113,6 +113,9 @@ impl Lane {
             self.reporter.watchers().defer_behind(message.id, &key);
         }
         self.scheduler.retry_by(&key, Duration::ZERO);
+        if self.scheduler.oversized.contains(seq) {
+            self.scheduler.oversized.retry_at(Duration::ZERO);
+        }
         self.window.resume();
         self.head.retry_now();
     }

@@ -11,6 +11,7 @@ use bridge_core::{Reason, Seq, Topic};
 
 use super::entries::EntryHandle;
 use super::entry::{FailedAttempts, OfferKind, SendOrder};
+use super::oversized::OversizedMessages;
 use crate::poison::PoisonEvidence;
 
 /// The memory for a parked message of the queue.
@@ -54,6 +55,8 @@ pub(super) enum KeyClass {
     Untried,
     /// The broker is known to close the connection on the key.
     Closing,
+    /// The message is one of the [`OversizedMessages`]. Its key does not wait.
+    Oversized,
     /// A closing key without messages. It is remembered until its retry would be due.
     Empty,
 }
@@ -84,6 +87,7 @@ pub(super) struct Scheduler {
     next_closing_retry: Duration,
     /// The sum of [`key_bytes`] for all keys.
     key_bytes: u64,
+    pub(super) oversized: OversizedMessages,
 }
 
 #[derive(Debug, Default)]
@@ -130,11 +134,19 @@ pub(super) fn key_bytes(key: &Topic) -> u64 {
     900 + 3 * key.as_str().len() as u64
 }
 
+// === impl KeyRefusal ===
+
+impl KeyRefusal {
+    pub(super) fn is_guess(self) -> bool {
+        self.reason == Reason::SuspectedRefusal
+    }
+}
+
 // === impl Scheduler ===
 
 impl Scheduler {
     pub(super) fn is_empty(&self) -> bool {
-        self.keys.is_empty()
+        self.keys.is_empty() && self.oversized.is_empty()
     }
 
     pub(super) fn key_count(&self) -> usize {
@@ -153,7 +165,7 @@ impl Scheduler {
 
     /// The memory for the keys and these messages in bytes.
     pub(super) fn memory(&self) -> u64 {
-        self.key_bytes + self.parked_memory()
+        self.key_bytes + self.parked_memory() + self.oversized.memory()
     }
 
     /// The messages of a key share one copy of its text.
@@ -185,6 +197,12 @@ impl Scheduler {
         self.keys.get(key)?.evidence.as_deref()
     }
 
+    /// Whether the next message of a key is to be deferred on suspicion.
+    pub(super) fn defers_on_suspicion(&self, key: &Topic) -> bool {
+        self.refusal(key).is_some_and(KeyRefusal::is_guess)
+            || self.evidence(key).is_some_and(PoisonEvidence::is_enough)
+    }
+
     /// Whether this message of the queue is parked.
     pub(super) fn is_parked(&self, seq: Seq) -> bool {
         self.queued.contains_key(&SendOrder::Stored(seq))
@@ -201,7 +219,9 @@ impl Scheduler {
     /// The first message of a key that has fewer than `size` bytes, unless the key is deferred.
     pub(super) fn first_smaller(&self, key: &Topic, size: u64) -> Option<SendOrder> {
         let queue = self.keys.get(key).filter(|queue| queue.refusal.is_none())?;
-        let smaller = queue.queued.iter().find(|(_, parked)| parked.size < size);
+        let below = |size| queue.queued.iter().find(|(_, parked)| parked.size < size);
+        // A message of nearly the same size would most likely end the connection too.
+        let smaller = below(size - size / 4).or_else(|| below(size));
         smaller.map(|(position, _)| *position)
     }
 
@@ -223,6 +243,15 @@ impl Scheduler {
 
     /// The next message of a class. It may not be due yet.
     pub(super) fn first(&self, class: KeyClass) -> Option<Scheduled> {
+        if class == KeyClass::Oversized {
+            return self.oversized.first().map(|(seq, key, at)| Scheduled {
+                key: key.clone(),
+                position: SendOrder::Stored(seq),
+                class,
+                at,
+                kind: OfferKind::Oversized,
+            });
+        }
         let (rank, key) = self.ranks.get(&class)?.first()?;
         let kind = match (class, self.gate(key)?) {
             (KeyClass::Safe, KeyGate::Open) => OfferKind::Pipelined,
@@ -240,7 +269,12 @@ impl Scheduler {
 
     /// The next message of each class that is sent as a probe, in the order of their turns.
     pub(super) fn probes(&self) -> impl Iterator<Item = Scheduled> {
-        let mut classes = [KeyClass::Suspect, KeyClass::Untried, KeyClass::Closing];
+        let mut classes = [
+            KeyClass::Suspect,
+            KeyClass::Untried,
+            KeyClass::Closing,
+            KeyClass::Oversized,
+        ];
         classes.sort_by_key(|class| Some(*class) <= self.last_probe);
         classes.into_iter().filter_map(|class| self.first(class))
     }
@@ -248,10 +282,13 @@ impl Scheduler {
     /// When the first deferred message of a key is retried; `None` if there is none, or if it is in
     /// flight.
     pub(super) fn next_retry(&self, key: &Topic) -> Option<Duration> {
-        let queue = self
+        let Some(queue) = self
             .keys
             .get(key)
-            .filter(|queue| !queue.deferred.is_empty())?;
+            .filter(|queue| !queue.deferred.is_empty())
+        else {
+            return self.oversized.first().map(|(.., at)| at);
+        };
         queue.turn.map(|(class, rank)| self.due_at(class, rank))
     }
 
@@ -302,6 +339,10 @@ impl Scheduler {
     ) -> bool {
         self.queued.remove(&SendOrder::Stored(seq));
         self.failures.remove(&seq);
+        if reason == Reason::SuspectedTooLarge {
+            self.oversized.insert(seq, key, saved);
+            return false;
+        }
         self.update(key, |queue| {
             let closes = false;
             queue.refusal.get_or_insert(KeyRefusal { reason, closes });
@@ -317,6 +358,9 @@ impl Scheduler {
         self.queued.remove(&position);
         if let SendOrder::Stored(seq) = position {
             self.failures.remove(&seq);
+            if self.oversized.remove(seq) {
+                return false;
+            }
         }
         self.update(key, |queue| {
             if let SendOrder::Stored(seq) = position {
@@ -409,6 +453,10 @@ impl Scheduler {
         if message.kind.is_probe() {
             self.last_probe = Some(message.class);
         }
+        if message.class == KeyClass::Oversized {
+            self.oversized.retry_at(now.saturating_add(retry_interval));
+            return None;
+        }
         if message.class == KeyClass::Closing {
             self.next_closing_retry = now + CLOSING_RETRY_INTERVAL.min(retry_interval);
         }
@@ -450,8 +498,21 @@ impl Scheduler {
 
     /// Calls [`Self::retry_by`] for all keys of a class.
     pub(super) fn retry_all_by(&mut self, class: KeyClass, at: Duration) {
+        if class == KeyClass::Oversized {
+            self.oversized.retry_by(at);
+        }
         for (_, key) in self.ranks.get(&class).cloned().unwrap_or_default() {
             self.retry_by(&key, at);
+        }
+    }
+
+    /// The broker has accepted a message that was deferred on suspicion. So the other suspicions may be
+    /// wrong too, and are tested now.
+    pub(super) fn retry_suspected(&mut self, now: Duration) {
+        self.next_closing_retry = now;
+        self.oversized.retry_by(now);
+        if let Some(next) = self.first(KeyClass::Closing) {
+            self.retry_by(&next.key, now);
         }
     }
 

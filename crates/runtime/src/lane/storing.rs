@@ -75,6 +75,12 @@ impl Lane {
                 None
             }
             DeliveryMode::Outbox => Some(Duration::ZERO),
+            // A guess must neither make a dead letter at once, nor keep the source waiting (I36).
+            _ if self.config.is_direct_hold()
+                && self.scheduler.defers_on_suspicion(entry.key()) =>
+            {
+                Some(Duration::ZERO)
+            }
             DeliveryMode::DirectHold { .. } => {
                 // A binding that has settled the message would get it twice if it were left.
                 let shared = entry.token.as_ref().is_some_and(SettlementToken::is_shared);

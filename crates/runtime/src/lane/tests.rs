@@ -31,6 +31,7 @@ use crate::{
 const UP: LinkState = LinkState::Up {
     epoch: 1,
     after_refusal: false,
+    idle_for: Duration::ZERO,
     limits: ConnectionLimits {
         window: 100,
         maximum_packet_size: None,
@@ -574,6 +575,7 @@ fn reconnect(table: &mut LaneHarness, epoch: u64) {
     table.lane.set_link(LinkState::Up {
         epoch,
         after_refusal: false,
+        idle_for: Duration::ZERO,
         limits,
     });
 }

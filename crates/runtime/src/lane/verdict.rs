@@ -18,13 +18,17 @@ use super::prefetcher::DeferredExcess;
 use super::scheduler::{KeyGate, KeyRefusal};
 use super::{Lane, LaneEffect};
 use crate::OnExpired;
-use crate::poison::{PoisonCause, PoisonEvidence, Strike, StrikeKind};
+use crate::poison::{PoisonCause, PoisonDetector, PoisonEvidence, Strike, StrikeKind};
 
 /// A message that is refused for now holds up the other keys for about this long. Then only its own
 /// key waits, because the quota may be one for its topic.
 const MAX_HEAD_OF_LINE_WAIT: Duration = Duration::from_secs(3);
 /// The first pause of a key whose address is missing or forbidden.
 const MIN_ADDRESS_RETRY: Duration = Duration::from_secs(1);
+/// The text for [`Reason::SuspectedTooLarge`].
+pub(super) const TOO_LARGE: &str = "a guess: the connection ends whenever a message of this size is \
+    sent, and the broker has accepted only smaller ones; a line that breaks during each long transfer \
+    looks the same";
 
 /// An offer that has ended.
 pub(super) struct Attempt {
@@ -132,7 +136,13 @@ impl Lane {
             },
             now,
         ) = (attempt, self.now());
-        self.withdraw(handle);
+        let deferred_as = self.withdraw(handle).map(|deferral| deferral.info.reason);
+        if let Some(Reason::SuspectedRefusal | Reason::SuspectedTooLarge) = deferred_as
+            && offer.kind.is_probe()
+        {
+            self.session.detector(PoisonDetector::was_wrong);
+            self.scheduler.retry_suspected(now);
+        }
         self.blame_bypassed(&offer);
         self.breaker.accepted(&offer);
         self.destination_works();
@@ -248,6 +258,7 @@ impl Lane {
         let strike = match kind {
             _ if !(timed_out || (closed && alone)) => return self.put_back(attempt.handle),
             OfferKind::SizeProbe => StrikeKind::SizeProbe,
+            OfferKind::Oversized => StrikeKind::KnownSize,
             OfferKind::Probe if is_known => StrikeKind::KnownTopic,
             OfferKind::Probe if timed_out => StrikeKind::TimedOut,
             OfferKind::Probe => StrikeKind::Probe,
@@ -291,33 +302,53 @@ impl Lane {
         }
         // No other message could show that the connection works, because the queue waits for this one.
         let blocks_queue = kind == StrikeKind::KnownTopic && self.prefetcher.excess().is_some();
-        let why = match culprit
+        match culprit
             .flatten()
             .or(blocks_queue.then_some(PoisonCause::Topic))
         {
-            None => return self.put_back(attempt.handle),
+            None => self.put_back(attempt.handle),
             Some(PoisonCause::Topic) => {
-                let why = "the connection ends whenever this message is sent".to_owned();
-                return self.refused_by_policy(attempt, Reason::SuspectedRefusal, Some(why));
+                let why = "a guess: the connection ends whenever this message is sent".to_owned();
+                self.refused_by_policy(attempt, Reason::SuspectedRefusal, Some(why));
             }
-            Some(PoisonCause::Size) => {
-                "the connection ends whenever this message is sent; it is larger than any message \
-                 that the broker has accepted"
-            }
+            Some(PoisonCause::Size) => self.seems_too_large(attempt),
+            // It has had its window in the queue.
             Some(PoisonCause::Message) => {
-                "the broker accepts later messages of this topic, but never answers this one"
+                let why =
+                    "the broker accepts later messages of this topic, but never answers this one";
+                self.give_up(
+                    attempt.handle,
+                    Reason::SuspectedRefusal,
+                    Some(why.to_owned()),
+                );
             }
+        }
+    }
+
+    /// Defers a message [apart from its key](super::oversized), until its window is over (I36).
+    fn seems_too_large(&mut self, &Attempt { handle, .. }: &Attempt) {
+        let (Some(entry), now) = (self.entries.get(handle), self.now()) else {
+            return;
         };
-        // A deferred message would hold up its topic, which the broker accepts.
-        self.give_up(
-            attempt.handle,
-            Reason::SuspectedRefusal,
-            Some(why.to_owned()),
-        );
+        let (reason, why) = (Reason::SuspectedTooLarge, Some(TOO_LARGE.to_owned()));
+        if self.was_overdue(entry, now) {
+            self.scheduler.oversized.give_up_from(entry.size(), now);
+            self.give_up(handle, reason, why);
+        } else if entry.seq().is_some() {
+            self.scheduler.oversized.begin_wait(now);
+            self.defer(handle, reason, why);
+        } else {
+            // Only a stored message can be deferred.
+            self.put_back(handle);
+        }
     }
 
     /// Lets a message wait for another offer, in its old position.
     pub(super) fn put_back(&mut self, handle: EntryHandle) {
+        let offer = self.entries.get(handle).and_then(LaneEntry::offer);
+        if offer.is_some_and(|offer| offer.kind == OfferKind::Oversized) {
+            return self.park(handle);
+        }
         self.join_queue(handle);
         let Some((key, deferred, evidence)) = self.entries.update(handle, |entry| {
             (entry.delivery, entry.live_first) = (DeliveryState::Waiting, false);
@@ -440,7 +471,7 @@ impl Lane {
         } else {
             if entry.seq().is_some() {
                 self.defer(handle, reason, reason_string);
-            } else if self.config.is_direct_hold() {
+            } else if self.config.is_direct_hold() && !suspected {
                 self.give_up(handle, reason, reason_string);
             } else {
                 // It is deferred as soon as it is stored.

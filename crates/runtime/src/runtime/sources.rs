@@ -13,7 +13,6 @@ use tokio_util::sync::CancellationToken;
 use super::Runtime;
 use crate::RouteSpec;
 use crate::intake::{Intake, IntakeStop, Router, UNSETTLED_PARTS};
-use crate::pressure::SourcePressure;
 use crate::topology::Topology;
 
 /// How long a reload waits for unsettled messages that the broker would deliver again.
@@ -96,7 +95,6 @@ impl Runtime {
             metrics: self.overview.metrics.source(name),
             unsettled: intake_handle.room.clone(),
             memory: self.store.memory.clone(),
-            pressure: SourcePressure::new(self.overview.clock.clone()),
             trail: self.control.trail.clone(),
             _ended: intake_handle.ended.clone().drop_guard(),
         };

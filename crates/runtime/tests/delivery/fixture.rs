@@ -174,6 +174,7 @@ impl Setup {
             except: Vec::new(),
             unpack: Vec::new(),
             retained_replays: bridge_runtime::ReplayPolicy::Forward,
+            ordered_by: None,
             expect_every: None,
             retired: false,
             moved_from: None,

@@ -171,7 +171,7 @@ async fn i06_beside_a_binding_that_kills_the_connection_nobody_else_is_condemned
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn i06_on_the_live_path_alone_a_suspected_refusal_is_a_dead_letter() {
+async fn i36_direct_hold_defers_a_suspected_refusal_and_lets_the_source_go_on() {
     let fixture = Setup::new(DeliveryMode::DirectHold {
         send_retry_budget: Duration::from_secs(60),
     })
@@ -181,13 +181,14 @@ async fn i06_on_the_live_path_alone_a_suspected_refusal_is_a_dead_letter() {
     for topic in ["good", "bad", "good", "good", "good"] {
         fixture.source.arrive(topic);
     }
-    reconnecting_until(&fixture, "found out", || fixture.waiting(0) == (0, 0, 1)).await;
+    reconnecting_until(&fixture, "found out", || fixture.waiting(0) == (0, 1, 0)).await;
     reconnecting_until(&fixture, "the rest", || {
         fixture.source.acknowledged().len() == 5
     })
     .await;
-    let reason = Some(("reason", "suspected_refusal"));
-    assert_eq!(fixture.metric("queue_dead_lettered_total", 0, reason), 1);
+    fixture.source.arrive("bad");
+    fixture.acknowledges(6).await;
+    fixture.waits(0, (0, 2, 0)).await;
     fixture.ledger_balances(0).await;
 }
 
@@ -341,7 +342,7 @@ async fn i06_a_broker_that_closes_on_large_messages_gets_all_others_of_their_top
     }
     fixture.acknowledges(120).await;
     reconnecting_until(&fixture, "the rest flows", || {
-        fixture.waiting(0) == (0, 0, 3)
+        fixture.waiting(0) == (0, 3, 0)
     })
     .await;
     let mut accepted = fixture.sink().accepted();
@@ -393,4 +394,51 @@ async fn a_message_that_is_never_answered_holds_up_no_other() {
     wait_until("the others", || fixture.sink().accepted().len() == 20).await;
     assert_eq!(fixture.sink().held(), 1);
     assert_eq!(fixture.sink().connections(), 2);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i36_a_large_value_that_was_deferred_on_suspicion_does_not_replace_a_newer_one() {
+    let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .clock(&clock)
+        .start();
+    fixture.sink().policy(|message| {
+        if message.size() > 2_000 {
+            SinkReply::Cut
+        } else {
+            SinkReply::Accept
+        }
+    });
+    for number in 0..40 {
+        fixture
+            .source
+            .arrive_with(["a", "b"][number % 2], |message| {
+                message.retain = true;
+                if number == 10 {
+                    message
+                        .properties
+                        .user_properties
+                        .push("large", &"x".repeat(4_000));
+                }
+            });
+    }
+    fixture.acknowledges(40).await;
+    let after_some_time = |waiting| {
+        clock.advance(Duration::from_millis(200));
+        fixture.source.arrive("b");
+        let (_, deferred, dead) = fixture.waiting(0);
+        (deferred, dead) == waiting && fixture.sink().accepted().contains(&38)
+    };
+    reconnecting_until(&fixture, "its topic goes on", || after_some_time((1, 0))).await;
+    fixture.sink().policy(|_| SinkReply::Accept);
+    clock.advance(Duration::from_secs(240));
+    reconnecting_until(&fixture, "it arrives", || after_some_time((0, 0))).await;
+    let messages = fixture.sink().messages();
+    assert!(
+        !messages
+            .iter()
+            .rfind(|message| message.size() > 2_000)
+            .unwrap()
+            .retain
+    );
 }

@@ -1,6 +1,7 @@
 //! The section `routes`: joins each route and each binding with its session.
 
 mod changes;
+mod ordered_by;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU16;
@@ -48,6 +49,8 @@ struct PendingRoute<'a> {
     /// The section of each binding.
     bindings: Vec<Cursor<'a>>,
     direction: RouteDirection,
+    /// The field `ordered_by`; `None` for a way back.
+    ordered_by: Option<Cursor<'a>>,
     /// Whether the file has `no_local: true`.
     no_local: bool,
 }
@@ -75,6 +78,14 @@ pub(super) fn read<'a>(
         sessions.warn_of_unused();
     }
     let specs: Vec<_> = routes.iter().map(|route| &route.spec).collect();
+    let holding = specs
+        .iter()
+        .filter(|route| matches!(route.mode, DeliveryMode::DirectHold { .. }));
+    for binding in holding.flat_map(|route| &route.bindings) {
+        if let Some(session) = sessions.get_mut(&binding.sink) {
+            session.holds_source = true;
+        }
+    }
     let opposite = two_way::opposite_sessions(&specs, |name| sessions.has_no_local(name));
     let topic_matches = two_way::topic_matches(&specs, |name| opposite.contains(name));
     let mut echoes: BTreeMap<Name, Vec<&TopicShape>> = BTreeMap::new();
@@ -132,6 +143,9 @@ pub(super) fn connect(
         .iter()
         .map(|(name, session)| (name.clone(), session.servers.clone()));
     let specs: Vec<_> = pending.routes.iter().map(|route| &route.spec).collect();
+    for route in &pending.routes {
+        ordered_by::check(route, &specs, sessions);
+    }
     let own = OwnMessages::of(&specs, sessions);
     let echo_cause = |name: &Name, topics: &TopicShape| {
         let returning = own.returning(name, topics);
@@ -390,6 +404,7 @@ fn way_back<'a>(
         source: field,
         bindings: vec![section.clone()],
         direction: RouteDirection::Forward,
+        ordered_by: None,
         no_local: forward.no_local,
     })
 }
@@ -473,6 +488,9 @@ fn read_route<'a>(
         except,
         unpack,
         retained_replays: from.retained_replays,
+        ordered_by: fields
+            .ordered_by
+            .and_then(|name| sessions.resolve(&section.at("ordered_by"), &name)),
         mode,
         expect_every: fields.expect_every,
         trail_key,
@@ -484,6 +502,7 @@ fn read_route<'a>(
         source: section.at("from"),
         bindings,
         direction: fields.direction,
+        ordered_by: Some(section.at("ordered_by")),
         no_local: from.no_local,
     })
 }

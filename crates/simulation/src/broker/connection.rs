@@ -167,6 +167,9 @@ impl SimClient {
         let mut ack = RawConnAck::with_session(session_present);
         ack.properties
             .push(RawProperty::ReceiveMaximum(state.policy.receive_maximum));
+        if state.policy.overlap == OverlapCopies::Unmarked {
+            ack.properties.push(RawProperty::SubscriptionIdAvailable(0));
+        }
         let limit = state.policy.max_packet_size;
         ack.properties
             .extend(limit.map(RawProperty::MaximumPacketSize));

@@ -58,7 +58,7 @@ impl Default for Policy {
             receive_maximum: DEFAULT_WINDOW,
             retains_at_release: true,
             ungranted: Vec::new(),
-            overlap: OverlapCopies::Unmarked,
+            overlap: OverlapCopies::One,
         }
     }
 }

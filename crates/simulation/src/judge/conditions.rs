@@ -215,6 +215,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::TrailIncomplete
         | Type::QueueOrphaned
         | Type::MessagesUnrouted
+        | Type::ReplaysUnrecognised
         | Type::Retiring
         | Type::Removable
         | Type::SessionLeftBehind

@@ -61,9 +61,4 @@ impl<'a> MessageHistory<'a> {
     pub(super) fn expires(&self) -> Option<Instant> {
         expiry_of(self.publish).map(|left| self.published + left)
     }
-
-    /// Whether the message is larger than most. A broker may refuse it for its size.
-    pub(super) fn is_large(&self) -> bool {
-        self.publish.payload.len() > 10_000
-    }
 }

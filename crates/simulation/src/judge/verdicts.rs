@@ -101,7 +101,7 @@ impl Judge<'_> {
                     "is a dead letter with a reason code that it never got",
                 );
             }
-            Reason::SuspectedRefusal => checks.ensure(
+            Reason::SuspectedRefusal | Reason::SuspectedTooLarge => checks.ensure(
                 self.of_topic(history).any(|offer| offer.refusal.is_some()),
                 "I01",
                 "is a suspected refusal, but its topic was never refused",
@@ -133,7 +133,7 @@ impl Judge<'_> {
         reason: Reason,
     ) {
         let entitled = match reason {
-            Reason::SuspectedRefusal => true,
+            Reason::SuspectedRefusal | Reason::SuspectedTooLarge => true,
             Reason::Broker(code) if code.get() == NOT_AUTHORIZED => {
                 let last = history.offers.last();
                 last.is_none_or(|offer| self.is_replayed(history, offer))
@@ -143,12 +143,8 @@ impl Judge<'_> {
         if !entitled {
             return;
         }
-        let is_too_large = reason == Reason::SuspectedRefusal && history.is_large();
         let excuse = Exception::first_of([
-            (
-                is_too_large || self.deferred_may_overflow(),
-                Exception::DeadLetterEarly,
-            ),
+            (self.deferred_may_overflow(), Exception::DeadLetterEarly),
             (self.plan.holds(), Exception::DirectHold),
             (self.clock_jumps(), Exception::ClockWasSet),
         ]);
@@ -328,7 +324,9 @@ impl Judge<'_> {
     ) {
         let redrives = self.plan.has(|trouble| *trouble == Trouble::Redrive);
         // At a stop, the bridge queues the messages that an ephemeral session would lose.
-        let may_queue = self.plan.bindings.len() > 1 || self.plan.ephemeral || redrives;
+        let may_queue = self.plan.bindings.len() > 1 || self.plan.ephemeral || redrives
+ // It also stores messages to defer them on suspicion.
+ || self.of_topic(history).any(|offer| matches!(offer.refusal, Some(BrokerRefusal::Close | BrokerRefusal::NoAnswer | BrokerRefusal::CodeThenClose(_))));
         if !self.plan.holds() || dead.is_some() {
             return;
         }

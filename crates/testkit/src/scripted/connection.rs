@@ -177,7 +177,19 @@ impl BrokerConnection {
     }
 
     /// Sends a packet.
+    ///
+    /// A script sends no subscription identifiers, so a CONNACK says that, unless it has this property.
     pub async fn send_packet(&self, packet: &RawPacket) {
+        let mut packet = packet.clone();
+        let is_declared = |it: &RawProperty| matches!(it, RawProperty::SubscriptionIdAvailable(_));
+        if let RawPacket::ConnAck(connack) = &mut packet
+            && connack.code == 0
+            && !connack.properties.iter().any(is_declared)
+        {
+            connack
+                .properties
+                .push(RawProperty::SubscriptionIdAvailable(0));
+        }
         self.send(&packet.encode_as(self.protocol)).await;
     }
 

@@ -288,9 +288,9 @@ async fn a_front_of_websocket_carries_frames_of_any_cut_and_answers_pings() {
     ] {
         stream.write_all(&frame).await.unwrap();
     }
-    // CONNACK arrives in two fragments, with a ping before each. The pong may arrive anywhere
+    // CONNACK arrives in three fragments, with a ping before each. The pong may arrive anywhere
     // between the frames.
-    let mut said = vec![0; 3 + (2 + 3) + 3 + (2 + 2) + 3];
+    let mut said = vec![0; 2 * (3 + (2 + 3)) + 3 + (2 + 1) + 3];
     stream.read_exact(&mut said).await.unwrap();
     let pong = [0x8A, 1, b'!'];
     let at = said.windows(3).position(|bytes| bytes == pong).unwrap();
@@ -298,7 +298,8 @@ async fn a_front_of_websocket_carries_frames_of_any_cut_and_answers_pings() {
     assert_eq!(
         said,
         [
-            0x89, 1, b'?', 0x02, 3, 0x20, 3, 0, 0x89, 1, b'?', 0x80, 2, 0, 0
+            0x89, 1, b'?', 0x02, 3, 0x20, 5, 0, 0x89, 1, b'?', 0x00, 3, 0, 2, 0x29, 0x89, 1, b'?',
+            0x80, 1, 0
         ]
     );
     stream.write_all(&masked(8, &[0x03, 0xE8])).await.unwrap();

@@ -117,13 +117,30 @@ impl DisconnectReason {
         }
     }
 
-    /// Whether the connection failed, and did not reach the end of its stream.
-    pub(crate) fn is_reset(&self) -> bool {
-        matches!(self, Self::Failed(error) if error.kind() != io::ErrorKind::UnexpectedEof)
+    /// Whether the broker has named a reason that no packet of the session can have caused: it shuts
+    /// down, or redirects the session, or reports a keep-alive timeout, a takeover, or the maximum
+    /// connect time (MQTT 5 §3.14.2.1).
+    pub(crate) const fn concerns_the_connection(&self) -> bool {
+        match self {
+            Self::Disconnected((code, _)) => matches!(code.get(), 0x8B | 0x8D | 0x8E | 0xA0),
+            Self::Redirected { .. } => true,
+            _ => false,
+        }
+    }
+
+    /// Whether the broker is busy, or reports a rate or a quota (MQTT 5 §3.14.2.1).
+    pub(crate) const fn is_overload(&self) -> bool {
+        matches!(self, Self::Disconnected((code, _)) if matches!(code.get(), 0x89 | 0x96 | 0x97 | 0x9F))
+    }
+
+    /// Whether a broker can refuse a packet in this way.
+    pub(crate) fn may_be_refusal(&self) -> bool {
+        self.is_unexplained()
+            || (matches!(self, Self::Disconnected(_)) && !self.concerns_the_connection())
     }
 
     /// Whether the broker or the network has stopped working, which no message is to blame for.
-    pub(super) fn is_outage(&self) -> bool {
+    pub(crate) fn is_outage(&self) -> bool {
         use io::ErrorKind::{HostUnreachable, NetworkDown, NetworkUnreachable, TimedOut};
         match self {
             Self::KeepAliveTimeout(_) => true,
@@ -145,6 +162,11 @@ impl DisconnectReason {
             Self::ClosedUnanswered | Self::NoConnAck => true,
             _ => self.is_unexplained() || self.is_outage(),
         }
+    }
+
+    /// Whether the broker said that it lacks this version of MQTT, which includes the bridge bit.
+    pub(crate) const fn refuses_version(&self) -> bool {
+        matches!(self, Self::Refused((code, _)) if code.get() == 0x84)
     }
 
     /// Whether the broker said that another client has taken over the session.

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
 use bridge_core::ConnectionLimits;
-use bridge_mqtt::{ClientEvent, ConnectionParams, Protocol, ProtocolViolation};
+use bridge_mqtt::{ClientEvent, ConnectionParams, ProtocolViolation};
 use bytes::BytesMut;
 use tokio::time::Instant;
 use tokio_util::io::poll_read_buf;
@@ -49,7 +49,7 @@ impl<R: MessageHandler> MqttConnection<R> {
         }
         if !self.process_input()? {
             self.line.fragments.fetch_add(1, Ordering::Relaxed);
-        } else if self.history.unconfirmed_accept.is_some() && self.line.lock().unanswered() == 0 {
+        } else if self.history.has_unconfirmed_ack && self.line.lock().unanswered() == 0 {
             // A busy machine can delay the close by any time. Only a later packet rules it out.
             self.line.with_client(bridge_mqtt::Client::ping);
         }
@@ -145,7 +145,7 @@ impl<R: MessageHandler> MqttConnection<R> {
 
     fn on_event(&mut self, event: ClientEvent<ResponseSlot>) -> Result<(), DisconnectReason> {
         let counters = &self.counters;
-        self.history.unconfirmed_accept = None;
+        self.history.has_unconfirmed_ack = false;
         match event {
             ClientEvent::Connected(params) => self.connected(*params),
             ClientEvent::Refused(connack) => return Err(DisconnectReason::refused(*connack)),
@@ -164,21 +164,20 @@ impl<R: MessageHandler> MqttConnection<R> {
                 counters.recognised();
             }
             ClientEvent::Answered(claim, ack) => {
-                if ack.code.is_refusal() {
-                    self.history.refused = Some(Instant::now());
-                } else {
-                    (self.history.made_progress, self.history.refused) = (true, None);
-                    self.history.accepted = Some(Instant::now());
-                    if self.config.protocol == Protocol::V311
-                        && self.line.collisions().is_recording()
-                    {
-                        self.history.unconfirmed_accept = self.history.accepted;
-                    }
+                let (history, now) = (&mut self.history, Some(Instant::now()));
+                history.refused_filter = None;
+                history.refused_message = now.filter(|_| ack.code.is_refusal());
+                if !ack.code.is_refusal() {
+                    (history.made_progress, history.accepted) = (true, now);
+                    history.has_unconfirmed_ack = history.confirms_acks;
                 }
                 claim.complete(answer_of(ack), counters);
             }
             ClientEvent::Granted(ResponseSlot::Request(waiting), answer) => {
                 self.history.subscribed = true;
+                let is_refusal = answer.codes.iter().any(|code| code.is_refusal());
+                self.history.refused_filter = is_refusal.then(Instant::now);
+                self.history.refused_message = None;
                 self.receive.iter_mut().for_each(R::request_answered);
                 let received_count = self.line.received_count.load(Ordering::Acquire);
                 // The receiver may have stopped waiting.
@@ -187,10 +186,9 @@ impl<R: MessageHandler> MqttConnection<R> {
                     received_count,
                 });
             }
-            ClientEvent::PingAnswered => self.receive.iter_mut().for_each(R::ping_answered),
             ClientEvent::Released => self.line.progress.notify_waiters(),
             ClientEvent::Unsolicited(packet) => self.on_unexpected_packet(packet),
-            ClientEvent::Granted(..) | ClientEvent::Nothing => {}
+            ClientEvent::Granted(..) | ClientEvent::PingAnswered | ClientEvent::Nothing => {}
         }
         Ok(())
     }

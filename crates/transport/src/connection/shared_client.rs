@@ -15,7 +15,6 @@ use tokio::time::timeout;
 
 use super::rate_limiter::RateLimiter;
 use crate::SessionConfig;
-use crate::session::collision::CollisionDetector;
 use crate::stats::Counters;
 
 /// One client of a broker, over all of its connections.
@@ -29,7 +28,6 @@ pub(crate) struct SharedClient {
     pub(super) progress: Notify,
     /// The wait before the next attempt to connect.
     pub(crate) delay: ReconnectDelay,
-    collisions: Mutex<CollisionDetector>,
     /// The declared rates.
     pub(crate) limiter: RateLimiter,
     /// How many messages have arrived.
@@ -82,7 +80,6 @@ impl SharedClient {
             });
         Self {
             client: Mutex::new(client),
-            collisions: Mutex::default(),
             limiter: RateLimiter::new(config, Arc::clone(&clock)),
             clock,
             io_waker: AtomicWaker::new(),
@@ -97,12 +94,6 @@ impl SharedClient {
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Client<ResponseSlot>> {
         self.client.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// The record of the messages that were in flight when connections ended.
-    pub(crate) fn collisions(&self) -> MutexGuard<'_, CollisionDetector> {
-        let collisions = self.collisions.lock();
-        collisions.unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn now(&self) -> Duration {
@@ -128,6 +119,15 @@ impl SharedClient {
         window_permits: &Arc<Semaphore>,
     ) -> Option<oneshot::Receiver<Answer>> {
         let place = Arc::clone(window_permits).try_acquire_owned().ok()?;
+        self.publish_status_at(message, place)
+    }
+
+    /// Publishes a status message that already has its place in the window.
+    pub(crate) fn publish_status_at(
+        &self,
+        message: &Message,
+        place: OwnedSemaphorePermit,
+    ) -> Option<oneshot::Receiver<Answer>> {
         let (claim, answer) = oneshot::channel();
         let published = self.with_client(|client, now| {
             client.publish(message, ResponseSlot::Own(claim, place), now)
@@ -137,7 +137,7 @@ impl SharedClient {
     }
 
     /// Sends a SUBSCRIBE. Returns the receiver of the SUBACK, or `None` without a connection.
-    /// With [`RetainHandling::AtQos0`] a ping follows, whose answer comes behind the values.
+    /// With [`RetainHandling::Fetch`] a ping follows, whose answer comes behind the values.
     pub(crate) fn subscribe(
         &self,
         to: &[Subscription],
@@ -148,13 +148,19 @@ impl SharedClient {
         let claim = ResponseSlot::Request(claim);
         let asked = self.with_client(|client, now| {
             let asked = client.subscribe(to, retained, identifier, claim, now);
-            if retained == RetainHandling::AtQos0 {
+            if retained == RetainHandling::Fetch {
                 client.ping(now);
             }
             asked
         });
         self.limiter.requested();
         asked.is_ok().then_some(answer)
+    }
+
+    /// Sends a ping, and returns how many this connection has sent.
+    pub(crate) fn ping(&self) -> u64 {
+        self.with_client(Client::ping);
+        self.lock().pings().end
     }
 
     /// Sends an UNSUBSCRIBE. Returns the receiver of the UNSUBACK, or `None` without a connection.
@@ -251,17 +257,22 @@ impl SharedClient {
         mut answer: oneshot::Receiver<SubscribeResponse>,
         within: Duration,
     ) -> Result<SubscribeResponse, SubscribeError> {
+        const CHECKS: u32 = 10;
+        let mut silent = 0;
         let arrived = || (self.received_count(), self.fragments());
-        loop {
+        while silent < CHECKS {
             let before = arrived();
-            match timeout(within, &mut answer).await {
+            match timeout(within / CHECKS, &mut answer).await {
                 Ok(Ok(granted)) => return Ok(granted),
                 Ok(Err(_)) => return Err(SubscribeError::Ended),
                 // Messages arrive before the answer, or there is no room to read it. Keep waiting.
-                Err(_) if arrived() != before || !self.listening.load(Ordering::Relaxed) => {}
-                Err(_) => return Err(SubscribeError::Unanswered),
+                Err(_) if arrived() != before || !self.listening.load(Ordering::Relaxed) => {
+                    silent = 0;
+                }
+                Err(_) => silent += 1,
             }
         }
+        Err(SubscribeError::Unanswered)
     }
 
     /// Completes when the broker expects nothing more from us: all messages are settled or left,

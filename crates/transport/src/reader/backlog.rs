@@ -13,15 +13,12 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::SourceState;
-use bridge_mqtt::Protocol;
 use tokio::time::{Instant, sleep};
 
 use super::ReaderShared;
 
 /// The request is an UNSUBSCRIBE for this filter, which has no subscription.
 const UNUSED_FILTER: &str = "mqtt-bridge/end-of-backlog";
-/// The window of a broker that does not say its size is taken to have at most this size.
-const USUAL_WINDOW: u64 = 20;
 /// How often the window has to be found not full. A broker may need a moment to read its store.
 const CONFIRMATIONS: u32 = 3;
 /// The pause between two looks at the window.
@@ -42,17 +39,6 @@ pub(super) async fn settled(shared: &ReaderShared) {
     }
 }
 
-/// The window of the broker, and whether its size is certain.
-pub(super) fn expected_window(shared: &ReaderShared) -> (u64, bool) {
-    let offered = shared.config.receive_maximum.get().into();
-    match shared.config.protocol {
-        // With MQTT 5, Mosquitto uses the whole window that the client offers.
-        Protocol::V5 if shared.retained.is_like_mosquitto() => (offered, true),
-        Protocol::V5 => (USUAL_WINDOW.min(offered), false),
-        Protocol::V311 => (USUAL_WINDOW, false),
-    }
-}
-
 async fn settled_on_this_connection(shared: &ReaderShared) -> Option<()> {
     let probe = WindowProbe {
         shared,
@@ -60,18 +46,18 @@ async fn settled_on_this_connection(shared: &ReaderShared) -> Option<()> {
     };
     let line = &shared.acks.line;
     // Without a subscription nothing new arrives, so only an empty window counts.
-    let (window, is_known) = if shared.wanted.borrow().subscriptions.is_empty() {
-        (0, true)
+    let window = if shared.wanted.borrow().subscriptions.is_empty() {
+        0
     } else {
-        expected_window(shared)
+        shared.config.window(0).messages
     };
-    let (mut most, mut confirmations) = (if is_known { window } else { 0 }, 0);
+    let (mut most, mut confirmations) = (0, 0);
     let mut next_delay = Instant::now();
     while confirmations < CONFIRMATIONS {
         probe.pause().await?;
         let before = line.unacknowledged();
         let mut open = before.end.saturating_sub(before.start);
-        // The window of the broker may be smaller than usual.
+        // The window of the broker may be smaller.
         most = open.max(most);
         let has_room = |open: u64| open == 0 || open * 2 < window.min(most);
         if has_room(open) {

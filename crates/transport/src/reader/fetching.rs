@@ -1,24 +1,35 @@
-//! Asks the broker for its retained values: with a subscription, on request, and when the broker may
-//! have dropped some. For the design see `docs/adr/0035-retained-values-are-fetched-again.md`.
+//! Asks the broker for its retained values. For the design see
+//! `docs/adr/0054-retained-values-have-a-subscription-of-their-own.md`.
+//!
+//! ```text
+//!   SUBSCRIBE (other spelling, QoS 0) ─► values ─► PINGRESP ─► UNSUBSCRIBE
+//!        └─ impossible, refused, or no value ─► the live subscription is made again
+//! ```
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::future::pending;
+use std::num::NonZeroU32;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
-    FilterTrie, QoS, ReasonCode, RetainedError, RetainedRequest, SourceState, Subscription,
-    TopicFilter,
+    Acknowledge, FilterTrie, Message, QoS, RetainedError, RetainedReplay, RetainedRequest,
+    SourceState, Subscription, TopicFilter,
 };
 use bridge_mqtt::{ConnAck, Protocol, RetainHandling};
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::{sleep, timeout};
-use tracing::warn;
+use tracing::{info, warn};
 
-use super::ReaderShared;
+use super::fetched::{FIRST_FETCH_IDENTIFIER, Fetch, respelled};
+use super::planner::MAX_FILTERS_PER_REQUEST;
 use super::replays::{Receivers, ReplayTracker, USUAL_QUEUE_LIMIT};
+use super::stale::StaleSubscriptions;
+use super::subscribing::{subscribe, subscribe_each};
+use super::{ReaderShared, backlog};
 use crate::SessionConfig;
-use crate::connection::{SharedClient, SubscribeError};
+use crate::connection::SubscribeError;
 
 /// A replay without a mark at its end counts as complete after a pause of this length.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -31,105 +42,142 @@ const MAX_QUEUE_PAUSES: usize = 10;
 /// How long the PINGRESP may be late after very many values. Mosquitto drops it if they have filled
 /// its output.
 pub(super) const PING_TIMEOUT: Duration = Duration::from_secs(3);
-/// After this many requests in a row with [`RetainHandling::AtQos0`] and without an answer, the
-/// broker is taken for one that does not accept a filter twice.
-const MAX_UNANSWERED: u8 = 2;
-/// The Topic Alias Maximum in the CONNACK of Mosquitto, unless `max_topic_alias` changes it.
-const MOSQUITTO_TOPIC_ALIASES: u16 = 10;
+/// The smallest window that brokers have by default. A backlog waits only behind a full window.
+const SMALL_WINDOW: u64 = 20;
+/// How often in a row a fetch may fail in the same way. A single failure may be the line's.
+pub(super) const MAX_FAILURES: u8 = 2;
+/// The longest time that live messages have for themselves before an interrupted fetch begins again.
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(4);
+/// How long a connection has to last before a fetch, after so many closes on it. A line that breaks is
+/// unlikely to hit all three attempts. After them, the fetch counts as denied.
+const DELAYS_AFTER_CLOSES: [Duration; 3] = [
+    Duration::ZERO,
+    Duration::from_secs(1),
+    Duration::from_secs(5),
+];
+/// After this time, a fetch that counts as denied gets one more attempt.
+const DENIED_FOR: Duration = Duration::from_secs(600);
+/// Live messages wait behind the values. A fetch that takes longer than this is reported.
+const SLOW_FETCH: Duration = Duration::from_secs(3);
+
+type Reply = oneshot::Sender<Result<u64, RetainedError>>;
 
 /// What a SUBSCRIBE asks about retained values.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum ReplayPlan {
     /// The broker has the subscription, and sends no values.
     Existing,
-    /// The subscription is new, and all bindings get its values.
+    /// The subscription may be new, and then all bindings get its values.
     New,
-    /// No binding wants the values.
+    /// No binding wants the values, or a fetch brings them.
     Never,
-    /// The broker sends the values as usual.
+    /// The broker sends the values on the live subscription.
     Plain(Receivers),
-    /// The broker sends the values with QoS 0, so that they can be told from live messages. The
-    /// SUBSCRIBE names the filter twice, which is only known to be safe at Mosquitto.
-    AtQos0(Receivers),
+    /// The subscription exists only for the values.
+    Fetch,
 }
 
 /// The state of a session that concerns retained values.
 #[derive(Debug)]
 pub(super) struct RetainedFetcher {
     state: Mutex<FetcherState>,
-    /// Notified when a fetch may be due.
+    /// Notified when a request has arrived.
     due: Notify,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct FetcherState {
     pub(super) tracker: ReplayTracker,
-    requests: VecDeque<(RetainedRequest, oneshot::Sender<Result<u64, RetainedError>>)>,
+    requests: VecDeque<(RetainedRequest, Reply)>,
     /// The subscriptions that the broker certainly has, if it resumes the session.
     pub(super) broker_subscriptions: Vec<Subscription>,
     /// The same from the run before, until the first attempt to connect has ended.
     pub(super) subscriptions_at_stop: Vec<Subscription>,
-    /// The broker of this connection has answered the CONNECT like Mosquitto.
-    is_like_mosquitto: bool,
-    unanswered: u8,
+    /// The broker of this connection supports subscription identifiers and wildcards.
+    pub(super) can_fetch: bool,
+    /// The queued messages of a resumed session may still come before a SUBACK.
+    is_resuming: bool,
+    /// The fetches that are not over, by identifier.
+    fetches: BTreeMap<u32, Fetch>,
+    fetch_number: u8,
+    /// Each value of the running fetch gets a clone, see [`FetchedAckHandle`].
+    pub(super) unsettled: Option<mpsc::Sender<()>>,
+    /// When the broker last began to send the values of a filter to all bindings.
+    pub(super) sent_to_all: BTreeMap<TopicFilter, Duration>,
+    /// How many connections in a row have ended on a fetch that was not granted.
+    closes: usize,
+    /// The same for its UNSUBSCRIBE.
+    pub(super) unsubscribe_closes: u8,
+    /// When the latest fetch was requested.
+    requested_at: Duration,
+    /// How many fetches in a row have lost their PINGRESP.
+    stalls: u8,
+    /// How many fetches in a row have ended amid their values.
+    interruptions: u32,
+    /// A fetch on this connection has taken longer than [`SLOW_FETCH`].
+    pub(super) was_slow: bool,
+    /// How many QoS 0 messages the reader had dropped when a fetch was last incomplete.
+    dropped_qos0: u64,
 }
 
 /// A fetch that is due.
 #[derive(Debug)]
-pub(super) enum Fetch {
-    /// The broker may have dropped values of this filter, which were meant for these bindings.
-    Rest(TopicFilter, Receivers),
-    Requested(RetainedRequest, oneshot::Sender<Result<u64, RetainedError>>),
+pub(super) enum FetchJob {
+    Requested(RetainedRequest, Reply),
+    /// The backlog that the fetch with this identifier has overtaken has arrived.
+    Check(u32),
+}
+
+/// Fetches values on one connection.
+pub(super) struct FetchRunner<'a, 'b> {
+    pub(super) shared: &'a ReaderShared,
+    pub(super) stale: &'a mut StaleSubscriptions<'b>,
+    pub(super) granted: &'a [Subscription],
+}
+
+/// The right to settle a fetched value. The channel closes when all values have settled, and gets a
+/// message if one has not.
+#[derive(Debug)]
+pub(super) struct FetchedAckHandle(pub(super) Option<mpsc::Sender<()>>);
+
+impl Acknowledge for FetchedAckHandle {
+    fn settled(mut self: Box<Self>) {
+        self.0 = None;
+    }
+
+    fn leave(self: Box<Self>) {}
+}
+
+impl Drop for FetchedAckHandle {
+    fn drop(&mut self) {
+        // One message is enough, and the connection may have ended.
+        let _ = self.0.take().map(|unsettled| unsettled.try_send(()));
+    }
 }
 
 // === impl ReplayPlan ===
 
 impl ReplayPlan {
-    /// The plan for a second SUBSCRIBE, if the broker may have taken only one of the two equal
-    /// filters of a [`Self::AtQos0`]: the one without values, or the one with QoS 0.
-    pub(super) fn repair(
-        &self,
-        shared: &ReaderShared,
-        asked: &Subscription,
-        code: ReasonCode,
-    ) -> Option<Self> {
-        let Self::AtQos0(receivers) = self else {
-            return None;
-        };
-        let is_v5 = shared.config.protocol == Protocol::V5;
-        if asked.qos == QoS::AtMostOnce || code.is_refusal() {
-            None
-        } else if is_v5 && !shared.retained.lock().tracker.knows_values(&asked.filter) {
-            Some(Self::Plain(receivers.clone()))
-        } else {
-            let without_values = if is_v5 {
-                Self::Never
-            } else {
-                Self::Plain(Some(Arc::default()))
-            };
-            (code == ReasonCode::SUCCESS).then_some(without_values)
-        }
-    }
-
-    /// Whether the SUBSCRIBE names each filter once. Only such a packet may have several filters.
-    pub(super) const fn is_plain(&self) -> bool {
-        !matches!(self, Self::AtQos0(_))
-    }
-
     /// Records that `request` is about to be sent, and returns its option.
     pub(super) fn begin(&self, shared: &ReaderShared, request: &[Subscription]) -> RetainHandling {
         let (handling, receivers) = match self {
             Self::Existing => return RetainHandling::IfNew,
             Self::Never => return RetainHandling::Never,
+            Self::Fetch => return RetainHandling::Fetch,
             Self::New => (RetainHandling::IfNew, &None),
             Self::Plain(receivers) => (RetainHandling::Always, receivers),
-            Self::AtQos0(receivers) => (RetainHandling::AtQos0, receivers),
         };
-        let at_qos0 = handling == RetainHandling::AtQos0;
-        let mut state = shared.retained.lock();
-        state.unanswered = state.unanswered.saturating_add(at_qos0.into());
+        let is_for_all = receivers.is_none() && !shared.writer.retained_echoes().expects_echoes();
+        let (mut state, now) = (shared.retained.lock(), shared.clock.monotonic());
         for asked in request {
-            state.tracker.request(asked, receivers.clone(), at_qos0);
+            state.tracker.request(&asked.filter, receivers.clone());
+            if is_for_all && !(state.is_resuming && *self == Self::New) {
+                state.sent_to_all.insert(asked.filter.clone(), now);
+            }
+        }
+        if !(state.is_resuming && state.tracker.flag_is_proof()) {
+            // A broker may send the values before the SUBACK (MQTT 3.1.1 §3.8.4).
+            state.tracker.begin(true, now);
         }
         handling
     }
@@ -139,15 +187,13 @@ impl ReplayPlan {
 
 impl RetainedFetcher {
     pub(super) fn new(config: &SessionConfig) -> Self {
+        let tracker = ReplayTracker::new(config.protocol == Protocol::V311 && !config.bridge_bit);
+        let state = Mutex::new(FetcherState {
+            tracker,
+            ..FetcherState::default()
+        });
         Self {
-            state: Mutex::new(FetcherState {
-                tracker: ReplayTracker::new(config.protocol, config.bridge_bit),
-                requests: VecDeque::new(),
-                broker_subscriptions: Vec::new(),
-                subscriptions_at_stop: Vec::new(),
-                is_like_mosquitto: false,
-                unanswered: 0,
-            }),
+            state,
             due: Notify::new(),
         }
     }
@@ -157,7 +203,7 @@ impl RetainedFetcher {
     }
 
     /// The broker has accepted a connection.
-    pub(super) fn connected(&self, config: &SessionConfig, connack: &ConnAck, repeats_all: bool) {
+    pub(super) fn connected(&self, connack: &ConnAck, repeats_all: bool) {
         let mut state = self.lock();
         let at_stop = std::mem::take(&mut state.subscriptions_at_stop);
         if !connack.session_present {
@@ -165,75 +211,100 @@ impl RetainedFetcher {
         } else if repeats_all {
             state.broker_subscriptions = at_stop;
         }
-        state.is_like_mosquitto = config.preset.is_none()
-            && match config.protocol {
-                Protocol::V311 => config.bridge_bit,
-                Protocol::V5 => {
-                    connack.topic_alias_maximum == MOSQUITTO_TOPIC_ALIASES
-                        && connack.subscription_ids_available
-                }
-            };
-    }
-
-    /// Whether the broker of this connection has answered the CONNECT like Mosquitto.
-    pub(super) fn is_like_mosquitto(&self) -> bool {
-        self.lock().is_like_mosquitto
-    }
-
-    /// The plan for values that only `receivers` need. Where the plain form cannot tell them from
-    /// live messages, all bindings get them.
-    pub(super) fn plan_for(&self, receivers: Receivers) -> ReplayPlan {
-        let state = self.lock();
-        if state.is_like_mosquitto && state.unanswered < MAX_UNANSWERED {
-            ReplayPlan::AtQos0(receivers)
-        } else {
-            ReplayPlan::Plain(receivers)
-        }
-    }
-
-    /// A retained message has arrived.
-    pub(super) fn notify_if_cut(&self) {
-        if self.lock().tracker.maybe_cut().is_some() {
-            self.due.notify_one();
-        }
+        state.is_resuming = connack.session_present;
+        state.can_fetch = connack.subscription_ids_available && connack.wildcards_available;
     }
 
     /// The connection has ended, or the attempt to connect.
-    pub(super) fn disconnected(&self, now: Duration) {
+    pub(super) fn disconnected(&self) {
         let mut state = self.lock();
-        state.tracker.disconnected(now);
+        state.tracker.disconnected();
+        state.was_slow = false;
+        let is_interrupted = |fetch: &Fetch| fetch.ended.is_none() && fetch.values > 0;
+        state.interruptions += u32::from(state.fetches.values().any(is_interrupted));
+        state
+            .fetches
+            .retain(|_, fetch| fetch.ended.is_some() && fetch.needs_check());
         for (_, done) in state.requests.drain(..) {
             // The caller may have stopped waiting.
             let _ = done.send(Err(RetainedError::Disconnected));
         }
     }
+}
 
-    /// The next fetch. The future can be dropped without missing one.
-    pub(super) async fn next(&self, line: &SharedClient) -> Fetch {
-        let mut idle_since = None;
-        loop {
-            let (now, is_idle) = (line.now(), line.is_fully_acknowledged());
-            let is_cut = {
-                let mut state = self.lock();
-                if let Some((cut, receivers, last_at)) = state.tracker.maybe_cut() {
-                    // The broker sends the rest of its queue only when it has the acknowledgements.
-                    let is_over = idle_since.is_some_and(|idle| last_at <= idle);
-                    if is_over || now >= last_at + BUSY_PAUSE || !state.requests.is_empty() {
-                        return Fetch::Rest(cut.clone(), receivers.clone());
-                    }
-                    true
-                } else if let Some((request, done)) = state.requests.pop_front() {
-                    return Fetch::Requested(request, done);
-                } else {
-                    false
-                }
-            };
-            idle_since = (is_cut && is_idle).then_some(now);
-            if is_cut {
-                sleep(PAUSE).await;
-            } else {
-                self.due.notified().await;
+impl FetcherState {
+    /// Records a message of a live subscription. Returns who gets it, if it is known to be a replay.
+    pub(super) fn live(&mut self, message: &Message, now: Duration) -> Option<RetainedReplay> {
+        self.fetches.retain(|_, fetch| !fetch.is_over(now));
+        for fetch in self.fetches.values_mut().filter(|_| message.retain) {
+            fetch.live(message);
+        }
+        self.tracker.classify(message, now)
+    }
+
+    /// Records a message that has only identifiers of fetches. If it is a value to forward, this
+    /// returns who gets it, and whether a known value of a two-way route is left out.
+    pub(super) fn fetched(
+        &mut self,
+        message: &Message,
+        identifier: u32,
+    ) -> Option<(RetainedReplay, bool)> {
+        let fetch = self
+            .fetches
+            .get_mut(&identifier)
+            .filter(|_| message.retain)?;
+        let skips_known = !fetch.skips_known.matching(&message.topic).is_empty();
+        Some((fetch.value(message)?, skips_known))
+    }
+
+    /// Whether the inbox had no room for a fetch, and not for the first time. A reconnect would only
+    /// repeat that. `dropped` is the number of all dropped QoS 0 messages.
+    pub(super) fn overflows_again(&mut self, dropped: u64) -> bool {
+        (1..dropped).contains(&std::mem::replace(&mut self.dropped_qos0, dropped))
+    }
+
+    /// How long the next fetch waits, because earlier ones have ended with their connections.
+    fn next_delay(&mut self, now: Duration) -> Duration {
+        if now >= self.requested_at + DENIED_FOR {
+            self.closes = self.closes.min(DELAYS_AFTER_CLOSES.len() - 1);
+        }
+        let after_closes = DELAYS_AFTER_CLOSES.get(self.closes).copied();
+        let after_interruptions = MAX_RETRY_DELAY.min(PAUSE * self.interruptions.saturating_sub(1));
+        after_closes.unwrap_or_default().max(after_interruptions)
+    }
+
+    fn identifier(&self) -> u32 {
+        FIRST_FETCH_IDENTIFIER + u32::from(self.fetch_number)
+    }
+
+    /// The latest fetch.
+    fn fetch(&mut self) -> &mut Fetch {
+        self.fetches.entry(self.identifier()).or_default()
+    }
+}
+
+/// The next job. The future can be dropped without missing one.
+pub(super) async fn next_job(shared: &ReaderShared) -> FetchJob {
+    loop {
+        let unchecked = {
+            let mut state = shared.retained.lock();
+            if let Some((request, done)) = state.requests.pop_front() {
+                return FetchJob::Requested(request, done);
             }
+            let mut all = state.fetches.iter();
+            all.find_map(|(identifier, fetch)| fetch.needs_check().then_some(*identifier))
+        };
+        let check = async {
+            let Some(identifier) = unchecked else {
+                return pending().await;
+            };
+            backlog::settled(shared).await;
+            FetchJob::Check(identifier)
+        };
+        tokio::select! {
+            biased;
+            () = shared.retained.due.notified() => {}
+            job = check => return job,
         }
     }
 }
@@ -262,156 +333,309 @@ pub(super) async fn request(
     result.unwrap_or(Err(RetainedError::Interrupted))
 }
 
-/// Waits for the values behind the SUBACK of a [`ReplayPlan::AtQos0`].
-pub(super) async fn await_values(
-    shared: &ReaderShared,
-    filter: &TopicFilter,
-) -> Result<(), SubscribeError> {
-    let line = &shared.acks.line;
-    shared.retained.lock().unanswered = 0;
-    let arrived = || shared.retained.lock().tracker.progress(filter).arrived;
-    let progress = || (arrived(), line.fragments());
-    let mut silence = Duration::ZERO;
-    loop {
-        let before = progress();
-        let ended = line.until(|_| !shared.retained.lock().tracker.awaits_ping());
-        if timeout(PAUSE, ended).await.is_ok() {
-            return match shared.state.get() {
-                SourceState::Down => Err(SubscribeError::Ended),
-                SourceState::Connected | SourceState::Subscribed => Ok(()),
-            };
+// === impl FetchRunner ===
+
+impl FetchRunner<'_, '_> {
+    /// Fetches the values that new subscriptions and bindings need. Returns the channel of their
+    /// [`FetchedAckHandle`]s.
+    pub(super) async fn first_values(
+        &mut self,
+    ) -> Result<Option<mpsc::Receiver<()>>, SubscribeError> {
+        let Some(fetch) = self.stale.take_fetch(self.granted) else {
+            return Ok(None);
+        };
+        let (sender, unsettled) = mpsc::channel(1);
+        self.shared.retained.lock().unsettled = Some(sender);
+        let result = self.values(fetch).await;
+        self.shared.retained.lock().unsettled = None;
+        if self.has_given_up(result) {
+            self.stale.served(self.shared).await;
         }
-        silence += PAUSE;
-        if progress() != before || !line.listening.load(Ordering::Relaxed) {
-            silence = Duration::ZERO;
-        }
-        if arrived() >= USUAL_QUEUE_LIMIT && silence >= PING_TIMEOUT {
-            // Other packets may be missing too, and only a new connection brings them again.
-            shared.retained.lock().tracker.ping_answered();
-            return Err(SubscribeError::Dropped);
-        }
-        if silence >= shared.config.answer_timeout {
-            return Err(SubscribeError::Unanswered);
-        }
+        result.map(|_| Some(unsettled))
     }
-}
 
-// === impl Fetch ===
-
-impl Fetch {
-    /// Fetches the values. `subscribe` subscribes again to one of the `granted` subscriptions, and
-    /// returns whether the broker has granted it. `places` has the indexes of `granted`.
-    pub(super) async fn run<F: Future<Output = Result<bool, SubscribeError>>>(
-        self,
-        shared: &ReaderShared,
-        granted: &[Subscription],
-        places: &FilterTrie<usize>,
-        subscribe: impl Fn(Subscription, ReplayPlan) -> F,
-    ) -> Result<(), SubscribeError> {
-        match self {
-            Self::Rest(cut, receivers) => {
-                let asked = granted.iter().find(|asked| asked.filter == cut);
-                let Some(asked) = asked.filter(|_| may_fetch_rest(shared)) else {
-                    shared.retained.lock().tracker.give_up(&cut);
-                    return Ok(());
-                };
-                let dropped = shared.counters.dropped_qos0.get();
-                let result = subscribe(asked.clone(), ReplayPlan::AtQos0(receivers)).await;
-                let is_complete = result.is_ok() && dropped == shared.counters.dropped_qos0.get();
-                if !matches!(result, Err(SubscribeError::Ended)) {
-                    log_rest(shared, &cut, is_complete);
+    pub(super) async fn run(&mut self, job: FetchJob) -> Result<(), SubscribeError> {
+        let retained = &self.shared.retained;
+        match job {
+            FetchJob::Requested(request, done) => self.answer(request, done).await,
+            FetchJob::Check(identifier) => {
+                let repeat = |fetch: &Fetch| fetch.repetition(self.granted);
+                let repetition = retained.lock().fetches.get(&identifier).and_then(repeat);
+                if let Some(repetition) = repetition {
+                    self.fetch(repetition).await?;
                 }
-                result.map(drop)
-            }
-            Self::Requested(request, done) => {
-                let mut values = 0;
-                let found = overlapping(granted, places, &request.filters);
-                let result = fetch(shared, &found, &request, subscribe, &mut values).await;
-                // The caller may have stopped waiting.
-                let _ = done.send(match result {
-                    Ok(result) => result,
-                    Err(SubscribeError::Dropped) => Err(RetainedError::Incomplete { values }),
-                    Err(_) => Err(RetainedError::Interrupted),
-                });
-                result.map(drop)
+                retained.lock().fetches.remove(&identifier);
+                Ok(())
             }
         }
     }
-}
 
-/// The `granted` subscriptions that may overlap one of `filters`, in their order.
-fn overlapping(
-    granted: &[Subscription],
-    places: &FilterTrie<usize>,
-    filters: &[TopicFilter],
-) -> Vec<Subscription> {
-    let found = filters.iter().flat_map(|filter| places.overlapping(filter));
-    let found: BTreeSet<usize> = found.collect();
-    let found = found.into_iter().filter_map(|place| granted.get(place));
-    found.cloned().collect()
-}
-
-/// Fetches the values of a request, and counts them in `values`.
-async fn fetch<F: Future<Output = Result<bool, SubscribeError>>>(
-    shared: &ReaderShared,
-    granted: &[Subscription],
-    request: &RetainedRequest,
-    subscribe: impl Fn(Subscription, ReplayPlan) -> F,
-    values: &mut u64,
-) -> Result<Result<u64, RetainedError>, SubscribeError> {
-    let dropped = shared.counters.dropped_qos0.get();
-    let mut is_granted = false;
-    // Of overlapping subscriptions, any one may be the one whose copy is taken.
-    for asked in granted {
-        let filter = &asked.filter;
-        let mut wanted = request.filters.iter();
-        if filter.share_group().is_some() || !wanted.any(|wanted| wanted.overlaps(filter)) {
-            continue;
+    async fn answer(
+        &mut self,
+        request: RetainedRequest,
+        done: Reply,
+    ) -> Result<(), SubscribeError> {
+        let (shared, retained) = (self.shared, &self.shared.retained);
+        let wanted: FilterTrie<()> = request.filters.iter().map(|it| (it, ())).collect();
+        let mut asked = self.granted.to_vec();
+        asked.retain(|it| {
+            it.filter.share_group().is_none() && !wanted.overlapping(&it.filter).is_empty()
+        });
+        let is_refused = asked.is_empty();
+        if let Some(since) = request.unless_sent_since {
+            asked.retain(|it| retained.lock().sent_to_all.get(&it.filter) < Some(&since));
         }
-        let is_sent = |since| shared.retained.lock().tracker.is_sent_since(filter, since);
-        if request.unless_sent_since.is_some_and(is_sent) {
-            is_granted = true;
-            continue;
+        let filters: BTreeSet<_> = asked.iter().map(|it| it.filter.clone()).collect();
+        let dropped = shared.counters.dropped_qos0.get();
+        let mut result = Ok(0);
+        if !asked.is_empty() {
+            // The limit of the broker may have been raised.
+            let stalls = retained.lock().stalls.min(MAX_FAILURES - 1);
+            retained.lock().stalls = stalls;
+            shared.writer.retained_echoes().take_all();
+            result = self.values(Fetch::new(asked, Some(request.bindings))).await;
         }
-        let receivers = Some(request.bindings.clone());
-        let plan = shared.retained.plan_for(receivers.clone());
-        if shared.retained.lock().tracker.undrained() > 0 {
-            // The rest of an earlier replay would be taken for this one.
-            await_pause(shared, filter).await;
-        }
-        shared.writer.retained_echoes().take_all();
-        let result = subscribe(asked.clone(), plan).await;
-        let new = || shared.retained.lock().tracker.progress(filter).new;
-        if result == Ok(true) && !shared.retained.lock().tracker.was_marked(filter) {
-            await_pause(shared, filter).await;
-        }
-        *values += new();
-        is_granted |= result?;
-        let is_this = |(cut, to, _): (&_, &_, _)| cut == filter && to == &receivers;
-        let is_cut = shared
-            .retained
+        let is_unrecognised = retained
             .lock()
             .tracker
-            .maybe_cut()
-            .is_some_and(is_this);
-        if is_cut && may_fetch_rest(shared) {
-            let result = subscribe(asked.clone(), ReplayPlan::AtQos0(receivers)).await;
-            *values += new();
-            result?;
-        }
+            .unrecognised()
+            .any(|it| filters.contains(it));
+        // The caller may have stopped waiting.
+        let _ = done.send(match result {
+            _ if is_refused => Err(RetainedError::Refused),
+            _ if self.has_given_up(result) => Err(RetainedError::Incomplete {
+                values: retained.lock().fetch().values,
+            }),
+            Ok(values) if dropped != shared.counters.dropped_qos0.get() => {
+                Err(RetainedError::Incomplete { values })
+            }
+            Ok(values) if is_unrecognised => Err(RetainedError::Unrecognised { values }),
+            Ok(values) => Ok(values),
+            Err(_) => Err(RetainedError::Interrupted),
+        });
+        result.map(drop)
     }
-    Ok(if !is_granted {
-        Err(RetainedError::Refused)
-    } else if dropped != shared.counters.dropped_qos0.get() {
-        Err(RetainedError::Incomplete { values: *values })
-    } else {
-        Ok(*values)
-    })
+
+    fn has_given_up(&self, result: Result<u64, SubscribeError>) -> bool {
+        result == Err(SubscribeError::Dropped) && self.shared.retained.lock().stalls >= MAX_FAILURES
+    }
+
+    /// Gets the values in either way, and returns their number.
+    async fn values(&mut self, fetch: Fetch) -> Result<u64, SubscribeError> {
+        let (shared, retained) = (self.shared, &self.shared.retained);
+        let (is_requested, plan) = (
+            fetch.receivers.is_some(),
+            ReplayPlan::Plain(fetch.receivers.clone()),
+        );
+        let mut again = self.fetch(fetch).await?;
+        let is_denied = !again.is_empty();
+        let (values, has_backlog) = {
+            let mut state = retained.lock();
+            let fetch = state.fetch();
+            // A broker may grant the other spelling and send nothing for it.
+            again.extend(
+                fetch
+                    .without_values()
+                    .map(|it| (it.filter.clone(), it.clone())),
+            );
+            (fetch.values, fetch.passed_backlog)
+        };
+        if again.is_empty() {
+            return Ok(values);
+        }
+        if retained.lock().tracker.flag_is_proof() {
+            // The rest of an earlier replay would be taken for this one.
+            await_pause(shared).await;
+            retained.lock().is_resuming = false;
+        }
+        let arrived = || retained.lock().tracker.arrived();
+        let (before, asked): (_, Vec<_>) = (arrived(), again.values().cloned().collect());
+        for request in asked.chunks(MAX_FILTERS_PER_REQUEST) {
+            subscribe_each(shared, request, &plan).await?;
+        }
+        if !is_denied {
+            await_ping(shared, shared.acks.line.ping()).await?;
+        }
+        if is_requested && (is_denied || has_backlog || arrived() > before) {
+            await_pause(shared).await;
+        }
+        if !is_denied && arrived() == before {
+            // These filters have no values, so later messages are live.
+            retained.lock().tracker.forget(|it| again.contains_key(it));
+        }
+        Ok(values + arrived() - before)
+    }
+
+    /// Gets the values with subscriptions of their own. Returns the live subscriptions for which
+    /// that is not possible.
+    async fn fetch(
+        &mut self,
+        fetch: Fetch,
+    ) -> Result<BTreeMap<TopicFilter, Subscription>, SubscribeError> {
+        let (shared, retained) = (self.shared, &self.shared.retained);
+        let delay = retained.lock().next_delay(shared.clock.monotonic());
+        if !delay.is_zero() {
+            sleep(delay).await;
+        }
+        let (asked, is_for_all) = (fetch.subscriptions.clone(), fetch.receivers.is_none());
+        let spellings = self.spellings(&asked);
+        self.stale.add_temporary(shared, &spellings).await;
+        {
+            let (mut state, now) = (retained.lock(), shared.clock.monotonic());
+            let is_replaced = |earlier: &Fetch| {
+                !fetch.is_repetition()
+                    && earlier.subscriptions == asked
+                    && earlier.receivers == fetch.receivers
+            };
+            state
+                .fetches
+                .retain(|_, it| it.needs_check() && !is_replaced(it));
+            state.fetch_number = state.fetch_number.wrapping_add(1);
+            for asked in asked
+                .iter()
+                .filter(|_| is_for_all && !fetch.is_repetition())
+            {
+                state.sent_to_all.insert(asked.filter.clone(), now);
+            }
+            *state.fetch() = fetch;
+        }
+        let mut granted = BTreeSet::new();
+        for request in spellings.chunks(MAX_FILTERS_PER_REQUEST) {
+            granted.extend(subscribe_for_values(shared, request).await?);
+        }
+        // Some brokers send the values in the background.
+        let mut values = 0;
+        while values != retained.lock().fetch().values {
+            values = retained.lock().fetch().values;
+            sleep(QUEUE_PAUSE).await;
+            await_ping(shared, shared.acks.line.ping()).await?;
+        }
+        self.stale.end_temporary(shared).await?;
+        let is_fetched = |filter: &TopicFilter| {
+            respelled(filter).is_some_and(|all| all.iter().all(|it| granted.contains(it)))
+        };
+        let mut state = retained.lock();
+        state.fetch().ended = Some(shared.clock.monotonic());
+        state.tracker.forget(is_fetched);
+        state.interruptions = 0;
+        if values > 0 {
+            state.stalls = 0;
+        }
+        let denied = asked.into_iter().filter(|it| !is_fetched(&it.filter));
+        Ok(denied.map(|it| (it.filter.clone(), it)).collect())
+    }
+
+    /// The subscriptions that fetch the values of `asked`, as far as they replace no other one.
+    fn spellings(&self, asked: &[Subscription]) -> Vec<Subscription> {
+        let (state, taken) = (self.shared.retained.lock(), self.stale.all_filters());
+        if !state.can_fetch
+            || state.closes >= DELAYS_AFTER_CLOSES.len()
+            || state.stalls >= MAX_FAILURES
+        {
+            return Vec::new();
+        }
+        let most = self.shared.config.limits.max_filters.unwrap_or(usize::MAX);
+        let mut all = Vec::new();
+        for &Subscription {
+            ref filter,
+            no_local,
+            ..
+        } in asked
+        {
+            let (others, qos) = (respelled(filter).unwrap_or_default(), QoS::AtMostOnce);
+            if taken.len() + all.len() + others.len() <= most
+                && !others.iter().any(|it| taken.contains(it.as_str()))
+            {
+                all.extend(others.into_iter().map(|filter| Subscription {
+                    filter,
+                    qos,
+                    no_local,
+                }));
+            }
+        }
+        all
+    }
 }
 
-/// Whether a replay that has reached the queue limit of Mosquitto is repeated with QoS 0.
-fn may_fetch_rest(shared: &ReaderShared) -> bool {
-    shared.config.preset.is_none() && shared.retained.lock().unanswered < MAX_UNANSWERED
+/// Sends one SUBSCRIBE of a fetch, and waits for its values. Returns the granted filters.
+async fn subscribe_for_values(
+    shared: &ReaderShared,
+    request: &[Subscription],
+) -> Result<Vec<TopicFilter>, SubscribeError> {
+    let (line, retained) = (&shared.acks.line, &shared.retained);
+    let (oldest, identifier) = (
+        line.unacknowledged().start,
+        NonZeroU32::new(retained.lock().identifier()),
+    );
+    // This future is dropped if the broker closes the connection.
+    retained.lock().closes += 1;
+    let requested_at = shared.clock.monotonic();
+    retained.lock().requested_at = requested_at;
+    let codes = subscribe(shared, request, &ReplayPlan::Fetch, identifier).await?;
+    let open = line.unacknowledged().end.saturating_sub(oldest);
+    let may_be_full = open * 2 >= shared.config.window(0).messages.min(SMALL_WINDOW);
+    retained.lock().fetch().passed_backlog |= may_be_full;
+    let mut granted = Vec::new();
+    for (asked, code) in request.iter().zip(codes) {
+        if code.is_refusal() {
+            info!(
+                event = "retained_fetch_refused",
+                session = %shared.config.name,
+                filter = asked.filter.as_str(),
+                reason = %code,
+                "the broker refuses a filter that fetches retained values; the bridge gets them \
+                 with the filter of the route, where they look like live messages"
+            );
+        } else {
+            granted.push(asked.filter.clone());
+        }
+    }
+    if granted.len() == request.len() {
+        retained.lock().closes = 0;
+    }
+    // If the broker has dropped the first PINGRESP with some values, one answer stays missing.
+    await_ping(shared, line.ping()).await?;
+    retained.lock().closes = 0;
+    let took = shared.clock.monotonic().saturating_sub(requested_at);
+    if took > SLOW_FETCH && retained.lock().fetch().values > 0 {
+        retained.lock().was_slow = true;
+        warn!(
+            event = "retained_fetch_slow",
+            session = %shared.config.name,
+            seconds = took.as_secs(),
+            "live messages have waited behind the retained values; the broker has dropped some if its \
+             queue has no room for this time; raise its limit, and set drop_counter to see such losses"
+        );
+    }
+    Ok(granted)
+}
+
+/// Waits until the broker has answered `count` pings.
+async fn await_ping(shared: &ReaderShared, count: u64) -> Result<(), SubscribeError> {
+    let line = &shared.acks.line;
+    let values = || shared.retained.lock().fetch().values;
+    let mut silence = Duration::ZERO;
+    loop {
+        let before = (values(), line.fragments());
+        if timeout(PAUSE, line.until(|client| client.pings().start >= count))
+            .await
+            .is_ok()
+        {
+            return Ok(());
+        }
+        silence += PAUSE;
+        if (values(), line.fragments()) != before || !line.listening.load(Ordering::Relaxed) {
+            silence = Duration::ZERO;
+        }
+        let is_large = values() >= USUAL_QUEUE_LIMIT;
+        if silence >= shared.config.answer_timeout || (is_large && silence >= PING_TIMEOUT) {
+            // Other packets may be missing too, and only a new connection brings them again.
+            log_incomplete(shared, None);
+            let mut state = shared.retained.lock();
+            state.stalls = state.stalls.saturating_add(1);
+            return Err(SubscribeError::Dropped);
+        }
+    }
 }
 
 /// Lets the queued messages of a resumed session arrive before a SUBSCRIBE whose replays are dropped.
@@ -428,11 +652,8 @@ pub(super) async fn await_queue(shared: &ReaderShared) {
 }
 
 /// Waits for the end of a replay whose last value has no mark.
-async fn await_pause(shared: &ReaderShared, filter: &TopicFilter) {
-    let arrived = || {
-        let tracker = &shared.retained.lock().tracker;
-        (tracker.progress(filter).arrived, tracker.undrained())
-    };
+async fn await_pause(shared: &ReaderShared) {
+    let arrived = || shared.retained.lock().tracker.arrived();
     let start = shared.clock.monotonic();
     let waited = || shared.clock.monotonic().saturating_sub(start);
     while waited() < shared.config.answer_timeout {
@@ -448,28 +669,13 @@ async fn await_pause(shared: &ReaderShared, filter: &TopicFilter) {
     }
 }
 
-fn log_rest(shared: &ReaderShared, filter: &TopicFilter, is_complete: bool) {
-    let values = shared.retained.lock().tracker.progress(filter).new;
-    let has_gaps = shared.retained.lock().tracker.has_gaps(filter);
-    let (session, filter) = (&shared.config.name, filter.as_str());
-    if !is_complete || has_gaps {
-        warn!(
-            event = "retained_incomplete",
-            %session,
-            filter,
-            "not all retained values of this filter have arrived; with Mosquitto, raise \
-             max_queued_messages above their number, and then run `mqtt-bridge resync ROUTE`"
-        );
-    } else if values > 0 {
-        warn!(
-            event = "retained_over_queue_limit",
-            %session,
-            filter,
-            values,
-            "the broker has dropped retained values, and perhaps live messages, because its queue \
-             for the bridge was full; the bridge has fetched further values with QoS 0, but on a slow \
-             line some may still be missing; with Mosquitto, raise max_queued_messages above the \
-             number of retained values, and then run `mqtt-bridge resync ROUTE`"
-        );
-    }
+pub(super) fn log_incomplete(shared: &ReaderShared, filter: Option<&TopicFilter>) {
+    warn!(
+        event = "retained_incomplete",
+        session = %shared.config.name,
+        filter = filter.map(TopicFilter::as_str),
+        "the broker may have dropped retained values, because they exceed its queue for the bridge; \
+         with Mosquitto, raise max_queued_messages above their number, and then run \
+         `mqtt-bridge resync ROUTE`"
+    );
 }

@@ -42,7 +42,7 @@ pub(super) async fn load(shared: &ReaderShared, path: PathBuf) {
             let wanted = shared.wanted.borrow().clone();
             let mut echoes = shared.writer.retained_echoes();
             // Messages that wait at the broker arrive before the reader subscribes.
-            echoes.set_wanted(&wanted.subscriptions);
+            echoes.set_wanted(&wanted);
             echoes.restore(values);
         }
         Ok(_) => {}
@@ -82,7 +82,10 @@ pub(super) async fn keep_saved(shared: &ReaderShared, path: PathBuf, ended: &Can
 /// the values. `None` if the session has no two-way route.
 fn configuration(shared: &ReaderShared, client_id: &str) -> Option<u64> {
     let wanted = shared.wanted.borrow();
-    let two_way = wanted.subscriptions.iter().filter(|asked| asked.no_local);
+    let two_way = wanted
+        .subscriptions
+        .iter()
+        .filter(|it| wanted.is_two_way(it));
     let receivers: Vec<_> = two_way
         .map(|asked| asked.filter.as_str())
         .map(|filter| format!("{filter}\0{}", wanted.audience(filter)))

@@ -14,6 +14,8 @@ use std::num::NonZeroU32;
 
 use bridge_core::{FilterTrie, Subscription, Topic, TopicFilter};
 
+use super::fetched::FIRST_FETCH_IDENTIFIER;
+
 /// The largest subscription identifier, MQTT 5 §3.8.2.1.2.
 const MAX_IDENTIFIER: u32 = 268_435_455;
 
@@ -107,7 +109,9 @@ impl Overlaps {
         let filters = std::iter::once(filter).chain(&earlier);
         let text: Vec<_> = filters.map(TopicFilter::as_str).collect();
         let checksum = crc32c::crc32c(text.join("\0").as_bytes());
-        let identifier = NonZeroU32::MIN.saturating_add(checksum % MAX_IDENTIFIER);
+        // The first identifier and the last ones are reserved.
+        let offset = (checksum % MAX_IDENTIFIER).clamp(1, FIRST_FETCH_IDENTIFIER - 2);
+        let identifier = NonZeroU32::MIN.saturating_add(offset);
         // If two checksums are equal, only what holds for both is used.
         self.earlier
             .entry(identifier.get())

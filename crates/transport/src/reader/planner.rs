@@ -7,6 +7,8 @@
 //! it. If the connection ends again on a single filter, this filter counts as refused. It is
 //! reported, and requested again from time to time, which costs one connection each time.
 //!
+//! RabbitMQ 4 answers with a reason code and then closes. This counts like a close without an answer.
+//!
 //! Nothing flows while the session reconnects, so these requests are paced for all filters together:
 //!
 //! | request | when |
@@ -15,16 +17,22 @@
 //! | a new filter, then one that has ended a single connection | at once, until [`START_BUDGET`] is spent; then after a pause in which the connection is used |
 //! | a refused filter | after its own back-off, and one back-off after the last failed retry of any filter |
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use bridge_core::{Backoff, Subscription, TopicFilter};
 use bridge_mqtt::Protocol;
 
+use crate::session::close_cause::CloseCause;
+
 /// How many filters one SUBSCRIBE or UNSUBSCRIBE contains: some brokers refuse more.
 pub(super) const MAX_FILTERS_PER_REQUEST: usize = 8;
 /// After this many closed connections on a single filter, the filter counts as refused.
 const CLOSES_UNTIL_REFUSED: u32 = 2;
+/// The same for a filter that the broker has granted before: a line that breaks is more likely (I36).
+const CLOSES_UNTIL_REVOKED: u32 = 4;
+/// The longest pause before such a filter, until it counts as refused.
+const MAX_PAUSE_BEFORE_GRANTED: Duration = Duration::from_secs(1);
 /// For this time in total, connections may be lost on filters without a pause between them.
 const START_BUDGET: Duration = Duration::from_secs(2);
 /// The budget is renewed after this time without such a loss.
@@ -45,7 +53,11 @@ pub(super) struct SubscribePlanner {
     /// The current broker. Another broker may grant a filter that this one refuses.
     broker: String,
     known: HashMap<(String, TopicFilter), FilterState>,
+    /// The filters that a broker has granted.
+    granted: HashSet<TopicFilter>,
     in_flight: Vec<TopicFilter>,
+    /// The filters of the last answered request with their states before it, if the answer was a refusal.
+    refused: Vec<(TopicFilter, Option<FilterState>)>,
     /// When the latest request was sent.
     sent_at: Duration,
     one_by_one: bool,
@@ -74,7 +86,9 @@ impl SubscribePlanner {
             backoff: again,
             broker: String::new(),
             known: HashMap::new(),
+            granted: HashSet::new(),
             in_flight: Vec::new(),
+            refused: Vec::new(),
             sent_at: Duration::ZERO,
             one_by_one: protocol == Protocol::V311,
             spent: Duration::ZERO,
@@ -89,11 +103,40 @@ impl SubscribePlanner {
         self.known.get(&key).copied()
     }
 
-    /// A connection to `broker` begins. `closed` says that the broker closed the last connection,
-    /// and that only the pending request explains this.
-    pub(super) fn connected(&mut self, broker: &str, closed: bool, now: Duration, random: u32) {
-        let in_flight = std::mem::take(&mut self.in_flight);
-        if now >= self.served_since + BUDGET_RENEWED_AFTER {
+    fn closes_until_refused(&self, filter: &TopicFilter) -> u32 {
+        if self.granted.contains(filter) {
+            CLOSES_UNTIL_REVOKED
+        } else {
+            CLOSES_UNTIL_REFUSED
+        }
+    }
+
+    /// A connection to `broker` begins. `last_close` says why the last one has ended.
+    pub(super) fn connected(
+        &mut self,
+        broker: &str,
+        last_close: CloseCause,
+        now: Duration,
+        random: u32,
+    ) {
+        let (mut in_flight, refused) = (
+            std::mem::take(&mut self.in_flight),
+            std::mem::take(&mut self.refused),
+        );
+        if last_close == CloseCause::RefusedFilter && !refused.is_empty() {
+            in_flight.clear();
+            for (filter, before) in refused {
+                self.known
+                    .extend(before.map(|state| ((self.broker.clone(), filter.clone()), state)));
+                in_flight.push(filter);
+            }
+        }
+        let closed = last_close.is_refused_subscription();
+        if last_close.is_collision() {
+            // The other client may have ended the connections that were blamed on filters.
+            self.retry_now();
+        }
+        if !last_close.is_refusal() || now >= self.served_since + BUDGET_RENEWED_AFTER {
             (self.spent, self.cost) = (Duration::ZERO, Duration::ZERO);
         }
         if closed && !in_flight.is_empty() {
@@ -108,11 +151,12 @@ impl SubscribePlanner {
                     Some(FilterState::Closes(times, _)) => times.saturating_add(1),
                     _ => 1,
                 };
-                let wait = match times.checked_sub(CLOSES_UNTIL_REFUSED) {
+                let enough = self.closes_until_refused(alone);
+                let wait = match times.checked_sub(enough) {
                     Some(more) => self.backoff.delay(more + 1, random),
                     None => Duration::ZERO,
                 };
-                if times > CLOSES_UNTIL_REFUSED {
+                if times > enough {
                     self.next_retry = now.saturating_add(self.backoff.delay(1, random));
                 }
                 let again = now.saturating_add(wait);
@@ -136,6 +180,9 @@ impl SubscribePlanner {
         let after = |pause: u32| self.served_since + self.cost * pause;
         Some(match self.known(filter) {
             Some(FilterState::Answered) => return None,
+            _ if self.granted.contains(filter) && !self.refuses(filter) => {
+                after(PAUSE_BEFORE_NEW).min(self.served_since + MAX_PAUSE_BEFORE_GRANTED)
+            }
             None => after(PAUSE_BEFORE_NEW),
             Some(FilterState::Closes(times, _)) if times < CLOSES_UNTIL_REFUSED => {
                 after(PAUSE_BEFORE_SUSPECT)
@@ -177,9 +224,9 @@ impl SubscribePlanner {
         self.sent_at = now;
     }
 
-    /// Whether a request has no answer yet.
-    pub(super) const fn awaits_answer(&self) -> bool {
-        !self.in_flight.is_empty()
+    /// Whether a request has no answer yet, or was refused.
+    pub(super) const fn may_cause_close(&self) -> bool {
+        !self.in_flight.is_empty() || !self.refused.is_empty()
     }
 
     /// Whether the broker has answered a request for any filter.
@@ -189,7 +236,7 @@ impl SubscribePlanner {
     }
 
     /// Makes all refused filters due.
-    pub(super) fn retry_now(&mut self) {
+    fn retry_now(&mut self) {
         self.next_retry = Duration::ZERO;
         for state in self.known.values_mut() {
             if let FilterState::Closes(_, again) = state {
@@ -203,11 +250,18 @@ impl SubscribePlanner {
         self.served_since = now;
     }
 
-    /// Records that the broker has answered the pending request, whatever the answer was.
-    pub(super) fn answered(&mut self) {
-        if self.in_flight.iter().any(|filter| self.refuses(filter)) {
-            // The access rules have changed, most likely for other filters too.
-            self.retry_now();
+    /// Records the answer to the pending request. `granted` says that it refuses no filter.
+    pub(super) fn answered(&mut self, granted: bool) {
+        let refused = self.in_flight.iter().filter(|_| !granted);
+        self.refused = refused
+            .map(|filter| (filter.clone(), self.known(filter)))
+            .collect();
+        if granted {
+            if self.in_flight.iter().any(|filter| self.refuses(filter)) {
+                // The access rules have changed, most likely for other filters too.
+                self.retry_now();
+            }
+            self.granted.extend(self.in_flight.iter().cloned());
         }
         let answered = self.in_flight.drain(..);
         let answered =
@@ -217,7 +271,7 @@ impl SubscribePlanner {
 
     /// Whether the broker refuses a filter by closing the connection.
     pub(super) fn refuses(&self, filter: &TopicFilter) -> bool {
-        matches!(self.known(filter), Some(FilterState::Closes(times, _)) if times >= CLOSES_UNTIL_REFUSED)
+        matches!(self.known(filter), Some(FilterState::Closes(times, _)) if times >= self.closes_until_refused(filter))
     }
 
     /// When to request the next filter in `open` that the broker has not answered.
@@ -231,6 +285,7 @@ impl SubscribePlanner {
 mod tests {
     use bridge_core::QoS;
 
+    use super::CloseCause::*;
     use super::*;
 
     const SECOND: Duration = Duration::from_secs(1);
@@ -254,13 +309,13 @@ mod tests {
     ) -> usize {
         let is_denied = |s: &Subscription| s.filter.as_str().starts_with(denied);
         'connection: for number in 0..1_000 {
-            planner.connected("b", number > 0, SECOND, 0);
+            planner.connected("b", RefusedRequest, SECOND, 0);
             for request in planner.requests(open, SECOND) {
                 planner.sent(&request, SECOND);
                 if request.iter().any(is_denied) {
                     continue 'connection;
                 }
-                planner.answered();
+                planner.answered(true);
             }
             return number;
         }
@@ -287,7 +342,7 @@ mod tests {
             assert!(later.iter().filter(|request| request.len() == 1).count() >= denied);
             for request in later {
                 planner.sent(&request, SECOND);
-                planner.answered();
+                planner.answered(true);
             }
             assert!(open.iter().all(|wanted| !planner.refuses(&wanted.filter)));
         }
@@ -300,17 +355,17 @@ mod tests {
         let again = Backoff::try_new(SECOND * 30, SECOND * 600).unwrap();
         let mut planner = SubscribePlanner::new(Protocol::V311, again);
         let (mut now, mut closes, mut granted) = (Duration::ZERO, Vec::new(), None);
-        planner.connected("b", false, now, 0);
+        planner.connected("b", LineBroke, now, 0);
         while now < SECOND * 3_600 {
             for request in planner.requests(open, now) {
                 planner.sent(&request, now);
                 if request[0].filter.as_str().starts_with("denied") {
                     closes.push(now);
                     now += cost;
-                    planner.connected("b", true, now, 0);
+                    planner.connected("b", RefusedRequest, now, 0);
                     break;
                 }
-                planner.answered();
+                planner.answered(true);
                 granted.get_or_insert(now);
             }
             now = now.max(planner.next(open).unwrap());
@@ -345,12 +400,28 @@ mod tests {
         let mut planner =
             SubscribePlanner::new(Protocol::V5, Backoff::try_new(SECOND, SECOND).unwrap());
         assert_eq!(connections_until_settled(&mut planner, &open, "denied"), 0);
-        planner.connected("b", false, SECOND, 0);
+        planner.connected("b", LineBroke, SECOND, 0);
         let connections = connections_until_settled(&mut planner, &open, "b");
-        assert!(connections <= 3, "{connections}");
+        assert!(connections <= 5, "{connections}");
         for wanted in &open {
             let refused = wanted.filter.as_str() == "b";
             assert_eq!(planner.refuses(&wanted.filter), refused);
+        }
+    }
+
+    #[test]
+    fn i36_a_granted_filter_is_requested_within_a_second_after_cuts_during_its_requests() {
+        let open = wanted(&["a".to_owned()]);
+        let mut planner = SubscribePlanner::new(
+            Protocol::V5,
+            Backoff::try_new(SECOND * 30, SECOND * 600).unwrap(),
+        );
+        connections_until_settled(&mut planner, &open, "denied");
+        for cut in 1..CLOSES_UNTIL_REVOKED {
+            let now = SECOND * 5 * cut;
+            planner.sent(&open, now.saturating_sub(SECOND * 3));
+            planner.connected("b", RefusedRequest, now, 0);
+            assert_eq!(planner.requests(&open, now + SECOND).concat(), open);
         }
     }
 
@@ -359,15 +430,15 @@ mod tests {
         let mut planner =
             SubscribePlanner::new(Protocol::V5, Backoff::try_new(SECOND, SECOND).unwrap());
         let open = wanted(&["a".to_owned()]);
-        planner.connected("first", false, SECOND, 0);
+        planner.connected("first", LineBroke, SECOND, 0);
         for _ in 0..CLOSES_UNTIL_REFUSED {
             planner.sent(&open, SECOND);
-            planner.connected("first", true, SECOND, 0);
+            planner.connected("first", RefusedRequest, SECOND, 0);
         }
         assert!(planner.refuses(&open[0].filter));
-        planner.connected("second", false, SECOND, 0);
+        planner.connected("second", LineBroke, SECOND, 0);
         assert!(!planner.refuses(&open[0].filter));
-        planner.connected("first", false, SECOND, 0);
+        planner.connected("first", LineBroke, SECOND, 0);
         assert!(planner.refuses(&open[0].filter), "still known");
     }
 
@@ -378,7 +449,7 @@ mod tests {
         let open = wanted(&["a".to_owned()]);
         for _ in 0..10 {
             planner.sent(&open, SECOND);
-            planner.connected("b", false, SECOND, 0);
+            planner.connected("b", LineBroke, SECOND, 0);
         }
         assert!(!planner.refuses(&open[0].filter));
         assert_eq!(planner.requests(&open, SECOND), [open]);

@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering;
 use std::task::Context;
 use std::time::Duration;
 
-use bridge_core::{Acknowledge, Delivery, Message, RetainedReplay, SourceState};
+use bridge_core::{Acknowledge, Delivery, Message, QoS, RetainedReplay, SourceState};
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish, UnusableMessage};
 use futures_util::future::FutureExt;
 use tokio::time::{Sleep, sleep};
@@ -19,6 +19,8 @@ use tracing::{error, warn};
 
 use super::ReaderShared;
 use super::ack::AckHandle;
+use super::fetched::FIRST_FETCH_IDENTIFIER;
+use super::fetching::{FetchedAckHandle, log_incomplete};
 use super::known_values::ValueAckHandle;
 use crate::connection::MessageHandler;
 use crate::writer::WriterHandler;
@@ -36,6 +38,7 @@ pub(super) struct DeliveryHandler {
     answer_delay: Option<(Pin<Box<Sleep>>, u64)>,
     /// The bytes of the latest read have no room in the inbox.
     overflows: bool,
+    has_sent_connect: bool,
     logged_overflow: bool,
     logged_invalid_topic: bool,
     logged_invalid_properties: bool,
@@ -50,6 +53,7 @@ impl DeliveryHandler {
             received_before: None,
             answer_delay: None,
             overflows: false,
+            has_sent_connect: false,
             logged_overflow: false,
             logged_invalid_topic: false,
             logged_invalid_properties: false,
@@ -77,6 +81,8 @@ impl DeliveryHandler {
     fn overflow(&mut self, ticket: Option<AckTicket>) {
         let shared = &self.shared;
         let Some(ticket) = ticket else {
+            // This may be a value of the running fetch, which then has to be repeated.
+            drop(FetchedAckHandle(shared.retained.lock().unsettled.clone()));
             return shared.counters.dropped_qos0.add(1);
         };
         let is_kept = shared.session_expiry().is_some();
@@ -113,6 +119,42 @@ impl DeliveryHandler {
                 .shared
                 .overlaps()
                 .is_redundant(&message.topic, identifiers)
+    }
+
+    /// Who gets a message of a fetch; `None` if it is no value to forward.
+    fn classify_fetched(&self, message: &Message, identifier: u32) -> Option<RetainedReplay> {
+        let shared = &self.shared;
+        let (mut replay, skips_known) = shared.retained.lock().fetched(message, identifier)?;
+        let is_known = shared.writer.retained_echoes().is_known(message);
+        if is_known && skips_known {
+            // This fetch cannot stand in for a restore.
+            shared.retained.lock().sent_to_all.clear();
+            replay.bindings = Some(Arc::default());
+        }
+        Some(replay)
+    }
+
+    /// Who gets a message of a live subscription, if it is a replay.
+    fn classify_live(&self, message: &Message, dup: bool) -> Option<RetainedReplay> {
+        let (shared, now) = (&self.shared, self.shared.clock.monotonic());
+        let mut state = shared.retained.lock();
+        let replay = state.live(message, now);
+        if !message.retain {
+            return None;
+        }
+        if let Some(filter) = state.tracker.take_at_limit() {
+            log_incomplete(shared, Some(&filter));
+        }
+        let may_be_replay = !state.can_fetch || state.tracker.place_of(&message.topic).is_some();
+        drop(state);
+        // The value of a two-way route does not go back. It counts as a skipped replay.
+        if shared.writer.retained_echoes().is_echo(message, dup, now) && may_be_replay {
+            return Some(RetainedReplay {
+                bindings: Some(Arc::default()),
+                qos: message.qos,
+            });
+        }
+        replay
     }
 
     /// Counts a message that was acknowledged but cannot be used, and logs the first one of each
@@ -168,13 +210,21 @@ impl DeliveryHandler {
 impl MessageHandler for DeliveryHandler {
     const READS: bool = true;
 
+    fn connecting(&mut self) {
+        self.has_sent_connect = true;
+    }
+
     fn connected(&mut self, params: &ConnectionParams) {
         // A message that was left on an earlier connection is no reason to end this one.
         let _ = self.shared.acks.left.notified().now_or_never();
         let _ = self.shared.overflowed.notified().now_or_never();
         self.shared.leaving.store(false, Ordering::Relaxed);
         let (connack, now) = (&params.connack, self.shared.clock.monotonic());
-        let always_replays = !self.shared.wanted.borrow().always_replayed.is_empty();
+        let retained = &self.shared.retained;
+        retained.connected(connack, params.repeats_all);
+        // On MQTT 3.1.1, each SUBSCRIBE brings the values.
+        let always_replays = !self.shared.wanted.borrow().always_replayed.is_empty()
+            || (self.shared.config.bridge_bit && retained.lock().broker_subscriptions.is_empty());
         self.shared
             .overlaps()
             .connected(connack.subscription_ids_available);
@@ -184,9 +234,6 @@ impl MessageHandler for DeliveryHandler {
             .connected(connack.session_present && !always_replays, now);
         self.writer.connected(params);
         self.received_before = Some(self.shared.acks.line.received_count());
-        let (retained, config) = (&self.shared.retained, &self.shared.config);
-        retained.connected(config, connack, params.repeats_all);
-        retained.lock().tracker.connected(now);
         if params.repeats_all {
             // The broker sends them again, in order with the messages that were left, and with
             // acknowledgements that it accepts.
@@ -224,7 +271,7 @@ impl MessageHandler for DeliveryHandler {
         self.overflows
     }
 
-    fn message(&mut self, publish: Publish, ticket: Option<AckTicket>) {
+    fn message(&mut self, mut publish: Publish, ticket: Option<AckTicket>) {
         if self.shared.closed.is_cancelled() {
             // The connection only publishes now.
             if let Some(ticket) = ticket {
@@ -243,34 +290,42 @@ impl MessageHandler for DeliveryHandler {
             return self.shared.acks.skip(ticket);
         }
         let mut receipt: Box<dyn Acknowledge> = Box::new(AckHandle::new(&self.shared.acks, ticket));
-        let message = match publish.content {
+        let mut message = match publish.content {
             Ok(message) => message,
             Err(why) => {
                 receipt.settled();
                 return self.discard(&why);
             }
         };
-        if self.is_redundant(&message, &publish.subscription_ids) {
+        if publish.subscription_ids.is_empty()
+            && self.shared.drop_counter.take(&self.shared, &message)
+        {
+            return receipt.settled();
+        }
+        let is_own = self.shared.writer.order().unmark(&mut message);
+        // Without a fetch, a replay of our own value looks like an echo. A restore needs it.
+        let replays = || self.shared.retained.lock().tracker.arrived();
+        let replays_before = is_own.then(replays);
+        let identifiers = &mut publish.subscription_ids;
+        let fetch = identifiers.iter().copied().max();
+        identifiers.retain(|identifier| *identifier < FIRST_FETCH_IDENTIFIER);
+        if self.is_redundant(&message, identifiers) {
             self.shared.counters.overlap_copies.add(1);
             return receipt.settled();
         }
-        let (retained, now) = (&self.shared.retained, self.shared.clock.monotonic());
-        let mut replay = retained.lock().tracker.classify(&message, publish.dup, now);
-        if message.retain {
-            retained.notify_if_cut();
-            // The value of a two-way route does not go back. It counts as a skipped replay.
-            if self
-                .shared
-                .writer
-                .retained_echoes()
-                .is_echo(&message, publish.dup, now)
-            {
-                replay = Some(RetainedReplay {
-                    bindings: Some(Arc::default()),
-                    qos: message.qos,
-                });
-            }
-        }
+        let replay =
+            match fetch.filter(|_| identifiers.is_empty() && message.qos == QoS::AtMostOnce) {
+                Some(identifier) => {
+                    let Some(replay) = self.classify_fetched(&message, identifier) else {
+                        return;
+                    };
+                    receipt = Box::new(FetchedAckHandle(
+                        self.shared.retained.lock().unsettled.clone(),
+                    ));
+                    Some(replay)
+                }
+                None => self.classify_live(&message, publish.dup),
+            };
         if message.retain
             && replay.as_ref().is_none_or(|it| it.bindings.is_none())
             && let Some(digest) = self.shared.writer.retained_echoes().digest(&message)
@@ -282,6 +337,19 @@ impl MessageHandler for DeliveryHandler {
             });
         }
         let counters = &self.shared.counters;
+        let replay = if is_own && replay.is_none() && replays_before == Some(replays()) {
+            let Some(receivers) = self.shared.writer.order().receivers_of(&message) else {
+                counters.echoes.add(1);
+                return receipt.settled();
+            };
+            Some(receivers)
+        } else {
+            replay
+        };
+        let writer = &self.shared.writer;
+        if message.retain && writer.order().forwarding(&message, replay.as_ref()) {
+            receipt = self.shared.unsaved_topics.add(receipt);
+        }
         counters.received.add(1);
         counters.redelivered.add(publish.dup.into());
         let added = self.shared.inbox.push(Delivery {
@@ -297,16 +365,11 @@ impl MessageHandler for DeliveryHandler {
     fn request_answered(&mut self) {
         let shared = &self.shared;
         let had_messages = self.received_before != Some(shared.acks.line.received_count());
-        let expects_echoes = shared.writer.retained_echoes().expects_echoes();
-        let tracker = &mut shared.retained.lock().tracker;
-        if expects_echoes {
-            tracker.mark_as_partial();
-        }
-        tracker.subscribed(had_messages, shared.clock.monotonic());
-    }
-
-    fn ping_answered(&mut self) {
-        self.shared.retained.lock().tracker.ping_answered();
+        shared
+            .retained
+            .lock()
+            .tracker
+            .begin(had_messages, shared.clock.monotonic());
     }
 }
 
@@ -314,14 +377,14 @@ impl Drop for DeliveryHandler {
     fn drop(&mut self) {
         self.shared.state.set(SourceState::Down);
         let now = self.shared.clock.monotonic();
-        self.shared.retained.disconnected(now);
-        if self.received_before.is_none() {
+        self.shared.retained.disconnected();
+        if self.received_before.is_some() {
+            self.shared.writer.retained_echoes().disconnected(now);
+        } else if self.has_sent_connect {
             // The broker may have begun a new session, although its CONNACK has not arrived.
             let mut retained = self.shared.retained.lock();
             retained.broker_subscriptions.clear();
             retained.subscriptions_at_stop.clear();
-        } else {
-            self.shared.writer.retained_echoes().disconnected(now);
         }
     }
 }

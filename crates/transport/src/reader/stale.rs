@@ -11,7 +11,8 @@ use tracing::{info, warn};
 
 use super::DesiredSubscriptions;
 use super::ReaderShared;
-use super::fetching::ReplayPlan;
+use super::fetched::Fetch;
+use super::fetching::{MAX_FAILURES, ReplayPlan};
 use super::known_filters::{FilterAudiences, KnownFilters};
 use super::planner::MAX_FILTERS_PER_REQUEST;
 use crate::connection::SubscribeError;
@@ -25,6 +26,9 @@ const NO_LOCAL: &str = "\nno_local";
 
 /// The saved audience of a filter whose retained values have not been requested yet.
 const UNSERVED: &str = "unserved";
+
+/// The saved audience of a filter that only fetches retained values.
+const TEMPORARY: &str = "temporary";
 
 /// Subscriptions at the broker of one connection that are no longer wanted.
 #[derive(Debug)]
@@ -45,6 +49,14 @@ pub(super) struct StaleSubscriptions<'a> {
     outdated: FilterAudiences,
     /// Filters that the broker does not have yet.
     new: BTreeSet<String>,
+    /// The filters of a fetch that the broker may have.
+    temporary: Vec<String>,
+    /// Granted filters whose values have to be fetched.
+    to_fetch: BTreeSet<TopicFilter>,
+    /// Filters whose fetched values have not all settled.
+    fetched: BTreeSet<TopicFilter>,
+    /// The session is new or unknown, so a new filter does not mean new receivers.
+    is_fresh: bool,
     /// Filters that the broker may have with another No Local option than the wanted one.
     changed: BTreeSet<String>,
     /// The broker supports shared subscriptions.
@@ -60,12 +72,16 @@ impl<'a> StaleSubscriptions<'a> {
             client_id: broker.client_id.to_owned(),
             broker: broker.endpoint.to_owned(),
             resumed: broker.connack.session_present,
-            closed_on_request: broker.closed_on_request,
+            closed_on_request: broker.last_close.is_refused_subscription(),
             wanted: Arc::default(),
             saved: None,
             filters: Vec::new(),
             outdated: FilterAudiences::new(),
             new: BTreeSet::new(),
+            temporary: Vec::new(),
+            to_fetch: BTreeSet::new(),
+            fetched: BTreeSet::new(),
+            is_fresh: false,
             changed: BTreeSet::new(),
             shared_available: broker.connack.shared_available,
             logged_refusal: false,
@@ -107,7 +123,21 @@ impl<'a> StaleSubscriptions<'a> {
             None if shared.keeps_subscriptions() => self.of_an_earlier_connection(shared),
             None => FilterAudiences::new(),
         };
-        let is_unknown = is_first && self.resumed && known_filters.is_empty();
+        let temporary = known_filters
+            .iter()
+            .filter(|(_, audience)| *audience == TEMPORARY);
+        self.temporary
+            .extend(temporary.map(|(filter, _)| filter.clone()));
+        known_filters.retain(|_, audience| audience != TEMPORARY);
+        self.is_fresh = is_first && known_filters.is_empty();
+        let is_unknown = self.is_fresh && self.resumed;
+        if is_unknown {
+            shared
+                .writer
+                .retained_echoes()
+                .connected(false, shared.clock.monotonic());
+        }
+        self.not_served();
         self.changed.clear();
         for asked in &self.wanted.subscriptions {
             let filter = asked.filter.as_str();
@@ -199,6 +229,11 @@ impl<'a> StaleSubscriptions<'a> {
         let left = self.filters.iter().cloned();
         let known_filters: FilterAudiences = wanted
             .chain(left.map(|filter| (filter, String::new())))
+            .chain(
+                self.temporary
+                    .iter()
+                    .map(|it| (it.clone(), TEMPORARY.to_owned())),
+            )
             .collect();
         self.saved = Some(known_filters.clone());
         if shared.keeps_subscriptions() {
@@ -212,11 +247,102 @@ impl<'a> StaleSubscriptions<'a> {
         self.outdated.contains_key(filter.as_str())
     }
 
-    /// Whether the record has to say that a filter is new. Usually the broker knows this in MQTT 5.
+    /// Whether `filter` has receivers that lack even the values that have crossed before.
+    pub(super) fn has_new_receivers(&self, filter: &TopicFilter) -> bool {
+        self.outdated
+            .get(filter.as_str())
+            .is_some_and(|saved| saved != UNSERVED)
+    }
+
+    /// Whether a fetch has to follow the SUBSCRIBE for `filter`.
+    fn needs_fetch(&self, shared: &ReaderShared, filter: &TopicFilter) -> bool {
+        (self.new.contains(filter.as_str())
+            || self.wants_retained(filter)
+            || self.wanted.always_replayed.contains(filter))
+            && filter.share_group().is_none()
+            && self.wanted.skipped_by(filter) != SkippedBy::All
+            && shared.retained.lock().can_fetch
+    }
+
+    /// The fetch for the subscriptions that were granted since the last call.
+    pub(super) fn take_fetch(&mut self, granted: &[Subscription]) -> Option<Fetch> {
+        let due = std::mem::take(&mut self.to_fetch);
+        let asked = granted.iter().filter(|asked| due.contains(&asked.filter));
+        let mut fetch = Fetch::new(asked.cloned().collect(), None);
+        for filter in &due {
+            if self.is_fresh
+                || !(self.new.contains(filter.as_str()) || self.has_new_receivers(filter))
+            {
+                fetch.skips_known.insert(filter, ());
+            }
+        }
+        self.fetched.extend(due);
+        (!fetch.subscriptions.is_empty()).then_some(fetch)
+    }
+
+    /// Records that the fetched values have settled. No broker sends them again after a crash.
+    pub(super) async fn served(&mut self, shared: &ReaderShared) {
+        for filter in std::mem::take(&mut self.fetched) {
+            self.new.remove(filter.as_str());
+            self.outdated.remove(filter.as_str());
+        }
+        self.save(shared).await;
+    }
+
+    /// The record keeps saying that the fetched values are needed.
+    pub(super) fn not_served(&mut self) {
+        self.fetched.clear();
+    }
+
+    /// The filters that the broker may have.
+    pub(super) fn all_filters(&self) -> BTreeSet<&str> {
+        let wanted = self
+            .wanted
+            .subscriptions
+            .iter()
+            .map(|it| it.filter.as_str());
+        wanted
+            .chain(self.filters.iter().map(String::as_str))
+            .collect()
+    }
+
+    /// Saves the filters of a fetch, so that the next connection ends them if this one cannot.
+    pub(super) async fn add_temporary(&mut self, shared: &ReaderShared, all: &[Subscription]) {
+        self.temporary = all.iter().map(|it| it.filter.to_string()).collect();
+        if !all.is_empty() {
+            self.save(shared).await;
+        }
+    }
+
+    /// Ends the subscriptions of a fetch, or those that an interrupted one has left.
+    pub(super) async fn end_temporary(
+        &mut self,
+        shared: &ReaderShared,
+    ) -> Result<(), SubscribeError> {
+        let line = &shared.acks.line;
+        for batch in self.temporary.chunks(MAX_FILTERS_PER_REQUEST) {
+            // A broker that closes on these filters must not do so for ever.
+            let closes = std::mem::take(&mut shared.retained.lock().unsubscribe_closes);
+            if closes >= MAX_FAILURES {
+                break;
+            }
+            shared.retained.lock().unsubscribe_closes = closes + 1;
+            line.limiter.request_turn().await;
+            let answer = line.unsubscribe(batch).ok_or(SubscribeError::Ended)?;
+            // If the broker keeps one, the reader drops its copies.
+            line.granted(answer, shared.config.answer_timeout).await?;
+            shared.retained.lock().unsubscribe_closes = 0;
+        }
+        if !std::mem::take(&mut self.temporary).is_empty() {
+            self.save(shared).await;
+        }
+        Ok(())
+    }
+
+    /// Whether the record has to say that a filter is new, because the broker cannot be asked.
     fn is_unserved(&self, shared: &ReaderShared, filter: &TopicFilter) -> bool {
         self.new.contains(filter.as_str())
-            && (shared.config.protocol == Protocol::V311
-                || self.wanted.skipped_by(filter) == SkippedBy::Some)
+            && (shared.config.protocol == Protocol::V311 || self.needs_fetch(shared, filter))
     }
 
     /// What the SUBSCRIBE for `filter` asks about retained values.
@@ -229,13 +355,14 @@ impl<'a> StaleSubscriptions<'a> {
         let receivers = (is_served || skipped_by == SkippedBy::All).then(Arc::default);
         match (shared.config.protocol, skipped_by) {
             _ if filter.share_group().is_some() => ReplayPlan::Existing,
+            _ if self.needs_fetch(shared, filter) => ReplayPlan::Never,
             (Protocol::V5, SkippedBy::All) => ReplayPlan::Never,
             // After the UNSUBSCRIBE, the broker takes the subscription for a new one.
             (Protocol::V5, _) if is_served && self.is_changed(filter) => ReplayPlan::Never,
+            (Protocol::V5, SkippedBy::None) if is_served && self.is_fresh => ReplayPlan::New,
             (Protocol::V5, _) if is_served => ReplayPlan::Existing,
-            (Protocol::V5, SkippedBy::None) if !is_outdated => ReplayPlan::New,
-            (_, SkippedBy::None) if !is_served => ReplayPlan::Plain(receivers),
-            _ => shared.retained.plan_for(receivers),
+            (Protocol::V5, _) if !is_outdated => ReplayPlan::New,
+            _ => ReplayPlan::Plain(receivers),
         }
     }
 
@@ -253,7 +380,7 @@ impl<'a> StaleSubscriptions<'a> {
         self.changed.contains(filter.as_str())
     }
 
-    /// Records that the broker has granted these subscriptions, and sends their retained messages.
+    /// Records that the broker has granted these subscriptions.
     pub(super) async fn granted(
         &mut self,
         shared: &ReaderShared,
@@ -261,8 +388,12 @@ impl<'a> StaleSubscriptions<'a> {
     ) {
         let before = self.outdated.len() + self.changed.len() + self.new.len();
         for filter in filters {
-            self.new.remove(filter.as_str());
-            self.outdated.remove(filter.as_str());
+            if self.needs_fetch(shared, filter) {
+                self.to_fetch.insert(filter.clone());
+            } else {
+                self.new.remove(filter.as_str());
+                self.outdated.remove(filter.as_str());
+            }
             self.changed.remove(filter.as_str());
         }
         if self.outdated.len() + self.changed.len() + self.new.len() < before {
@@ -309,6 +440,9 @@ impl<'a> StaleSubscriptions<'a> {
                 };
                 line.limiter.request_turn().await;
                 // Mosquitto 2.0.11 would send retained values for a shared subscription too.
+                if shared.config.protocol == Protocol::V311 {
+                    shared.writer.retained_echoes().expect_twice();
+                }
                 answered(
                     "SUBSCRIBE",
                     line.subscribe(&[substitute], RetainHandling::Never, None),

@@ -4,19 +4,24 @@ use std::num::NonZeroU32;
 use std::pin::pin;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
+use std::time::Duration;
 
-use bridge_core::{FilterTrie, QoS, ReasonCode, SourceState, Subscription, TopicFilter};
+use bridge_core::{QoS, ReasonCode, SourceState, Subscription, TopicFilter};
 use bridge_mqtt::{ConnAck, Protocol};
-use tokio::sync::watch;
-use tokio::time::sleep;
+use tokio::sync::{mpsc, watch};
+use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use super::DesiredSubscriptions;
 use super::ReaderShared;
-use super::fetching::{self, ReplayPlan};
+use super::fetched::LIVE_IDENTIFIER;
+use super::fetching::{self, FetchRunner, ReplayPlan};
 use super::planner::SubscribePlanner;
 use super::stale::StaleSubscriptions;
 use crate::connection::{DisconnectReason, SubscribeError};
+
+/// How long a session waits for its retained values before it counts as subscribed, and publishes.
+const VALUES_FIRST: Duration = Duration::from_secs(1);
 
 /// A subscription that the broker does not grant at the moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,6 +74,7 @@ pub(super) async fn keep_subscribed(
         let wanted = changes.borrow_and_update().clone();
         shared.has_stale.store(true, Ordering::Relaxed);
         stale.find(shared, Arc::clone(&wanted)).await;
+        shared.writer.retained_echoes().set_wanted(&wanted);
         set_wanted(shared, &wanted.subscriptions, &stale.filters());
         let planner = serve(shared, connack, stale, &wanted, &mut granted, &mut changes);
         if let Some(disconnect_reason) = planner.await {
@@ -79,9 +85,10 @@ pub(super) async fn keep_subscribed(
 
 /// Prepares the reader for the repeated messages that these subscriptions bring.
 fn set_wanted(shared: &ReaderShared, wanted: &[Subscription], stale: &[TopicFilter]) {
-    shared.writer.retained_echoes().set_wanted(wanted);
     let mut retained = shared.retained.lock();
-    retained.tracker.set_wanted(wanted);
+    let is_wanted = |filter: &TopicFilter| wanted.iter().any(|asked| asked.filter == *filter);
+    retained.tracker.forget(|filter| !is_wanted(filter));
+    retained.sent_to_all.retain(|filter, _| is_wanted(filter));
     retained
         .broker_subscriptions
         .retain(|known| wanted.contains(known));
@@ -135,7 +142,7 @@ async fn serve(
         .downgraded
         .retain(|known| is_open(&known.subscription) || granted.contains(&known.subscription));
     status.refused.extend(never);
-    let mut attempts = 0;
+    let (mut attempts, mut unsettled) = (0, Vec::new());
     loop {
         if let Err(failure) = exchange(shared, stale, wanted, &mut open, &mut status).await {
             return Some(disconnect_reason(shared, failure).await);
@@ -156,22 +163,34 @@ async fn serve(
                 .broker_subscriptions
                 .clone_from(granted);
         }
-        if status.covers(&open) {
-            shared.answered.send_replace(Arc::clone(wanted));
-        } else {
-            // Some filters wait for their turn. Publishing need not wait for them.
-            shared.answered.send_modify(|_| {});
+        let announce = || {
+            if status.covers(&open) {
+                shared.answered.send_replace(Arc::clone(wanted));
+            } else {
+                // Some filters wait for their turn. Publishing need not wait for them.
+                shared.answered.send_modify(|_| {});
+            }
+            if attempts == 0 {
+                shared.planner(|planner| planner.resubscribed(shared.clock.monotonic()));
+            }
+            shared.state.set(if refused.is_empty() && open.is_empty() {
+                SourceState::Subscribed
+            } else {
+                SourceState::Connected
+            });
+        };
+        let mut runner = FetchRunner {
+            shared,
+            stale,
+            granted,
+        };
+        match first_values(&mut runner, announce).await {
+            Ok(values) => unsettled.extend(values),
+            Err(why) => return Some(disconnect_reason(shared, ("SUBSCRIBE", why)).await),
         }
-        if attempts == 0 {
-            shared.planner(|planner| planner.resubscribed(shared.clock.monotonic()));
-        }
-        shared.state.set(if refused.is_empty() && open.is_empty() {
-            SourceState::Subscribed
-        } else {
-            SourceState::Connected
-        });
+        let is_done = open.is_empty() && (runner.stale.is_empty() || wanted.keeps_others);
         let again = async {
-            if open.is_empty() && (stale.is_empty() || wanted.keeps_others) {
+            if is_done {
                 std::future::pending::<()>().await;
             }
             attempts += 1;
@@ -181,25 +200,69 @@ async fn serve(
             }
             sleep(delay).await;
         };
-        let places: FilterTrie<usize> = granted.iter().map(|one| &one.filter).zip(0..).collect();
-        let (mut again, mut record_read) = (pin!(again), pin!(stale.record().retry()));
-        loop {
-            let fetch = tokio::select! {
-                biased;
-                // This completes only when other subscriptions are wanted: the sender exists as long
-                // as the reader.
-                _ = changes.changed() => return None,
-                () = &mut record_read => return None,
-                () = &mut again => break,
-                fetch = shared.retained.next(&shared.acks.line) => fetch,
-            };
-            let subscribe = |asked, plan| async move {
-                let codes = subscribe_each(shared, &[asked], &plan).await?;
-                Ok(!codes.iter().any(|code| code.is_refusal()))
-            };
-            if let Err(why) = fetch.run(shared, granted, &places, subscribe).await {
-                return Some(disconnect_reason(shared, ("SUBSCRIBE", why)).await);
+
+        match serve_fetches(runner, &mut unsettled, changes, again).await {
+            Ok(true) => {}
+            Ok(false) => return None,
+            Err(why) => return Some(disconnect_reason(shared, ("SUBSCRIBE", why)).await),
+        }
+    }
+}
+
+/// Fetches the values of new subscriptions. Calls `announce` then, or after [`VALUES_FIRST`].
+async fn first_values(
+    runner: &mut FetchRunner<'_, '_>,
+    announce: impl FnOnce(),
+) -> Result<Option<mpsc::Receiver<()>>, SubscribeError> {
+    let mut values = pin!(runner.first_values());
+    if let Ok(result) = timeout(VALUES_FIRST, &mut values).await {
+        return result.inspect(|_| announce());
+    }
+    announce();
+    values.await
+}
+
+/// Serves requests for retained values. Returns `true` when `again` completes, and `false` when
+/// other subscriptions are wanted, or the record of the old ones has been read.
+async fn serve_fetches(
+    mut runner: FetchRunner<'_, '_>,
+    unsettled: &mut Vec<mpsc::Receiver<()>>,
+    changes: &mut watch::Receiver<Arc<DesiredSubscriptions>>,
+    again: impl Future<Output = ()>,
+) -> Result<bool, SubscribeError> {
+    let (shared, mut again) = (runner.shared, pin!(again));
+    loop {
+        let (record, awaits_values) = (runner.stale.record(), !unsettled.is_empty());
+        // With a full output, Mosquitto drops live messages and then waits for their acknowledgements.
+        // Only a new connection brings them again. It must not cause the next fetch.
+        if !awaits_values
+            && std::mem::take(&mut shared.retained.lock().was_slow)
+            && changes.borrow().always_replayed.is_empty()
+        {
+            shared.acks.left.notify_one();
+        }
+        tokio::select! {
+            biased;
+            left = async { unsettled.last_mut()?.recv().await }, if awaits_values => {
+                unsettled.pop();
+                if left.is_some() {
+                    // The next connection fetches the values again.
+                    runner.stale.not_served();
+                    if shared.retained.lock().overflows_again(shared.counters.dropped_qos0.get()) {
+                        fetching::log_incomplete(shared, None);
+                    } else {
+                        shared.acks.left.notify_one();
+                    }
+                } else if unsettled.is_empty() {
+                    runner.stale.served(shared).await;
+                }
             }
+            // This completes only when other subscriptions are wanted: the sender exists as long
+            // as the reader.
+            _ = changes.changed() => return Ok(false),
+            () = record.retry() => return Ok(false),
+            () = &mut again => return Ok(true),
+            job = fetching::next_job(shared) => runner.run(job).await?,
         }
     }
 }
@@ -228,13 +291,22 @@ async fn exchange(
     status: &mut SubscriptionStatus,
 ) -> Result<(), (&'static str, SubscribeError)> {
     let of_unsubscribe = |why| ("UNSUBSCRIBE", why);
+    stale.end_temporary(shared).await.map_err(of_unsubscribe)?;
     let most = shared.config.limits.max_filters;
     let is_full = most.is_some_and(|most| wanted.subscriptions.len() + stale.len() > most);
     if is_full && !wanted.keeps_others {
         stale.unsubscribe(shared).await.map_err(of_unsubscribe)?;
     }
     subscribe_all(shared, stale, open, status).await?;
-    if status.covers(open) && !wanted.keeps_others {
+    // A refusal by closing is a guess, so the old filter has to bring these messages meanwhile (I36).
+    let mut guessed = status.refused.iter().filter(|refused| refused.by_closing);
+    let is_needed = guessed.any(|new| {
+        stale
+            .filters()
+            .iter()
+            .any(|old| old.overlaps(&new.subscription.filter))
+    });
+    if status.covers(open) && !wanted.keeps_others && !is_needed {
         stale.unsubscribe(shared).await.map_err(of_unsubscribe)?;
     }
     Ok(())
@@ -284,17 +356,11 @@ async fn subscribe_all(
     for request in requests {
         if request
             .iter()
-            .any(|asked| stale.wants_retained(&asked.filter))
+            .any(|asked| stale.has_new_receivers(&asked.filter))
         {
             shared.writer.retained_echoes().take_all();
         }
-        // If the broker closes because a filter is named twice, it does not deny this filter.
-        let is_plain = |asked: &Subscription| stale.replay_plan(shared, &asked.filter).is_plain();
-        let is_plain = request.iter().all(is_plain);
-        let sent = || shared.planner(|planner| planner.sent(&request, shared.clock.monotonic()));
-        if is_plain {
-            sent();
-        }
+        shared.planner(|planner| planner.sent(&request, shared.clock.monotonic()));
         stale.end_changed(shared, &request).await?;
         let Some(first) = request.first() else {
             continue;
@@ -302,10 +368,7 @@ async fn subscribe_all(
         let plan = stale.replay_plan(shared, &first.filter);
         let codes = subscribe_each(shared, &request, &plan).await;
         let codes = codes.map_err(|why| ("SUBSCRIBE", why))?;
-        if !is_plain {
-            sent();
-        }
-        shared.planner(SubscribePlanner::answered);
+        shared.planner(|planner| planner.answered(!codes.iter().any(|code| code.is_refusal())));
         let answers = request.iter().zip(&codes);
         let granted = answers.filter(|(_, code)| !code.is_refusal());
         stale
@@ -354,27 +417,22 @@ async fn refresh_identifiers(shared: &ReaderShared) -> Result<(), (&'static str,
 
 /// Like [`subscribe`], but an overlapping subscription gets a SUBSCRIBE of its own, because a packet
 /// has only one identifier.
-async fn subscribe_each(
+pub(super) async fn subscribe_each(
     shared: &ReaderShared,
     request: &[Subscription],
     plan: &ReplayPlan,
 ) -> Result<Vec<ReasonCode>, SubscribeError> {
     let is_plain = |asked: &Subscription| shared.overlaps().rank(asked).is_none();
     let packets: Vec<_> = request
-        .chunk_by(|a, b| plan.is_plain() && is_plain(a) && is_plain(b))
+        .chunk_by(|a, b| is_plain(a) && is_plain(b))
         .collect();
     let mut all = Vec::new();
     for packet in packets {
         let identifier = packet
             .first()
             .and_then(|asked| shared.overlaps().identifier(asked));
-        let mut codes = subscribe(shared, packet, plan, identifier).await?;
-        if let (ReplayPlan::AtQos0(_), [asked], &[code]) = (plan, packet, &codes[..]) {
-            fetching::await_values(shared, &asked.filter).await?;
-            if let Some(plan) = plan.repair(shared, asked, code) {
-                codes = subscribe(shared, packet, &plan, identifier).await?;
-            }
-        }
+        let live = shared.retained.lock().can_fetch.then_some(LIVE_IDENTIFIER);
+        let codes = subscribe(shared, packet, plan, identifier.or(live)).await?;
         for (asked, code) in packet.iter().zip(&codes) {
             shared
                 .overlaps()
@@ -390,7 +448,7 @@ async fn subscribe_each(
 }
 
 /// Sends one SUBSCRIBE and returns the codes of its SUBACK.
-async fn subscribe(
+pub(super) async fn subscribe(
     shared: &ReaderShared,
     request: &[Subscription],
     plan: &ReplayPlan,
@@ -420,10 +478,6 @@ async fn subscribe(
         );
     }
     let mut codes = answer.codes;
-    if !plan.is_plain() {
-        // The packet has one filter twice, and the second one counts.
-        codes.drain(..codes.len().saturating_sub(1));
-    }
     // If the SUBACK has too few codes, the rest counts as refused.
     codes.resize(request.len(), ReasonCode::new(0x80));
     Ok(codes)
@@ -431,7 +485,7 @@ async fn subscribe(
 
 /// The reason code for a filter type that the broker does not support according to its CONNACK. The
 /// filter is not requested, because some brokers would close the connection.
-pub(super) fn unsupported_code(connack: &ConnAck, filter: &TopicFilter) -> Option<ReasonCode> {
+pub(crate) fn unsupported_code(connack: &ConnAck, filter: &TopicFilter) -> Option<ReasonCode> {
     let wildcard = |level: &str| matches!(level, "+" | "#");
     if !connack.shared_available && filter.share_group().is_some() {
         return Some(ReasonCode::SHARED_SUBSCRIPTIONS_NOT_SUPPORTED);

@@ -10,9 +10,9 @@ use bridge_net::keys::KeyRing;
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
 
+use super::close_cause::CloseCause;
 use super::failover::Failover;
 use super::gate::ConnectionPermit;
-use super::reconnect::{LASTING_AFTER, LossHint};
 use crate::connection::DisconnectReason;
 use crate::dial::{self, BrokerStream, DialOptions};
 use crate::keys::{KeyError, KeySources, Keys};
@@ -51,6 +51,8 @@ struct ConnectContext {
 struct BrokerState {
     ring: KeyRing<Keys>,
     resolver: Resolver,
+    /// Whether a CONNECT to this broker has the bridge bit.
+    bridge_bit: bool,
 }
 
 /// An open stream to a broker.
@@ -94,6 +96,7 @@ impl BrokerConnector {
             .map(|broker| BrokerState {
                 ring: KeySources::new(broker, credentials).into_ring(),
                 resolver: Resolver::default(),
+                bridge_bit: config.bridge_bit,
             })
             .collect();
         Self {
@@ -155,6 +158,31 @@ impl BrokerConnector {
         Ok(way)
     }
 
+    /// Whether the next CONNECT has the bridge bit.
+    pub(crate) fn sets_bridge_bit(&self) -> bool {
+        let state = self.states.get(self.failover.at());
+        state.is_some_and(|state| state.bridge_bit)
+    }
+
+    /// Gives up the bridge bit at the current broker, if it was refused and the configuration allows
+    /// this. Returns whether the session should try again at once.
+    pub(crate) fn falls_back(&mut self, reason: &DisconnectReason) -> bool {
+        let state = self.states.get_mut(self.failover.at());
+        let falls_back = self.context.config.bridge_bit_fallback
+            && reason.refuses_version()
+            && state.is_some_and(|state| std::mem::take(&mut state.bridge_bit));
+        if falls_back {
+            warn!(
+                event = "bridge_bit_refused",
+                session = %self.context.config.name,
+                broker = %self.endpoint(),
+                "the broker refuses the bridge bit: connecting without it. Live messages from this \
+                 broker lose their retain flag, and those of a two-way route come back once"
+            );
+        }
+        falls_back
+    }
+
     /// Records that the session is connected.
     pub(crate) fn connected(&mut self) {
         let now = self.context.clock.monotonic();
@@ -167,25 +195,26 @@ impl BrokerConnector {
         self.failover.next()
     }
 
-    /// Records that a connection has ended after the time `uptime`, and chooses the next broker.
+    /// Records that a connection has ended, and chooses the next broker. `has_worked` says that the
+    /// connection has carried a message or has lasted.
     pub(crate) fn ended(
         &mut self,
         disconnect_reason: &DisconnectReason,
-        hint: LossHint,
-        uptime: Duration,
+        cause: CloseCause,
+        has_worked: bool,
     ) {
         let stays = match disconnect_reason {
             DisconnectReason::Closed | DisconnectReason::SteppedDown => true,
             // Another client would also take over the session at another broker, and a refused
             // request does not mean that the broker is bad.
-            _ if disconnect_reason.is_takeover() => true,
-            _ if matches!(hint, LossHint::Refusal | LossHint::Collision) => true,
+            _ if cause == CloseCause::Takeover || cause.is_refusal() => true,
             // The broker said that it ends the connection, or it no longer works correctly.
             DisconnectReason::Disconnected(_)
             | DisconnectReason::Redirected { .. }
             | DisconnectReason::Unanswered { .. }
             | DisconnectReason::KeepAliveTimeout(_) => false,
-            _ => uptime >= LASTING_AFTER,
+            // A line that breaks must not take a source away from its waiting messages.
+            _ => has_worked,
         };
         if !stays {
             self.failover.next();
@@ -240,7 +269,7 @@ impl ConnectContext {
 
     async fn open(&self, at: usize, state: &BrokerState) -> Result<OpenedStream, DisconnectReason> {
         let endpoint = self.endpoint(at);
-        let BrokerState { ring, resolver } = state;
+        let BrokerState { ring, resolver, .. } = state;
         let keys = ring
             .take(|error| self.log_key_error(endpoint, error))
             .await?;

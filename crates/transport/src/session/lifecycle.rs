@@ -12,11 +12,10 @@ use bridge_core::{Clock, Outage};
 use bridge_mqtt::ConnAck;
 use tracing::{debug, error, info, warn};
 
-use super::reconnect::{
-    LossHint, LossKind, LostConnection, ReconnectPolicy, STABLE_AFTER, TakeoverFinding,
-};
+use super::close_cause::{CloseCause, CloseFacts};
+use super::reconnect::{LostConnection, ReconnectPolicy, STABLE_AFTER};
 use super::status::StatusPublisher;
-use crate::connection::{ConnAckInfo, ConnectionHistory, DisconnectReason};
+use crate::connection::{ConnAckInfo, DisconnectReason};
 use crate::role::ConnectionRole;
 use crate::stats::Counters;
 use crate::{Endpoint, PORTABLE_CLIENT_ID, SessionConfig};
@@ -32,8 +31,6 @@ pub(crate) struct SessionLifecycle {
     reconnect: ReconnectPolicy,
     /// When the latest connection began.
     connected_at: Duration,
-    /// Another client has taken over the latest connection, or may have done so.
-    replaced: bool,
     /// Whether the session has a shared subscription.
     shares: Arc<AtomicBool>,
     /// Whether the session only connects while it has the lease.
@@ -94,9 +91,9 @@ impl SessionLifecycle {
         });
         let status = StatusPublisher::new(&config);
         Self {
-            reconnect: ReconnectPolicy::new(config.backoff).subscribing(role.subscribes()),
+            reconnect: ReconnectPolicy::new(config.backoff)
+                .subscribing(role.subscribes() || config.holds_source),
             connected_at: Duration::ZERO,
-            replaced: false,
             shares: Arc::default(),
             exclusive: false,
             config,
@@ -272,9 +269,10 @@ impl SessionLifecycle {
         &mut self,
         broker: &Endpoint,
         disconnect_reason: &DisconnectReason,
-        history: ConnectionHistory,
+        cause: CloseCause,
+        facts: &CloseFacts,
     ) -> Duration {
-        let delay = self.lost(broker, disconnect_reason, history);
+        let delay = self.lost(broker, disconnect_reason, cause, facts);
         self.record_outage(broker, &disconnect_reason.to_string(), delay);
         delay
     }
@@ -283,9 +281,9 @@ impl SessionLifecycle {
         &mut self,
         broker: &Endpoint,
         disconnect_reason: &DisconnectReason,
-        history: ConnectionHistory,
+        cause: CloseCause,
+        facts: &CloseFacts,
     ) -> Duration {
-        self.replaced = false;
         let uptime = self.uptime();
         if matches!(
             disconnect_reason,
@@ -317,24 +315,15 @@ impl SessionLifecycle {
         self.counters.connection_losses.add(1);
         self.log_redirect(broker, disconnect_reason);
         if let Some(status) = &mut self.status {
-            let refused = history.birth_in_flight
-                && !disconnect_reason.is_takeover()
-                && (disconnect_reason.is_unexplained()
-                    || matches!(disconnect_reason, DisconnectReason::Disconnected(_)));
+            let refused = facts.birth_in_flight && disconnect_reason.may_be_refusal();
             status.connection_ended(&self.config, refused, self.clock.monotonic());
         }
         let lost = LostConnection {
-            end: match disconnect_reason {
-                disconnect_reason if disconnect_reason.is_takeover() => LossKind::TakenOver,
-                disconnect_reason if disconnect_reason.is_unexplained() => {
-                    LossKind::Unexplained(history.hint)
-                }
-                _ => LossKind::Otherwise,
-            },
+            cause,
             uptime,
-            made_progress: history.made_progress,
+            made_progress: facts.made_progress,
         };
-        let refused = history.hint == LossHint::Refusal && uptime < STABLE_AFTER;
+        let refused = cause.is_refusal() && uptime < STABLE_AFTER;
         self.refusals = if refused {
             self.refusals.saturating_add(1)
         } else {
@@ -342,10 +331,18 @@ impl SessionLifecycle {
         };
         let refusals = self.refusals;
         let now = self.clock.monotonic();
-        let (finding, delay) = self.reconnect.lost(lost, now, rand::random());
-        self.replaced = finding != TakeoverFinding::Nothing;
-        match finding {
-            TakeoverFinding::Nothing if refusals > MAX_LOGGED_REFUSALS => debug!(
+        let delay = self.reconnect.lost(lost, now, rand::random());
+        let row = self.reconnect.takeovers_in_a_row();
+        match cause {
+            CloseCause::Takeover => {
+                self.counters.takeovers.add(1);
+                self.log_takeover(broker, row, delay);
+            }
+            CloseCause::SuspectedCollision => {
+                self.counters.suspected_collisions.add(1);
+                self.log_suspected_takeover(broker, disconnect_reason, row, delay);
+            }
+            _ if refusals > MAX_LOGGED_REFUSALS => debug!(
                 event = "session_connection_lost",
                 session = %self.config.name,
                 role = self.role.name(),
@@ -353,7 +350,7 @@ impl SessionLifecycle {
                 reason = disconnect_reason.to_string(),
                 "lost the connection to the broker"
             ),
-            TakeoverFinding::Nothing if refusals == MAX_LOGGED_REFUSALS => warn!(
+            _ if refusals == MAX_LOGGED_REFUSALS => warn!(
                 event = "session_refuses_by_closing",
                 session = %self.config.name,
                 role = self.role.name(),
@@ -361,11 +358,11 @@ impl SessionLifecycle {
                 %broker,
                 epoch = self.epoch,
                 reason = disconnect_reason.to_string(),
-                "the broker closes the connection after requests, again and again: most likely it \
-                 denies this client some topics; check its access rules. Further closes like this \
-                 are only counted"
+                "the connection ends after single requests, again and again. The bridge guesses that the \
+                 broker denies this client some topics: check its access rules. A line that breaks can \
+                 look the same. Further closes like this are only counted"
             ),
-            TakeoverFinding::Nothing => warn!(
+            _ => warn!(
                 event = "session_connection_lost",
                 session = %self.config.name,
                 role = self.role.name(),
@@ -375,22 +372,8 @@ impl SessionLifecycle {
                 reason = disconnect_reason.to_string(),
                 "lost the connection to the broker"
             ),
-            TakeoverFinding::Takeover { row } => {
-                self.counters.takeovers.add(1);
-                self.log_takeover(broker, row, delay);
-            }
-            TakeoverFinding::Suspected { row } => {
-                self.counters.suspected_collisions.add(1);
-                self.log_suspected_takeover(broker, disconnect_reason, row, delay);
-            }
         }
         delay
-    }
-
-    /// Whether another client may have used the session since the last connection ended. Then
-    /// packet ids may refer to other messages.
-    pub(crate) const fn was_replaced(&self) -> bool {
-        self.replaced
     }
 
     /// The first takeover in a row is only a warning: a new replica may have started before the old

@@ -13,6 +13,7 @@
 //! ```
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use bridge_core::{Answer, ConnectionLimits, Message, QoS, ReasonCode, Verdict};
@@ -30,11 +31,13 @@ pub(crate) const WILL_DELAY: Duration = Duration::from_secs(5);
 /// When the birth message is published again. By then the will of the last connection has been
 /// published, if it ever is.
 const BIRTH_REPEAT_DELAY: Duration = Duration::from_secs(10);
-/// After this many connections in a row that ended on the birth message, the status counts as
-/// refused.
+/// After this many connections in a row that ended on the birth message, the session guesses that
+/// the broker refuses it. Then only a connection that lasts publishes it (I36).
 const REFUSED_BY_CLOSING: u32 = 3;
-/// How long the session then publishes no status.
-const SUPPRESS_FOR: Duration = Duration::from_secs(600);
+/// Each further close makes the delay four times longer, at most this often: 43 minutes.
+const MAX_DELAY_STEPS: u32 = 4;
+/// How long new connections have no will, if the broker has twice accepted only those.
+const WITHOUT_WILL_FOR: Duration = Duration::from_secs(600);
 
 /// The status of one session, in a form that its broker accepts.
 #[derive(Debug, Clone)]
@@ -45,10 +48,12 @@ pub(crate) struct StatusPublisher {
     qos: QoS,
     /// The next connection has no will, because the broker refused the last one with it.
     without_will: bool,
-    /// How many connections in a row have ended on the birth message.
-    closes: u32,
-    /// No status is published before this instant of the monotonic clock.
-    suppressed_until: Duration,
+    /// How many connections in a row the broker has accepted without the will.
+    accepted_without_will: u32,
+    /// The will is tried again after this instant of the monotonic clock.
+    will_retry_at: Duration,
+    /// How many birth messages in a row have no answer, or have cost their connection.
+    failed_births: Arc<AtomicU32>,
 }
 
 impl StatusPublisher {
@@ -60,8 +65,9 @@ impl StatusPublisher {
             retain: true,
             qos: QoS::AtLeastOnce.min(config.limits.highest_qos()),
             without_will: false,
-            closes: 0,
-            suppressed_until: Duration::ZERO,
+            accepted_without_will: 0,
+            will_retry_at: Duration::ZERO,
+            failed_births: Arc::default(),
         })
     }
 
@@ -80,24 +86,43 @@ impl StatusPublisher {
         })
     }
 
-    /// Records a new connection. If the broker only accepts the session without the will, the
-    /// client may not publish to the status topic: then no status is published for a while.
+    /// Records a new connection. Without the will it publishes no birth message, which nothing
+    /// would take back.
     pub(crate) fn connected(&mut self, config: &SessionConfig, now: Duration) {
-        if self.without_will && now >= self.suppressed_until {
-            self.suppress(config, "refuses a last will on the status topic", now);
+        if !self.without_will {
+            self.accepted_without_will = 0;
+            return;
+        }
+        self.accepted_without_will = self.accepted_without_will.saturating_add(1);
+        if self.accepted_without_will == 1 {
+            self.without_will = false;
+        } else if now >= self.will_retry_at {
+            self.will_retry_at = now.saturating_add(WITHOUT_WILL_FOR);
+            self.log_guess(
+                config,
+                "the broker accepts the session only without its last will",
+            );
         }
     }
 
-    fn suppress(&mut self, config: &SessionConfig, what: &str, now: Duration) {
-        self.suppressed_until = now.saturating_add(SUPPRESS_FOR);
+    /// Completes when the session should reconnect with its will. The broker may have refused the
+    /// login itself, and have allowed it just before the attempt without the will.
+    pub(crate) async fn will_due(status: Option<&Self>) {
+        if status.is_none_or(|status| status.accepted_without_will != 1) {
+            return std::future::pending().await;
+        }
+        sleep(WILL_DELAY).await;
+    }
+
+    fn log_guess(&self, config: &SessionConfig, evidence: &str) {
         warn!(
             event = "status_refused",
             session = %config.name,
             broker = %config.brokers,
             topic = %self.topic.topic,
             by_closing = true,
-            "the broker {what}: the session publishes no status for {SUPPRESS_FOR:?}; allow this client \
-             to publish to its status topic"
+            "{evidence}: the bridge guesses that the status topic is denied, and tries it again \
+             later; allow this client to publish to it, or remove `status`"
         );
     }
 
@@ -133,8 +158,8 @@ impl StatusPublisher {
     }
 
     /// Whether a connection should begin with the birth message.
-    pub(crate) fn is_enabled(&self, now: Duration) -> bool {
-        now >= self.suppressed_until && !self.without_will
+    pub(crate) fn is_enabled(&self) -> bool {
+        !self.without_will && self.failed_births.load(Ordering::Relaxed) < REFUSED_BY_CLOSING
     }
 
     /// Records the end of a connection. `refused` says that it ended before the broker had answered
@@ -146,20 +171,9 @@ impl StatusPublisher {
         refused: bool,
         now: Duration,
     ) {
-        if !refused {
-            // A connection without a birth message does not show whether the broker accepts it.
-            if now >= self.suppressed_until {
-                (self.closes, self.without_will) = (0, false);
-            }
-            return;
-        }
-        self.closes = self.closes.saturating_add(1);
-        if self.closes >= REFUSED_BY_CLOSING {
-            self.suppress(
-                config,
-                "closes the connection when the status is published",
-                now,
-            );
+        self.without_will &= now < self.will_retry_at;
+        if refused && self.failed_births.fetch_add(1, Ordering::Relaxed) == REFUSED_BY_CLOSING - 1 {
+            self.log_guess(config, "connections end while the status is published");
         }
     }
 
@@ -171,12 +185,19 @@ impl StatusPublisher {
         window_permits: &Arc<Semaphore>,
         limits: &ConnectionLimits,
     ) {
-        sleep(BIRTH_REPEAT_DELAY).await;
+        if self.accepted_without_will > 0 {
+            return;
+        }
+        let failed = self.failed_births.load(Ordering::Relaxed);
+        let steps = failed.saturating_sub(REFUSED_BY_CLOSING);
+        sleep(BIRTH_REPEAT_DELAY * 4_u32.pow(steps.min(MAX_DELAY_STEPS))).await;
         let birth = self.online(limits);
         let turn = line.limiter.publish_turn(&birth).await;
-        if self.is_enabled(line.now())
-            && let Some(answer) = line.publish_status(&birth, window_permits)
+        // A backlog keeps the window full, so the birth message waits for its place.
+        if let Ok(place) = Arc::clone(window_permits).acquire_owned().await
+            && let Some(answer) = line.publish_status_at(&birth, place)
         {
+            self.failed_births.fetch_add(1, Ordering::Relaxed);
             drop(turn);
             self.await_birth_ack(config, answer).await;
         }
@@ -190,13 +211,15 @@ impl StatusPublisher {
     ) {
         // On MQTT 3.1.1 a broker can only refuse by closing the connection.
         let mut may_close = !self.delay;
-        if let Ok(Answer::Answered {
+        let Ok(Answer::Answered {
             by,
             code,
             reason_string,
         }) = answer.await
-            && Verdict::of(by, code) != Verdict::Accepted
-        {
+        else {
+            return;
+        };
+        if Verdict::of(by, code) != Verdict::Accepted {
             may_close = true;
             warn!(
                 event = "status_refused",
@@ -214,6 +237,7 @@ impl StatusPublisher {
             // Mosquitto with `max_queued_messages 0` answers, and then closes the connection.
             sleep(IMMEDIATE_CLOSE).await;
         }
+        self.failed_births.store(0, Ordering::Relaxed);
     }
 
     /// Adapts the will after a broker has refused the connection because of it (MQTT 5 §3.2.2.2).

@@ -52,7 +52,7 @@ struct BundleSection {
 
 #[derive(Deserialize, JsonSchema)]
 enum PublishQos {
-    /// The QoS of the received message.
+    /// The QoS of the received message, but at least 1 for a retained message, so that no value is lost.
     #[serde(rename = "keep")]
     Keep,
     /// At most once.

@@ -193,6 +193,12 @@ impl CheckedSession {
                 return (NoLocal::Unavailable, cause(why, remedy));
             }
         };
+        if self.config.bridge_bit_fallback && self.suffix.is_none() {
+            let why =
+                "with `bridge_bit_fallback`, this happens if the broker refuses the bridge bit";
+            let remedy = "remove `bridge_bit_fallback` if `check --connect` does not propose `bridge_bit: false`";
+            return (no_local, cause(why, remedy));
+        }
         let why = "with `client_id_suffix`, each replica receives what the other replicas publish";
         let remedy = "use `session_mode: exclusive` instead of `client_id_suffix`";
         (no_local, self.suffix.and(cause(why, remedy)))

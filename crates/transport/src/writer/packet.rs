@@ -1,7 +1,7 @@
 //! Checks whether a message can be sent to a broker at all (I05), and adapts it to the limits of
 //! the broker.
 
-use bridge_core::{ConnectionLimits, LocalRefusal, Message};
+use bridge_core::{ConnectionLimits, LocalRefusal, Message, QoS};
 use bridge_mqtt::{Protocol, fits, publish_size};
 
 use crate::{QosUnavailable, RetainUnavailable};
@@ -32,8 +32,13 @@ pub(crate) fn adapt(
     limits: &ConnectionLimits,
     policies: DowngradePolicies,
 ) -> Downgrades {
+    let may_lower = match policies.qos {
+        QosUnavailable::Refuse => false,
+        QosUnavailable::DowngradeTo1 => limits.maximum_qos > QoS::AtMostOnce,
+        QosUnavailable::Downgrade => true,
+    };
     let given_up = Downgrades {
-        qos: message.qos > limits.maximum_qos && policies.qos == QosUnavailable::Downgrade,
+        qos: message.qos > limits.maximum_qos && may_lower,
         retain: message.retain
             && !limits.retain_available
             && policies.retain == RetainUnavailable::Strip,
@@ -74,7 +79,7 @@ pub(crate) fn check(
 
 #[cfg(test)]
 mod tests {
-    use bridge_core::{QoS, Topic};
+    use bridge_core::Topic;
 
     use super::*;
 

@@ -15,7 +15,7 @@ use tracing::warn;
 use super::WriterShared;
 use super::packet::{self, DowngradePolicies, Downgrades};
 use crate::Protocol;
-use crate::connection::{IMMEDIATE_CLOSE, ResponseSlot, SharedClient, answer_of};
+use crate::connection::{ResponseSlot, SharedClient, answer_of};
 
 /// The access to one connection for publishing.
 #[derive(Debug)]
@@ -62,6 +62,7 @@ impl PublishHandle {
             retain: config.retain_unavailable,
         };
         let given_up = packet::adapt(&mut message, &self.limits, policies);
+        shared.order().mark(&mut message);
         packet::check(config.protocol, &message, &self.limits).map_err(AdmissionError::Refused)?;
         let rate_turn = self.rate_turn(&shared.line, &message).await?;
         let is_qos0 = message.qos == QoS::AtMostOnce;
@@ -83,6 +84,7 @@ impl PublishHandle {
         if self.closed.load(Ordering::Acquire) {
             return Err(AdmissionError::LinkDown);
         }
+        shared.order().publishing(&message);
         let (claim, answer) = oneshot::channel();
         let claim = ResponseSlot::Message(claim, place);
         let published = shared.line.with_client(|client, now| {
@@ -109,25 +111,16 @@ impl PublishHandle {
         if given_up != Downgrades::default() {
             self.count(shared, given_up);
         }
-        let retained = message
-            .retain
+        // An ordered value is known by its echo. If the echo is lost, a replay has to take its place.
+        let retained = (message.retain && !shared.order().orders(&message))
             .then(|| shared.retained_echoes().published(&message));
         let retained = retained
             .flatten()
             .map(|digest| (Arc::clone(&shared.retained_echoes), digest));
-        let recorded = shared.line.collisions().sent(&message, shared.line.now());
-        let recorded = recorded.map(|sent| (sent, Arc::clone(&shared.line)));
-        // On MQTT 3.1.1, a broker may acknowledge a message that it denies, and then close.
-        let grace = IMMEDIATE_CLOSE * u32::from(config.protocol == Protocol::V311);
         Ok(Box::pin(async move {
             // The connection always sends an answer, except if its task fails.
             let lost = Answer::Unanswered(Unanswered::MayHaveBeenSent);
             let answer = answer.await.unwrap_or(lost);
-            if let Some((sent, line)) = recorded
-                && matches!(answer, Answer::Answered { code, .. } if !code.is_refusal())
-            {
-                line.collisions().accepted(sent, line.now(), grace);
-            }
             if let (Some((echoes, digest)), Answer::Answered { code, .. }) = (retained, &answer) {
                 let mut echoes = echoes.lock().unwrap_or_else(PoisonError::into_inner);
                 echoes.answered(digest, !code.is_refusal());

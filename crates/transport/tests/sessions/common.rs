@@ -183,3 +183,10 @@ pub(crate) async fn take(reader: &MqttReader) -> Message {
     delivery.acknowledge.settled();
     delivery.message
 }
+
+/// Whether the client `r` has ended another subscription than those that fetch retained values.
+pub(crate) fn has_unsubscribed(broker: &bridge_testkit::Mosquitto) -> bool {
+    let log = broker.log();
+    let fetches = log.matches("/# (QoS 0)").count();
+    log.matches("Received UNSUBSCRIBE from r").count() > fetches
+}

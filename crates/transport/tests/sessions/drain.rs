@@ -262,7 +262,7 @@ async fn all_that_was_queued_comes(filter: &str, qos: u8, adjust: impl FnOnce(&m
     let first = next(&reader).await;
     reader.begin_drain();
     wait_until("it has unsubscribed", DEADLINE, || {
-        broker.log().contains("Received UNSUBSCRIBE from r")
+        crate::common::has_unsubscribed(&broker)
     })
     .await;
     let late = source.publish_all([message(COUNT)], 1).await;

@@ -108,7 +108,10 @@ async fn an_answer_in_one_segment_with_a_disconnect_counts() {
         code(&within("first", refused).await),
         ReasonCode::NOT_AUTHORIZED
     );
-    assert_eq!(within("second", unanswered).await, MAY_HAVE_BEEN_SENT);
+    assert_eq!(
+        within("second", unanswered).await,
+        Answer::Unanswered(Unanswered::Interrupted)
+    );
     assert_eq!(writer.stats().takeovers, 1);
 }
 

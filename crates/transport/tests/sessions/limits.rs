@@ -115,7 +115,9 @@ async fn i05_what_the_broker_cannot_take_is_refused_here_and_costs_nothing() {
         RawProperty::MaximumQos(1),
     ]))
     .await;
-    let writer = writer(config(broker.port(), "w"));
+    let mut settings = config(broker.port(), "w");
+    settings.qos_unavailable = bridge_transport::QosUnavailable::Refuse;
+    let writer = writer(settings);
     let large = message("t", vec![0; 200], QoS::AtLeastOnce);
     assert_eq!(
         refusal(&writer, large).await,

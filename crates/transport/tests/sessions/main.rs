@@ -13,6 +13,7 @@ mod connectivity;
 mod crossing;
 mod denied_then_allowed;
 mod drain;
+mod drop_counter;
 mod endings;
 mod exclusive;
 mod half_open;

@@ -253,8 +253,9 @@ async fn a_message_of_qos_2_under_an_id_that_another_broker_has_not_released_is_
         let subscribe = connection.expect_subscribe().await;
         connection.suback(subscribe.id, &[2]).await;
         connection.publish(publish(1, "a", 2)).await;
-        // The connection is lost before the PUBREL.
+        // The broker shuts down before the PUBREL.
         connection.expect_ack(RawAckKind::PubRec).await;
+        connection.disconnect(0x8B).await;
     })
     .await;
     // The other broker also has an old session of this client.

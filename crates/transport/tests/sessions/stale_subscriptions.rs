@@ -62,6 +62,50 @@ async fn a_filter_that_is_configured_no_more_ends_at_the_broker() {
     assert_eq!(third.stats().sessions_lost, 0);
 }
 
+#[tokio::test]
+async fn i36_an_old_filter_stays_while_its_replacement_only_seems_refused() {
+    static UNSUBSCRIBED: AtomicBool = AtomicBool::new(false);
+    let broker = ScriptedBroker::start(|mut connection| async move {
+        connection.read_packet().await;
+        let resumed = RawConnAck {
+            session_present: true,
+            ..RawConnAck::default()
+        };
+        connection.send(&RawPacket::ConnAck(resumed).encode()).await;
+        while let Some(packet) = connection.read_packet().await {
+            match packet {
+                RawPacket::Subscribe(it) if it.filters[0].0 == "a/x" => {
+                    connection.suback(it.id, &[1]).await;
+                }
+                RawPacket::Subscribe(_) => return,
+                RawPacket::Unsubscribe(_) => UNSUBSCRIBED.store(true, Ordering::SeqCst),
+                _ => {}
+            }
+        }
+    })
+    .await;
+    let (config, state) = remembering(config(broker.port(), "r"));
+    let first = reading((config.clone(), state.clone()), &["a/x"]);
+    subscribed(&first).await;
+    within("close", first.close()).await;
+
+    let wanted = vec![subscription("a/#", QoS::AtLeastOnce)].into();
+    let second = MqttReader::start_with_state(
+        config,
+        wanted,
+        clock(),
+        ReaderTuning::default(),
+        None,
+        state,
+    );
+    wait_until("the refusal is guessed", DEADLINE, || {
+        !second.refused().is_empty()
+    })
+    .await;
+    within("close", second.close()).await;
+    assert!(!UNSUBSCRIBED.load(Ordering::SeqCst));
+}
+
 /// A store that fails while it is away.
 #[derive(Debug, Default)]
 struct FailingState {

@@ -372,6 +372,9 @@ async fn a_session_whose_will_is_refused_connects_without() {
     assert_eq!(code(&answer), ReasonCode::SUCCESS);
     let sent = broker.publishes();
     assert_eq!(sent.len(), 1, "and without its birth: {sent:?}");
+    // The will is tried once more.
+    up(&writer, 1).await;
+    assert_eq!((broker.connections(), broker.publish_count()), (4, 1));
 }
 
 #[tokio::test]
@@ -384,4 +387,34 @@ async fn an_offline_message_of_qos_0_is_confirmed_before_a_clean_stop() {
     within("close", writer.close()).await;
     assert_eq!(broker.publish_count(), 3);
     assert_eq!(writer.stats().unconfirmed_qos0, 0);
+}
+
+#[tokio::test]
+async fn i36_the_status_is_online_after_the_line_has_broken_on_three_birth_messages() {
+    let broker = ScriptedBroker::start(|mut connection| async move {
+        connection.accept(&[]).await;
+        if connection.number() < 3 {
+            connection.expect_publish().await;
+            return connection.reset();
+        }
+        connection.behave(&Behaviour::new()).await;
+    })
+    .await;
+    let writer = writer(with_status(config(broker.port(), "w")));
+    wait_until("a fourth birth", DEADLINE, || broker.publish_count() == 4).await;
+    assert_eq!(broker.connections(), 4);
+    assert_eq!(writer.stats().connection_losses, 3);
+}
+
+#[tokio::test]
+async fn i36_a_login_that_was_refused_for_a_moment_costs_neither_the_will_nor_the_status() {
+    let behaviour = Behaviour::new().connacks(|number| RawConnAck {
+        code: if number == 0 { 0x87 } else { 0 },
+        ..RawConnAck::default()
+    });
+    let broker = ScriptedBroker::behaving(behaviour).await;
+    let _writer = writer(with_status(config(broker.port(), "w")));
+    wait_until("the birth", DEADLINE, || broker.publish_count() == 1).await;
+    let wills = broker.connects().into_iter().map(|it| it.will.is_some());
+    assert_eq!(wills.collect::<Vec<_>>(), [true, false, true]);
 }

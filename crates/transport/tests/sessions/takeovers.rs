@@ -274,6 +274,43 @@ async fn i27_a_subscription_that_is_refused_by_a_disconnect_is_found_out_as_well
     refuses_a_filter_by_closing(Some(0x87)).await;
 }
 
+/// RabbitMQ 4 refuses the denied filter and all later ones of the packet, and then closes.
+#[tokio::test]
+async fn i27_a_filter_that_is_refused_with_a_code_and_then_a_close_costs_only_itself() {
+    for disconnects in [false, true] {
+        let broker = ScriptedBroker::start(move |mut connection| async move {
+            connection.accept(&[]).await;
+            while let Some(packet) = connection.read_packet().await {
+                let RawPacket::Subscribe(subscribe) = packet else {
+                    continue;
+                };
+                let filters = subscribe.filters.iter();
+                let mut codes = vec![1; filters.take_while(|(it, _)| it != "denied").count()];
+                codes.resize(subscribe.filters.len(), 0x87);
+                connection.suback(subscribe.id, &codes).await;
+                if codes.contains(&0x87) {
+                    if disconnects {
+                        connection.disconnect(0x87).await;
+                    }
+                    return;
+                }
+            }
+        })
+        .await;
+        let filters = ["a", "denied", "e"].map(|filter| subscription(filter, QoS::AtLeastOnce));
+        let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
+        wait_until("only this filter is refused", DEADLINE, || {
+            matches!(&reader.refused_subscriptions()[..], [one] if one.by_closing && one.subscription == filters[1])
+        })
+        .await;
+        let stats = reader.stats();
+        assert_eq!(
+            (stats.connection_losses, stats.suspected_collisions),
+            (3, 0)
+        );
+    }
+}
+
 /// The broker sends a DISCONNECT with this reason code, if any.
 async fn refuses_a_filter_by_closing(code: Option<u8>) {
     let broker = ScriptedBroker::start(move |mut connection| async move {

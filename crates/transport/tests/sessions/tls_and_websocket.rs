@@ -134,7 +134,7 @@ async fn the_last_answer_and_the_goodbye_of_a_broker_are_heard_by_every_way() {
         };
         assert_eq!(code, ReasonCode::NOT_AUTHORIZED, "{way:?}");
         let unanswered = within("the second", unanswered).await;
-        let unknown = Answer::Unanswered(Unanswered::MayHaveBeenSent);
+        let unknown = Answer::Unanswered(Unanswered::Interrupted);
         assert_eq!(unanswered, unknown, "{way:?}");
         wait_until("the takeover is counted", DEADLINE, || {
             writer.stats().takeovers == 1

@@ -218,6 +218,8 @@ async fn a_drain_ends_with_its_connection_while_the_writer_goes_on() {
         ..config(proxy.port(), "both")
     })
     .await;
+    let subscribes = || broker.log().matches("Received SUBSCRIBE").count();
+    let before = subscribes();
     proxy.stall();
     reader.begin_drain();
     proxy.cut(CutMode::Reset);
@@ -225,7 +227,7 @@ async fn a_drain_ends_with_its_connection_while_the_writer_goes_on() {
     proxy.resume();
     up(&writer, 1).await;
     assert!(is_accepted(&writer).await);
-    assert_eq!(broker.log().matches("Received SUBSCRIBE").count(), 1);
+    assert_eq!(subscribes(), before);
 }
 
 #[tokio::test]

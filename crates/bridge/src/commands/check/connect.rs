@@ -8,13 +8,16 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bridge_config::ColorMode;
 use bridge_core::quantity::show_size;
-use bridge_core::{Message, Name, Outgoing, SystemClock, TemplateContext, TemplateValue, Topic};
+use bridge_core::{
+    Message, Name, Outgoing, QoS, SystemClock, TemplateContext, TemplateValue, Topic,
+};
 use bridge_lease::{LeaseStoreError, PostgresLease};
 use bridge_postgres::ConnectError;
 use bridge_queue::{JournalSnapshot, LockHolder};
 use bridge_queue_postgres::PostgresDatabase;
+use bridge_runtime::RetainPolicy;
 use bridge_service::{Config, session_use};
-use bridge_transport_kit::{BrokerLimits, ProbeOptions, ProbeReport};
+use bridge_transport_kit::{BrokerLimits, ProbeOptions, ProbeReport, Roles};
 use clap::Args;
 use futures_util::future::{join_all, join3};
 use serde_json::{Value, json};
@@ -31,11 +34,12 @@ const LEVEL: &str = ProbeOptions::LEVEL;
 #[derive(Debug, Args)]
 pub(crate) struct ConnectArgs {
     /// Also connect to every broker, with separate client ids: show how long each step takes, which
-    /// topic filters the broker grants, and its limits
+    /// topic filters the broker grants, its limits, and the settings that it needs
     #[arg(long)]
     connect: bool,
     /// Also publish an empty message for each topic filter of each binding, to learn whether the
-    /// broker accepts the topic. Subscribers of these topics receive the messages
+    /// broker accepts the topic, and where only a message shows that a subscription works.
+    /// Subscribers of these topics receive the messages
     #[arg(long, requires = "connect")]
     publish: bool,
     /// Log in even if a bridge with this configuration may be running. A broker that allows one
@@ -81,12 +85,14 @@ impl ConnectArgs {
             .enable_all()
             .build()
             .context("cannot start connecting")?;
-        let options = ProbeOptions {
-            publish: self.publish,
-            spares_bridge: !self.force_login && may_be_running(config),
-        };
+        let spares_bridge = !self.force_login && may_be_running(config);
         let sessions = config.sessions.iter().map(async |(name, session)| {
             let (usage, tests) = (session_use(config, name), test_messages(config, name));
+            let options = ProbeOptions {
+                publish: self.publish,
+                spares_bridge,
+                ..published_to(config, name)
+            };
             let probes = session.probe(&usage, &tests, options).await;
             probes.into_iter().map(|probe| SessionReport {
                 session: name.clone(),
@@ -155,6 +161,28 @@ fn may_be_running(config: &Config) -> bool {
     config.lease.is_some()
         || config.shared_queue().is_some()
         || JournalSnapshot::holder_of(&config.data_dir) != LockHolder::Nobody
+}
+
+/// The QoS and the retain flag of the messages that the bindings send to a session.
+fn published_to(config: &Config, session: &Name) -> ProbeOptions {
+    let mut options = ProbeOptions::default();
+    for route in &config.routes {
+        let source = config.sessions.get(&route.source);
+        let has_flag = source.is_some_and(|source| source.info(Roles::SOURCE).has_qos);
+        let received = route.subscriptions.iter().map(|asked| asked.qos).max();
+        for binding in route.bindings.iter().filter(|it| it.sink == *session) {
+            let of_bundles = binding.bundling().map(|_| QoS::AtLeastOnce);
+            let qos = of_bundles.or(binding.qos).or(received);
+            options.published_qos = options.published_qos.max(qos);
+            options.retains |= of_bundles.is_none()
+                && match binding.retain {
+                    RetainPolicy::Keep => has_flag,
+                    RetainPolicy::Always => true,
+                    RetainPolicy::Never => false,
+                };
+        }
+    }
+    options
 }
 
 /// The test messages: one for each binding of the session and each topic filter of its route.
@@ -257,6 +285,21 @@ impl SessionReport {
         for advice in &self.probe.advice {
             line("advice", &output::escape(advice));
         }
+        for finding in &self.probe.findings {
+            let text = output::escape(&finding.text);
+            if finding.is_problem {
+                line("problem", &paint.red(&text));
+            } else {
+                line("note", &text);
+            }
+        }
+        let settings = self.probe.settings();
+        if !settings.is_empty() {
+            line("settings", &format!("for `sessions.{}`:", self.session));
+        }
+        for setting in settings {
+            let _ = writeln!(out, "    {setting}");
+        }
     }
 
     fn to_json(&self) -> Value {
@@ -279,7 +322,11 @@ impl SessionReport {
                 "advice": table.advice,
             })
         });
+        let findings = self.probe.findings.iter();
+        let findings = findings.map(|it| json!({ "problem": it.is_problem, "text": it.text }));
         json!({
+            "findings": findings.collect::<Vec<_>>(),
+            "settings": self.probe.settings(),
             "session": self.session.as_str(),
             "broker": self.probe.server,
             "steps": steps.collect::<Vec<_>>(),
@@ -367,10 +414,9 @@ impl ConnectReport {
             .count();
         if bad > 0 {
             let label = paint.red("not ready:");
-            let mut probes = self.sessions.iter().map(|report| &report.probe);
-            let advice = if probes
-                .any(|probe| probe.failure.is_none() && probe.tables.is_empty() && !probe.is_ok())
-            {
+            let probes = self.sessions.iter().map(|report| &report.probe);
+            let mut answers = probes.flat_map(|probe| probe.filters.iter().chain(&probe.topics));
+            let advice = if answers.any(|(_, why)| why.is_some()) {
                 "; if a topic is not authorized, check the ACL of the broker"
             } else {
                 ""

@@ -259,6 +259,43 @@ fn an_echo_from_one_broker_is_a_warning_and_so_is_an_overlap_on_mqtt_3_1_1() {
 }
 
 #[test]
+fn ordered_by_is_refused_where_it_cannot_work() {
+    let ordered = XYZ.replace("both,", "both, ordered_by: b,");
+    let with = |from: &str, to: &str| sites(["", ""], &[&ordered.replace(from, to)]);
+    let opposed = ordered.replace("xyz:", "other:").replace("by: b", "by: a");
+    for (text, words) in [
+        (with("direction: both,", ""), "only one direction"),
+        (
+            with("session: b", "session: c"),
+            "does not use the session `b`",
+        ),
+        (with("by: b", "by: nobody"), "nobody"),
+        (
+            with("session: b", "session: b, retain: never"),
+            "changes the retain flag",
+        ),
+        (with("session: b", "session: b, qos: 0"), "can lose values"),
+        (with("session: b", "session: b, max_hops: 1"), "second hop"),
+        (sites(["", "protocol: 3.1.1"], &[&ordered]), "cannot mark"),
+        (
+            sites(["publisher_client_id: p", ""], &[&ordered]),
+            "here: the session publishes",
+        ),
+        (
+            sites(["", "client_id_suffix: nonce"], &[&ordered]),
+            "here: with `client_id_suffix`",
+        ),
+        (
+            sites(["", ""], &[&ordered, &opposed]),
+            "lets the other broker order",
+        ),
+    ] {
+        let (said, satisfied) = check(text.as_bytes());
+        assert!(!satisfied && said.contains(words), "{words}: {said}");
+    }
+}
+
+#[test]
 fn two_way_routes_that_need_no_warning() {
     let meant = ARCHIVE.replace("topics:", "no_local: true, topics:");
     let mesh = [("a", "b", "c"), ("b", "c", "a"), ("c", "a", "b")].map(|(from, x, y)| {

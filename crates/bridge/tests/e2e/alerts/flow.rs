@@ -25,6 +25,7 @@ pub(super) async fn all(views: &Views) {
         overloaded(views),
         retired(views),
         unrouted(views),
+        unrecognised_replays(views),
     );
 }
 
@@ -110,6 +111,22 @@ async fn retired(views: &Views) {
     let old = "      out:\n        session: cloud\n        retired: true\n";
     line.installation.edit(|file| file.replace(old, ""));
     views.end(&line.bridge, Type::Removable).await;
+}
+
+async fn unrecognised_replays(views: &Views) {
+    let mut line = Line::start(|config| {
+        let config = with_admin(config).topics(&["v/#"]);
+        config.plant("protocol: 3.1.1").plant("bridge_bit: true")
+    })
+    .await;
+    line.bridge.kill().await;
+    line.publish([RawPublish::new("v/a", "1").retained()]).await;
+    line.installation
+        .edit(|file| file.replace("topics:", "retained_replays: skip, topics:"));
+    line.bridge.relaunch();
+    views
+        .show(&line.bridge, Type::ReplaysUnrecognised, "cannot skip")
+        .await;
 }
 
 /// The broker has a backlog for a filter that the file has lost.

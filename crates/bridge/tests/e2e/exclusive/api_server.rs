@@ -67,9 +67,7 @@ async fn a_pod_with_an_empty_data_folder_knows_the_subscriptions_by_the_lease() 
     let _new = pod("s/#").await;
     wait_until("the old filter is unsubscribed", TIMEOUT, || {
         let log = source.log();
-        let before = log.split_once("Sending UNSUBACK").map(|(before, _)| before);
-        let request = before.and_then(|before| before.split_once("Received UNSUBSCRIBE"));
-        request.is_some_and(|(_, filters)| filters.contains("s/temp/+"))
+        log.contains("\ts/temp/+\n")
     })
     .await;
     send(100..200).await;

@@ -20,6 +20,7 @@ const USER: (&str, &str) = ("plant", "pass word # 7");
 
 /// A `mosquitto.conf`, and the topics to publish to.
 #[derive(Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub(super) struct BridgeCase {
     /// Options of the local broker.
     pub(super) broker: &'static str,
@@ -32,6 +33,8 @@ pub(super) struct BridgeCase {
     /// Whether topics go in both directions. What Mosquitto then makes of retained values after an
     /// outage depends on timing, so only ours are judged.
     pub(super) two_way: bool,
+    /// Whether the brokers keep their data over a restart.
+    pub(super) persistence: bool,
     /// The topics at the local broker, and then those at each remote broker.
     pub(super) topics: &'static [&'static [&'static str]],
 }
@@ -50,7 +53,7 @@ pub(super) struct BridgedSite {
     lines: Vec<Proxy>,
     bridge: Option<(BridgeProcess, PortLease)>,
     markers: u64,
-    _files: (TempDir, CertificateAuthority),
+    files: (TempDir, CertificateAuthority),
 }
 
 /// Runs a command that writes `bridge.yaml` into `folder`, and then the bridge, with a monitor.
@@ -65,6 +68,7 @@ pub(super) async fn run_result_of(command: &[&str], folder: &Path) -> (BridgePro
         "{}",
         String::from_utf8_lossy(&said)
     );
+    fs::write(folder.join("report"), said).unwrap();
     let (file, monitor) = (folder.join("bridge.yaml"), PortLease::take());
     let mut config = fs::read_to_string(&file).unwrap();
     writeln!(
@@ -82,7 +86,11 @@ impl BridgedSite {
     /// Starts everything, with the lines to the remote brokers down.
     pub(super) async fn start(case: &BridgeCase, is_imported: bool) -> Self {
         let (folder, authority) = (tempfile::tempdir().unwrap(), CertificateAuthority::new());
-        let builder = || Mosquitto::builder().users(case.secure.then_some(USER));
+        let builder = || {
+            Mosquitto::builder()
+                .persistence(case.persistence)
+                .users(case.secure.then_some(USER))
+        };
         let (mut brokers, mut lines, mut conf) = (Vec::new(), Vec::new(), String::new());
         for (n, options) in (1..).zip(case.connections) {
             let remote = builder().mutual_tls(&authority.server(), authority.certificate());
@@ -121,9 +129,10 @@ impl BridgedSite {
         let mut bridge = None;
         if is_imported {
             let head = format!(
-                "listener {} 127.0.0.1\nallow_anonymous {}",
+                "listener {} 127.0.0.1\nallow_anonymous {}\npersistence {}",
                 local.port(),
-                !case.secure
+                !case.secure,
+                case.persistence
             );
             let conf = format!("{head}\n{}\n{conf}", case.broker);
             fs::write(folder.path().join("mosquitto.conf"), conf).unwrap();
@@ -135,8 +144,18 @@ impl BridgedSite {
             lines,
             bridge,
             markers: 0,
-            _files: (folder, authority),
+            files: (folder, authority),
         }
+    }
+
+    /// What `import` has printed.
+    pub(super) fn report(&self) -> String {
+        fs::read_to_string(self.files.0.path().join("report")).unwrap_or_default()
+    }
+
+    /// Our bridge; `None` if Mosquitto is the bridge.
+    pub(super) fn process(&mut self) -> Option<&mut BridgeProcess> {
+        self.bridge.as_mut().map(|(bridge, _)| bridge)
     }
 
     /// Repairs the lines, and waits until everything has crossed that is going to.
@@ -186,6 +205,19 @@ impl BridgedSite {
                     .await
                     .whole("bridge_session_connected", &[("session", &session)]);
                 (connected == Some(0)).then_some(())
+            })
+            .await;
+            // On MQTT 3.1.1, a failed attempt decides whether the bridge subscribes again.
+            let failures = async || {
+                let metrics = bridge.metrics().await;
+                metrics.whole(
+                    "bridge_session_connect_failures_total",
+                    &[("session", &session)],
+                )
+            };
+            let before = failures().await;
+            wait_for("an attempt to connect fails", TIMEOUT, async || {
+                (failures().await > before).then_some(())
             })
             .await;
         }
@@ -282,17 +314,18 @@ impl BridgedSite {
 
 impl WatchedBroker {
     async fn new(name: String, broker: Mosquitto) -> Self {
-        let mut client = subscriber(&broker, "watcher", 2 | RETAIN_AS_PUBLISHED | NO_LOCAL).await;
-        client
-            .subscribe(&[("$marker/#", 2 | NO_LOCAL)])
-            .await
-            .unwrap();
+        let client = watcher(&broker).await;
         Self {
             name,
             broker,
             client,
             seen: Vec::new(),
         }
+    }
+
+    pub(super) async fn restart(&mut self) {
+        self.broker.restart().await;
+        self.client = watcher(&self.broker).await;
     }
 
     pub(super) async fn publish(&mut self, message: RawPublish) {
@@ -319,6 +352,15 @@ impl WatchedBroker {
             .filter(|line| ends.iter().any(|end| line.contains(end)))
             .count()
     }
+}
+
+async fn watcher(broker: &Mosquitto) -> RawClient {
+    let mut client = subscriber(broker, "watcher", 2 | RETAIN_AS_PUBLISHED | NO_LOCAL).await;
+    client
+        .subscribe(&[("$marker/#", 2 | NO_LOCAL)])
+        .await
+        .unwrap();
+    client
 }
 
 async fn subscriber(broker: &Mosquitto, id: &str, options: u8) -> RawClient {

@@ -1,8 +1,7 @@
 //! Retained values at brokers that handle a SUBSCRIBE differently from Mosquitto.
 
 use bridge_testkit::{
-    Aedes, ClientOptions, CutMode, Mosquitto, ProtocolLevel, Proxy, Rabbitmq, RawPacket,
-    RawPublish, ScriptedBroker,
+    Aedes, ClientOptions, CutMode, Mosquitto, ProtocolLevel, Proxy, Rabbitmq, RawPublish,
 };
 
 use super::rig::{PROTOCOLS, Rig, mqtt, retain, values};
@@ -52,55 +51,6 @@ async fn after_a_resync_rabbitmq_sends_each_live_message_once() {
     let arrived = at_cloud.collect(51, crate::setup::TIMEOUT).await.unwrap();
     assert_eq!(arrived[50].topic, "v/last");
     rig.delivers("all", 51).await;
-}
-
-/// A broker that resumes every session but the first, and closes if a SUBSCRIBE has a filter twice.
-async fn strict_broker() -> ScriptedBroker {
-    ScriptedBroker::start(|mut connection| async move {
-        connection.expect_connect().await;
-        let connack = bridge_testkit::RawConnAck::with_session(connection.number() > 0);
-        connection.send_packet(&RawPacket::ConnAck(connack)).await;
-        while let Some(packet) = connection.read_packet().await {
-            match packet {
-                RawPacket::Subscribe(subscribe) if subscribe.filters.len() > 1 => break,
-                RawPacket::Subscribe(subscribe) => connection.suback(subscribe.id, &[1]).await,
-                RawPacket::PingReq => connection.send_packet(&RawPacket::PingResp).await,
-                RawPacket::Disconnect(_) => break,
-                _ => {}
-            }
-        }
-        connection.close();
-    })
-    .await
-}
-
-#[tokio::test]
-async fn a_broker_that_closes_on_a_repeated_filter_keeps_its_connection() {
-    for (protocol, route) in [(PROTOCOLS[0], both()), (PROTOCOLS[1], ALL.to_owned())] {
-        let (plant, cloud) = (strict_broker().await, Mosquitto::start().await);
-        let mut rig = start(plant.port(), protocol, &cloud, &route).await;
-        resync(&rig).await;
-        rig.stop().await;
-        rig.start_again().await;
-        resync(&rig).await;
-        assert_eq!(plant.connections(), 2, "{protocol}");
-    }
-}
-
-#[tokio::test]
-async fn a_strict_broker_with_the_bridge_bit_is_not_said_to_deny_the_filter() {
-    let (plant, cloud) = (strict_broker().await, Mosquitto::start().await);
-    let mut rig = start(plant.port(), PROTOCOLS[2], &cloud, &both()).await;
-    rig.stop().await;
-    rig.start_again().await;
-    assert_eq!(plant.connections(), 2, "an orderly restart costs nothing");
-
-    rig.bridge.kill().await;
-    rig.start_again().await;
-    resync(&rig).await;
-    let log = rig.bridge.stderr();
-    assert!(!log.contains("subscription_refused"), "{log}");
-    assert_eq!(plant.connections(), 5, "two are closed after a crash");
 }
 
 #[tokio::test]

@@ -73,7 +73,8 @@ async fn a_resumed_source_sends_its_values_once_or_not_at_all_and_live_ones_alwa
         (&[&only_skipping], 0),
         (&[ALL, &also_skipping], 200),
     ];
-    for protocol in PROTOCOLS {
+    // With the bridge bit, nothing marks a replay.
+    for protocol in [PROTOCOLS[0], PROTOCOLS[1]] {
         for (routes, replayed) in cases {
             let (source, app) = (Mosquitto::start().await, HttpApp::start().await);
             let mut line = Proxy::start(source.port()).await;
@@ -149,7 +150,7 @@ async fn a_route_that_always_asks_gets_a_value_that_has_changed_with_qos_0_durin
     }
 }
 
-/// The backlog ends like the second copies of a replay, and the broker has no room for the real ones.
+/// The backlog ends like a replay, and the broker has no room for the real one.
 #[tokio::test]
 async fn a_backlog_that_looks_like_a_replay_is_not_lost_with_the_bridge_bit() {
     let (source, cloud) = (

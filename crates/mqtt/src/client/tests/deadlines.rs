@@ -185,6 +185,26 @@ fn a_busy_source_that_falls_silent_is_dead_after_seven_seconds() {
 }
 
 #[test]
+fn a_source_is_still_busy_after_a_reconnect_until_it_has_been_silent_twice() {
+    let mut line = SlowLink::of_kbit(0);
+    line.receive(100);
+    let noticed_after = [(); 3].map(|()| {
+        line.talk.now += SECOND * 60;
+        line.talk.resume();
+        line.wait(20).map(|(_, second)| second)
+    });
+    assert_eq!(noticed_after, [Some(7), Some(7), None]);
+}
+
+#[test]
+fn a_source_is_still_busy_while_a_large_message_arrives() {
+    let mut line = SlowLink::of_kbit(0);
+    line.receive(100);
+    line.run(25, |line| line.talk.client.bytes_received(line.talk.now));
+    assert!(matches!(line.wait(60), Some((_, 6..=7))));
+}
+
+#[test]
 fn writes_into_a_dead_line_are_no_progress_and_stay_unconfirmed() {
     let mut line = SlowLink::of_kbit(128);
     let publish = |line: &mut SlowLink| line.publish(QoS::AtMostOnce, 10);

@@ -71,6 +71,7 @@ fn any_reason() -> impl Strategy<Value = Reason> {
             Reason::RetainUnavailable,
             Reason::QosUnavailable,
             Reason::SuspectedRefusal,
+            Reason::SuspectedTooLarge,
             Reason::Expired,
             Reason::StepFailed,
             Reason::RetriesExhausted,

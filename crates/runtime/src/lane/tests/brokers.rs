@@ -139,6 +139,7 @@ impl LaneScenario {
             self.table.lane.set_link(LinkState::Up {
                 epoch,
                 after_refusal: epoch > 1,
+                idle_for: Duration::ZERO,
                 limits,
             });
         }
@@ -341,6 +342,9 @@ fn a_message_that_is_too_large_does_not_hold_up_its_topic() {
             sizes.len() + 20 - too_large,
             "{sizes:?}"
         );
+        scene.run(880, |_| {});
+        assert_eq!(scene.usage().deferred.entries, too_large as u64, "I36");
+        scene.run(400, |_| {});
         assert_eq!(
             scene.usage().dead_letters.entries,
             too_large as u64,
@@ -348,6 +352,83 @@ fn a_message_that_is_too_large_does_not_hold_up_its_topic() {
         );
         scene.assert_in_order();
     }
+}
+
+/// Until `end`, the connection ends on each message above 16 kB.
+fn losing_large_messages_until(end: u64) -> LaneScenario {
+    LaneScenario::new(20, move |message, now| {
+        if message.size() > 16_000 && now < end {
+            ModelReply::Close
+        } else {
+            ModelReply::Code(0)
+        }
+    })
+}
+
+#[test]
+fn i36_a_large_message_arrives_after_the_line_has_flapped() {
+    for restarts in [false, true] {
+        let mut scene = losing_large_messages_until(32_000);
+        scene.run(1, mixed(0));
+        for topic in ["permitted/0", "permitted/1", "permitted/0"] {
+            scene.publish(topic, 60_000);
+        }
+        scene.run(19, mixed(0));
+        scene.run(1, |_| {});
+        assert_eq!(scene.usage().deferred.entries, 3);
+        if restarts {
+            scene.restart_with(1 << 24);
+        }
+        scene.run(140, mixed(0));
+        scene.run(1, |_| {});
+        assert_eq!(scene.accepted.len(), scene.published.len());
+        assert!(scene.longest_delay(10_000) < 1_000, "their topics go on");
+    }
+}
+
+#[test]
+fn large_messages_of_falling_size_do_not_hold_up_their_topic() {
+    let mut scene = losing_large_messages_until(u64::MAX);
+    let large = (0..30).map(|number| 20_000 - 100 * number);
+    for size in [6_000].into_iter().chain(large).chain([10; 100]) {
+        scene.publish("t", size);
+    }
+    scene.run(60, |_| {});
+    assert_eq!(
+        (scene.accepted.len(), scene.usage().deferred.entries),
+        (101, 30)
+    );
+}
+
+#[test]
+fn i36_many_large_messages_share_their_retries_and_end_after_their_window() {
+    let mut scene = losing_large_messages_until(u64::MAX);
+    let traffic = |scene: &mut LaneScenario| {
+        if scene.now.is_multiple_of(200) {
+            scene.publish("t", 10);
+        }
+    };
+    scene.run(1, traffic);
+    (0..30).for_each(|_| scene.publish("t", 20_000));
+    scene.run(120, traffic);
+    let found_after = scene.connects.len();
+    scene.run(770, traffic);
+    assert_eq!(scene.usage().deferred.entries, 30);
+    scene.run(300, traffic);
+    assert_eq!(scene.usage().dead_letters.entries, 30);
+    assert!(scene.connects.len() <= found_after + 9);
+}
+
+#[test]
+fn i36_one_accepted_suspect_ends_the_suspicion_of_the_other_topics() {
+    let mut scene = LaneScenario::new(20, denying(ModelReply::Close));
+    scene.run(30, mixed(30));
+    scene.run(5, mixed(0));
+    assert_eq!(scene.usage().deferred.entries, 30);
+    scene.policy = Box::new(|_, _| ModelReply::Code(0));
+    // The first topic is retried after two minutes.
+    scene.run(92, mixed(0));
+    assert_eq!(scene.usage().deferred.entries, 0);
 }
 
 #[test]

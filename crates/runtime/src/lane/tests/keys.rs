@@ -94,6 +94,32 @@ fn i35_a_long_hold_does_not_shorten_the_window_of_later_failures() {
 }
 
 #[test]
+fn i36_three_bad_keys_hold_up_a_healthy_destination_only_for_seconds() {
+    let mut table = unordered(50, DeliveryMode::StoreAndForward);
+    let mut accepted = Vec::new();
+    for second in 2..7 {
+        table.lane.advance_time(at(second));
+        while let Some(handle) = table.offer() {
+            let answer = if table.number(handle) <= 3 {
+                FAILED
+            } else {
+                accepted.push(second);
+                Answer::Accepted
+            };
+            table.lane.answered(handle, Ok(answer));
+        }
+    }
+    assert_eq!(accepted.len(), 47);
+    assert!(accepted[0] > 2, "the binding was never held");
+}
+
+#[test]
+fn a_server_that_fails_for_longer_than_the_window_costs_a_good_message() {
+    // The pauses between the attempts are at most a minute, and the window has 15.
+    assert!(given_up_after(1, &vec![FAILED; 1_000]).is_some_and(|failures| failures >= 15));
+}
+
+#[test]
 fn a_stop_does_not_recall_a_message_that_it_would_offer_again() {
     let send_retry_budget = Duration::from_secs(60);
     let mut table = unordered(0, DeliveryMode::DirectHold { send_retry_budget });

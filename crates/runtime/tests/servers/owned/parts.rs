@@ -197,6 +197,7 @@ impl Running {
                 except: Vec::new(),
                 unpack: Vec::new(),
                 retained_replays: bridge_runtime::ReplayPolicy::Forward,
+                ordered_by: None,
                 expect_every: None,
                 retired: false,
                 moved_from: None,

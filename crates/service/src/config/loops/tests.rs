@@ -68,6 +68,7 @@ fn route(number: usize, source: &str, filters: &[&str], bindings: &[(&str, &str)
         except: Vec::new(),
         unpack: Vec::new(),
         retained_replays: bridge_runtime::ReplayPolicy::Forward,
+        ordered_by: None,
         expect_every: None,
         trail_key: None,
         steps: Vec::new(),

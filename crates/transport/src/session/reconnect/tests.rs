@@ -1,12 +1,16 @@
 use std::ops::Range;
 
+use bridge_core::ReasonCode;
+
+use super::CloseCause::*;
 use super::*;
+use crate::connection::DisconnectReason;
+use crate::session::close_cause::{CloseFacts, CloseHistory};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MILLISECOND: Duration = Duration::from_millis(1);
 /// The longest delay of a session without a `reconnect` setting.
 const LONGEST_BACKOFF: Duration = Duration::from_secs(60);
-const UNEXPLAINED: LossKind = LossKind::Unexplained(LossHint::Nothing);
 /// Longer than the shortest delay, a "moment".
 const SOON: Duration = Duration::from_millis(21);
 
@@ -20,30 +24,30 @@ fn hasty() -> ReconnectPolicy {
     ReconnectPolicy::new(Backoff::try_new(MILLISECOND, LONGEST_BACKOFF).unwrap())
 }
 
-const fn lost(end: LossKind, uptime: Duration) -> LostConnection {
+const fn lost(cause: CloseCause, uptime: Duration) -> LostConnection {
     LostConnection {
-        end,
+        cause,
         uptime,
         made_progress: false,
     }
 }
 
-/// Ends `times` connections after the time `uptime`. Returns the findings, and the delays in
+/// Ends `times` connections after the time `uptime`. Returns the numbers in the row, and the delays in
 /// seconds.
 fn ends(
     policy: &mut ReconnectPolicy,
-    end: LossKind,
+    end: CloseCause,
     uptime: Duration,
     times: u32,
-) -> Vec<(TakeoverFinding, u64)> {
+) -> Vec<(u32, u64)> {
     let mut now = SECOND * 10_000;
     let mut seen = Vec::new();
     for _ in 0..times {
         now += uptime;
-        let (finding, delay) = policy.lost(lost(end, uptime), now, 0);
+        let delay = policy.lost(lost(end, uptime), now, 0);
         // Reset the back-off, so that only the delay after takeovers grows.
         policy.failures = 0;
-        seen.push((finding, delay.as_secs()));
+        seen.push((policy.takeovers_in_a_row(), delay.as_secs()));
         now += delay;
     }
     seen
@@ -63,31 +67,26 @@ fn delays_grow_from_failure_to_failure() {
 #[test]
 fn a_connection_that_was_thrown_out_at_once_does_not_begin_anew() {
     let mut policy = slow_reconnect();
-    let thrown_out = lost(LossKind::Otherwise, SECOND / 20);
+    let thrown_out = lost(Stated, SECOND / 20);
     let delays: Vec<u64> = (0..4)
-        .map(|_| policy.lost(thrown_out, SECOND, u32::MAX).1.as_secs())
+        .map(|_| policy.lost(thrown_out, SECOND, u32::MAX).as_secs())
         .collect();
     assert_eq!(delays, [1, 2, 4, 8]);
 }
 
 #[test]
 fn a_connection_that_was_of_use_is_made_anew_after_a_moment_and_then_within_a_second() {
-    for hint in [LossHint::Nothing, LossHint::Work] {
-        let mut policy = slow_reconnect();
-        for _ in 0..5 {
-            policy.failed(true, u32::MAX);
-        }
-        let cut = LostConnection {
-            made_progress: true,
-            ..lost(LossKind::Unexplained(hint), SECOND * 5)
-        };
-        let mut delay = || policy.lost(cut, SECOND, u32::MAX).1;
-        assert!(delay() < SOON);
-        let others = if hint == LossHint::Work { 100 } else { 1 };
-        for _ in 0..others {
-            assert!(delay() <= SECOND);
-        }
+    let mut policy = slow_reconnect();
+    for _ in 0..5 {
+        policy.failed(true, u32::MAX);
     }
+    let cut = LostConnection {
+        made_progress: true,
+        ..lost(LineBroke, SECOND * 5)
+    };
+    let mut delay = || policy.lost(cut, SECOND, u32::MAX);
+    assert!(delay() < SOON);
+    assert!((0..100).all(|_| delay() <= SECOND));
 }
 
 #[test]
@@ -170,13 +169,12 @@ fn a_raised_minimum_holds_for_a_source_and_doubles_for_a_destination() {
 
 #[test]
 fn i17_a_source_waits_long_only_after_takeovers_that_the_broker_reports() {
-    use LossHint::{Collision, Nothing, Refusal, Work};
-    for hint in [Nothing, Refusal, Work, Collision] {
+    for cause in [LineBroke, RefusedMessage, RefusedFilter, SuspectedCollision] {
         let mut policy = slow_reconnect().subscribing(true);
-        let mut delay = |end| policy.lost(lost(end, SECOND), SECOND, u32::MAX).1;
-        let delays = [LossKind::Unexplained(hint); 20].map(&mut delay);
-        assert_eq!(delays.iter().max(), Some(&SECOND), "{hint:?}");
-        let delays = [LossKind::TakenOver; 8].map(delay);
+        let mut delay = |end| policy.lost(lost(end, SECOND), SECOND, u32::MAX);
+        let delays = [cause; 20].map(&mut delay);
+        assert_eq!(delays.iter().max(), Some(&SECOND), "{cause:?}");
+        let delays = [Takeover; 8].map(delay);
         assert_eq!((delays[0], delays[7]), (Duration::ZERO, LONGEST_BACKOFF));
     }
 }
@@ -185,37 +183,37 @@ fn i17_a_source_waits_long_only_after_takeovers_that_the_broker_reports() {
 
 #[test]
 fn i17_the_first_takeover_costs_nothing_and_each_further_one_doubles_up_to_64_seconds() {
-    let seen = ends(&mut hasty(), LossKind::TakenOver, SECOND * 9, 10);
+    let seen = ends(&mut hasty(), Takeover, SECOND * 9, 10);
     let delays: Vec<u64> = seen.iter().map(|(_, delay)| *delay).collect();
     assert_eq!(delays, [0, 1, 2, 4, 8, 16, 32, 64, 64, 64]);
     for (number, (finding, _)) in (1..).zip(seen) {
-        assert_eq!(finding, TakeoverFinding::Takeover { row: number });
+        assert_eq!(finding, number);
     }
 }
 
 #[test]
 fn i17_thirty_seconds_of_connection_end_the_row_and_less_does_not() {
     let mut policy = hasty();
-    ends(&mut policy, LossKind::TakenOver, SECOND, 5);
+    ends(&mut policy, Takeover, SECOND, 5);
     policy.closed(MILLISECOND * 29_999);
-    let next = ends(&mut policy, LossKind::TakenOver, SECOND, 1);
-    assert_eq!(next, [(TakeoverFinding::Takeover { row: 6 }, 16)]);
+    let next = ends(&mut policy, Takeover, SECOND, 1);
+    assert_eq!(next, [(6, 16)]);
     for by_us in [true, false] {
         let mut policy = policy.clone();
         if by_us {
             policy.closed(STABLE_AFTER);
         } else {
-            policy.lost(lost(LossKind::Otherwise, STABLE_AFTER), STABLE_AFTER, 0);
+            policy.lost(lost(Stated, STABLE_AFTER), STABLE_AFTER, 0);
         }
-        let next = ends(&mut policy, LossKind::TakenOver, SECOND, 1);
-        assert_eq!(next[0].0, TakeoverFinding::Takeover { row: 1 }, "{by_us}");
+        let next = ends(&mut policy, Takeover, SECOND, 1);
+        assert_eq!(next[0].0, 1, "{by_us}");
     }
 }
 
 #[test]
 fn i17_the_delay_is_the_greater_of_penalty_and_back_off_but_at_the_first() {
     let mut policy = ReconnectPolicy::new(Backoff::try_new(SECOND * 4, LONGEST_BACKOFF).unwrap());
-    let mut delay = || policy.lost(lost(LossKind::TakenOver, SECOND), SECOND, 0).1;
+    let mut delay = || policy.lost(lost(Takeover, SECOND), SECOND, 0);
     assert_eq!(
         [delay(), delay(), delay()],
         [Duration::ZERO, SECOND * 4, SECOND * 8]
@@ -225,13 +223,12 @@ fn i17_the_delay_is_the_greater_of_penalty_and_back_off_but_at_the_first() {
 #[test]
 fn a_takeover_minutes_after_another_is_one_more_of_it_and_hours_after_is_the_first() {
     let mut policy = slow_reconnect();
-    let mut taken_over = |at| policy.lost(lost(LossKind::TakenOver, STABLE_AFTER), at, u32::MAX);
-    let first = TakeoverFinding::Takeover { row: 1 };
-    assert_eq!(taken_over(SECOND * 1_000), (first, Duration::ZERO));
+    let mut taken_over = |at| policy.lost(lost(Takeover, STABLE_AFTER), at, u32::MAX);
+    assert_eq!(taken_over(SECOND * 1_000), Duration::ZERO);
     // The other client has reconnected after its delay. It gets some time, so that it can do some
     // work.
-    assert_eq!(taken_over(SECOND * 1_064), (first, SECOND));
-    assert_eq!(taken_over(SECOND * 5_000), (first, Duration::ZERO));
+    assert_eq!(taken_over(SECOND * 1_064), SECOND);
+    assert_eq!(taken_over(SECOND * 5_000), Duration::ZERO);
 }
 
 #[test]
@@ -247,130 +244,83 @@ fn chance_shortens_a_penalty_by_a_fifth_at_most_and_never_under_a_second() {
 }
 
 #[test]
-fn i17_closes_without_a_word_are_a_suspicion_from_the_third_in_a_row_and_are_damped_the_same() {
-    let seen = ends(&mut hasty(), UNEXPLAINED, SECOND * 29, 9);
-    let (none, suspected) = (TakeoverFinding::Nothing, |row| TakeoverFinding::Suspected {
-        row,
-    });
-    assert_eq!(seen[..2], [(none, 0), (none, 0)]);
-    let expected = [2, 4, 8, 16, 32, 60, 60].into_iter().zip(3..);
-    let expected: Vec<_> = expected
-        .map(|(delay, row)| (suspected(row), delay))
-        .collect();
-    assert_eq!(seen[2..], expected);
+fn i17_a_suspected_collision_is_damped_like_a_reported_one() {
+    let seen = ends(&mut hasty(), SuspectedCollision, SECOND * 29, 7);
+    assert_eq!(
+        seen,
+        (3..).zip([2, 4, 8, 16, 32, 60, 60]).collect::<Vec<_>>()
+    );
 }
 
 #[test]
 fn a_suspicion_waits_no_longer_than_the_session_ever_does() {
     let short = || ReconnectPolicy::new(Backoff::try_new(MILLISECOND, SECOND * 3).unwrap());
-    let seen = ends(&mut short(), UNEXPLAINED, SECOND, 9);
+    let seen = ends(&mut short(), SuspectedCollision, SECOND, 9);
     assert!(seen.iter().all(|(_, delay)| *delay <= 3), "{seen:?}");
-    let seen = ends(&mut short(), LossKind::TakenOver, SECOND, 9);
+    let seen = ends(&mut short(), Takeover, SECOND, 9);
     assert_eq!(seen[8].1, 64, "that is certain");
 }
 
 #[test]
 fn i17_a_takeover_whose_word_was_lost_is_one_more_of_the_row() {
     let mut policy = hasty();
-    ends(&mut policy, LossKind::TakenOver, SECOND, 2);
-    let hidden = ends(&mut policy, UNEXPLAINED, SECOND, 2);
-    assert_eq!(
-        hidden,
-        [
-            (TakeoverFinding::Nothing, 0),
-            (TakeoverFinding::Suspected { row: 4 }, 4)
-        ]
-    );
-    let again = ends(&mut policy, LossKind::TakenOver, SECOND, 1);
-    assert_eq!(again, [(TakeoverFinding::Takeover { row: 5 }, 8)]);
+    ends(&mut policy, Takeover, SECOND, 2);
+    let hidden = ends(&mut policy, SuspectedCollision, SECOND, 2);
+    assert_eq!(hidden, [(3, 2), (4, 4)]);
+    let again = ends(&mut policy, Takeover, SECOND, 1);
+    assert_eq!(again, [(5, 8)]);
 }
 
 #[test]
 fn i17_two_connections_that_were_cut_do_not_make_a_first_takeover_cost_anything() {
     let mut policy = hasty();
-    ends(&mut policy, UNEXPLAINED, SECOND, 2);
-    let first = ends(&mut policy, LossKind::TakenOver, SECOND, 1);
-    assert_eq!(first, [(TakeoverFinding::Takeover { row: 1 }, 0)]);
+    ends(&mut policy, LineBroke, SECOND, 2);
+    let first = ends(&mut policy, Takeover, SECOND, 1);
+    assert_eq!(first, [(1, 0)]);
 }
 
 #[test]
-fn a_broker_that_restarts_or_a_network_that_is_cut_now_and_then_is_no_collision() {
-    let mut policy = hasty();
-    // A broker that crashes again and again: it is not available between the connections.
-    for _ in 0..20 {
-        let seen = ends(&mut policy, UNEXPLAINED, SECOND, 1);
-        assert_eq!(seen, [(TakeoverFinding::Nothing, 0)]);
-        policy.failed(true, 0);
-    }
-    // The broker is available again soon. Even if it was only available for a short time, closing
-    // its connections is no failure.
+fn a_broker_that_restarts_again_and_again_lengthens_no_delay() {
     let mut policy = slow_reconnect();
     for _ in 0..20 {
-        let (finding, delay) = policy.lost(lost(UNEXPLAINED, SECOND), SECOND, u32::MAX);
-        assert_eq!(finding, TakeoverFinding::Nothing);
+        let delay = policy.lost(lost(LineBroke, SECOND), SECOND, u32::MAX);
         assert!(delay < SOON, "{delay:?}");
         assert_eq!(policy.failed(true, u32::MAX), SECOND);
     }
-    // A network that is cut, but never twice within half a minute.
-    let seen = ends(&mut policy, UNEXPLAINED, STABLE_AFTER, 100);
-    assert!(
-        seen.iter()
-            .all(|seen| *seen == (TakeoverFinding::Nothing, 0))
-    );
 }
 
 #[test]
-fn i06_hundreds_of_denied_topics_are_found_out_fast_and_a_row_without_end_is_slowed_and_told() {
+fn i06_hundreds_of_denied_topics_are_found_out_fast_and_a_row_without_end_is_slowed() {
     let mut policy = ReconnectPolicy::new(Backoff::try_new(SECOND, SECOND * 60).unwrap());
     let refusal = LostConnection {
         made_progress: true,
-        ..lost(LossKind::Unexplained(LossHint::Refusal), MILLISECOND * 5)
+        ..lost(RefusedMessage, MILLISECOND * 5)
     };
     let seen: Vec<_> = (0..2_000)
         .map(|_| policy.lost(refusal, SECOND, u32::MAX))
         .collect();
     let (fast, slow) = seen.split_at(1_000);
-    assert!(fast.iter().all(|(_, delay)| *delay <= MILLISECOND * 20));
-    assert!(slow.iter().all(|(_, delay)| *delay == SHORT_LIVED_DELAY));
-    let told = seen
-        .iter()
-        .filter(|(finding, _)| *finding != TakeoverFinding::Nothing);
-    assert_eq!(told.count(), 1);
+    assert!(fast.iter().all(|delay| *delay <= MILLISECOND * 20));
+    assert!(slow.iter().all(|delay| *delay == SHORT_LIVED_DELAY));
 }
 
 #[test]
-fn i06_connections_that_end_on_refusals_are_no_collision_and_are_made_anew_after_a_moment() {
+fn i06_connections_that_end_on_refusals_are_made_anew_after_a_moment() {
     let mut policy = slow_reconnect();
     for useful in [true, false].repeat(100) {
         let refused = LostConnection {
             made_progress: useful,
-            ..lost(LossKind::Unexplained(LossHint::Refusal), MILLISECOND * 50)
+            ..lost(RefusedMessage, MILLISECOND * 50)
         };
-        let (finding, delay) = policy.lost(refused, SECOND, u32::MAX);
-        assert_eq!(finding, TakeoverFinding::Nothing);
+        let delay = policy.lost(refused, SECOND, u32::MAX);
         assert!(delay < SOON, "{delay:?}");
     }
     // If the broker never accepts anything, the delays grow.
-    let refused = lost(LossKind::Unexplained(LossHint::Refusal), MILLISECOND * 5);
+    let refused = lost(RefusedMessage, MILLISECOND * 5);
     let delays: Vec<_> = (0..9)
-        .map(|_| policy.lost(refused, SECOND, u32::MAX).1.as_secs())
+        .map(|_| policy.lost(refused, SECOND, u32::MAX).as_secs())
         .collect();
     assert_eq!(delays, [0, 1, 2, 4, 8, 16, 32, 60, 60]);
-}
-
-#[test]
-fn i06_single_closes_without_a_hint_among_refusals_are_no_collision() {
-    let mut policy = hasty();
-    for _ in 0..10 {
-        ends(
-            &mut policy,
-            LossKind::Unexplained(LossHint::Refusal),
-            SECOND,
-            3,
-        );
-        let seen = ends(&mut policy, UNEXPLAINED, SECOND, 1);
-        assert_eq!(seen, [(TakeoverFinding::Nothing, 0)]);
-    }
 }
 
 #[test]
@@ -379,13 +329,31 @@ fn i06_an_outage_does_not_slow_down_what_refusals_need_afterwards() {
     for _ in 0..10 {
         policy.failed(true, u32::MAX);
     }
-    let refused = lost(LossKind::Unexplained(LossHint::Refusal), MILLISECOND * 10);
+    let refused = lost(RefusedMessage, MILLISECOND * 10);
     for _ in 0..3 {
-        assert!(policy.lost(refused, SECOND, u32::MAX).1 < SOON);
+        assert!(policy.lost(refused, SECOND, u32::MAX) < SOON);
     }
 }
 
+#[test]
+fn i36_cuts_that_look_like_refusals_do_not_lengthen_the_back_off() {
+    let mut policy = slow_reconnect();
+    for _ in 0..4 {
+        policy.lost(lost(RefusedMessage, SECOND), SECOND, u32::MAX);
+    }
+    assert_eq!(policy.failed(true, u32::MAX), SECOND);
+}
+
 // === two replicas with one client id ===
+
+/// The cause of a close of an idle connection, if the broker says 0x8E or nothing.
+fn explain(closes: &mut CloseHistory, end: CloseCause, uptime: Duration) -> CloseCause {
+    let reason = match end {
+        Takeover => DisconnectReason::Disconnected((ReasonCode::new(0x8E), None)),
+        _ => DisconnectReason::ClosedByPeer,
+    };
+    closes.explain(&reason, &CloseFacts::default(), uptime)
+}
 
 /// xorshift
 struct Chance(u32);
@@ -407,7 +375,8 @@ struct Replica {
     connects: Vec<Duration>,
     /// How long the replica was connected in total.
     held: Duration,
-    findings: Vec<TakeoverFinding>,
+    closes: CloseHistory,
+    findings: Vec<CloseCause>,
     longest_delay: Duration,
 }
 
@@ -418,6 +387,7 @@ impl Replica {
             due: Some(due),
             connects: Vec::new(),
             held: Duration::ZERO,
+            closes: CloseHistory::default(),
             findings: Vec::new(),
             longest_delay: Duration::ZERO,
         }
@@ -428,11 +398,14 @@ impl Replica {
         self.connects.push(now);
     }
 
-    fn thrown_out(&mut self, end: LossKind, now: Duration, chance: &mut Chance) {
+    fn thrown_out(&mut self, end: CloseCause, now: Duration, chance: &mut Chance) {
         let since = *self.connects.last().unwrap();
         let uptime = now.saturating_sub(since);
         self.held += uptime;
-        let (finding, delay) = self.reconnect.lost(lost(end, uptime), now, chance.next());
+        let finding = explain(&mut self.closes, end, uptime);
+        let delay = self
+            .reconnect
+            .lost(lost(finding, uptime), now, chance.next());
         self.findings.push(finding);
         self.longest_delay = self.longest_delay.max(delay);
         // Connecting takes some time.
@@ -445,7 +418,7 @@ impl Replica {
 }
 
 /// How a broker ends a connection after a takeover.
-type Manner = fn(&mut Chance) -> LossKind;
+type Manner = fn(&mut Chance) -> CloseCause;
 
 /// Simulates two replicas at one broker until `until`. The second replica starts at `start`.
 fn collide(seed: u32, start: Duration, until: Duration, manner: Manner) -> [Replica; 2] {
@@ -470,13 +443,13 @@ fn collide(seed: u32, start: Duration, until: Duration, manner: Manner) -> [Repl
 }
 
 const MANNERS: [(&str, Manner); 3] = [
-    ("says it", |_| LossKind::TakenOver),
-    ("only closes", |_| UNEXPLAINED),
+    ("says it", |_| Takeover),
+    ("only closes", |_| LineBroke),
     ("is heard now and then", |chance| {
         if chance.next().is_multiple_of(3) {
-            LossKind::TakenOver
+            Takeover
         } else {
-            UNEXPLAINED
+            LineBroke
         }
     }),
 ];
@@ -507,7 +480,7 @@ fn i17_two_replicas_that_collide_for_five_minutes_reconnect_seldom_and_both_go_o
                 );
             }
             let findings = replicas.iter().flat_map(|replica| &replica.findings);
-            let told = findings.filter(|finding| **finding != TakeoverFinding::Nothing);
+            let told = findings.filter(|finding| finding.is_collision());
             let told = told.count();
             assert!(told >= 5, "{what}, {seed}: {told}");
             // One of the replicas is connected nearly all the time.
@@ -523,15 +496,16 @@ fn i17_two_replicas_that_collide_for_five_minutes_reconnect_seldom_and_both_go_o
 
 /// The times at which a session connects within an hour, if the broker ends each connection after
 /// 50 ms in this way.
-fn connects(end: LossKind, backoff: Backoff, random: fn(u32) -> u32) -> Vec<Duration> {
+fn connects(end: CloseCause, backoff: Backoff, random: fn(u32) -> u32) -> Vec<Duration> {
     let mut reconnect = ReconnectPolicy::new(backoff);
+    let mut closes = CloseHistory::default();
     let (mut now, mut connects) = (Duration::ZERO, Vec::new());
     while now < SECOND * 3_600 {
         connects.push(now);
         let uptime = MILLISECOND * 50;
         now += uptime;
         let random = random(u32::try_from(connects.len()).unwrap());
-        now += reconnect.lost(lost(end, uptime), now, random).1;
+        now += reconnect.lost(lost(explain(&mut closes, end, uptime), uptime), now, random);
     }
     connects
 }
@@ -541,10 +515,10 @@ fn however_soon_the_first_comes_there_are_at_most_8_connects_a_minute() {
     let slow_reconnect = Backoff::try_new(SECOND, LONGEST_BACKOFF).unwrap();
     let hasty = Backoff::try_new(MILLISECOND * 20, MILLISECOND * 200).unwrap();
     let cases = [
-        (LossKind::TakenOver, slow_reconnect),
+        (Takeover, slow_reconnect),
         // This holds for every back-off setting.
-        (LossKind::TakenOver, hasty),
-        (UNEXPLAINED, slow_reconnect),
+        (Takeover, hasty),
+        (LineBroke, slow_reconnect),
     ];
     // The shortest random delays, the longest ones, and some in between.
     let chances: [fn(u32) -> u32; 3] = [|_| 0, |_| u32::MAX, |n| n.wrapping_mul(2_654_435_761)];

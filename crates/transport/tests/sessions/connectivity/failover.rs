@@ -53,6 +53,25 @@ async fn the_next_broker_is_used_when_the_first_refuses() {
 }
 
 #[tokio::test]
+async fn i36_a_line_that_breaks_does_not_move_a_working_session_to_the_next_broker() {
+    let (first, second) = (
+        ScriptedBroker::accepting().await,
+        ScriptedBroker::accepting().await,
+    );
+    let brokers = Brokers {
+        first: tcp(first.port()),
+        rest: vec![tcp(second.port())],
+        fail_back: None,
+    };
+    let writer = writer(session(brokers, "w"));
+    up(&writer, 0).await;
+    deliver(&writer, message("t", "1")).await;
+    first.close_all();
+    up(&writer, 1).await;
+    assert_eq!((first.connections(), second.connections()), (2, 0));
+}
+
+#[tokio::test]
 async fn the_first_is_used_again_when_asked_to_and_nothing_is_lost() {
     let broker = Mosquitto::start().await;
     let mut first = Proxy::start(broker.port()).await;

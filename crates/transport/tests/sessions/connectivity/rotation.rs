@@ -158,7 +158,7 @@ async fn a_session_that_is_not_kept_is_emptied_before_it_uses_a_new_password() {
     let first = next(&reader).await;
     fs::write(&file, "new").unwrap();
     wait_until("it has unsubscribed", DEADLINE, || {
-        broker.log().contains("Received UNSUBSCRIBE from r")
+        crate::common::has_unsubscribed(&broker)
     })
     .await;
     first.acknowledge.settled();
@@ -194,7 +194,7 @@ async fn a_session_that_is_not_kept_does_not_wait_for_a_destination_that_is_away
     let held = next(&reader).await;
     fs::write(&file, "new").unwrap();
     wait_until("it has unsubscribed", DEADLINE, || {
-        broker.log().contains("Received UNSUBSCRIBE from r")
+        crate::common::has_unsubscribed(&broker)
     })
     .await;
     let begun = Instant::now();

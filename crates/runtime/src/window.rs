@@ -1,21 +1,24 @@
-//! Notices that a source waits for destinations, so that its messages have to be written (I31).
+//! Decides when the messages of a source are written and synced, so that it does not wait (I31,
+//! decision 56).
 //!
 //! A source sends only one window of messages beyond the oldest that is not acknowledged. The window
 //! is unknown and can be small, so the age of messages is not enough: with a window of 20 and answers
 //! after 40 ms, no message gets old, but the source is held to 500 messages per second. All bindings
 //! of a source share its window, so no single lane can see this.
 
+mod estimate;
+mod sync_pacer;
+
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::Clock;
+use bridge_core::{Clock, Message, QoS, SourceWindow};
 
-/// The smallest default window of a broker (RabbitMQ). A larger one is never assumed, because
-/// Mosquitto sometimes sends more than its window.
-const MAX_ASSUMED_WINDOW: u64 = 10;
-/// The window is measured again after this time, because it can shrink with a new connection.
-const WINDOW_LIFETIME: Duration = Duration::from_secs(10);
+use self::estimate::WindowEstimate;
+use self::sync_pacer::SyncPacer;
+use crate::settlement::Urgency;
+
 /// Messages are written when the window has been full for this much longer than it has had room.
 const MAX_WAIT: Duration = Duration::from_millis(50);
 /// Storing a message takes about this long. The store cannot help a source that waits less.
@@ -23,17 +26,19 @@ const WRITE_COST: Duration = Duration::from_micros(100);
 /// For how long messages are written at once. Then the destinations get another chance.
 const WRITE_PERIOD: Duration = Duration::from_secs(2);
 
-/// The pressure of one source session.
-#[derive(Debug)]
-pub(crate) struct SourcePressure {
-    clock: Arc<dyn Clock>,
-    meter: Mutex<WaitMeter>,
+/// The window of one source session.
+#[derive(Debug, Default)]
+pub(crate) struct WindowTracker {
+    estimate: WindowEstimate,
+    syncs: SyncPacer,
+    meter: Arc<Mutex<WaitMeter>>,
 }
 
 /// Exists while a message waits in memory for a destination, and keeps a place in the window.
 #[derive(Debug)]
 pub(crate) struct WindowSlot {
-    pressure: Arc<SourcePressure>,
+    clock: Arc<dyn Clock>,
+    meter: Arc<Mutex<WaitMeter>>,
     number: u64,
 }
 
@@ -43,48 +48,72 @@ struct WaitMeter {
     /// The numbers of the messages that keep a place.
     held: BTreeSet<u64>,
     arrivals: u64,
-    /// The most places that were used at once, and since when this is measured.
-    window: u64,
-    window_since: Duration,
+    full_at: u64,
     /// The time with a full window, minus the time with room, up to `measured_at`.
     waited: Duration,
     measured_at: Duration,
     write_until: Duration,
 }
 
-// === impl SourcePressure ===
+// === impl WindowTracker ===
 
-impl SourcePressure {
-    pub(crate) fn new(clock: Arc<dyn Clock>) -> Arc<Self> {
-        let meter = Mutex::default();
-        Arc::new(Self { clock, meter })
-    }
-
-    /// A message has arrived that the source wants acknowledged. Returns its place in the window;
-    /// `None` if the source waits, so that the message has to be written at once.
-    pub(crate) fn arrive(self: &Arc<Self>) -> Option<WindowSlot> {
-        let number = self.meter().arrive(self.clock.monotonic())?;
-        let pressure = self.clone();
-        Some(WindowSlot { pressure, number })
-    }
-
-    fn meter(&self) -> MutexGuard<'_, WaitMeter> {
-        self.meter.lock().unwrap_or_else(PoisonError::into_inner)
+impl WindowTracker {
+    /// Returns how soon a new message has to be written, and the result of [`SyncPacer::arrive`].
+    /// `is_urgent` says that more than the acknowledgement waits for the sync.
+    pub(crate) fn arrive(
+        &mut self,
+        message: &Message,
+        source: SourceWindow,
+        is_urgent: impl Fn() -> bool,
+        clock: &Arc<dyn Clock>,
+    ) -> (Urgency, Option<Duration>) {
+        let (bytes, now) = (message.size(), clock.monotonic());
+        let (places, urgency) = if message.qos == QoS::AtMostOnce {
+            self.estimate.observe(source, now);
+            (0, Urgency::None)
+        } else {
+            let number = lock(&self.meter).arrive(source, &mut self.estimate, now);
+            let holds = |number| {
+                let (clock, meter) = (clock.clone(), self.meter.clone());
+                let slot = Arc::new(WindowSlot {
+                    clock,
+                    meter,
+                    number,
+                });
+                Urgency::HoldsWindow { _slot: slot }
+            };
+            (1, number.map_or(Urgency::SourceWaits, holds))
+        };
+        let size = (places, bytes);
+        let delay = self.syncs.arrive(size, &self.estimate, is_urgent, now);
+        (urgency, delay)
     }
 }
 
 impl Drop for WindowSlot {
     fn drop(&mut self) {
-        let now = self.pressure.clock.monotonic();
-        self.pressure.meter().release(self.number, now);
+        lock(&self.meter).release(self.number, self.clock.monotonic());
     }
+}
+
+fn lock(meter: &Mutex<WaitMeter>) -> MutexGuard<'_, WaitMeter> {
+    meter.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 // === impl WaitMeter ===
 
 impl WaitMeter {
-    fn arrive(&mut self, now: Duration) -> Option<u64> {
+    /// Returns the number of the message; `None` if it has to be written at once.
+    fn arrive(
+        &mut self,
+        mut source: SourceWindow,
+        window: &mut WindowEstimate,
+        now: Duration,
+    ) -> Option<u64> {
         self.measure(now);
+        source.in_use = source.in_use.max(self.used() + 1);
+        window.observe(source, now);
+        self.full_at = window.full_at();
         self.waited = self.waited.saturating_sub(WRITE_COST);
         if self.waited > MAX_WAIT {
             (self.waited, self.write_until) = (Duration::ZERO, now + WRITE_PERIOD);
@@ -94,10 +123,6 @@ impl WaitMeter {
         }
         self.arrivals += 1;
         self.held.insert(self.arrivals);
-        if now >= self.window_since + WINDOW_LIFETIME {
-            (self.window, self.window_since) = (0, now);
-        }
-        self.window = self.used().clamp(self.window, MAX_ASSUMED_WINDOW);
         Some(self.arrivals)
     }
 
@@ -108,15 +133,14 @@ impl WaitMeter {
 
     /// Acknowledgements leave in order, so all messages from the oldest held one on use a place.
     fn used(&self) -> u64 {
-        self.held
-            .first()
-            .map_or(0, |oldest| self.arrivals + 1 - oldest)
+        let oldest = self.held.first();
+        oldest.map_or(0, |oldest| self.arrivals + 1 - oldest)
     }
 
     fn measure(&mut self, now: Duration) {
         let passed = now.saturating_sub(self.measured_at);
         self.measured_at += passed;
-        self.waited = if self.used() >= self.window.max(1) {
+        self.waited = if self.used() >= self.full_at.max(1) {
             self.waited + passed
         } else {
             self.waited.saturating_sub(passed)
@@ -134,7 +158,7 @@ mod tests {
     /// Returns how many messages wait at the source when the writing begins, within 30 s.
     fn backlog_at_first_write(window: usize, rate: u32, micros: u64) -> Option<u128> {
         let (mut meter, mut now) = (WaitMeter::default(), Duration::ZERO);
-        let mut in_flight = VecDeque::new();
+        let (mut in_flight, mut estimate) = (VecDeque::new(), WindowEstimate::default());
         let interval = Duration::from_secs(1) / rate;
         for sent in 0..30 * rate {
             now = now.max(interval * sent);
@@ -145,7 +169,7 @@ mod tests {
                 meter.release(number, answered);
                 in_flight.pop_front();
             }
-            let Some(number) = meter.arrive(now) else {
+            let Some(number) = meter.arrive(SourceWindow::default(), &mut estimate, now) else {
                 return Some(now.as_nanos() / interval.as_nanos() - u128::from(sent));
             };
             in_flight.push_back((number, now + Duration::from_micros(micros)));
