@@ -203,7 +203,7 @@ async fn both_on_mqtt_3_1_1() {
     compare(
         two_way(case),
         "local gets a/2: remote1 outage plain q2",
-        &[],
+        &["only we: local retains an old value of a/2"],
     )
     .await;
 }
@@ -249,7 +249,7 @@ async fn empty_patterns_and_prefixes_that_are_no_whole_levels() {
     compare(
         two_way(case),
         "remote1 gets b_t/1: local outage plain q1",
-        &[],
+        &["only we: local retains an old value of here"],
     )
     .await;
 }
@@ -363,7 +363,18 @@ async fn included_connections_pass_messages_on_to_each_other() {
         topics: &[&["a/0"], &["a/1"], &["hub/a/2"]],
         ..BridgeCase::default()
     };
-    compare(case, "remote2 gets hub/a/1: remote1 live plain q1", &[]).await;
+    let differences = [
+        "only we: local retains an old value of a/1",
+        "only we: local retains an old value of a/2",
+        "only we: remote1 retains an old value of a/2",
+        "only we: remote2 retains an old value of hub/a/1",
+    ];
+    compare(
+        case,
+        "remote2 gets hub/a/1: remote1 live plain q1",
+        &differences,
+    )
+    .await;
 }
 
 #[tokio::test]

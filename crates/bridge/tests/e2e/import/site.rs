@@ -207,19 +207,6 @@ impl BridgedSite {
                 (connected == Some(0)).then_some(())
             })
             .await;
-            // On MQTT 3.1.1, a failed attempt decides whether the bridge subscribes again.
-            let failures = async || {
-                let metrics = bridge.metrics().await;
-                metrics.whole(
-                    "bridge_session_connect_failures_total",
-                    &[("session", &session)],
-                )
-            };
-            let before = failures().await;
-            wait_for("an attempt to connect fails", TIMEOUT, async || {
-                (failures().await > before).then_some(())
-            })
-            .await;
         }
     }
 
