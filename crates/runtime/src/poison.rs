@@ -158,7 +158,7 @@ impl PoisonDetector {
         }
     }
 
-    /// The broker has accepted a message that counted as refused, so no earlier finding is a precedent.
+    /// The broker has accepted a message that counted as refused, so the learnt limits are forgotten.
     pub(crate) fn was_wrong(&mut self) {
         (self.closes_on_topics, self.too_large, self.budget) = Default::default();
     }
@@ -358,8 +358,9 @@ impl PoisonEvidence {
         }
     }
 
-    pub(crate) const fn is_enough(&self) -> bool {
-        self.is_enough
+    /// Whether the strikes count as a refusal, or the next probe has to wait for a stable connection.
+    pub(crate) const fn is_lasting(&self) -> bool {
+        self.is_enough || !self.min_uptime.is_zero()
     }
 
     pub(crate) const fn not_before(&self) -> Duration {

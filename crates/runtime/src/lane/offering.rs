@@ -33,6 +33,9 @@ const ANNOTATION_HEADROOM: u64 = 1_024;
 /// So many keys may always wait after a fault. Beyond that, a new key is offered only if there is
 /// memory to park it, because with `order_by: ""` each message is a key (I34).
 const GUARANTEED_KEYS: usize = 100;
+/// With `direct_hold`, the source waits for a probe. So a probe is due at the latest when the
+/// connection is this old (I36).
+const MAX_HELD_PROBE_DELAY: Duration = Duration::from_secs(1);
 
 /// The message whose turn it is.
 enum Candidate {
@@ -260,6 +263,12 @@ impl Lane {
             _ => Duration::ZERO,
         };
         probe.at = at.max(detector.next_probe_at(busy));
+        if self.config.is_direct_hold()
+            && matches!(probe.class, KeyClass::Suspect | KeyClass::Untried)
+            && !self.scheduler.has_lasting_suspicion(&probe.key)
+        {
+            probe.at = probe.at.min(self.link.up_since() + MAX_HELD_PROBE_DELAY);
+        }
         Some(probe)
     }
 

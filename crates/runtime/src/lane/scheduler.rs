@@ -197,10 +197,10 @@ impl Scheduler {
         self.keys.get(key)?.evidence.as_deref()
     }
 
-    /// Whether the next message of a key is to be deferred on suspicion.
-    pub(super) fn defers_on_suspicion(&self, key: &Topic) -> bool {
+    /// Whether the next message of a key is to be deferred on suspicion, or waits for a stable connection.
+    pub(super) fn has_lasting_suspicion(&self, key: &Topic) -> bool {
         self.refusal(key).is_some_and(KeyRefusal::is_guess)
-            || self.evidence(key).is_some_and(PoisonEvidence::is_enough)
+            || self.evidence(key).is_some_and(PoisonEvidence::is_lasting)
     }
 
     /// Whether this message of the queue is parked.

@@ -77,7 +77,7 @@ impl Lane {
             DeliveryMode::Outbox => Some(Duration::ZERO),
             // A guess must neither make a dead letter at once, nor keep the source waiting (I36).
             _ if self.config.is_direct_hold()
-                && self.scheduler.defers_on_suspicion(entry.key()) =>
+                && self.scheduler.has_lasting_suspicion(entry.key()) =>
             {
                 Some(Duration::ZERO)
             }

@@ -11,6 +11,7 @@
 //! On a busy line, some message could explain every close. So after a long row of short connections,
 //! the session publishes nothing at the start of the next one: the *idle test*. If the connection
 //! survives that time, the messages were the reason, and the next test needs a row four times as long.
+//! Two tests never follow each other, so a line that breaks still carries messages (I36).
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -94,6 +95,8 @@ pub(super) struct CloseHistory {
     /// The longest uptime of those among them that made progress.
     longest_uptime: Option<Duration>,
     survived_tests: u32,
+    /// The latest connection has ended during its idle test.
+    ended_in_test: bool,
     /// The cause of the latest close.
     latest: CloseCause,
 }
@@ -195,7 +198,8 @@ impl CloseHistory {
         let length = self
             .longest_uptime
             .map_or(Duration::MAX, |uptime| uptime * 2);
-        length.clamp(*IDLE_TEST.start(), *IDLE_TEST.end()) * u32::from(is_due)
+        length.clamp(*IDLE_TEST.start(), *IDLE_TEST.end())
+            * u32::from(is_due && !self.ended_in_test)
     }
 
     /// Explains the end of a connection that was open for `uptime`.
@@ -232,7 +236,7 @@ impl CloseHistory {
                 cause = CloseCause::SuspectedCollision;
             }
         }
-        self.latest = cause;
+        (self.latest, self.ended_in_test) = (cause, is_in_test);
         cause
     }
 

@@ -99,13 +99,13 @@ fn i36_one_close_has_one_cause_and_the_default_is_the_line() {
 #[test]
 fn i17_a_collision_is_suspected_on_an_idle_line_and_on_a_busy_one() {
     assert_eq!(first_suspicion(in_flight(0), SECOND * 29), Some(3));
-    assert_eq!(first_suspicion(in_flight(1), SECOND), Some(15));
-    assert_eq!(first_suspicion(in_flight(5), SECOND), Some(15));
+    assert_eq!(first_suspicion(in_flight(1), SECOND), Some(17));
+    assert_eq!(first_suspicion(in_flight(5), SECOND), Some(17));
     let qos0 = CloseFacts {
         qos0_written: Some(Duration::ZERO),
         ..CloseFacts::default()
     };
-    assert_eq!(first_suspicion(qos0, SECOND / 20), Some(9));
+    assert_eq!(first_suspicion(qos0, SECOND / 20), Some(11));
 }
 
 #[test]
@@ -117,11 +117,7 @@ fn cuts_of_a_busy_line_with_some_seconds_between_them_are_no_collision() {
 #[test]
 fn i36_a_session_on_a_line_that_flaps_still_publishes_on_every_second_connection() {
     let causes = cut(&mut CloseHistory::default(), in_flight(1), SECOND);
-    assert!(
-        causes[15..]
-            .windows(2)
-            .all(|two| two.contains(&RefusedMessage))
-    );
+    assert!(causes.windows(2).all(|two| two.contains(&RefusedMessage)));
 }
 
 #[test]
