@@ -11,11 +11,11 @@ use std::time::Duration;
 
 use bridge_core::{Outgoing, QoS, Subscription, Topic, TopicFilter};
 use bridge_mqtt::{ConnAck, Protocol};
-use bridge_transport_kit::{ProbeOptions, ProbeReport, SessionUse};
+use bridge_transport_kit::{ProbeOptions, ProbeReport, SessionUse, SkippedBy};
 
 use self::client::{ProbeClient, RequestError};
 use self::findings::{note, problem};
-use crate::reader::unsupported_code;
+use crate::reader::{respelled, unsupported_code};
 use crate::{Brokers, Endpoint, SessionConfig, SessionKind};
 
 /// How long to wait for a message that has to arrive.
@@ -87,6 +87,7 @@ impl BrokerProbe<'_> {
         if !self.is_bridges_session {
             self.learn_limits().await;
             let granted = self.test_filters().await;
+            self.test_fetch(&granted).await;
             self.test_sharing(&granted).await;
             self.test_no_local(&granted, tests).await;
             self.test_drop_counter().await;
@@ -233,6 +234,43 @@ impl BrokerProbe<'_> {
         }
         client.disconnect().await;
         granted
+    }
+
+    /// Access rules may allow the filter of a route, and deny the filters that fetch its retained values.
+    async fn test_fetch(&mut self, granted: &[Subscription]) {
+        let can_fetch = self.config.protocol == Protocol::V5
+            && self.said.subscription_ids_available
+            && self.said.wildcards_available;
+        let most = self.config.limits.max_filters.unwrap_or(usize::MAX);
+        let mut client = ProbeClient::new(self.test_config());
+        for live in granted.iter().filter(|_| can_fetch) {
+            let skipped = self.usage.wanted.skipped.get(&live.filter).copied();
+            let spellings = respelled(&live.filter).unwrap_or_default();
+            if live.filter.share_group().is_some()
+                || skipped == Some(SkippedBy::All)
+                || granted.len() + spellings.len() > most
+            {
+                continue;
+            }
+            for filter in spellings {
+                let (qos, no_local) = (QoS::AtMostOnce, live.no_local);
+                let asked = Subscription {
+                    filter,
+                    qos,
+                    no_local,
+                };
+                if let Err(why) = client.subscribe(&asked).await {
+                    let finding =
+                        findings::denied_fetch(&live.filter, &asked.filter, &why, skipped);
+                    self.report.findings.push(finding);
+                    if matches!(why, RequestError::Unanswered) {
+                        return client.disconnect().await;
+                    }
+                    break;
+                }
+            }
+        }
+        client.disconnect().await;
     }
 
     /// A broker without MQTT 5 may grant `$share/…` as a plain topic. Only a message shows this.

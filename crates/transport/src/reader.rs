@@ -59,6 +59,7 @@ use ack::AckSender;
 use contested::UnsavedTopics;
 use discards::DiscardQueue;
 use drop_counter::DropCounter;
+pub(crate) use fetched::respelled;
 use fetching::RetainedFetcher;
 use inbox::Inbox;
 use known_filters::KnownFilters;

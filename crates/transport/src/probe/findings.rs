@@ -7,6 +7,7 @@ use bridge_core::{QoS, TopicFilter};
 use bridge_mqtt::{ConnAck, Protocol};
 use bridge_transport_kit::{BrokerLimits, ProbeFinding, ProbeOptions, SessionUse, SkippedBy};
 
+use super::client::RequestError;
 use crate::{QosUnavailable, RetainUnavailable, SessionConfig};
 
 /// The bridge could not do what the configuration says.
@@ -115,6 +116,29 @@ pub(super) fn granted_qos(filter: &TopicFilter, granted: QoS) -> ProbeFinding {
         is_problem: granted == QoS::AtMostOnce,
         ..note(text, &[])
     }
+}
+
+/// The broker grants `live`, but not the filter `fetch` for its retained values.
+pub(super) fn denied_fetch(
+    live: &TopicFilter,
+    fetch: &TopicFilter,
+    why: &RequestError,
+    skipped: Option<SkippedBy>,
+) -> ProbeFinding {
+    let denied = format!(
+        "the broker denies `{fetch}` ({why}), which fetches the retained values of `{live}`"
+    );
+    if skipped == Some(SkippedBy::Some) {
+        let text = format!(
+            "{denied}, so a route that skips replays gets them; allow this filter, or give that route a \
+             session of its own"
+        );
+        return problem(text, &[]);
+    }
+    let text = format!(
+        "{denied}, so they look like live messages, and steps can drop a restore; allow this filter"
+    );
+    note(text, &[])
 }
 
 pub(super) fn retain(

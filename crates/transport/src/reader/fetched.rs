@@ -119,7 +119,7 @@ impl Fetch {
 
 /// Other filters that match at least the topics of `filter`. A subscription with the same spelling
 /// would replace the live one (MQTT 5 §3.8.4).
-pub(super) fn respelled(filter: &TopicFilter) -> Option<Vec<TopicFilter>> {
+pub(crate) fn respelled(filter: &TopicFilter) -> Option<Vec<TopicFilter>> {
     let texts = match filter.as_str().strip_suffix('#') {
         Some(stem) => [
             format!("{stem}+/#"),

@@ -116,6 +116,20 @@ async fn a_source_fails_for_each_thing_that_it_lacks() {
 }
 
 #[tokio::test]
+async fn a_denied_fetch_is_named_and_fails_the_check_if_a_route_skips_replays() {
+    let literal = Behaviour::new().suback(|filter| if filter == "ok/in/#" { 2 } else { 0x87 });
+    let literal = literal.connack([RawProperty::SubscriptionIdAvailable(1)]);
+    let broker = ScriptedBroker::behaving(literal).await;
+    let config = || within(broker.port()).plant("session_mode: ephemeral");
+    let (fine, answer) = check(&config(), &[]).await;
+    let text = "denies `ok/in/+/#`";
+    assert!(fine && answer.to_string().contains(text), "{answer}");
+    let events = "  events: { from: { session: plant, topics: [ok/in/#], retained_replays: skip }, \
+                  bindings: { out: { session: cloud, add_prefix: ok/events/ } } }";
+    assert_fails(&config().binding(format!("\n{events}")), &[], text).await;
+}
+
+#[tokio::test]
 async fn a_hidden_drop_counter_and_a_second_connection_that_ends_the_first_are_found() {
     let broker = Mosquitto::builder()
         .users([("u", "p")])
