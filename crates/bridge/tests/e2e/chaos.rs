@@ -5,13 +5,13 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use bridge_chaos::{ChaosPlan, FaultKind, Profile};
+use bridge_chaos::{Anomaly, ChaosPlan, FaultKind, Judgement, Profile};
 
 use crate::setup::BRIDGE;
 
 const SCENARIOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../chaos/scenarios");
 
-async fn passes(name: &str, plan: &ChaosPlan) {
+async fn passes(name: &str, plan: &ChaosPlan) -> Judgement {
     let evidence = Path::new(env!("CARGO_TARGET_TMPDIR"))
         .join("chaos")
         .join(name);
@@ -22,14 +22,20 @@ async fn passes(name: &str, plan: &ChaosPlan) {
         "{plan}history and log are in {}",
         evidence.display()
     );
+    judgement
 }
 
+/// `within` has the seconds for the recovery, and allows no lost message, whatever its excuse.
 macro_rules! scenarios {
-    ($($name:ident)*) => {
+    ($($name:ident $(within $seconds:literal)?,)*) => {
         $(#[tokio::test]
         async fn $name() {
             let text = fs::read_to_string(format!("{SCENARIOS}/{}.txt", stringify!($name)));
-            passes(stringify!($name), &text.unwrap().parse().unwrap()).await;
+            let judgement = passes(stringify!($name), &text.unwrap().parse().unwrap()).await;
+            for limit in Option::<u64>::None.into_iter()$(.chain([$seconds]))? {
+                assert_eq!(judgement.count(Anomaly::Lost), 0);
+                assert!(judgement.recovery.unwrap() <= Duration::from_secs(limit));
+            }
         })*
 
         #[test]
@@ -41,19 +47,23 @@ macro_rules! scenarios {
 }
 
 scenarios! {
-    i07_kills_of_the_bridge_lose_no_message
-    i07_kills_of_a_bridge_with_an_outbox_lose_no_message
-    i08_restarts_of_brokers_and_bridge_under_load_keep_the_order
-    i11_a_queue_is_sent_after_a_silent_connection
-    i14_a_full_disk_makes_the_source_wait_and_loses_nothing
-    i24_the_ledger_balances_through_refusals_cuts_restarts_and_kills
-    i31_a_halted_destination_costs_no_message_and_delays_no_other
-    i31_a_slow_destination_costs_no_message_with_mqtt_3_1_1
-    i31_a_slow_http_server_costs_no_message
-    i18_replicas_keep_the_order_through_a_halt_and_a_lost_database
-    a_source_line_that_flaps
-    bundles_on_a_long_line_that_flaps
-    a_large_message_on_a_narrow_line_that_flaps
+    i07_kills_of_the_bridge_lose_no_message,
+    i07_kills_of_a_bridge_with_an_outbox_lose_no_message,
+    i08_restarts_of_brokers_and_bridge_under_load_keep_the_order,
+    i11_a_queue_is_sent_after_a_silent_connection,
+    i14_a_full_disk_makes_the_source_wait_and_loses_nothing,
+    i24_the_ledger_balances_through_refusals_cuts_restarts_and_kills,
+    i31_a_halted_destination_costs_no_message_and_delays_no_other,
+    i31_a_slow_destination_costs_no_message_with_mqtt_3_1_1,
+    i31_a_slow_http_server_costs_no_message,
+    i18_replicas_keep_the_order_through_a_halt_and_a_lost_database,
+    a_source_line_that_flaps within 10,
+    a_source_that_is_away_for_a_minute within 10,
+    both_lines_flap_every_2_seconds within 10,
+    both_lines_flap_every_5_seconds within 10,
+    both_lines_flap_every_30_seconds within 10,
+    bundles_on_a_long_line_that_flaps,
+    a_large_message_on_a_narrow_line_that_flaps,
 }
 
 macro_rules! random_plans {
