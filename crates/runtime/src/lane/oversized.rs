@@ -14,7 +14,7 @@ pub(super) const MIN_UPTIME: Duration = Duration::from_secs(10);
 /// The memory for a message here, without the text of its key.
 const ENTRY_BYTES: u64 = 100;
 
-/// These messages in their order. Times are monotonic.
+/// The oversized messages, the oldest first. Times are monotonic.
 #[derive(Debug, Default)]
 pub(super) struct OversizedMessages {
     /// The key of each message, and whether the store has finished deferring it.

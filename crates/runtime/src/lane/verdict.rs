@@ -312,7 +312,7 @@ impl Lane {
                 self.refused_by_policy(attempt, Reason::SuspectedRefusal, Some(why));
             }
             Some(PoisonCause::Size) => self.seems_too_large(attempt),
-            // It has had its window in the queue.
+            // The retry window of the message has passed in the queue.
             Some(PoisonCause::Message) => {
                 let why =
                     "the broker accepts later messages of this topic, but never answers this one";

@@ -46,7 +46,7 @@ pub(super) const PING_TIMEOUT: Duration = Duration::from_secs(3);
 const SMALL_WINDOW: u64 = 20;
 /// How often in a row a fetch may fail in the same way. A single failure may be the line's.
 pub(super) const MAX_FAILURES: u8 = 2;
-/// The longest time that live messages have for themselves before an interrupted fetch begins again.
+/// The longest delay before an interrupted fetch is retried.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(4);
 /// How long a connection has to last before a fetch, after so many closes on it. A line that breaks is
 /// unlikely to hit all three attempts. After them, the fetch counts as denied.
@@ -106,7 +106,7 @@ pub(super) struct FetcherState {
     pub(super) sent_to_all: BTreeMap<TopicFilter, Duration>,
     /// How many connections in a row have ended on a fetch that was not granted.
     closes: usize,
-    /// The same for its UNSUBSCRIBE.
+    /// How many connections in a row have ended on the UNSUBSCRIBE of a fetch.
     pub(super) unsubscribe_closes: u8,
     /// When the latest fetch was requested.
     requested_at: Duration,
@@ -135,7 +135,7 @@ pub(super) struct FetchRunner<'a, 'b> {
     pub(super) granted: &'a [Subscription],
 }
 
-/// The right to settle a fetched value. The channel closes when all values have settled, and gets a
+/// Acknowledges a fetched value. The channel closes when all values have settled, and gets a
 /// message if one has not.
 #[derive(Debug)]
 pub(super) struct FetchedAckHandle(pub(super) Option<mpsc::Sender<()>>);
@@ -420,7 +420,7 @@ impl FetchRunner<'_, '_> {
         result == Err(SubscribeError::Dropped) && self.shared.retained.lock().stalls >= MAX_FAILURES
     }
 
-    /// Gets the values in either way, and returns their number.
+    /// Fetches the values, or renews the live subscription. Returns the number of values.
     async fn values(&mut self, fetch: Fetch) -> Result<u64, SubscribeError> {
         let (shared, retained) = (self.shared, &self.shared.retained);
         let (is_requested, plan) = (

@@ -524,7 +524,7 @@ fn update_status(shared: &ReaderShared, status: &SubscriptionStatus) {
             reason = %refused.code,
             by_closing = refused.by_closing,
             "the broker refuses a subscription{}; retrying from time to time",
-            if refused.by_closing { " by closing the connection" } else { "" }
+            if refused.by_closing { " (a guess: the connection closes on it)" } else { "" }
         );
     }
     let downgraded = status.downgraded.iter();

@@ -2,7 +2,7 @@
 //!
 //! | [cause](super::close_cause) | delay |
 //! |---|---|
-//! | the line broke | twice a moment, then the back-off |
+//! | the line broke | a moment for the first two closes, then the back-off |
 //! | a refusal | a moment; the back-off if the broker accepts nothing on three connections |
 //! | a takeover | none for the first in a row, then 1 s, doubling up to 64 s |
 //! | a suspected collision | 2 s, doubling up to the longest back-off |
