@@ -1,5 +1,6 @@
 //! Makes the body of a request from the payloads of its messages.
 
+use std::collections::HashSet;
 use std::io::{self, Write as _};
 
 use bridge_core::{Message, Outgoing};
@@ -76,6 +77,8 @@ fn join<'a>(payloads: impl Iterator<Item = &'a Bytes> + Clone, is_array: bool) -
 
 fn keep_common_headers(message: &mut Message, others: &[&Outgoing]) {
     let ours = &mut message.properties;
+    let pairs = ours.user_properties.clone();
+    let mut common: HashSet<_> = pairs.iter().collect();
     for theirs in others.iter().map(|other| &other.message.properties) {
         ours.content_type
             .take_if(|it| Some(&*it) != theirs.content_type.as_ref());
@@ -83,9 +86,33 @@ fn keep_common_headers(message: &mut Message, others: &[&Outgoing]) {
             .take_if(|it| Some(&*it) != theirs.response_topic.as_ref());
         ours.correlation_data
             .take_if(|it| Some(&*it) != theirs.correlation_data.as_ref());
-        let is_common = |pair: &(&str, &str)| theirs.user_properties.iter().any(|it| it == *pair);
-        if !ours.user_properties.iter().all(|pair| is_common(&pair)) {
-            ours.user_properties = ours.user_properties.iter().filter(is_common).collect();
-        }
+        let theirs = theirs.user_properties.iter();
+        common = theirs.filter(|pair| common.contains(pair)).collect();
+    }
+    ours.user_properties = pairs.iter().filter(|pair| common.contains(pair)).collect();
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Comparing each pair with each other one would take hours.
+    #[test]
+    fn the_common_headers_of_a_batch_are_found_in_linear_time() {
+        let message = |first: u32| {
+            let mut message = Message::new("t".parse().unwrap(), "");
+            let pairs = (first..first + 300_000).map(|number| (number.to_string(), ""));
+            message.properties.user_properties = pairs.collect();
+            message
+        };
+        let mut merged = message(0);
+        keep_common_headers(&mut merged, &[&message(1).into(), &message(299_999).into()]);
+        assert!(
+            merged
+                .properties
+                .user_properties
+                .iter()
+                .eq([("299999", "")])
+        );
     }
 }
