@@ -119,7 +119,8 @@ impl BrokerProbe<'_> {
             findings::identifiers(config, self.usage, said),
         ];
         self.report.findings.extend(announced.into_iter().flatten());
-        self.report.limits = Some(findings::limits(said));
+        // Without MQTT 5, the values are only the defaults of the protocol.
+        self.report.limits = self.has_mqtt5.then(|| findings::limits(said));
         self.report
     }
 

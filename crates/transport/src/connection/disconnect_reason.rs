@@ -190,8 +190,8 @@ fn broker_reason((code, text): &BrokerReason) -> String {
 const fn remedy(code: ReasonCode) -> &'static str {
     match code.get() {
         0x84 => {
-            "; set protocol to a version that the broker supports; with protocol 3.1.1, try \
-             bridge_bit: false, because two-way routes set this bit by default"
+            "; set protocol to a version that the broker supports; with protocol 3.1.1 and a \
+             two-way route, try bridge_bit: false"
         }
         0x85 => "; the broker does not accept this client_id",
         0x86 | 0x87 => "; are user name and password right, and may this client connect?",

@@ -205,7 +205,8 @@ impl<'a> StaleSubscriptions<'a> {
                 "the broker has a session with this client id that this bridge does not \
                  remember: if the session has topic filters that are not configured, their \
                  messages are acknowledged and dropped, and a message that also matches a configured \
-                 filter may arrive twice; to prevent that, use a new client id"
+                 filter may arrive twice; after a switch from a bridge with the same filters, this is \
+                 harmless; otherwise use a new client id"
             ),
             (true, false) => return known_filters,
             (false, true) => {}

@@ -194,8 +194,7 @@ impl CheckedSession {
             }
         };
         if self.config.bridge_bit_fallback && self.suffix.is_none() {
-            let why =
-                "with `bridge_bit_fallback`, this happens if the broker refuses the bridge bit";
+            let why = "with `bridge_bit_fallback`, a broker that refuses the bridge bit sends the session its own messages";
             let remedy = "remove `bridge_bit_fallback` if `check --connect` does not propose `bridge_bit: false`";
             return (no_local, cause(why, remedy));
         }

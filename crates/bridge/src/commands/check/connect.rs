@@ -295,7 +295,13 @@ impl SessionReport {
         }
         let settings = self.probe.settings();
         if !settings.is_empty() {
-            line("settings", &format!("for `sessions.{}`:", self.session));
+            line(
+                "settings",
+                &format!(
+                    "for `sessions.{}` (with commas, if the session is in braces):",
+                    self.session
+                ),
+            );
         }
         for setting in settings {
             let _ = writeln!(out, "    {setting}");

@@ -45,8 +45,6 @@ pub(super) fn check(
             &format!("the route does not use the session `{hub}`"),
             &format!("name `{from}` or `{to}`; if several bridges share a broker, name that one"),
         );
-    } else if let Some(cause) = echoes.or(shared) {
-        refuse(cause.why, cause.remedy);
     } else if sessions
         .get(hub)
         .is_some_and(|it| matches!(it.no_local, NoLocal::Always))
@@ -55,6 +53,8 @@ pub(super) fn check(
             &format!("`{hub}` uses MQTT 3.1.1, in which the bridge cannot mark its messages"),
             "use `protocol: 5` in that session",
         );
+    } else if let Some(cause) = echoes.or(shared) {
+        refuse(cause.why, cause.remedy);
     } else if binding.retain != RetainPolicy::Keep {
         refuse("the binding changes the retain flag", "remove `retain`");
     } else if binding.qos == Some(QoS::AtMostOnce) {
