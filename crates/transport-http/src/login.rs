@@ -1,7 +1,9 @@
 //! The header `Authorization` of a session: basic, bearer, or a token by OAuth 2.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_core::Name;
 use bridge_net::dial::DialTarget;
 use bridge_net::url::HttpUrl;
 use bridge_transport_kit::LinkFault;
@@ -12,7 +14,9 @@ use hyper::Request;
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderValue};
 use serde_json::Value;
 use tokio::sync::Mutex;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
+use tokio_util::task::AbortOnDropHandle;
+use tracing::warn;
 
 use crate::connection::PooledConnection;
 use crate::settings::{ClientAuthentication, HttpSettings, OAuth2Settings};
@@ -21,38 +25,105 @@ use crate::settings::{ClientAuthentication, HttpSettings, OAuth2Settings};
 pub(crate) const READ_AGAIN: Duration = Duration::from_secs(10);
 /// For how many seconds a token is used at most, also if its server names no lifetime.
 const LONGEST_LIFETIME: u64 = 3_600;
+/// How long requests wait for a renewal while the old value is still valid.
+const RENEWAL_WAIT: Duration = Duration::from_millis(500);
 
-/// The current value of `Authorization`, and when it has to be renewed. The lock is held during a
-/// renewal, so that many requests cause only one.
+/// The current value of `Authorization`. Many requests cause only one renewal.
 #[derive(Default)]
-pub(crate) struct Authorization(Mutex<Option<(Option<HeaderValue>, Instant)>>);
+pub(crate) struct Authorization(Mutex<AuthorizationState>);
+
+#[derive(Default)]
+struct AuthorizationState {
+    current: Option<Credential>,
+    /// The running renewal, and until when requests wait for it.
+    renewal: Option<(Renewal, Instant)>,
+    /// The latest renewal has failed, and the log has said so.
+    is_failing: bool,
+}
+
+type Renewal = AbortOnDropHandle<Result<Credential, LinkFault>>;
+
+struct Credential {
+    value: Option<HeaderValue>,
+    renew_at: Instant,
+    /// `None` for a secret that is valid until the server refuses it.
+    expires_at: Option<Instant>,
+}
 
 impl Authorization {
     /// The value of the header; `None` if the session has no login. It is renewed if it is due, or
-    /// if it is the value that the server has `refused`.
+    /// if it is the value that the server has `refused`. A valid value is used while its renewal
+    /// hangs or fails.
     pub(crate) async fn get(
         &self,
-        settings: &HttpSettings,
+        settings: &Arc<HttpSettings>,
         refused: Option<&HeaderValue>,
     ) -> Result<Option<HeaderValue>, LinkFault> {
-        let mut current = self.0.lock().await;
-        if let Some((value, due)) = &*current
-            && Instant::now() < *due
-            && (refused.is_none() || refused != value.as_ref())
-        {
-            return Ok(value.clone());
+        let state = &mut *self.0.lock().await;
+        let now = Instant::now();
+        state.current.take_if(|it| {
+            it.expires_at.is_some_and(|at| at <= now)
+                || (refused.is_some() && refused == it.value.as_ref())
+        });
+        if let Some(current) = state.current.as_ref().filter(|it| now < it.renew_at) {
+            return Ok(current.value.clone());
         }
-        let (text, lifetime) = obtain(settings).await?;
+        let (renewal, deadline) = state.renewal.get_or_insert_with(|| {
+            let task = tokio::spawn(Credential::obtain(settings.clone()));
+            let wait = RENEWAL_WAIT * u32::from(!state.is_failing);
+            (AbortOnDropHandle::new(task), now + wait)
+        });
+        let result = match &state.current {
+            Some(current) => match timeout_at(*deadline, renewal).await {
+                Ok(result) => result,
+                Err(_) => return Ok(current.value.clone()),
+            },
+            None => renewal.await,
+        };
+        state.renewal = None;
+        let result = result.map_err(LinkFault::unavailable).flatten();
+        let was_failing = std::mem::replace(&mut state.is_failing, result.is_err());
+        match (result, &mut state.current) {
+            (Ok(renewed), current) => Ok(current.insert(renewed).value.clone()),
+            (Err(fault), None) => Err(fault),
+            (Err(fault), Some(current)) => {
+                if !was_failing {
+                    log_failed_renewal(&settings.name, &fault);
+                }
+                current.renew_at = Instant::now() + READ_AGAIN;
+                Ok(current.value.clone())
+            }
+        }
+    }
+}
+
+impl Credential {
+    async fn obtain(settings: Arc<HttpSettings>) -> Result<Self, LinkFault> {
+        let now = Instant::now();
+        let (text, lifetime) = obtain(&settings).await?;
         let value = text.map(HeaderValue::try_from).transpose();
         let value = value.map_err(|_| {
             LinkFault::unavailable("the token contains a character that a header cannot have")
         })?;
-        *current = Some((value.clone(), Instant::now() + lifetime));
-        Ok(value)
+        Ok(Self {
+            value,
+            renew_at: now + lifetime.map_or(READ_AGAIN, |lifetime| lifetime * 4 / 5),
+            expires_at: lifetime.map(|lifetime| now + lifetime),
+        })
     }
 }
 
-async fn obtain(settings: &HttpSettings) -> Result<(Option<String>, Duration), LinkFault> {
+pub(crate) fn log_failed_renewal(session: &Name, fault: &LinkFault) {
+    warn!(
+        event = "credential_renewal_failed",
+        %session,
+        reason = %fault,
+        "cannot renew a token, a password or a signing key; retrying, and using the old one while it is valid"
+    );
+}
+
+/// The value of the header, and the lifetime of a token by OAuth 2.
+async fn obtain(settings: &HttpSettings) -> Result<(Option<String>, Option<Duration>), LinkFault> {
     let options = &settings.options;
     if let Some(oauth2) = &options.oauth2 {
         let url = HttpUrl::parse(&oauth2.token_url).map_err(LinkFault::unavailable)?;
@@ -60,7 +131,7 @@ async fn obtain(settings: &HttpSettings) -> Result<(Option<String>, Duration), L
         let (token, lifetime) = token.map_err(|fault| {
             LinkFault::Unavailable(format!("no OAuth 2 token from {url}: {fault}"))
         })?;
-        return Ok((Some(format!("Bearer {token}")), lifetime));
+        return Ok((Some(format!("Bearer {token}")), Some(lifetime)));
     }
     let text = match &options.login.username {
         Some(user) => Some(basic(
@@ -76,7 +147,7 @@ async fn obtain(settings: &HttpSettings) -> Result<(Option<String>, Duration), L
             .await?
             .map(|token| format!("Bearer {}", token.expose())),
     };
-    Ok((text, READ_AGAIN))
+    Ok((text, None))
 }
 
 fn basic(user: &str, password: &str) -> String {
@@ -86,7 +157,7 @@ fn basic(user: &str, password: &str) -> String {
     )
 }
 
-/// Asks for a token. Returns it with the time after which it should be renewed.
+/// Asks for a token. Returns it with its lifetime.
 async fn fetch_token(
     settings: &HttpSettings,
     oauth2: &OAuth2Settings,
@@ -124,7 +195,7 @@ async fn fetch_token(
     let seconds = seconds
         .unwrap_or(LONGEST_LIFETIME)
         .clamp(1, LONGEST_LIFETIME);
-    Ok((token.to_owned(), Duration::from_secs(seconds) * 4 / 5))
+    Ok((token.to_owned(), Duration::from_secs(seconds)))
 }
 
 /// RFC 6749 §4.4.2 and §2.3.1.

@@ -95,7 +95,9 @@ impl HttpSender {
             .headers_mut()
             .extend(login.clone().map(|login| (AUTHORIZATION, login)));
         if let Some(signature) = &self.settings.options.signature {
-            self.hmac_key.sign(signature, &mut request).await?;
+            self.hmac_key
+                .sign(&self.settings.name, signature, &mut request)
+                .await?;
         }
         let reused = self.idle().pop();
         let mut connection = match reused {

@@ -1,7 +1,10 @@
 //! HMAC-SHA256 signatures of requests, in the formats that webhooks use.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use bridge_config::Cursor;
 use bridge_config::types::SecretFile;
+use bridge_core::Name;
 use bridge_transport_kit::LinkFault;
 use bridge_transport_kit::keys::{Password, Secret};
 use bytes::Bytes;
@@ -16,7 +19,7 @@ use subtle::ConstantTimeEq as _;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use crate::login::READ_AGAIN;
+use crate::login::{READ_AGAIN, log_failed_renewal};
 use crate::request::is_of_the_message;
 
 /// By how many seconds a signed time may differ from the clock of this machine.
@@ -66,11 +69,15 @@ pub(crate) enum SignatureError {
 
 /// The current key of a session, and when its file is read again.
 #[derive(Default)]
-pub(crate) struct HmacKey(Mutex<Option<(Key, Instant)>>);
+pub(crate) struct HmacKey {
+    current: Mutex<Option<(Key, Instant)>>,
+    /// The latest renewal has failed, and the log has said so.
+    is_failing: AtomicBool,
+}
 
 impl HmacKey {
     pub(crate) async fn get(&self, settings: &SignatureSettings) -> Result<Key, LinkFault> {
-        let mut current = self.0.lock().await;
+        let mut current = self.current.lock().await;
         if let Some((key, _)) = current.as_ref().filter(|(_, due)| Instant::now() < *due) {
             return Ok(key.clone());
         }
@@ -79,17 +86,30 @@ impl HmacKey {
         let key = settings.key(&secret.read().await?).ok_or_else(|| {
             LinkFault::unavailable("the secret of the signature is not `whsec_` and base64")
         })?;
+        self.is_failing.store(false, Ordering::Relaxed);
         *current = Some((key.clone(), Instant::now() + READ_AGAIN));
         Ok(key)
     }
 
-    /// Signs a finished request.
+    /// Signs a finished request. While the secret cannot be read again, the old one is used.
     pub(crate) async fn sign(
         &self,
+        session: &Name,
         settings: &SignatureSettings,
         request: &mut Request<Bytes>,
     ) -> Result<(), LinkFault> {
-        let key = self.get(settings).await?;
+        let key = match self.get(settings).await {
+            Ok(key) => key,
+            Err(fault) => {
+                let mut current = self.current.lock().await;
+                let (key, due) = current.as_mut().ok_or_else(|| fault.clone())?;
+                *due = Instant::now() + READ_AGAIN;
+                if !self.is_failing.swap(true, Ordering::Relaxed) {
+                    log_failed_renewal(session, &fault);
+                }
+                key.clone()
+            }
+        };
         // A receiver drops a request whose id it knows, so the id cannot be a digest of the body.
         let id = request
             .headers()
