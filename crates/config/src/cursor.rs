@@ -254,6 +254,26 @@ impl<'a> Cursor<'a> {
         matches!(self.substituted(), Ok(Some(_)))
     }
 
+    /// The secrets in this section of headers or query parameters: the values of its variables, and
+    /// each value whose name is that of a credential, also without a scheme such as `Bearer`.
+    pub fn secrets(&self) -> Vec<String> {
+        let mut found = Vec::new();
+        for name in self.keys() {
+            let field = self.at(name);
+            let references = field.written().split_inclusive('}');
+            let references = references.filter_map(|text| text.get(text.find("${")?..));
+            let host = field.has_variable().then(|| self.host());
+            let host = host.filter(|host| host.permits(&field.path, field.written()));
+            found.extend(references.filter_map(|text| substitute(text, host).ok()?));
+            if secrets::is_credential_header(name) {
+                let value = field.peek();
+                found.extend(value.rsplit(' ').next().map(str::to_owned));
+                found.push(value);
+            }
+        }
+        found
+    }
+
     /// What an error may quote: the beginning of this text as it is in the file, without the values
     /// of variables.
     pub fn shown(&self) -> String {

@@ -31,6 +31,7 @@ pub mod quantity;
 mod reason;
 mod replicas;
 mod retained;
+pub mod secrets;
 mod seq_map;
 mod sink;
 mod source;

@@ -211,6 +211,8 @@ pub struct Envelope {
     pub batch: Option<BatchLimits>,
     /// Whether all messages go to the same path, topic or stream (I35).
     pub fixed_address: bool,
+    /// The secrets in the headers and parameters. They are masked in the text of an answer.
+    pub secrets: Vec<String>,
 }
 
 impl Envelope {
@@ -277,14 +279,15 @@ impl Answer {
         )
     }
 
-    /// What a destination without MQTT reason codes has said, if it has not accepted the message.
+    /// What the destination has said about the message.
     pub const fn words_mut(&mut self) -> Option<&mut String> {
         match self {
             Self::Refused(_, words) | Self::Unavailable(words) | Self::Overloaded { words, .. } => {
                 Some(words)
             }
             Self::Failed { detail, .. } => detail.as_mut(),
-            Self::Accepted | Self::Answered { .. } | Self::Unanswered(_) => None,
+            Self::Answered { reason_string, .. } => reason_string.as_mut(),
+            Self::Accepted | Self::Unanswered(_) => None,
         }
     }
 }

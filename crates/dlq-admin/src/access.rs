@@ -16,6 +16,8 @@ use crate::auth::{AccessRole, Principal};
 use crate::problem::Problem;
 use crate::request::is_media;
 
+const HIDDEN: &str = "(the text needs the role reader)";
+
 /// A router that takes no call without its least role.
 #[derive(Default)]
 pub(crate) struct RoleRouter(pub(crate) Router<Arc<AppState>>);
@@ -47,34 +49,39 @@ async fn authorize(
     let body = to_bytes(body, usize::MAX).await;
     let body = body.map_err(|_| Problem::defect())?;
     let mut value = serde_json::from_slice(&body).map_err(|_| Problem::defect())?;
-    hide_http_bodies(&mut value);
+    hide_destination_texts(&mut value);
     head.headers.remove(header::CONTENT_LENGTH);
     Ok(Response::from_parts(head, Body::from(value.to_string())))
 }
 
-/// Cuts a text behind the status in `HTTP 422 Unprocessable Entity: body`. Many servers repeat the
-/// request in the body of an error, and that text is a part of dead letters, conditions and log events.
-pub(crate) fn hide_http_body(text: &mut String) {
-    let end = text.match_indices("HTTP ").find_map(|(at, word)| {
-        let status = text.get(at + word.len()..)?;
-        status.get(..3)?.parse::<u16>().ok()?;
-        Some(at + word.len() + status.find(": ")?)
-    });
-    if let Some(end) = end {
-        text.replace_range(end.., " (the rest needs the role reader)");
+/// Hides what a destination has said, which the bridge always quotes as `“…”`. Many servers repeat a part
+/// of the message in an error, and that text is a part of conditions, log events and search results.
+pub(crate) fn hide_quotation(text: &mut String) {
+    if let Some(start) = text.find('“') {
+        // The destination may have used these marks too.
+        let end = text.rfind('”').filter(|end| *end > start);
+        text.replace_range(
+            start..end.map_or(text.len(), |end| end + '”'.len_utf8()),
+            HIDDEN,
+        );
     }
 }
 
 /// Works on a whole response, so that no view can forget it. Only fields with topics are left
-/// alone: they never have the words of a server.
-fn hide_http_bodies(value: &mut Value) {
+/// alone: they never have the text of a destination.
+fn hide_destination_texts(value: &mut Value) {
     match value {
-        Value::String(text) => hide_http_body(text),
-        Value::Array(items) => items.iter_mut().for_each(hide_http_bodies),
-        Value::Object(fields) => fields
-            .iter_mut()
-            .filter(|(name, _)| !name.ends_with("topic") && !name.ends_with("topics"))
-            .for_each(|(_, value)| hide_http_bodies(value)),
+        Value::String(text) => hide_quotation(text),
+        Value::Array(items) => items.iter_mut().for_each(hide_destination_texts),
+        Value::Object(fields) => {
+            for (name, value) in fields {
+                if name == "reason_string" && value.is_string() {
+                    *value = HIDDEN.into();
+                } else if !name.ends_with("topic") && !name.ends_with("topics") {
+                    hide_destination_texts(value);
+                }
+            }
+        }
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }
@@ -86,19 +93,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_body_of_an_http_error_is_hidden_wherever_it_is_quoted() {
+    fn the_text_of_a_destination_is_hidden_wherever_it_is_quoted() {
         let mut value = json!({
-            "items": [{ "why": "the HTTP session: refused, “HTTP 400 Bad Request: bad \"x\": 7”" }],
-            "kept": ["HTTP 503 Service Unavailable", "HTTP ü: no status"],
-            "topic": "logs/HTTP 404: x",
+            "items": [{ "why": "rejected, “no ”7“ here”, 3 times", "reason_string": "bad: 7" }],
+            "cut": "rejected, “no 7",
+            "kept": ["connection refused", { "reason_string": null }],
+            "topic": "logs/“x”",
         });
         let kept = value["kept"].clone();
-        hide_http_bodies(&mut value);
-        let why =
-            "the HTTP session: refused, “HTTP 400 Bad Request (the rest needs the role reader)";
-        assert_eq!(
-            value,
-            json!({ "items": [{ "why": why }], "kept": kept, "topic": "logs/HTTP 404: x" })
-        );
+        hide_destination_texts(&mut value);
+        let expected = json!({
+            "items": [{ "why": format!("rejected, {HIDDEN}, 3 times"), "reason_string": HIDDEN }],
+            "cut": format!("rejected, {HIDDEN}"),
+            "kept": kept,
+            "topic": "logs/“x”",
+        });
+        assert_eq!(value, expected);
     }
 }

@@ -21,7 +21,7 @@ use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::access::hide_http_body;
+use crate::access::hide_quotation;
 use crate::bridge::{LeaseStatus, ManagedBridge};
 use crate::error::StartError;
 use crate::listener::{bind, serve};
@@ -161,7 +161,7 @@ fn readiness(conditions: &[Condition], level: Level, role: Option<&str>) -> (boo
         .filter(|one| one.severity != Severity::Info)
     {
         let mut shown = condition.clone();
-        shown.cause.iter_mut().for_each(hide_http_body);
+        shown.cause.iter_mut().for_each(hide_quotation);
         let line = escape(&shown.to_string());
         let _ = writeln!(text, "{}: {line}", condition.severity.as_str());
     }
@@ -232,7 +232,7 @@ mod tests {
             severity: kind.severity(),
             since: Timestamp::default(),
             summary: kind.to_string(),
-            cause: Some("a\nHTTP 400: b".to_owned()),
+            cause: Some("a\n“HTTP 400: b”".to_owned()),
             next_attempt: None,
             sessions: [].into(),
             bindings: [].into(),
@@ -266,7 +266,7 @@ mod tests {
         let conditions = [condition(ConditionType::DiskFull)];
         assert_eq!(
             readiness(&conditions, Level::Full, Some("active")).1,
-            "not ready\nrole: active\ncritical: disk_full: a\\nHTTP 400 (the rest needs the role reader); since 1970-01-01T00:00:00.000Z\n"
+            "not ready\nrole: active\ncritical: disk_full: a\\n(the text needs the role reader); since 1970-01-01T00:00:00.000Z\n"
         );
     }
 

@@ -69,6 +69,8 @@ fn of_statement(error: &Error) -> Result<&DbError, LinkFault> {
     // After a failover, a new connection may reach a server that accepts writes.
     let needs_connection = error.parsed_severity() != Some(Severity::Error)
         || *code == SqlState::READ_ONLY_SQL_TRANSACTION;
+    // A trigger can raise these errors too, and quote a value. Viewers do not see a quotation.
+    let words = |error| format!("“{}”", words(error));
     match class(code) {
         _ if needs_connection => Err(LinkFault::Unavailable(words(error))),
         // Connection exception, system error.

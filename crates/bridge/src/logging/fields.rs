@@ -43,6 +43,9 @@ impl Fields {
         for FieldValue { name, value, .. } in self.others {
             if name == "event" {
                 event = value;
+            } else if name == "reason_string" {
+                // The admin API hides a quotation from viewers.
+                let _ = write!(text, "  {name}=“{}”", escape(&value));
             } else {
                 // Writing into a String cannot fail.
                 let _ = write!(text, "  {name}={}", word(&value));

@@ -12,7 +12,8 @@ mod redis;
 mod redis_failover;
 mod webhooks;
 
-use bridge_testkit::transport_conformance::ConformanceSetup;
+use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
+use bridge_testkit::wait_for;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
 
@@ -35,4 +36,31 @@ async fn receiving(session: &str, topics: &str, delivery: &str) -> ConformanceSe
         "from: {{ session: other, topics: {topics} }}, delivery: {delivery}, bindings: {{ out: {{ session: mqtt }} }}"
     );
     ConformanceSetup::start(PROGRAM, session, &route).await
+}
+
+/// The destination has repeated `value` in its refusal of a message. An admin sees it, and a viewer does not.
+async fn assert_hidden_from_viewers(site: &ConformanceSetup, value: &str) {
+    let config = site.installation.config_path();
+    let token = config.with_file_name("viewer");
+    std::fs::write(&token, "the-token-of-a-viewer").unwrap();
+    let viewer = "admin: { tokens: { vera: { role: viewer, token_file: viewer } },";
+    site.installation
+        .edit(|text| text.replace("admin: {", viewer));
+    let as_viewer = format!("--json --token-file {}", token.display());
+    wait_for("the new token is accepted", TIMEOUT, async || {
+        let (succeeded, said) = command(site, &format!("actions {as_viewer}")).await;
+        (succeeded && said.contains("a changed file")).then_some(())
+    })
+    .await;
+    for arguments in ["dead-letters list", "find t", "status"] {
+        let (_, all) = command(site, &format!("{arguments} --json")).await;
+        let (_, seen) = command(site, &format!("{arguments} {as_viewer}")).await;
+        let is_hidden = seen.contains("needs the role reader");
+        assert_eq!(all.contains(value), is_hidden, "{seen}");
+        assert!(arguments == "status" || all.contains(value), "{all}");
+        assert!(!seen.contains(value), "{seen}");
+    }
+    let events = site.api("GET", "events").await.to_string();
+    let mut quotations = events.split('“').skip(1);
+    assert!(quotations.any(|text| text.contains(value)), "{events}");
 }

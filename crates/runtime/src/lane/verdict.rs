@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use bridge_core::secrets::mask;
 use bridge_core::{
     AckPacket, AdmissionError, Answer, DeadLetterInfo, DeferInfo, Disposition, Reason, Refusal,
     Topic, Unanswered, Verdict,
@@ -40,13 +41,23 @@ pub(super) struct Attempt {
 impl Lane {
     /// Processes the answer of the destination to an offer, or the reason why the offer did not
     /// reach it.
-    pub(crate) fn answered(&mut self, handle: EntryHandle, answer: Result<Answer, AdmissionError>) {
+    pub(crate) fn answered(
+        &mut self,
+        handle: EntryHandle,
+        mut answer: Result<Answer, AdmissionError>,
+    ) {
         let entry = self.entries.get(handle);
         let Some((key, offer)) =
             entry.and_then(|entry| Some((entry.key().clone(), entry.offer()?)))
         else {
             return;
         };
+        let secrets = &self.config.spec.envelope.secrets;
+        if let Some(words) = answer.as_mut().ok().and_then(Answer::words_mut)
+            && !secrets.is_empty()
+        {
+            *words = mask(words, secrets.iter().map(String::as_str));
+        }
         let attempt = Attempt { handle, key, offer };
         match answer {
             Ok(Answer::Accepted) => self.accepted(&attempt, MessageOutcome::Delivered),

@@ -575,6 +575,7 @@ fn envelope(section: &Cursor<'_>, fields: &BindingSection) -> Envelope {
     Envelope {
         id_header: fields.id_header.clone().filter(|name| !name.is_empty()),
         headers: fields.headers.iter().filter_map(header).collect(),
+        secrets: [list.secrets(), section.at("query").secrets()].concat(),
         ..Envelope::default()
     }
 }

@@ -10,7 +10,7 @@ use bridge_testkit::{
     wait_until,
 };
 
-use crate::transports::{PROGRAM, command, receiving};
+use crate::transports::{PROGRAM, assert_hidden_from_viewers, command, receiving};
 
 bridge_testkit::transport_conformance!(Nginx, PROGRAM);
 bridge_testkit::transport_conformance!(Nginx, PROGRAM, login);
@@ -314,29 +314,60 @@ async fn a_viewer_does_not_see_a_payload_that_a_refusal_repeats() {
     app.answer(|_, _| "422 No\n\ninvalid: top-secret".to_owned());
     site.publish([RawPublish::new("t", "top-secret")]).await;
     site.until(|ledger| ledger.dead_letters == 1).await;
-    let config = site.installation.config_path();
-    let token = config.with_file_name("viewer");
-    std::fs::write(&token, "the-token-of-a-viewer").unwrap();
-    let viewer = "admin: { tokens: { vera: { role: viewer, token_file: viewer } },";
-    let text = std::fs::read_to_string(&config).unwrap();
-    std::fs::write(&config, text.replace("admin: {", viewer)).unwrap();
-    let as_viewer = format!("--json --token-file {}", token.display());
-    bridge_testkit::wait_for("the new token is accepted", TIMEOUT, async || {
-        let (succeeded, said) = command(&site, &format!("actions {as_viewer}")).await;
-        (succeeded && said.contains("a changed file")).then_some(())
+    assert_hidden_from_viewers(&site, "top-secret").await;
+}
+
+#[tokio::test]
+async fn a_secret_of_a_binding_is_masked_where_a_server_repeats_it() {
+    // Every test process has this variable.
+    let secret = std::env::var("CARGO_MANIFEST_DIR").unwrap();
+    let binding = "headers: { X-Site: 'at ${CARGO_MANIFEST_DIR}', X-Key: 'Key a-literal-key' }, \
+                   query: { code: '${CARGO_MANIFEST_DIR}', db: telemetry }";
+    let (app, site) = to_app("", binding).await;
+    app.answer(|head, _| {
+        let [site, key] = ["x-site", "x-key"].map(|name| head.header(name).unwrap_or_default());
+        format!("400 No\n\n{site}; {key}; {}", head.target)
+    });
+    site.publish([RawPublish::new("t", "1")]).await;
+    site.until(|ledger| ledger.dead_letters == 1).await;
+    let letters = site.api("GET", "dead-letters").await.to_string();
+    let masked = "at •••; •••; /v1?code=hidden&code=•••&db=telemetry";
+    assert!(letters.contains(masked), "{letters}");
+    let log = site.bridge.output();
+    assert!(log.contains(masked) && !log.contains(&secret), "{log}");
+}
+
+#[tokio::test]
+async fn a_valid_token_is_used_while_its_renewal_fails() {
+    let (issuer, mut number) = (HttpApp::start().await, 0);
+    issuer.answer(move |_, _| {
+        number += 1;
+        match number {
+            1 => "200 OK\n\n{\"access_token\":\"t\",\"expires_in\":15}",
+            _ => "503 No",
+        }
+        .to_owned()
+    });
+    let session = format!(
+        "oauth2: {{ token_url: 'http://127.0.0.1:{}', client_id: me, client_secret: pw }}",
+        issuer.port()
+    );
+    let (_app, site) = to_app(&session, "").await;
+    let has_logged = |event| site.bridge.output().contains(event);
+    let mut sent = 0;
+    while !has_logged("credential_renewal_failed") {
+        assert!(!has_logged("session_connection_lost"));
+        site.publish([RawPublish::new("t", "1")]).await;
+        sent += 1;
+        site.until(|ledger| ledger.delivered == sent).await;
+    }
+    // The token expires three seconds after its renewal was due.
+    bridge_testkit::wait_for("the expired token is not used", TIMEOUT, async || {
+        site.publish([RawPublish::new("t", "1")]).await;
+        has_logged("no OAuth 2 token").then_some(())?;
+        has_logged("session_connection_lost").then_some(())
     })
     .await;
-    for arguments in ["dead-letters list", "find t", "status"] {
-        let (_, all) = command(&site, &format!("{arguments} --json")).await;
-        let (_, seen) = command(&site, &format!("{arguments} {as_viewer}")).await;
-        assert_eq!(
-            all.contains("top-secret"),
-            seen.contains("HTTP 422"),
-            "{seen}"
-        );
-        assert!(arguments == "status" || all.contains("top-secret"), "{all}");
-        assert!(!seen.contains("top-secret"), "{seen}");
-    }
 }
 
 #[tokio::test]

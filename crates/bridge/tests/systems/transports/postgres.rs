@@ -4,7 +4,7 @@ use bridge_testkit::systems::{PostgresTable, SystemUnderTest as _};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{CutMode, PgBouncer, Postgres, RawProperty, RawPublish, wait_for};
 
-use crate::transports::{PROGRAM, command};
+use crate::transports::{PROGRAM, assert_hidden_from_viewers, command};
 
 bridge_testkit::transport_conformance!(PostgresTable, PROGRAM, destination);
 bridge_testkit::transport_conformance!(PostgresTable, PROGRAM, login);
@@ -99,6 +99,17 @@ async fn readings_become_typed_rows_through_a_pooler_and_a_bad_one_costs_only_it
     server.sql(change).await;
     site.publish([reading(r#""v": "warm""#)]).await;
     site.until(|ledger| ledger.delivered == 4).await;
+}
+
+#[tokio::test]
+async fn a_viewer_does_not_see_a_value_that_the_database_quotes() {
+    let server = Postgres::start().await;
+    server.sql("SET ROLE bridge; CREATE TABLE t (v int)").await;
+    let binding = "table: t, columns: { v: '{payload}' }";
+    let site = inserting(&server, &server.url(), binding).await;
+    site.publish([RawPublish::new("t", "top-secret")]).await;
+    site.until(|ledger| ledger.dead_letters == 1).await;
+    assert_hidden_from_viewers(&site, "top-secret").await;
 }
 
 #[tokio::test]
