@@ -429,6 +429,7 @@ impl Lane {
         };
         self.prefetcher.is_behind()
             || self.scheduler.oldest_stored().is_some()
+            || self.scheduler.next_refill().is_some()
             || [
                 EntryGroup::Prefetched,
                 EntryGroup::LiveFirst,

@@ -14,6 +14,7 @@ use futures_util::FutureExt as _;
 
 use super::entries::{EntryGroup, EntryHandle};
 use super::entry::LaneEntry;
+use super::prefetcher::PARKED_PAGE;
 use super::{Lane, deferrals, scheduler};
 use crate::memory::{ENTRY_OVERHEAD, Overdraft, PoolShare, RuntimeMemory, SessionMemory};
 
@@ -33,6 +34,8 @@ const CACHED: [EntryGroup; 3] = [
 ];
 /// Enough bytes for a page of deferred messages, or for one with the longest topic.
 const RESTORE_ROOM: u64 = 300_000;
+/// A key is spilled only behind at least this many parked messages.
+const MIN_PARKED_PER_KEY: usize = 16;
 
 /// The shares of one lane. All values are bytes.
 #[derive(Debug)]
@@ -287,6 +290,15 @@ impl Lane {
     pub(super) fn can_park(&self) -> bool {
         !self.awaits_deferred()
             && (!self.scheduler.has_parked() || self.key_memory() < self.memory.keys.fair())
+    }
+
+    /// How many messages of a key are parked, before further ones are [spilled](scheduler).
+    pub(super) fn max_parked_per_key(&self) -> usize {
+        if self.key_memory() < self.memory.keys.fair() / 4 {
+            self.page(PARKED_PAGE).entries.max(MIN_PARKED_PER_KEY)
+        } else {
+            MIN_PARKED_PER_KEY
+        }
     }
 
     /// Whether the queue waits for the retry of the deferred messages. They have half of their memory,

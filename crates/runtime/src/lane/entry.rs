@@ -127,7 +127,7 @@ pub(super) struct FailedAttempts {
     pub(super) refused: u32,
     /// The kind of the latest failure.
     kind: FaultKind,
-    /// When the failures of this kind began.
+    /// When the failures of this kind began, with this message or an older one of its key.
     pub(super) since: Timestamp,
     /// How many failures of this kind have followed the last one that counts.
     pub(super) unproven: u32,
@@ -181,6 +181,16 @@ impl FailedAttempts {
             since: first,
             unproven: 0,
             latest: NonZeroU32::MAX,
+        }
+    }
+
+    /// The failures with which the next message of the key begins, after this one is given up.
+    pub(super) const fn of_next_message(self, spent: u32, now: Timestamp) -> Self {
+        Self {
+            spent,
+            since: self.since,
+            latest: self.latest,
+            ..Self::new(0, now)
         }
     }
 

@@ -148,6 +148,13 @@ impl Lane {
         if failures.spent >= max_attempts
             || (is_overdue && self.breaker.gives_up(holds_source, window, now))
         {
+            if failures.spent > 0 {
+                // A key that has failed for the whole window gets one attempt for each further message.
+                let is_over = self.time.age_of_refusal(failures.since) >= window;
+                let spent = if is_over { max_attempts - 1 } else { 0 };
+                let next = failures.of_next_message(spent, self.time.now().wall);
+                self.scheduler.inherit_failures(&attempt.key, next);
+            }
             return self.give_up(handle, Reason::RetriesExhausted, Some(words));
         }
         self.reporter

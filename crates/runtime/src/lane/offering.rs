@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use bridge_core::{
-    DeliveryPath, Dispatch, LinkState, Message, Outgoing, QoS, Reason, StoredMessage, Timestamp,
-    Topic,
+    DeliveryPath, Dispatch, LinkState, Message, Outgoing, QoS, Reason, Seq, StoredMessage,
+    Timestamp, Topic,
 };
 use bridge_trail::DropPolicy;
 
@@ -385,6 +385,7 @@ impl Lane {
         // A live message that passes deferred ones must not change their gate.
         let may_probe = scheduled.map_or(gate.is_none(), |next| !next.kind.is_probe());
         match (self.scheduler.refusal(key), gate) {
+            _ if is_behind_others && self.scheduler.spilled(key).is_some() => self.park(handle),
             (Some(refusal), _) if entry.origin == EntryOrigin::Queue => {
                 self.defer_behind(handle, refusal.reason);
             }
@@ -450,6 +451,10 @@ impl Lane {
                 .park_deferred(key, seq, deferral.info.reason, true);
             self.deferrals.set_failures(key, seq, entry.failures);
             false
+        } else if let Some(seq) = entry.seq().filter(|seq| self.may_spill(entry, *seq))
+            && self.scheduler.spill(key, seq, self.max_parked_per_key())
+        {
+            false
         } else {
             self.scheduler.park(key, entry.position(), entry.size());
             let parked = self.entries.quantity(EntryGroup::Parked);
@@ -471,6 +476,18 @@ impl Lane {
         }
     }
 
+    /// Whether the lane may forget a parked message. It must have looked at all older messages, so that
+    /// the range of the key has only messages that were parked. A broker's retained values need each
+    /// message in the scheduler.
+    fn may_spill(&self, entry: &LaneEntry, seq: Seq) -> bool {
+        let next = self.entries.first(EntryGroup::Prefetched);
+        self.config.orders_by_key()
+            && entry.is_evictable()
+            && self.prefetcher.reaches(Some(seq))
+            && self.writer.reserved().entries == 0
+            && next.is_none_or(|(_, next)| next.seq() >= Some(seq))
+    }
+
     /// Offers a message, unless the session lets this binding wait.
     fn offer(
         &mut self,
@@ -485,8 +502,9 @@ impl Lane {
             return;
         };
         let (now, message) = (self.now(), &mut outgoing.message);
-        let (mut evidence, mut overtaken) = (None, false);
+        let (mut evidence, mut overtaken, mut failures) = (None, false, entry.failures);
         if let Some(next) = &mut scheduled {
+            failures = failures.or(self.scheduler.take_inherited_failures(&next.key));
             if next.kind == OfferKind::Retry && self.was_overdue(entry, now) {
                 // This is its last attempt, so the next message need not wait for the answer.
                 next.kind = OfferKind::Pipelined;
@@ -547,9 +565,7 @@ impl Lane {
             was_parked: scheduled.is_some(),
             kind,
             faults: self.breaker.faults(),
-            others_accepted: entry
-                .failures
-                .is_some_and(|it| self.breaker.has_accepted_after(it.latest)),
+            others_accepted: failures.is_some_and(|it| self.breaker.has_accepted_after(it.latest)),
             round: self.window.round(),
             alone,
             // A bundle has no QoS 2 exchange that a later message could pass.
@@ -558,6 +574,7 @@ impl Lane {
         };
         self.entries.update(handle, |entry| {
             (entry.delivery, entry.evidence) = (DeliveryState::InFlight(offer), evidence);
+            entry.failures = failures;
             entry.retain.offered |= message.retain;
             entry.retain.overtaken |= overtaken;
             message.retain &= !entry.retain.overtaken;

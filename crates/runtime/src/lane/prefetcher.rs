@@ -4,6 +4,7 @@
 //! read again when the message is due.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,6 +25,8 @@ pub(super) enum ReadPurpose {
     Queue,
     /// The payload of this parked message, and of the entries after it.
     Parked(View, Topic, Seq),
+    /// The next messages of a [spilled](super::scheduler) key, which has this range.
+    Spilled(Topic, RangeInclusive<Seq>),
 }
 
 /// The progress of reading.
@@ -203,6 +206,7 @@ impl Prefetcher {
             ReadPurpose::Deferrals => (View::Deferred, self.deferred.read_to, PARKED_PAGE),
             ReadPurpose::Queue => (View::Queue, self.queue.read_to, READ_AHEAD),
             ReadPurpose::Parked(view, _, seq) => (*view, before(*seq), PARKED_PAGE),
+            ReadPurpose::Spilled(_, range) => (View::Queue, before(*range.start()), READ_AHEAD),
         };
         self.running = Some(RunningRead {
             purpose,
@@ -227,6 +231,7 @@ impl Prefetcher {
             ReadPurpose::Queue if running.rewound => page.clear(),
             ReadPurpose::Queue if last.is_none() && running.grown => {}
             ReadPurpose::Queue => self.queue.advance(last),
+            ReadPurpose::Spilled(..) => {}
             ReadPurpose::Parked(..) => {
                 let readable = |entry: &StoredEntry| Some((entry.seq, entry.message.clone().ok()?));
                 self.cache = page.iter().filter_map(readable).collect();

@@ -1,5 +1,6 @@
 //! Decides what is read from the store, and takes the results into the lane.
 
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -43,6 +44,16 @@ impl Lane {
         }
         if !self.prefetcher.knows_deferrals() {
             return None;
+        }
+        // The spilled messages of a refused key would overflow the deferred ones.
+        if let Some((key, range)) = self
+            .scheduler
+            .next_refill()
+            .filter(|_| !self.awaits_deferred())
+            && let Some(read) =
+                self.reserve_and_read(ReadPurpose::Spilled(key, range), !is_parked_due)
+        {
+            return Some(read);
         }
         let next = self
             .entries
@@ -99,7 +110,11 @@ impl Lane {
             return self.prefetcher.failed(self.now() + self.config.delay(1));
         };
         self.memory.read_ended();
+        let last = page.last().map(|entry| entry.seq);
         let purpose = self.prefetcher.finish(&mut page);
+        if let Some(ReadPurpose::Spilled(key, range)) = purpose {
+            return self.refill(&key, &range, page, last);
+        }
         if let Some(ReadPurpose::Parked(view, key, seq)) = purpose {
             let is_wanted = match view {
                 View::Deferred => self.deferrals.get(&key, seq).is_some(),
@@ -143,11 +158,49 @@ impl Lane {
         }
     }
 
+    /// Parks the next messages of a spilled key. `range` is its range at the start of the read, and
+    /// `last` is the last entry that the store has returned.
+    fn refill(
+        &mut self,
+        key: &Topic,
+        range: &RangeInclusive<Seq>,
+        page: Vec<StoredEntry>,
+        last: Option<Seq>,
+    ) {
+        let mut end = last.map_or(*range.end(), |last| last.min(*range.end()));
+        let mut room = self.max_parked_per_key();
+        for StoredEntry { seq, message, .. } in
+            page.into_iter().filter(|it| range.contains(&it.seq))
+        {
+            match message {
+                Err(failure) => self.reporter.unreadable(seq, &failure),
+                Ok(message)
+                    if self.config.key_of(&message) == *key
+                        && self.entries.find_stored(seq).is_none()
+                        && self.deferrals.get(key, seq).is_none() =>
+                {
+                    let size = message.message.size();
+                    self.scheduler.park(key, SendOrder::Stored(seq), size);
+                    room -= 1;
+                    if room == 0 {
+                        end = seq;
+                        break;
+                    }
+                }
+                Ok(_) => {}
+            }
+        }
+        self.scheduler.refilled(key, end);
+    }
+
     fn prefetched(&mut self, seq: Seq, message: Arc<StoredMessage>) {
         // A read can return a message before the lane has the answer to its write.
         if !self.entries.is_writing(message.id) && !self.scheduler.is_parked(seq) {
             let entry = self.stored_entry(seq, message);
-            if self.deferrals.get(entry.key(), seq).is_none() {
+            let spilled = self.scheduler.spilled(entry.key());
+            if self.deferrals.get(entry.key(), seq).is_none()
+                && spilled.is_none_or(|range| !range.contains(&seq))
+            {
                 self.entries.insert(entry);
             }
         }

@@ -3,8 +3,13 @@
 //! A key waits if the destination has refused it, if it may end the connection, or if an older
 //! message of it needs its answer first. The messages of such a key are *parked* here, without their
 //! payloads, behind a [`KeyGate`]. A key that does not wait is not known here and costs nothing.
+//!
+//! A key with very many messages is *spilled*: only its first ones are parked, and the others are a
+//! range of the queue, which the lane reads again in time. So a key needs little memory, whatever its
+//! backlog (I35).
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use bridge_core::{Reason, Seq, Topic};
@@ -18,6 +23,10 @@ use crate::poison::PoisonEvidence;
 const PARKED_BYTES: u64 = 130;
 /// The time between two retries of [`KeyClass::Closing`] keys, however many there are.
 const CLOSING_RETRY_INTERVAL: Duration = Duration::from_secs(5);
+
+/// A spilled key is read again when it has fewer parked messages before its range. A
+/// [bypass](super::breaker) needs that many.
+const REFILL_BELOW: usize = 6;
 
 /// What the messages of a key wait for. Times are monotonic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -82,6 +91,8 @@ pub(super) struct Scheduler {
     queued: BTreeMap<SendOrder, Topic>,
     /// The failures of those among them whose entries are not in memory.
     failures: BTreeMap<Seq, FailedAttempts>,
+    /// The spilled keys that have to be read again, each with the start of its range.
+    refills: BTreeSet<(Seq, Topic)>,
     /// The class of the latest probe. The classes take turns, so that none of them starves.
     last_probe: Option<KeyClass>,
     next_closing_retry: Duration,
@@ -102,6 +113,10 @@ struct KeyQueue {
     /// The deferred messages, and whether the store has finished moving each.
     deferred: BTreeMap<Seq, bool>,
     queued: BTreeMap<SendOrder, ParkedMessage>,
+    /// The part of the queue with the messages of the key that wait and are not in `queued`.
+    spilled: Option<RangeInclusive<Seq>>,
+    /// The failures with which the next offered message begins.
+    inherited: Option<Box<FailedAttempts>>,
     /// The place of the key in [`Scheduler::ranks`].
     turn: Option<(KeyClass, Rank)>,
 }
@@ -155,7 +170,7 @@ impl Scheduler {
 
     /// Whether a message is parked that is not deferred.
     pub(super) fn has_parked(&self) -> bool {
-        !self.queued.is_empty()
+        !(self.queued.is_empty() && self.refills.is_empty())
     }
 
     /// The memory for these messages in bytes.
@@ -208,6 +223,17 @@ impl Scheduler {
         self.queued.contains_key(&SendOrder::Stored(seq))
     }
 
+    /// The part of the queue with the spilled messages of a key.
+    pub(super) fn spilled(&self, key: &Topic) -> Option<&RangeInclusive<Seq>> {
+        self.keys.get(key)?.spilled.as_ref()
+    }
+
+    /// A spilled key whose next messages have to be read, with its range.
+    pub(super) fn next_refill(&self) -> Option<(Topic, RangeInclusive<Seq>)> {
+        let (_, key) = self.refills.first()?;
+        Some((key.clone(), self.spilled(key)?.clone()))
+    }
+
     /// The oldest parked message of the queue.
     pub(super) fn oldest_stored(&self) -> Option<(Seq, &Topic)> {
         match self.queued.first_key_value()? {
@@ -229,7 +255,7 @@ impl Scheduler {
     pub(super) fn next_after(&self, key: &Topic, position: SendOrder) -> Option<SendOrder> {
         let queue = self.keys.get(key).filter(|queue| queue.refusal.is_none())?;
         let mut later = queue.queued.range(position..).map(|(later, _)| *later);
-        later.find(|later| *later != position)
+        later.find(|later| *later != position && queue.is_before_spilled(*later))
     }
 
     pub(super) fn failures(&self, seq: Seq) -> Option<FailedAttempts> {
@@ -311,6 +337,47 @@ impl Scheduler {
                 .entry(position)
                 .or_insert(ParkedMessage { size, overtaken });
         });
+    }
+
+    /// Leaves a stored message to the range of its key, if the key has one or has `max_parked` older
+    /// messages here. Returns whether it has done that.
+    pub(super) fn spill(&mut self, key: &Topic, seq: Seq, max_parked: usize) -> bool {
+        let position = SendOrder::Stored(seq);
+        let range = self.keys.get(key).and_then(|queue| match &queue.spilled {
+            Some(range) => (*range.start() <= seq).then(|| *range.start()..=seq.max(*range.end())),
+            None if queue.queued.len() < max_parked => None,
+            None => (queue
+                .queued
+                .range(..position)
+                .nth(max_parked.saturating_sub(1)))
+            .map(|_| seq..=seq),
+        });
+        let spills = range.is_some();
+        if spills {
+            self.update(key, |queue| queue.spilled = range);
+            self.remove(key, position);
+        }
+        spills
+    }
+
+    /// The spilled messages of a key up to `last` are parked now.
+    pub(super) fn refilled(&mut self, key: &Topic, last: Seq) {
+        let next = Seq::new(last.get().saturating_add(1));
+        self.update(key, |queue| {
+            let rest = queue.spilled.take().map(|range| next..=*range.end());
+            queue.spilled = rest.filter(|rest| !rest.is_empty());
+        });
+    }
+
+    /// The next offered message of a key begins with these failures, and with the shortest back-off.
+    pub(super) fn inherit_failures(&mut self, key: &Topic, failures: FailedAttempts) {
+        if let Some(queue) = self.keys.get_mut(key) {
+            (queue.inherited, queue.retries) = (Some(Box::new(failures)), 0);
+        }
+    }
+
+    pub(super) fn take_inherited_failures(&mut self, key: &Topic) -> Option<FailedAttempts> {
+        Some(*self.keys.get_mut(key)?.inherited.take()?)
     }
 
     /// Keeps the failures of a parked message whose entry leaves the memory.
@@ -529,7 +596,15 @@ impl Scheduler {
             self.key_bytes += key_bytes(key);
             KeyQueue::default()
         });
+        let refill = queue.refill_from();
         let result = change(queue);
+        if refill != queue.refill_from() {
+            if let Some(start) = refill {
+                self.refills.remove(&(start, key.clone()));
+            }
+            let start = queue.refill_from();
+            self.refills.extend(start.map(|start| (start, key.clone())));
+        }
         let turn = queue.next_rank();
         let before = std::mem::replace(&mut queue.turn, turn);
         if before != turn {
@@ -561,7 +636,20 @@ impl Scheduler {
 
 impl KeyQueue {
     fn is_empty(&self) -> bool {
-        self.deferred.is_empty() && self.queued.is_empty()
+        self.deferred.is_empty() && self.queued.is_empty() && self.spilled.is_none()
+    }
+
+    /// Whether no spilled message is older than the one at `position`.
+    fn is_before_spilled(&self, position: SendOrder) -> bool {
+        let spilled = self.spilled.as_ref();
+        spilled.is_none_or(|range| position < SendOrder::Stored(*range.start()))
+    }
+
+    /// The start of the spilled range, if it has to be read.
+    fn refill_from(&self) -> Option<Seq> {
+        let start = *self.spilled.as_ref()?.start();
+        let mut parked = self.queued.range(..SendOrder::Stored(start));
+        parked.nth(REFILL_BELOW - 1).is_none().then_some(start)
     }
 
     fn defers(&self) -> Option<KeyRefusal> {
@@ -579,7 +667,8 @@ impl KeyQueue {
                 },
             ))
         };
-        let queued = self.queued.keys().next().copied();
+        let is_next = |position: &SendOrder| self.is_before_spilled(*position);
+        let queued = self.queued.keys().next().copied().filter(is_next);
         if let Some(stored @ SendOrder::Stored(_)) = queued
             && self.defers().is_some()
         {
@@ -590,7 +679,7 @@ impl KeyQueue {
             Some((_, false)) => return None,
             first => first.map(|(seq, _)| SendOrder::Stored(*seq)),
         };
-        let first = deferred.into_iter().chain(queued).min();
+        let first = deferred.filter(is_next).into_iter().chain(queued).min();
         let closes = self.refusal.is_some_and(|refusal| refusal.closes);
         match (self.gate, &self.evidence) {
             (KeyGate::Answer(_), _) => None,

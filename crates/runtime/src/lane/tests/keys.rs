@@ -113,6 +113,93 @@ fn i36_three_bad_keys_hold_up_a_healthy_destination_only_for_seconds() {
     assert!(accepted[0] > 2, "the binding was never held");
 }
 
+/// A queue in which only every thousandth message has the key `good`. The store forgets no message.
+fn mostly_bad(queue: u64) -> LaneHarness {
+    let mut table = unordered(queue, DeliveryMode::StoreAndForward);
+    let mut config = LaneConfig::clone(&table.lane.config);
+    config.spec.envelope.order_by = Some(OrderBy::Topic);
+    config.spec.max_in_flight = 1.try_into().unwrap();
+    table.lane.reconfigure(Arc::new(config));
+    table.entry = |number| bridge_core::StoredEntry {
+        message: Ok(message(
+            number,
+            if number % 1_000 == 0 { "good" } else { "bad" },
+        )),
+        ..entry(number)
+    };
+    table
+}
+
+/// Like [`LaneHarness::offer`], for a lane that may read a long queue first.
+fn offer_after_reads(table: &mut LaneHarness) -> Option<EntryHandle> {
+    let queue = table.queue;
+    loop {
+        match table.lane.next(true, &|| usage(queue))? {
+            LaneEffect::Offer(handle, _) => return Some(handle),
+            LaneEffect::DeadLetter(handle, ..) => happens(&mut table.lane, handle, "stored"),
+            LaneEffect::Read(_, after, limit) => {
+                let page = (after.map_or(0, Seq::get) + 1..=queue).map(table.entry);
+                table.lane.read(Ok(page.take(limit.entries).collect()));
+            }
+            _ => {}
+        }
+    }
+}
+
+#[test]
+fn i35_a_failing_key_needs_little_memory_whatever_its_backlog_and_keeps_its_order() {
+    let mut table = mostly_bad(20_000);
+    let mut good = 0;
+    while let Some(handle) = offer_after_reads(&mut table) {
+        let is_good = table.number(handle).is_multiple_of(1_000);
+        good += u64::from(is_good);
+        let answer = if is_good { Answer::Accepted } else { FAILED };
+        table.lane.answered(handle, Ok(answer));
+    }
+    assert_eq!(good, 20);
+    assert!(table.lane.scheduler.memory() < 10_000);
+
+    table.lane.advance_time(at(100));
+    for number in (1..20_000_u64).filter(|number| !number.is_multiple_of(1_000)) {
+        let handle = offer_after_reads(&mut table).unwrap();
+        assert_eq!(table.number(handle), number);
+        table.lane.answered(handle, Ok(Answer::Accepted));
+    }
+    assert!(offer_after_reads(&mut table).is_none() && table.lane.scheduler.is_empty());
+}
+
+#[test]
+fn i35_a_key_that_has_failed_for_the_whole_window_gets_one_attempt_for_each_message() {
+    let mut table = mostly_bad(999);
+    let mut attempts = std::collections::BTreeMap::<u64, Vec<u64>>::new();
+    for second in 2..1_200 {
+        table.lane.advance_time(at(second));
+        let token = token(&table.heard);
+        table
+            .lane
+            .arrive(&message(1_000, "good"), token, &|| usage(0));
+        while let Some(handle) = offer_after_reads(&mut table) {
+            let number = table.number(handle);
+            attempts.entry(number).or_default().push(second);
+            let answer = if number == 1_000 {
+                Answer::Accepted
+            } else {
+                FAILED
+            };
+            table.lane.answered(handle, Ok(answer));
+        }
+    }
+    attempts.remove(&1_000);
+    attempts.pop_last();
+    let within = attempts.values().filter(|times| times[0] < 900);
+    assert!(within.map(Vec::len).all(|count| count >= 3));
+    let after: Vec<_> = attempts.values().filter(|times| times[0] > 1_000).collect();
+    assert!(
+        after.len() > 100 && after.iter().all(|times| times.len() <= 2),
+        "{after:?}"
+    );
+}
+
 #[test]
 fn a_server_that_fails_for_longer_than_the_window_costs_a_good_message() {
     // The pauses between the attempts are at most a minute, and the window has 15.
