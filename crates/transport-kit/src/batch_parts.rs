@@ -1,7 +1,5 @@
 //! Splits a batch that a server refuses as a whole, until the bad message is alone (I02).
 
-use std::ops::Range;
-
 use bridge_core::{Answer, Outgoing, Refusal, Unanswered};
 use tokio_util::sync::CancellationToken;
 
@@ -23,9 +21,8 @@ use crate::BatchSlot;
 /// ```
 #[derive(Debug)]
 pub struct BatchParts<'a> {
-    slots: Vec<&'a mut BatchSlot>,
-    /// The parts that are still to be sent. The last one is next.
-    parts: Vec<Range<usize>>,
+    /// The parts that are still to be sent. The last one is next, and none is empty.
+    parts: Vec<Vec<&'a mut BatchSlot>>,
 }
 
 impl<'a> BatchParts<'a> {
@@ -33,64 +30,67 @@ impl<'a> BatchParts<'a> {
     pub fn new(batch: &'a mut [BatchSlot]) -> Self {
         let open = batch.iter_mut().filter(|slot| slot.answer.is_none());
         let slots: Vec<_> = open.collect();
-        let all = Some(0..slots.len()).filter(|all| !all.is_empty());
+        let all = Some(slots).filter(|all| !all.is_empty());
         let mut parts = Self {
-            slots,
             parts: all.into_iter().collect(),
         };
         if parts.is_closing() {
-            parts.recall_rest();
+            parts.recall(|_| true);
         }
         parts
     }
 
     /// The messages of the next request; at least one.
     pub fn next_part(&self) -> Option<Vec<&Outgoing>> {
-        let part = self.slots.get(self.parts.last()?.clone())?;
+        let part = self.parts.last()?;
         Some(part.iter().map(|slot| &slot.outgoing).collect())
     }
 
     /// Takes the answer to that request. If one message may be its cause, the halves are sent next.
+    /// The later messages of a bad one's key are given back, because they would spoil further requests.
     /// After an answer that is not final, nothing more is sent, because it could overtake. A close
     /// of the session also ends the split, so that the accepted parts get their answers in time.
     pub fn answer(&mut self, answer: Answer) {
-        let Some(part) = self.parts.pop() else {
+        let mut goes_on = !self.is_closing();
+        let Some(mut part) = self.parts.pop() else {
             return;
         };
         let blames_a_message = matches!(
             answer,
             Answer::Refused(Refusal::Rejected | Refusal::TooLarge, _) | Answer::Failed { .. }
         );
-        let mut goes_on = !self.is_closing();
         if blames_a_message && part.len() > 1 {
-            let middle = part.start + part.len() / 2;
-            self.parts.extend([middle..part.end, part.start..middle]);
+            let second = part.split_off(part.len() / 2);
+            self.parts.extend([second, part]);
         } else {
             goes_on &= answer.is_final();
-            self.set_answers(part, answer);
+            let answers = std::iter::repeat_n(answer, part.len());
+            for (slot, answer) in part.into_iter().zip(answers) {
+                (slot.answer, slot.spoils_batch) = (Some(answer), blames_a_message);
+                if blames_a_message {
+                    self.recall(|later| later.key() == slot.outgoing.key());
+                }
+            }
         }
         if !goes_on {
-            self.recall_rest();
+            self.recall(|_| true);
         }
     }
 
     fn is_closing(&self) -> bool {
-        let closing = self.slots.first().and_then(|slot| slot.closing.as_ref());
+        let first = self.parts.last().and_then(|part| part.first());
+        let closing = first.and_then(|slot| slot.closing.as_ref());
         closing.is_some_and(CancellationToken::is_cancelled)
     }
 
-    fn recall_rest(&mut self) {
-        while let Some(part) = self.parts.pop() {
-            self.set_answers(part, Answer::Unanswered(Unanswered::Recalled));
+    /// Gives back some of the messages that are still to be sent.
+    fn recall(&mut self, is_recalled: impl Fn(&Outgoing) -> bool) {
+        for part in &mut self.parts {
+            for slot in part.extract_if(.., |slot| is_recalled(&slot.outgoing)) {
+                slot.answer = Some(Answer::Unanswered(Unanswered::Recalled));
+            }
         }
-    }
-
-    fn set_answers(&mut self, part: Range<usize>, answer: Answer) {
-        let answers = std::iter::repeat_n(answer, part.len());
-        let slots = self.slots.get_mut(part).unwrap_or_default();
-        for (slot, answer) in slots.iter_mut().zip(answers) {
-            slot.answer = Some(answer);
-        }
+        self.parts.retain(|part| !part.is_empty());
     }
 }
 
@@ -101,7 +101,11 @@ mod tests {
     use super::*;
 
     fn slot(number: u32) -> BatchSlot {
-        Outgoing::from(Message::new("t".parse().unwrap(), number.to_string())).into()
+        Outgoing::from(Message::new(
+            number.to_string().parse().unwrap(),
+            number.to_string(),
+        ))
+        .into()
     }
 
     /// Sends 1,000 messages to a server that gives `answer` to each request with message 700.
@@ -128,6 +132,25 @@ mod tests {
         let (mut answers, requests) = send(&refused);
         assert_eq!(answers.remove(700), refused);
         assert!(answers.iter().all(|answer| *answer == Answer::Accepted));
+        assert!(requests <= 21, "{requests}");
+    }
+
+    #[test]
+    fn i35_a_bad_key_is_searched_only_once_in_a_batch() {
+        let mut batch: Vec<_> = (0..1_000).map(|number| slot(number % 100)).collect();
+        let (mut parts, mut requests) = (BatchParts::new(&mut batch), 0);
+        while let Some(part) = parts.next_part() {
+            let is_bad = part.iter().any(|one| one.message.payload == "7");
+            let refused = Answer::Refused(Refusal::Rejected, String::new());
+            parts.answer(if is_bad { refused } else { Answer::Accepted });
+            requests += 1;
+        }
+        let accepted = batch
+            .iter()
+            .filter(|it| it.answer == Some(Answer::Accepted));
+        assert_eq!(accepted.count(), 990);
+        let recalled = Answer::Unanswered(Unanswered::Recalled);
+        assert_eq!(batch[107].answer, Some(recalled));
         assert!(requests <= 21, "{requests}");
     }
 

@@ -2,6 +2,7 @@
 
 mod concurrency;
 mod dispatcher;
+mod suspects;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

@@ -124,7 +124,8 @@ pub enum Batching {
     /// order, and a key may be in several of them. If a call leaves a message without a final answer,
     /// the sender has to stop the later messages of its key in the calls that have begun.
     Pipelined {
-        /// How many calls a binding may have at a time. [Retries](Outgoing::is_retry) do not count.
+        /// How many calls a binding may have at a time. [Retries](Outgoing::is_retry) do not count, and
+        /// calls with [suspects](BatchSlot::is_suspect) count apart.
         calls: u16,
         /// Whether a call has only one [target](Description::target). Then `calls` counts for each
         /// target, so that one that hangs delays no other.
@@ -187,6 +188,11 @@ pub struct BatchSlot {
     pub outgoing: Outgoing,
     /// The answer of the destination, as soon as it is known.
     pub answer: Option<Answer>,
+    /// A message of its key has lately spoilt a batch. Such a call has only suspects, and no other
+    /// call has their keys. So a sender should not let other calls wait for it.
+    pub is_suspect: bool,
+    /// The server refuses or fails on each request that has this message.
+    pub(crate) spoils_batch: bool,
     /// Cancelled when the session closes. No further request should begin then.
     pub(crate) closing: Option<CancellationToken>,
 }
@@ -196,6 +202,8 @@ impl From<Outgoing> for BatchSlot {
         Self {
             outgoing,
             answer: None,
+            is_suspect: false,
+            spoils_batch: false,
             closing: None,
         }
     }

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::Semaphore;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 /// The most connections of a session.
 const MAX_CONNECTIONS: usize = 4;
@@ -20,6 +20,8 @@ pub(crate) struct ConnectionPool<C> {
     available: Semaphore,
     /// One permit for each connection that may still be opened.
     unopened: Semaphore,
+    /// When [`Self::grow`] has last failed.
+    failed_at: Mutex<Option<Instant>>,
 }
 
 /// A connection that a call has taken. Unless it is given back, a drop closes the pool: later calls
@@ -37,11 +39,36 @@ impl<C> ConnectionPool<C> {
             idle: Mutex::new([first].into()),
             available: Semaphore::new(1),
             unopened: Semaphore::new(MAX_CONNECTIONS - 1),
+            failed_at: Mutex::default(),
         }
     }
 
     fn idle(&self) -> MutexGuard<'_, VecDeque<C>> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds a connection from `open` at once, unless one is idle or the server gives none.
+    pub(crate) async fn grow(&self, open: impl Future<Output = Option<C>>) {
+        let failed_at = || {
+            self.failed_at
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+        };
+        if self.available.available_permits() > 0
+            || failed_at().is_some_and(|at| at.elapsed() < RETRY_INTERVAL)
+        {
+            return;
+        }
+        let Ok(permit) = self.unopened.try_acquire() else {
+            return;
+        };
+        let Some(connection) = open.await else {
+            *failed_at() = Some(Instant::now());
+            return;
+        };
+        permit.forget();
+        self.idle().push_back(connection);
+        self.available.add_permits(1);
     }
 
     /// An idle connection, or a new one from `open`, which may fail. `None` if the pool is closed.
@@ -135,6 +162,18 @@ mod tests {
             first.give_back();
         });
         assert_eq!(second.unwrap().connection, "first");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_pool_grows_only_without_an_idle_connection_and_pauses_after_a_refusal() {
+        let (pool, none) = (ConnectionPool::new("first"), || ready(None));
+        pool.grow(ready(Some("needless"))).await;
+        let _first = pool.take(none).await.unwrap();
+        pool.grow(none()).await;
+        pool.grow(ready(Some("early"))).await;
+        sleep(RETRY_INTERVAL).await;
+        pool.grow(ready(Some("second"))).await;
+        assert_eq!(pool.take(none).await.unwrap().connection, "second");
     }
 
     #[tokio::test(start_paused = true)]

@@ -34,13 +34,17 @@ const CANCEL_TIME: Duration = Duration::from_secs(2);
 /// The statement for a table, or the answer for all its rows.
 type TableState = Result<Arc<InsertStatement>, Answer>;
 
+/// A binding, and whether its call has suspects.
+type TurnKey = (Option<BindingKey>, bool);
+
 pub(crate) struct RowSender {
     connector: Connector,
     settings: Arc<SessionSettings<dyn Send + Sync>>,
     pool: ConnectionPool<RowConnection>,
     has_warned: AtomicBool,
-    /// The calls of a binding run one after the other, so that it needs only one connection.
-    turns: Mutex<HashMap<Option<BindingKey>, Arc<tokio::sync::Mutex<()>>>>,
+    /// The calls of a binding run one after the other, so that it needs only one connection. Those with
+    /// suspects have a lock of their own.
+    turns: Mutex<HashMap<TurnKey, Arc<tokio::sync::Mutex<()>>>>,
 }
 
 struct RowConnection {
@@ -67,12 +71,12 @@ impl RowSender {
     }
 
     /// The lock of the binding that has sent `batch`.
-    fn turn(&self, batch: &[BatchSlot]) -> Arc<tokio::sync::Mutex<()>> {
+    fn turn(&self, batch: &[BatchSlot], has_suspects: bool) -> Arc<tokio::sync::Mutex<()>> {
         let dispatch = batch.first().and_then(|it| it.outgoing.dispatch.as_ref());
         let mut turns = self.turns.lock().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(
             turns
-                .entry(dispatch.map(|it| it.binding.clone()))
+                .entry((dispatch.map(|it| it.binding.clone()), has_suspects))
                 .or_default(),
         )
     }
@@ -99,7 +103,12 @@ impl RowSender {
 impl Sender for RowSender {
     fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
         Box::pin(async move {
-            let _turn = self.turn(batch).lock_owned().await;
+            let has_suspects = batch.first().is_some_and(|slot| slot.is_suspect);
+            let _turn = self.turn(batch, has_suspects).lock_owned().await;
+            if has_suspects {
+                // On one connection, each bad row would delay a whole batch of good ones (I35).
+                self.pool.grow(self.open_another()).await;
+            }
             let mut taken = self.take().await?;
             let sent = taken.connection.send(batch).await;
             if !matches!(sent, Err(LinkFault::Unavailable(_))) {

@@ -1,5 +1,6 @@
 //! The program with the transports other than MQTT, each against its real server.
 
+mod bad_devices;
 #[cfg(feature = "kafka")]
 mod configuration;
 mod http;

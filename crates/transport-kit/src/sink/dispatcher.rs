@@ -14,6 +14,7 @@ use tokio::time::Instant;
 
 use super::WINDOW;
 use super::concurrency::ConcurrencyLimit;
+use super::suspects::{CLEARED_AFTER, SuspectKeys};
 use crate::health::shorten;
 use crate::{BatchSlot, Batching};
 
@@ -29,7 +30,7 @@ const MAX_PER_KEY: usize = 32;
 /// With this many calls in the session, only a binding that has none may begin one.
 const MAX_SESSION_CALLS: usize = 512;
 
-type HashMap<K, V> = std::collections::HashMap<K, V, RandomState>;
+pub(super) type HashMap<K, V> = std::collections::HashMap<K, V, RandomState>;
 
 /// An answer. While the [`KeyFence`] exists, no message of the key is admitted: the lane has offered
 /// it before it knew that an older one has to be sent again.
@@ -70,14 +71,23 @@ struct BindingQueue {
     numbers: HashMap<Topic, usize>,
     fences: HashMap<Topic, KeyFence>,
     calls: usize,
-    /// With [`Batching::Pipelined`]: the calls that count, by [`pipeline`].
-    pipelines: HashMap<Option<Topic>, u16>,
+    /// With [`Batching::Pipelined`]: the calls that count.
+    pipelines: HashMap<Pipeline, u16>,
     limit: ConcurrencyLimit,
+    suspects: SuspectKeys,
     /// Set after a fault of the link: a slow line, or a server that is almost full, may accept a
     /// smaller batch. Only calls of this binding raise it, because the others may be much faster.
     reduced_bytes: Option<u64>,
     /// Counts the searches for a call.
     search: u64,
+}
+
+/// Calls that count together.
+#[derive(Debug, PartialEq, Eq, Hash)]
+struct Pipeline {
+    /// Set if each target has its own pipeline.
+    target: Option<Topic>,
+    has_suspects: bool,
 }
 
 #[derive(Debug)]
@@ -95,6 +105,8 @@ struct KeyTraffic {
     in_calls: usize,
     /// A message has to be sent again, so the calls that have later ones must end first.
     is_broken: bool,
+    /// See [`BatchSlot::is_suspect`].
+    is_suspect: bool,
     /// The latest search that has left out a message of the key.
     skipped_in: u64,
 }
@@ -120,6 +132,7 @@ impl Dispatcher {
         for queue in &mut self.queues {
             *queue = BindingQueue {
                 limit: std::mem::take(&mut queue.limit),
+                suspects: std::mem::take(&mut queue.suspects),
                 fences: std::mem::take(&mut queue.fences),
                 reduced_bytes: queue.reduced_bytes,
                 ..BindingQueue::default()
@@ -236,9 +249,16 @@ impl BindingQueue {
             return Ok(answer);
         }
         let number = self.numbers.entry(name.clone());
-        let key = *number.or_insert_with(|| self.keys.insert(KeyTraffic::default()));
+        let key = *number.or_insert_with(|| {
+            self.keys.insert(KeyTraffic {
+                is_suspect: self.suspects.contains(name),
+                ..KeyTraffic::default()
+            })
+        });
         match self.keys.get_mut(key) {
-            Some(traffic) if traffic.admitted < most_per_key => traffic.admitted += 1,
+            Some(traffic) if traffic.admitted < most_per_key && !traffic.is_full() => {
+                traffic.admitted += 1;
+            }
             _ => return Err(AdmissionError::KeyBusy),
         }
         self.waiting.push_back(Box::new(SendRequest {
@@ -255,17 +275,23 @@ impl BindingQueue {
         self.search += 1;
         let (mut chosen, mut bytes) = (Vec::new(), 0);
         let mut first: Option<(&SendRequest, BatchLimits)> = None;
+        let mut has_suspects = false;
         for (position, request) in self.waiting.iter().enumerate() {
             let (outgoing, key) = (&request.outgoing, self.keys.get_mut(request.key));
             let Some(key) = key.filter(|key| key.skipped_in != self.search) else {
                 continue;
             };
-            let is_free = key.in_calls == 0 || !(key.is_broken || batching == Batching::Parallel);
+            let is_free = key.in_calls == 0
+                || !(key.is_broken || key.is_suspect || batching == Batching::Parallel);
             let fits = || match (first, batching) {
-                (Some((first, _)), _) => may_share(batching, &first.outgoing, outgoing),
-                (None, Batching::Pipelined { calls, .. }) => pipeline(batching, outgoing)
-                    .and_then(|pipeline| self.pipelines.get(&pipeline))
-                    .is_none_or(|running| *running < calls),
+                (Some((first, _)), _) => {
+                    key.is_suspect == has_suspects && may_share(batching, &first.outgoing, outgoing)
+                }
+                (None, Batching::Pipelined { calls, .. }) => {
+                    Pipeline::of(batching, outgoing, key.is_suspect)
+                        .and_then(|pipeline| self.pipelines.get(&pipeline))
+                        .is_none_or(|running| *running < calls)
+                }
                 (None, _) => true,
             };
             if !(is_free && fits()) {
@@ -273,13 +299,17 @@ impl BindingQueue {
                 continue;
             }
             let (_, most) = *first.get_or_insert_with(|| (&**request, limits(batching, outgoing)));
+            has_suspects = key.is_suspect;
             bytes += outgoing.message.size();
             let max_bytes = most.max_bytes.min(self.reduced_bytes.unwrap_or(u64::MAX));
             if bytes > max_bytes && !chosen.is_empty() {
                 return Ok(chosen);
             }
             chosen.push(position);
-            if outgoing.is_retry() || chosen.len() >= most.max_messages.into() {
+            if outgoing.is_retry()
+                || chosen.len() >= most.max_messages.into()
+                || (has_suspects && chosen.len() >= self.suspects.max_messages().into())
+            {
                 return Ok(chosen);
             }
         }
@@ -289,7 +319,7 @@ impl BindingQueue {
             .and_then(|request| request.outgoing.dispatch.as_ref())
             .is_some_and(|dispatch| dispatch.fills_window);
         match first.map(|(first, limits)| first.since + limits.linger) {
-            Some(due) if is_complete || due <= now => Ok(chosen),
+            Some(due) if is_complete || has_suspects || due <= now => Ok(chosen),
             due => Err(due),
         }
     }
@@ -316,11 +346,13 @@ impl BindingQueue {
                 skipped.push(request);
                 continue;
             }
+            let mut slot = BatchSlot::from(request.outgoing);
             if let Some(key) = self.keys.get_mut(request.key) {
                 key.in_calls += 1;
+                slot.is_suspect = key.is_suspect;
             }
             batch.replies.push((request.key, request.reply));
-            batch.slots.push(request.outgoing.into());
+            batch.slots.push(slot);
         }
         for request in skipped.into_iter().rev() {
             self.waiting.push_front(request);
@@ -366,6 +398,13 @@ impl BindingQueue {
                 traffic.in_calls = traffic.in_calls.saturating_sub(1);
                 traffic.is_broken =
                     traffic.in_calls > 0 && (traffic.is_broken || !answer.is_final());
+                if slot.spoils_batch && limits(batching, &slot.outgoing).max_messages > 1 {
+                    self.suspects.add(slot.outgoing.key());
+                    let was_suspect = std::mem::replace(&mut traffic.is_suspect, true);
+                    broken.extend((!was_suspect && traffic.is_full()).then_some(key));
+                } else if traffic.is_suspect && answer == Answer::Accepted {
+                    traffic.is_suspect = self.suspects.accepted(slot.outgoing.key());
+                }
             }
             broken.extend((!answer.is_final()).then_some(key));
             self.release(key, slot.outgoing.key());
@@ -414,23 +453,36 @@ impl BindingQueue {
     }
 }
 
-// === impl OpenBatch ===
+// === impl KeyTraffic ===
 
-impl OpenBatch {
-    #[expect(clippy::option_option, reason = "see `pipeline`")]
-    fn pipeline(&self, batching: Batching) -> Option<Option<Topic>> {
-        pipeline(batching, &self.slots.first()?.outgoing)
+impl KeyTraffic {
+    /// A suspect may need a call for each message, and must not fill the window of its binding.
+    fn is_full(&self) -> bool {
+        self.is_suspect && self.admitted >= CLEARED_AFTER.into()
     }
 }
 
-/// The pipeline in which a call with this message counts, if any: that of a target, or the only one.
-#[expect(clippy::option_option, reason = "the inner value is the key of a map")]
-fn pipeline(batching: Batching, outgoing: &Outgoing) -> Option<Option<Topic>> {
-    match batching {
-        Batching::Pipelined { one_address, .. } if !outgoing.is_retry() => {
-            Some(one_address.then(|| outgoing.message.topic.clone()))
+// === impl OpenBatch ===
+
+impl OpenBatch {
+    fn pipeline(&self, batching: Batching) -> Option<Pipeline> {
+        let first = self.slots.first()?;
+        Pipeline::of(batching, &first.outgoing, first.is_suspect)
+    }
+}
+
+// === impl Pipeline ===
+
+impl Pipeline {
+    /// The pipeline in which a call with this message counts, if any.
+    fn of(batching: Batching, outgoing: &Outgoing, has_suspects: bool) -> Option<Self> {
+        match batching {
+            Batching::Pipelined { one_address, .. } if !outgoing.is_retry() => Some(Self {
+                target: one_address.then(|| outgoing.message.topic.clone()),
+                has_suspects,
+            }),
+            _ => None,
         }
-        _ => None,
     }
 }
 

@@ -162,3 +162,29 @@ fn i35_the_calls_of_a_fast_binding_do_not_enlarge_the_batches_of_a_slow_one() {
     let _again = [admit(dispatcher, &large), admit(dispatcher, &large)];
     assert_eq!(dispatcher.next_call(Instant::now()).unwrap().slots.len(), 1);
 }
+
+#[test]
+fn i35_a_key_that_has_spoilt_a_batch_gets_calls_of_its_own_and_few_places() {
+    let dispatcher = &mut open(Batching::Pipelined {
+        calls: 1,
+        one_address: false,
+    });
+    let _first = admit(dispatcher, "a1");
+    let mut call = begins(dispatcher, &["a1"]).remove(0);
+    let mut waiting = [(); 100].map(|()| admit(dispatcher, "a2"));
+    call.slots[0].spoils_batch = true;
+    let refused = Answer::Refused(bridge_core::Refusal::Rejected, String::new());
+    finish(dispatcher, call, &refused);
+    assert!(
+        waiting
+            .iter_mut()
+            .all(|it| it.try_recv().unwrap().0 == RECALLED)
+    );
+
+    let _mixed = ["b1", "a2", "c1", "a3", "a4", "a5"].map(|name| admit(dispatcher, name));
+    let call = begins(dispatcher, &["b1c1", "a2"]).remove(1);
+    finish(dispatcher, call, &Answer::Accepted);
+    begins(dispatcher, &["a3a4"]);
+    let admitted = (0..100).filter(|_| dispatcher.admit(message("a"), Instant::now()).is_ok());
+    assert_eq!(admitted.count(), 13);
+}

@@ -1,0 +1,127 @@
+//! A device that sends bad values costs only itself (I35).
+
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use bridge_testkit::systems::{HttpApp, PostgresTable, SystemUnderTest as _};
+use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
+use bridge_testkit::{BindingLedger, RawPublish, wait_for};
+
+use crate::transports::PROGRAM;
+
+const DEVICES: u64 = 100;
+/// The messages of one measurement.
+const BACKLOG: u64 = 200_000;
+
+/// The first `bad` devices send a text, and the others the number of the message.
+fn readings(numbers: Range<u64>, bad: u64) -> impl Iterator<Item = RawPublish> {
+    numbers.map(move |number| {
+        let device = number % DEVICES;
+        let is_bad = device % 20 == 7 && device / 20 < bad;
+        let payload = if is_bad {
+            "bad".into()
+        } else {
+            number.to_string()
+        };
+        RawPublish::new(format!("d{device}"), payload)
+    })
+}
+
+/// Does not wait for a ledger that balances, because messages of the bad devices stay in flight.
+async fn wait_for_totals(site: &ConformanceSetup, condition: impl Fn(&BindingLedger) -> bool) {
+    wait_for("the totals are reached", TIMEOUT, async || {
+        let ledger = BindingLedger::of(&site.bridge.metrics().await, "route", "out");
+        condition(&ledger).then_some(())
+    })
+    .await;
+}
+
+/// Sends a backlog without bad devices, and then one with five. Returns the number of good messages.
+async fn assert_half_the_rate(site: &ConformanceSetup) -> u64 {
+    let (mut delivered, mut rates) = (0, Vec::new());
+    for (first, bad) in [(0, 0), (BACKLOG, 5)] {
+        site.pause(true).await;
+        site.publish(readings(first..first + BACKLOG, bad)).await;
+        site.until(|ledger| ledger.queued == BACKLOG).await;
+        let (began, good) = (Instant::now(), BACKLOG / DEVICES * (DEVICES - bad));
+        site.pause(false).await;
+        delivered += good;
+        wait_for_totals(site, |ledger| ledger.delivered == delivered).await;
+        rates.push(u128::from(good) * 1_000 / began.elapsed().as_millis());
+    }
+    println!("good messages per second, alone and beside bad devices: {rates:?}");
+    assert!(rates[1] * 2 >= rates[0], "{rates:?}");
+    wait_for_totals(site, |ledger| ledger.dead_letters > 20).await;
+    delivered
+}
+
+fn assert_in_order(numbers: impl Iterator<Item = u64>, count: u64) {
+    let (mut latest, mut seen) = (std::collections::BTreeMap::new(), 0);
+    for number in numbers {
+        let before = latest.insert(number % DEVICES, number);
+        assert!(before < Some(number), "{number} after {before:?}");
+        seen += 1;
+    }
+    assert_eq!(seen, count);
+}
+
+async fn to_table(database: &PostgresTable, table: &str) -> ConformanceSetup {
+    let (url, proxy) = database.destination();
+    proxy.delay(Duration::from_millis(10));
+    let binding = format!("table: {table}, columns: {{ payload: '{{payload}}' }}");
+    ConformanceSetup::sending(PROGRAM, &format!("url: '{url}'"), &binding).await
+}
+
+#[tokio::test]
+async fn i35_good_devices_keep_half_their_rate_at_a_database() {
+    let database = PostgresTable::start().await;
+    let good = assert_half_the_rate(&to_table(&database, "numbers").await).await;
+    let rows = "SELECT payload FROM numbers ORDER BY n";
+    let rows = database.server.sql(rows).await;
+    assert_in_order(rows.lines().map(|row| row.parse().unwrap()), good);
+}
+
+#[tokio::test]
+async fn i35_good_devices_keep_half_their_rate_with_http_batches() {
+    let app = HttpApp::start().await;
+    app.set_latency(20..20);
+    app.answer(|_, body| {
+        if body.contains("bad") {
+            "400 No"
+        } else {
+            "200 OK"
+        }
+        .to_owned()
+    });
+    let session = format!("url: 'http://127.0.0.1:{}'", app.port());
+    let site = ConformanceSetup::sending(PROGRAM, &session, "batch: {}").await;
+    let good = assert_half_the_rate(&site).await;
+    let accepted = app.accepted();
+    let lines = accepted.iter().flat_map(|(_, body)| body.lines());
+    assert_in_order(lines.map(|line| line.parse().unwrap()), good);
+}
+
+#[tokio::test]
+async fn i35_rows_without_a_partition_wait_on_disk_and_arrive_in_order_when_it_exists() {
+    const OLD: u64 = 150_000;
+    let database = PostgresTable::start().await;
+    let create = "SET ROLE bridge; \
+        CREATE TABLE parts (n bigserial, payload integer) PARTITION BY RANGE (payload); \
+        CREATE TABLE recent PARTITION OF parts FOR VALUES FROM (0) TO (MAXVALUE)";
+    database.server.sql(create).await;
+    let site = to_table(&database, "parts").await;
+    site.publish((1..=OLD).map(|number| RawPublish::new("old", format!("-{number}"))))
+        .await;
+    site.publish(readings(0..1_000, 0)).await;
+    site.until(|ledger| ledger.delivered == 1_000).await;
+    let create = "SET ROLE bridge; CREATE TABLE old PARTITION OF parts DEFAULT";
+    database.server.sql(create).await;
+    let ledger = site
+        .until(|ledger| ledger.delivered + ledger.dead_letters == OLD + 1_000)
+        .await;
+    assert!(ledger.dead_letters <= 1, "{ledger:?}");
+    let unordered = "SELECT count(*), count(*) FILTER (WHERE payload >= before) \
+        FROM (SELECT payload, lag(payload) OVER (ORDER BY n) AS before FROM old) AS rows";
+    let expected = format!("{}|0", OLD - ledger.dead_letters);
+    assert_eq!(database.server.sql(unordered).await, expected);
+}
