@@ -379,6 +379,11 @@ impl<C> Client<C> {
         self.unknown_ids.is_releasing()
     }
 
+    /// Notices a silent line in the next seconds as soon as if many messages had arrived.
+    pub fn assume_busy(&mut self, now: Duration) {
+        self.progress.assume_busy(now);
+    }
+
     /// The numbers of the unanswered pings of this connection, counted from 0.
     pub const fn pings(&self) -> std::ops::Range<u64> {
         self.progress.pings()

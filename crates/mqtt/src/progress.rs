@@ -114,6 +114,11 @@ impl ConnectionProgress {
         };
     }
 
+    /// Counts the connection as busy for the next seconds.
+    pub(crate) fn assume_busy(&mut self, now: Duration) {
+        self.busy_until = self.busy_until.max(now + BUSY_LOAD);
+    }
+
     /// No message could arrive for this time, so the load has not drained.
     pub(crate) fn keep_load(&mut self, time: Duration) {
         self.drained += time;

@@ -238,6 +238,9 @@ impl MessageHandler for DeliveryHandler {
             // The broker sends them again, in order with the messages that were left, and with
             // acknowledgements that it accepts.
             self.shared.inbox.forget_acknowledgeable();
+            // This process does not know yet how fast the queue of the broker fills.
+            let line = &self.shared.acks.line;
+            line.with_client(bridge_mqtt::Client::assume_busy);
         }
         self.shared.state.set(SourceState::Connected);
     }

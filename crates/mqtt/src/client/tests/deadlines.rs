@@ -197,6 +197,13 @@ fn a_source_is_still_busy_after_a_reconnect_until_it_has_been_silent_twice() {
 }
 
 #[test]
+fn a_source_that_is_assumed_busy_is_dead_after_seven_seconds_without_any_message() {
+    let mut line = SlowLink::of_kbit(0);
+    line.talk.client.assume_busy(line.talk.now);
+    assert!(matches!(line.wait(20), Some((_, 7))));
+}
+
+#[test]
 fn a_source_is_still_busy_while_a_large_message_arrives() {
     let mut line = SlowLink::of_kbit(0);
     line.receive(100);
