@@ -14,6 +14,8 @@ use crate::DesiredSubscriptions;
 
 /// How many topics are remembered. The replays of further topics are taken.
 const MAX_TOPICS: usize = 100_000;
+/// How many replays of one topic are expected at most.
+const MAX_EXPECTED: usize = 8;
 /// A broker does not mark its replays. They count as over when it has answered no subscription and
 /// has replayed no known topic for this long.
 const REPLAYS_END_AFTER: Duration = Duration::from_secs(2);
@@ -24,8 +26,12 @@ const REPLAYS_END_AFTER: Duration = Duration::from_secs(2);
 pub(crate) struct RetainedEchoes {
     filters: FilterTrie<()>,
     known: HashMap<u64, KnownValue>,
-    /// The values at the beginning of this session, until their replays arrive.
-    expected: HashMap<u64, KnownValue>,
+    /// The values at each SUBSCRIBE whose replays have not arrived yet, the oldest first.
+    expected: HashMap<u64, Vec<KnownValue>>,
+    /// A subscription of this session was [renewed](Self::renewing).
+    has_renewed: bool,
+    /// The latest payloads that were published since the latest fetch began.
+    published_since: HashMap<u64, u64>,
     /// The replays that have arrived. The broker repeats one if its acknowledgement was lost.
     arrived: HashMap<u64, u64>,
     /// If the broker may replay each value twice: the topics whose second replay has arrived.
@@ -57,6 +63,13 @@ pub(crate) fn digest_of(bytes: &[u8]) -> u64 {
     u64::from_le_bytes(digest)
 }
 
+impl KnownValue {
+    /// Whether a replay of this value may have this payload.
+    fn explains(&self, payload: u64) -> bool {
+        self.payload == Some(payload) || self.unanswered.is_some()
+    }
+}
+
 impl RetainedEchoes {
     /// Sets the subscriptions of the session.
     pub(crate) fn set_wanted(&mut self, wanted: &DesiredSubscriptions) {
@@ -70,13 +83,33 @@ impl RetainedEchoes {
     /// A connection begins. A resumed session only brings the replays that the last connection has
     /// left.
     pub(crate) fn connected(&mut self, session_present: bool, now: Duration) {
+        self.replays_end = self.replays_end.and(Some(now + REPLAYS_END_AFTER));
         if !session_present {
-            self.expected.clone_from(&self.known);
-            self.arrived.clear();
-            self.repeated = None;
+            self.take_all();
+            self.has_renewed = false;
+            self.expect_replays();
         }
-        let is_interrupted = session_present && self.replays_end.is_some();
-        self.replays_end = is_interrupted.then_some(now + REPLAYS_END_AFTER);
+    }
+
+    /// The next SUBSCRIBE makes the broker send its values, behind the rest of earlier replays.
+    pub(crate) fn expect_replays(&mut self) {
+        for (topic, value) in &self.known {
+            let values = self.expected.entry(*topic).or_default();
+            values.drain(..values.len().saturating_sub(MAX_EXPECTED - 1));
+            values.reserve_exact(1);
+            values.push(*value);
+        }
+        (self.repeated, self.replays_end) = (None, None);
+    }
+
+    /// A subscription is renewed in place of a fetch. The session may have published since it has
+    /// connected, so the broker replays these values too.
+    pub(crate) fn renewing(&mut self, now: Duration) {
+        // The first subscription of such a session asks for no values.
+        if !std::mem::replace(&mut self.has_renewed, true) || self.have_replays_ended(now) {
+            self.take_all();
+        }
+        self.expect_replays();
     }
 
     /// A connection has ended.
@@ -111,10 +144,26 @@ impl RetainedEchoes {
         self.arrived.clear();
     }
 
+    /// The SUBSCRIBE of a fetch is about to be sent.
+    pub(crate) fn fetching(&mut self) {
+        self.published_since.clear();
+    }
+
+    /// Whether the session has published another value since it has asked for this one. Even a restore
+    /// must leave it out, or it would replace the newer value at the other broker.
+    pub(crate) fn is_replaced(&self, value: &Message) -> bool {
+        self.digest(value)
+            .is_some_and(|RetainedDigest(topic, payload)| {
+                let newer = self.published_since.get(&topic);
+                newer.is_some_and(|newer| *newer != payload)
+            })
+    }
+
     /// Records a message that is being published.
     pub(crate) fn published(&mut self, message: &Message) -> Option<RetainedDigest> {
         let digest @ RetainedDigest(topic, payload) = self.digest(message)?;
         self.entry(topic)?.unanswered = Some(payload);
+        self.published_since.insert(topic, payload);
         Some(digest)
     }
 
@@ -145,7 +194,7 @@ impl RetainedEchoes {
             return true;
         }
         self.arrived.remove(&topic);
-        if let Some(expected) = self.expected.remove(&topic) {
+        if let Some(expected) = self.take_expected(topic, payload) {
             self.replays_end = Some(now + REPLAYS_END_AFTER);
             if let Some(known) = self.known.get_mut(&topic) {
                 // The message may have expired. If it is published again, it is recorded again.
@@ -153,7 +202,7 @@ impl RetainedEchoes {
                     .unanswered
                     .take_if(|latest| Some(*latest) == expected.unanswered);
             }
-            if expected.payload == Some(payload) || expected.unanswered.is_some() {
+            if expected.explains(payload) {
                 self.arrived.insert(topic, payload);
                 return true;
             }
@@ -162,6 +211,18 @@ impl RetainedEchoes {
             known.payload = Some(payload);
         }
         false
+    }
+
+    /// The oldest expected value that explains `payload`, or else the oldest one. The replays of the
+    /// values before it have not come.
+    fn take_expected(&mut self, topic: u64, payload: u64) -> Option<KnownValue> {
+        let mut values = self.expected.remove(&topic)?;
+        let at = values.iter().position(|value| value.explains(payload));
+        let value = values.drain(..=at.unwrap_or_default()).next_back();
+        if !values.is_empty() {
+            self.expected.insert(topic, values);
+        }
+        value
     }
 
     /// Records a fetched value. Returns whether it has crossed before, or is about to be replaced.
@@ -284,6 +345,41 @@ mod tests {
             assert_eq!(echoes.is_echo(&value("on"), true, later), is_expected);
             assert!(!echoes.is_echo(&value("on"), false, later));
         }
+    }
+
+    fn accept(echoes: &mut RetainedEchoes, payload: &'static str) {
+        let digest = echoes.published(&value(payload)).unwrap();
+        echoes.answered(digest, true);
+    }
+
+    #[test]
+    fn i08_each_subscribe_brings_a_replay_of_the_value_of_its_time() {
+        let mut echoes = reconnected(Some(true), false);
+        accept(&mut echoes, "off");
+        echoes.disconnected(NOW);
+        echoes.connected(true, NOW);
+        echoes.expect_replays();
+        let dropped = ["on", "off", "off"].map(|it| echoes.is_echo(&value(it), false, NOW));
+        assert_eq!(dropped, [true, true, false]);
+    }
+
+    #[test]
+    fn i08_a_renewed_subscription_replays_what_was_published_on_this_connection() {
+        let mut echoes = reconnected(Some(true), false);
+        accept(&mut echoes, "off");
+        echoes.renewing(NOW);
+        accept(&mut echoes, "newest");
+        let dropped = ["off", "on"].map(|it| echoes.is_echo(&value(it), false, NOW));
+        assert_eq!(dropped, [true, false]);
+    }
+
+    #[test]
+    fn i08_a_value_that_is_published_during_a_fetch_beats_the_fetched_one() {
+        let mut echoes = reconnected(Some(true), true);
+        echoes.fetching();
+        assert!(!echoes.is_replaced(&value("foreign")));
+        accept(&mut echoes, "off");
+        assert!(echoes.is_replaced(&value("on")) && !echoes.is_replaced(&value("off")));
     }
 
     #[test]

@@ -73,6 +73,8 @@ pub(super) enum ReplayPlan {
     Never,
     /// The broker sends the values on the live subscription.
     Plain(Receivers),
+    /// Like [`Self::Plain`] for all bindings, in place of a fetch that leaves out known values.
+    Renewal,
     /// The subscription exists only for the values.
     Fetch,
 }
@@ -95,6 +97,8 @@ pub(super) struct FetcherState {
     pub(super) subscriptions_at_stop: Vec<Subscription>,
     /// The broker of this connection supports subscription identifiers and wildcards.
     pub(super) can_fetch: bool,
+    /// The latest replay is a [`ReplayPlan::Renewal`], so a value with our mark is only an echo.
+    pub(super) skips_own_values: bool,
     /// The queued messages of a resumed session may still come before a SUBACK.
     is_resuming: bool,
     /// The fetches that are not over, by identifier.
@@ -163,12 +167,23 @@ impl ReplayPlan {
         let (handling, receivers) = match self {
             Self::Existing => return RetainHandling::IfNew,
             Self::Never => return RetainHandling::Never,
-            Self::Fetch => return RetainHandling::Fetch,
+            Self::Fetch => {
+                shared.writer.retained_echoes().fetching();
+                return RetainHandling::Fetch;
+            }
             Self::New => (RetainHandling::IfNew, &None),
             Self::Plain(receivers) => (RetainHandling::Always, receivers),
+            Self::Renewal => {
+                shared
+                    .writer
+                    .retained_echoes()
+                    .renewing(shared.clock.monotonic());
+                (RetainHandling::Always, &None)
+            }
         };
         let is_for_all = receivers.is_none() && !shared.writer.retained_echoes().expects_echoes();
         let (mut state, now) = (shared.retained.lock(), shared.clock.monotonic());
+        state.skips_own_values = *self == Self::Renewal;
         for asked in request {
             state.tracker.request(&asked.filter, receivers.clone());
             if is_for_all && !(state.is_resuming && *self == Self::New) {
@@ -423,10 +438,13 @@ impl FetchRunner<'_, '_> {
     /// Fetches the values, or renews the live subscription. Returns the number of values.
     async fn values(&mut self, fetch: Fetch) -> Result<u64, SubscribeError> {
         let (shared, retained) = (self.shared, &self.shared.retained);
-        let (is_requested, plan) = (
-            fetch.receivers.is_some(),
-            ReplayPlan::Plain(fetch.receivers.clone()),
-        );
+        let is_requested = fetch.receivers.is_some();
+        let skips_known = |it: &Subscription| !fetch.skips_known.overlapping(&it.filter).is_empty();
+        let plan = if fetch.subscriptions.iter().all(skips_known) {
+            ReplayPlan::Renewal
+        } else {
+            ReplayPlan::Plain(fetch.receivers.clone())
+        };
         let mut again = self.fetch(fetch).await?;
         let is_denied = !again.is_empty();
         let (values, has_backlog) = {

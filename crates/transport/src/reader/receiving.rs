@@ -125,6 +125,10 @@ impl DeliveryHandler {
     fn classify_fetched(&self, message: &Message, identifier: u32) -> Option<RetainedReplay> {
         let shared = &self.shared;
         let (mut replay, skips_known) = shared.retained.lock().fetched(message, identifier)?;
+        if shared.writer.retained_echoes().is_replaced(message) {
+            replay.bindings = Some(Arc::default());
+            return Some(replay);
+        }
         let is_known = shared.writer.retained_echoes().is_known(message);
         if is_known && skips_known {
             // This fetch cannot stand in for a restore.
@@ -228,10 +232,12 @@ impl MessageHandler for DeliveryHandler {
         self.shared
             .overlaps()
             .connected(connack.subscription_ids_available);
-        self.shared
-            .writer
-            .retained_echoes()
-            .connected(connack.session_present && !always_replays, now);
+        let mut echoes = self.shared.writer.retained_echoes();
+        echoes.connected(connack.session_present, now);
+        if connack.session_present && always_replays {
+            echoes.expect_replays();
+        }
+        drop(echoes);
         self.writer.connected(params);
         self.received_before = Some(self.shared.acks.line.received_count());
         if params.repeats_all {
@@ -309,6 +315,8 @@ impl MessageHandler for DeliveryHandler {
         // Without a fetch, a replay of our own value looks like an echo. A restore needs it.
         let replays = || self.shared.retained.lock().tracker.arrived();
         let replays_before = is_own.then(replays);
+        let is_restored =
+            || replays_before != Some(replays()) && !self.shared.retained.lock().skips_own_values;
         let identifiers = &mut publish.subscription_ids;
         let fetch = identifiers.iter().copied().max();
         identifiers.retain(|identifier| *identifier < FIRST_FETCH_IDENTIFIER);
@@ -340,7 +348,7 @@ impl MessageHandler for DeliveryHandler {
             });
         }
         let counters = &self.shared.counters;
-        let replay = if is_own && replay.is_none() && replays_before == Some(replays()) {
+        let replay = if is_own && replay.is_none() && !is_restored() {
             let Some(receivers) = self.shared.writer.order().receivers_of(&message) else {
                 counters.echoes.add(1);
                 return receipt.settled();
