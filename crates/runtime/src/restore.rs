@@ -150,7 +150,9 @@ impl Restorer {
             {
                 let until = (now + OWN_VALUES_TIME, wall.after(OWN_VALUES_TIME));
                 let (until, received) = *subscribed.get_or_insert(until);
-                if now >= until && !self.sends_back(&topology, received) {
+                // A later backlog has newer values too, for example after an outage of the source.
+                let is_late = |at: Timestamp| at < received || at.after(OWN_VALUES_TIME) < wall;
+                if now >= until && !self.sends_back(&topology, is_late) {
                     return;
                 }
             } else {
@@ -174,14 +176,14 @@ impl Restorer {
         (from, to) == (&self.destination, &self.source)
     }
 
-    /// Whether messages that were received before `received` are still on their way back.
-    fn sends_back(&self, topology: &Topology, received: Timestamp) -> bool {
+    /// Whether a message is on its way back for whose time of arrival `is_late` holds.
+    fn sends_back(&self, topology: &Topology, is_late: impl Fn(Timestamp) -> bool) -> bool {
         topology.in_order().any(|(route, spec, binding)| {
             self.leads_back(&route.source, &spec.sink) && {
                 let stored = binding.usage().oldest;
                 let lane = binding.lock();
                 let in_memory = lane.in_memory().map(|(message, _)| message.received);
-                in_memory.chain(stored).any(|oldest| oldest < received)
+                in_memory.chain(stored).any(&is_late)
             }
         })
     }

@@ -4,13 +4,14 @@ use std::fs;
 use std::time::Duration;
 
 use bridge_testkit::{
-    BindingLedger, CutMode, Installation, Mosquitto, RawPublish, wait_for, wait_until,
+    BindingLedger, CutMode, Installation, Mosquitto, Proxy, RawPublish, TestConfig, wait_for,
+    wait_until,
 };
 
 use super::{
     BOTH, CLOUD, FORWARD, PLANT, PREFIXED, Site, expect_each_message_once, numbers, sorted,
 };
-use crate::setup::{BRIDGE, TIMEOUT, publish, said, values_below};
+use crate::setup::{BRIDGE, TIMEOUT, publish, said, subscriber, values_below};
 
 const TOPICS: usize = 20;
 
@@ -92,6 +93,68 @@ async fn ordered_brokers_end_equal_after_the_first_start_and_after_an_outage() {
         site.repair().await;
         assert_eq!(site.equal_values().await.len(), 3 * TOPICS);
     }
+}
+
+/// The fetch at the empty hub ends after the bridge has begun to publish there.
+#[tokio::test]
+async fn i08_no_value_comes_back_from_a_distant_hub_that_was_empty_at_first() {
+    let (plant, hub) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let line = Proxy::start(hub.port()).await;
+    line.delay(Duration::from_millis(350));
+    let config = TestConfig::between(plant.url(), line.url()).route("direction: both");
+    let installation = Installation::new(&config.topics(&["t/#"]));
+    let mut watcher = subscriber(plant.port()).await;
+    let mut pace = tokio::time::interval(Duration::from_millis(100));
+    let writing = async {
+        for number in 0..60 {
+            pace.tick().await;
+            let value = RawPublish::new(format!("t/{}", number % 20), number.to_string());
+            publish(plant.port(), [value.retained()]).await;
+        }
+    };
+    let (_bridge, ()) = tokio::join!(installation.bridge(BRIDGE).start(), writing);
+    publish(hub.port(), [RawPublish::new("t/marker", "end")]).await;
+    let seen = watcher.collect(61, TIMEOUT).await.unwrap();
+    let expected = (0..60).map(|it| it.to_string()).chain(["end".to_owned()]);
+    assert_eq!(
+        seen.iter().map(RawPublish::text).collect::<Vec<_>>(),
+        expected.collect::<Vec<_>>()
+    );
+}
+
+#[tokio::test]
+async fn i08_a_restore_waits_for_the_newer_values_in_a_backlog() {
+    let (mut plant, hub) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let mut line = Proxy::start(hub.port()).await;
+    let config = TestConfig::between(plant.url(), line.url()).route("direction: both");
+    let installation = Installation::new(&config.topics(&["t/#"]));
+    let _bridge = installation.bridge(BRIDGE).start().await;
+    let mut at_hub = subscriber(hub.port()).await;
+    publish(plant.port(), values("t/", "old")).await;
+    at_hub.collect(TOPICS, TIMEOUT).await.unwrap();
+    line.refuse().await;
+    line.cut(CutMode::Reset);
+    line.delay(Duration::from_millis(100));
+    let subscriptions = |plant: &Mosquitto| plant.log().matches("SUBACK to bridge").count();
+    let before = subscriptions(&plant);
+    plant.restart().await;
+    wait_until("the bridge has subscribed again", TIMEOUT, || {
+        subscriptions(&plant) > before
+    })
+    .await;
+    let mut pace = tokio::time::interval(Duration::from_millis(100));
+    for round in 0..40 {
+        pace.tick().await;
+        let count = if round < 25 { 1 } else { 60 };
+        let others = (0..count).map(|_| RawPublish::new("t/other", "x"));
+        publish(plant.port(), others).await;
+    }
+    publish(plant.port(), values("t/", "new")).await;
+    let mut watcher = subscriber(plant.port()).await;
+    watcher.collect(TOPICS, TIMEOUT).await.unwrap();
+    line.accept().await;
+    let restored = watcher.collect(TOPICS, TIMEOUT).await.unwrap();
+    assert!(restored.iter().all(|it| it.text() == "new"), "{restored:?}");
 }
 
 #[tokio::test]
