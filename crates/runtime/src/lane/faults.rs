@@ -142,6 +142,7 @@ impl Lane {
             .map_or_else(|| reason.to_string(), |d| format!("{reason}: {d}"));
         let is_exhausted = failures.spent.saturating_add(failures.unproven) >= max_attempts;
         let is_overdue = is_exhausted
+            && failures.count >= max_attempts
             && offer.kind != OfferKind::Bypass
             && self.time.age_of_refusal(failures.since) >= window;
         let holds_source = self.config.is_direct_hold();
@@ -149,7 +150,7 @@ impl Lane {
             || (is_overdue && self.breaker.gives_up(holds_source, window, now))
         {
             if failures.spent > 0 {
-                // A key that has failed for the whole window gets one attempt for each further message.
+                // A key that has failed for the whole window spends only one attempt on each further message.
                 let is_over = self.time.age_of_refusal(failures.since) >= window;
                 let spent = if is_over { max_attempts - 1 } else { 0 };
                 let next = failures.of_next_message(spent, self.time.now().wall);

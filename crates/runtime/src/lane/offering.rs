@@ -476,9 +476,8 @@ impl Lane {
         }
     }
 
-    /// Whether the lane may forget a parked message. It must have looked at all older messages, so that
-    /// the range of the key has only messages that were parked. A broker's retained values need each
-    /// message in the scheduler.
+    /// Whether a message may be kept only as a part of its key's range. The lane must have seen all
+    /// older messages. MQTT bindings never spill, because a retained value has to find the older ones.
     fn may_spill(&self, entry: &LaneEntry, seq: Seq) -> bool {
         let next = self.entries.first(EntryGroup::Prefetched);
         self.config.orders_by_key()

@@ -45,13 +45,8 @@ impl Lane {
         if !self.prefetcher.knows_deferrals() {
             return None;
         }
-        // The spilled messages of a refused key would overflow the deferred ones.
-        if let Some((key, range)) = self
-            .scheduler
-            .next_refill()
-            .filter(|_| !self.awaits_deferred())
-            && let Some(read) =
-                self.reserve_and_read(ReadPurpose::Spilled(key, range), !is_parked_due)
+        if let Some(refill) = self.next_refill()
+            && let Some(read) = self.reserve_and_read(refill, !is_parked_due)
         {
             return Some(read);
         }
@@ -158,8 +153,15 @@ impl Lane {
         }
     }
 
-    /// Parks the next messages of a spilled key. `range` is its range at the start of the read, and
-    /// `last` is the last entry that the store has returned.
+    /// The read that a spilled key needs. There is none while the queue waits for deferred messages:
+    /// the messages of a refused key would be deferred too, and overflow.
+    pub(super) fn next_refill(&self) -> Option<ReadPurpose> {
+        let (key, range) = self.scheduler.next_refill()?;
+        (!self.awaits_deferred()).then_some(ReadPurpose::Spilled(key, range))
+    }
+
+    /// Parks the next messages of all spilled keys in a page. The read was for `key`, which had `range`
+    /// then. `last` is the last entry that the store has returned.
     fn refill(
         &mut self,
         key: &Topic,
@@ -167,30 +169,30 @@ impl Lane {
         page: Vec<StoredEntry>,
         last: Option<Seq>,
     ) {
-        let mut end = last.map_or(*range.end(), |last| last.min(*range.end()));
-        let mut room = self.max_parked_per_key();
-        for StoredEntry { seq, message, .. } in
-            page.into_iter().filter(|it| range.contains(&it.seq))
-        {
+        let (start, most) = (*range.start(), self.max_parked_per_key());
+        for StoredEntry { seq, message, .. } in page {
             match message {
-                Err(failure) => self.reporter.unreadable(seq, &failure),
-                Ok(message)
-                    if self.config.key_of(&message) == *key
-                        && self.entries.find_stored(seq).is_none()
-                        && self.deferrals.get(key, seq).is_none() =>
-                {
-                    let size = message.message.size();
-                    self.scheduler.park(key, SendOrder::Stored(seq), size);
-                    room -= 1;
-                    if room == 0 {
-                        end = seq;
-                        break;
+                Err(failure) if range.contains(&seq) => self.reporter.unreadable(seq, &failure),
+                Err(_) => {}
+                Ok(message) => {
+                    let key = self.config.key_of(&message);
+                    if !self.scheduler.takes_refill(&key, start, seq, most) {
+                        continue;
                     }
+                    if self.entries.find_stored(seq).is_none()
+                        && self.deferrals.get(&key, seq).is_none()
+                    {
+                        let size = message.message.size();
+                        self.scheduler.park(&key, SendOrder::Stored(seq), size);
+                    }
+                    self.scheduler.refilled(&key, seq);
                 }
-                Ok(_) => {}
             }
         }
-        self.scheduler.refilled(key, end);
+        let end = last.map_or(*range.end(), |last| last.min(*range.end()));
+        if self.scheduler.takes_refill(key, start, end, most) {
+            self.scheduler.refilled(key, end);
+        }
     }
 
     fn prefetched(&mut self, seq: Seq, message: Arc<StoredMessage>) {

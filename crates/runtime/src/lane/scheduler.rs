@@ -234,6 +234,22 @@ impl Scheduler {
         Some((key.clone(), self.spilled(key)?.clone()))
     }
 
+    /// Whether a key takes the entry `seq` of a page that begins at `start`: the page has its whole
+    /// range up to this entry, and the key needs more messages or has fewer than `max_parked`.
+    pub(super) fn takes_refill(
+        &self,
+        key: &Topic,
+        start: Seq,
+        seq: Seq,
+        max_parked: usize,
+    ) -> bool {
+        self.keys.get(key).is_some_and(|queue| {
+            let spilled = queue.spilled.as_ref();
+            spilled.is_some_and(|range| start <= *range.start() && range.contains(&seq))
+                && (queue.queued.len() < max_parked || queue.refill_from().is_some())
+        })
+    }
+
     /// The oldest parked message of the queue.
     pub(super) fn oldest_stored(&self) -> Option<(Seq, &Topic)> {
         match self.queued.first_key_value()? {

@@ -290,8 +290,8 @@ impl Lane {
 
     /// The oldest message of the queue that is not in flight, or the read that is needed to get it.
     fn load_oldest_waiting(&mut self) -> Result<Option<EntryHandle>, ReadPurpose> {
-        if let Some((key, range)) = self.scheduler.next_refill() {
-            return Err(ReadPurpose::Spilled(key, range));
+        if let Some(refill) = self.next_refill() {
+            return Err(refill);
         }
         let next = self.entries.first(EntryGroup::Prefetched);
         let next_seq = next.and_then(|(_, entry)| entry.seq());

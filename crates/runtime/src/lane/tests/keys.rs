@@ -169,6 +169,50 @@ fn i35_a_failing_key_needs_little_memory_whatever_its_backlog_and_keeps_its_orde
 }
 
 #[test]
+fn many_spilled_keys_share_their_reads() {
+    static READ: AtomicUsize = AtomicUsize::new(0);
+    let mut table = mostly_bad(20_000);
+    table.lane.restart(
+        Arc::new(LaneConfig {
+            memory: RuntimeMemory::new(MemoryBudget::default().with_cache_limit(2_000_000)),
+            ..LaneConfig::clone(&table.lane.config)
+        }),
+        Arc::new(SinkSession::default()).join(Arc::new(Notify::new())),
+        &usage(20_000),
+    );
+    table.lane.set_link(UP);
+    table.entry = |number| {
+        READ.fetch_add(1, Ordering::Relaxed);
+        bridge_core::StoredEntry {
+            message: Ok(message(number, &(number % 100).to_string())),
+            ..entry(number)
+        }
+    };
+    while let Some(handle) = offer_after_reads(&mut table) {
+        table.lane.answered(handle, Err(AdmissionError::KeyBusy));
+    }
+    assert!(
+        table
+            .lane
+            .scheduler
+            .spilled(&"7".parse().unwrap())
+            .is_some()
+    );
+    table.lane.advance_time(at(100));
+    let mut latest = [0; 100];
+    for _ in 0..20_000 {
+        let handle = offer_after_reads(&mut table).unwrap();
+        let number = table.number(handle);
+        let before = std::mem::replace(&mut latest[number as usize % 100], number);
+        assert!(before < number, "{number} after {before}");
+        table.lane.answered(handle, Ok(Answer::Accepted));
+    }
+    let read = READ.load(Ordering::Relaxed);
+    // A read for each key would need a hundred times the queue.
+    assert!(read < 20 * 20_000, "{read} entries were read");
+}
+
+#[test]
 fn i35_a_key_that_has_failed_for_the_whole_window_gets_one_attempt_for_each_message() {
     let mut table = mostly_bad(999);
     let mut attempts = std::collections::BTreeMap::<u64, Vec<u64>>::new();
