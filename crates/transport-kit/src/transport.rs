@@ -125,7 +125,7 @@ pub enum Batching {
     /// the sender has to stop the later messages of its key in the calls that have begun.
     Pipelined {
         /// How many calls a binding may have at a time. [Retries](Outgoing::is_retry) do not count, and
-        /// calls with [suspects](BatchSlot::is_suspect) count apart.
+        /// calls with [suspects](BatchSlot::is_suspect) count apart. With 1, a key is in only one call.
         calls: u16,
         /// Whether a call has only one [target](Description::target). Then `calls` counts for each
         /// target, so that one that hangs delays no other.
@@ -191,7 +191,7 @@ pub struct BatchSlot {
     /// A message of its key has lately spoilt a batch. Such a call has only suspects, and no other
     /// call has their keys. So a sender should not let other calls wait for it.
     pub is_suspect: bool,
-    /// The server refuses or fails on each request that has this message.
+    /// The server has refused this message, or has failed on it, when it was sent alone.
     pub(crate) spoils_batch: bool,
     /// Cancelled when the session closes. No further request should begin then.
     pub(crate) closing: Option<CancellationToken>,

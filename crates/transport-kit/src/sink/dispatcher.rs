@@ -276,13 +276,16 @@ impl BindingQueue {
         let (mut chosen, mut bytes) = (Vec::new(), 0);
         let mut first: Option<(&SendRequest, BatchLimits)> = None;
         let mut has_suspects = false;
+        let is_exclusive = matches!(
+            batching,
+            Batching::Parallel | Batching::Pipelined { calls: 1, .. }
+        );
         for (position, request) in self.waiting.iter().enumerate() {
             let (outgoing, key) = (&request.outgoing, self.keys.get_mut(request.key));
             let Some(key) = key.filter(|key| key.skipped_in != self.search) else {
                 continue;
             };
-            let is_free = key.in_calls == 0
-                || !(key.is_broken || key.is_suspect || batching == Batching::Parallel);
+            let is_free = key.in_calls == 0 || !(key.is_broken || key.is_suspect || is_exclusive);
             let fits = || match (first, batching) {
                 (Some((first, _)), _) => {
                     key.is_suspect == has_suspects && may_share(batching, &first.outgoing, outgoing)

@@ -188,3 +188,18 @@ fn i35_a_key_that_has_spoilt_a_batch_gets_calls_of_its_own_and_few_places() {
     let admitted = (0..100).filter(|_| dispatcher.admit(message("a"), Instant::now()).is_ok());
     assert_eq!(admitted.count(), 13);
 }
+
+#[test]
+fn i08_with_one_call_for_each_target_a_key_is_at_one_target_at_a_time() {
+    let dispatcher = &mut open(Batching::Pipelined {
+        calls: 1,
+        one_address: true,
+    });
+    let _first = admit(dispatcher, "a1");
+    let mut elsewhere = message("a2");
+    elsewhere.message.topic = "b".parse().unwrap();
+    let _second = dispatcher.admit(elsewhere, Instant::now());
+    let call = begins(dispatcher, &["a1"]).remove(0);
+    finish(dispatcher, call, &Answer::Accepted);
+    begins(dispatcher, &["a2"]);
+}
