@@ -68,6 +68,9 @@ impl Authorization {
         if let Some(current) = state.current.as_ref().filter(|it| now < it.renew_at) {
             return Ok(current.value.clone());
         }
+        // The result of a renewal that no request has taken for long may be outdated.
+        (state.renewal)
+            .take_if(|(task, deadline)| task.is_finished() && now > *deadline + READ_AGAIN);
         let (renewal, deadline) = state.renewal.get_or_insert_with(|| {
             let task = tokio::spawn(Credential::obtain(settings.clone()));
             let wait = RENEWAL_WAIT * u32::from(!state.is_failing);
@@ -183,7 +186,7 @@ async fn fetch_token(
         // The rest of the body is not shown, because it may contain a secret.
         let error = text("error").unwrap_or("the answer has no `access_token`");
         return Err(LinkFault::Unavailable(format!(
-            "HTTP {}: {error}",
+            "HTTP {}: “{error}”",
             response.status()
         )));
     };
