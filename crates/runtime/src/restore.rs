@@ -18,6 +18,8 @@ use crate::{ConditionType, ReplayPolicy, RetainPolicy, RouteSpec, Symptom};
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a destination that is also a source has to send its own retained values.
 const OWN_VALUES_TIME: Duration = Duration::from_secs(1);
+/// A restore that waits so long for a backlog is logged.
+const LONG_WAIT: Duration = Duration::from_secs(30);
 /// So many restores in a row begin at once. A broker that keeps no sessions seems to lose its state
 /// with each connection, so further ones wait longer and longer.
 const UNDAMPED_RESTORES: u32 = 3;
@@ -139,7 +141,7 @@ impl Restorer {
     /// If a route leads back, the destination may have newer values than the source. Waits until
     /// they have reached the source, so that no restored value replaces them.
     async fn until_source_is_up_to_date(&self) {
-        let mut subscribed = None;
+        let (mut subscribed, mut has_logged) = (None, false);
         loop {
             let topology = self.topology.current();
             let (now, wall) = (self.clock.monotonic(), self.clock.wall());
@@ -154,6 +156,15 @@ impl Restorer {
                 let is_late = |at: Timestamp| at < received || at.after(OWN_VALUES_TIME) < wall;
                 if now >= until && !self.sends_back(&topology, is_late) {
                     return;
+                }
+                if now >= until + LONG_WAIT && !std::mem::replace(&mut has_logged, true) {
+                    warn!(
+                        event = "retained_restore_waits",
+                        source = %self.source,
+                        destination = %self.destination,
+                        "the destination may lack retained values, but its own newer ones may still \
+                         wait in a backlog; the bridge restores the values when that backlog is sent"
+                    );
                 }
             } else {
                 subscribed = None;
@@ -176,7 +187,7 @@ impl Restorer {
         (from, to) == (&self.destination, &self.source)
     }
 
-    /// Whether a message is on its way back for whose time of arrival `is_late` holds.
+    /// Whether the way back still has a message that `is_late` by its time of arrival.
     fn sends_back(&self, topology: &Topology, is_late: impl Fn(Timestamp) -> bool) -> bool {
         topology.in_order().any(|(route, spec, binding)| {
             self.leads_back(&route.source, &spec.sink) && {

@@ -27,7 +27,7 @@ pub(crate) struct RetainedEchoes {
     filters: FilterTrie<()>,
     known: HashMap<u64, KnownValue>,
     /// The values at each SUBSCRIBE whose replays have not arrived yet, the oldest first.
-    expected: HashMap<u64, Vec<KnownValue>>,
+    expected: HashMap<u64, Vec<ExpectedValue>>,
     /// A subscription of this session was [renewed](Self::renewing).
     has_renewed: bool,
     /// The latest payloads that were published since the latest fetch began.
@@ -63,10 +63,17 @@ pub(crate) fn digest_of(bytes: &[u8]) -> u64 {
     u64::from_le_bytes(digest)
 }
 
-impl KnownValue {
-    /// Whether a replay of this value may have this payload.
+/// What one replay of a topic may bring.
+#[derive(Debug, Clone, Copy)]
+struct ExpectedValue {
+    payloads: [Option<u64>; 2],
+    /// See [`KnownValue::unanswered`]. The replay may then have any payload.
+    unanswered: Option<u64>,
+}
+
+impl ExpectedValue {
     fn explains(&self, payload: u64) -> bool {
-        self.payload == Some(payload) || self.unanswered.is_some()
+        self.payloads.contains(&Some(payload)) || self.unanswered.is_some()
     }
 }
 
@@ -97,7 +104,10 @@ impl RetainedEchoes {
             let values = self.expected.entry(*topic).or_default();
             values.drain(..values.len().saturating_sub(MAX_EXPECTED - 1));
             values.reserve_exact(1);
-            values.push(*value);
+            values.push(ExpectedValue {
+                payloads: [value.payload, value.unanswered],
+                unanswered: value.unanswered,
+            });
         }
         (self.repeated, self.replays_end) = (None, None);
     }
@@ -170,6 +180,9 @@ impl RetainedEchoes {
     /// Records the answer to a published message.
     pub(crate) fn answered(&mut self, digest: RetainedDigest, is_accepted: bool) {
         let RetainedDigest(topic, payload) = digest;
+        if !is_accepted && self.published_since.get(&topic) == Some(&payload) {
+            self.published_since.remove(&topic);
+        }
         if let Some(known) = self.known.get_mut(&topic) {
             known.unanswered.take_if(|latest| *latest == payload);
             if is_accepted {
@@ -215,10 +228,21 @@ impl RetainedEchoes {
 
     /// The oldest expected value that explains `payload`, or else the oldest one. The replays of the
     /// values before it have not come.
-    fn take_expected(&mut self, topic: u64, payload: u64) -> Option<KnownValue> {
+    fn take_expected(&mut self, topic: u64, payload: u64) -> Option<ExpectedValue> {
         let mut values = self.expected.remove(&topic)?;
         let at = values.iter().position(|value| value.explains(payload));
         let value = values.drain(..=at.unwrap_or_default()).next_back();
+        // This replay has shown what the broker had in place of the unanswered message.
+        let unanswered = value.and_then(|value| value.unanswered);
+        for later in &mut values {
+            if later
+                .unanswered
+                .take_if(|it| Some(*it) == unanswered)
+                .is_some()
+            {
+                later.payloads = [Some(payload), unanswered];
+            }
+        }
         if !values.is_empty() {
             self.expected.insert(topic, values);
         }
@@ -380,6 +404,14 @@ mod tests {
         assert!(!echoes.is_replaced(&value("foreign")));
         accept(&mut echoes, "off");
         assert!(echoes.is_replaced(&value("on")) && !echoes.is_replaced(&value("off")));
+    }
+
+    #[test]
+    fn a_subscribe_that_never_arrived_costs_no_live_value() {
+        let mut echoes = reconnected(None, false);
+        echoes.expect_replays();
+        let dropped = ["older", "live"].map(|it| echoes.is_echo(&value(it), false, NOW));
+        assert_eq!(dropped, [true, false]);
     }
 
     #[test]
