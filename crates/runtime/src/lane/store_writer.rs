@@ -15,7 +15,7 @@ const MAX_STALL: Duration = Duration::from_millis(50);
 /// Messages are written when the oldest one is this old, whatever progress there is.
 pub(super) const MAX_UNWRITTEN_AGE: Duration = Duration::from_secs(1);
 /// The longest delay before a failed store is tried again. The disk is local, and a source waits.
-const MAX_RETRY_DELAY: Duration = Duration::from_secs(10);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(2);
 /// A retry begins within this time after it is due.
 pub(super) const RETRY_SLACK: Duration = Duration::from_secs(1);
 
@@ -180,5 +180,18 @@ impl StoreWriter {
     pub(super) const fn release(&mut self, bytes: u64) {
         self.reserved.entries = self.reserved.entries.saturating_sub(1);
         self.reserved.bytes = self.reserved.bytes.saturating_sub(bytes);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_store_that_has_failed_for_long_is_tried_again_within_two_seconds() {
+        let (mut writer, now) = (StoreWriter::default(), Duration::from_secs(100));
+        writer.requested();
+        writer.answered(true, now, |_| Duration::from_secs(60));
+        assert!(!writer.is_ready(now) && writer.is_ready(now + Duration::from_secs(2)));
     }
 }
