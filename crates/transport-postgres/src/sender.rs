@@ -107,7 +107,7 @@ impl Sender for RowSender {
             let _turn = self.turn(batch, has_suspects).lock_owned().await;
             if has_suspects {
                 // On one connection, each bad row would delay a whole batch of good ones (I35).
-                self.pool.grow(self.open_another()).await;
+                Box::pin(self.pool.grow(self.open_another())).await;
             }
             let mut taken = self.take().await?;
             let sent = taken.connection.send(batch).await;

@@ -199,11 +199,11 @@ fn many_spilled_keys_share_their_reads() {
             .is_some()
     );
     table.lane.advance_time(at(100));
-    let mut latest = [0; 100];
+    let mut latest = std::collections::BTreeMap::new();
     for _ in 0..20_000 {
         let handle = offer_after_reads(&mut table).unwrap();
         let number = table.number(handle);
-        let before = std::mem::replace(&mut latest[number as usize % 100], number);
+        let before = latest.insert(number % 100, number).unwrap_or_default();
         assert!(before < number, "{number} after {before}");
         table.lane.answered(handle, Ok(Answer::Accepted));
     }
