@@ -121,7 +121,10 @@ async fn try_out(program_of_bridge: &Path) -> Result<()> {
         .args(["--max-response-time", "65"])
         // Send the same requests each time, so that a new failure comes from a change of the code.
         .args(["--seed", "1", "--max-time", SECONDS, "--max-examples", "40"])
-        .args(["--request-timeout", "70", "--workers", "2"])
+        .args(["--request-timeout", "70"])
+        // Workers are threads, and each parses Python source. In Python 3.11 that fails now and then
+        // if two threads do it at once (python/cpython#106905).
+        .args(["--workers", "1"])
         .env("PYTHONDONTWRITEBYTECODE", "1");
     let words = shown(&command);
     let mut command = tokio::process::Command::from(command);
