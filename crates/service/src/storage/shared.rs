@@ -23,7 +23,7 @@ use bridge_queue::LockedFolder;
 use bridge_queue_postgres::{
     LostCommits, Ownership, QueueDatabase, QueueOwner, SharedStore, TRAIL_WRITER_SUFFIX,
 };
-use bridge_runtime::{ConditionType, QueueNames, ServiceFacts, Symptom};
+use bridge_runtime::{ConditionType, QueueNames, RouteSpec, ServiceFacts, Symptom};
 use bridge_trail::TrailStorage;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -124,7 +124,7 @@ impl Replica {
             owner: owner(name.to_string(), false),
             own: store(owner(name.to_string(), false), keeper.clone()),
             pair: exclusive_permit.map(pair),
-            exclusive: RwLock::new(exclusive(config)),
+            exclusive: RwLock::new(exclusive(config, &BTreeSet::new())),
             names: RwLock::default(),
             // No lease can have this name.
             redriven: owner(format!("{}/redriven", config.bridge_id), false),
@@ -237,9 +237,9 @@ impl OpenStore for Replica {
     /// A route may read from an exclusive session now, or not any more. Then its next messages go to
     /// the other store, and have to follow the earlier ones.
     fn reconfigure(&self, config: &Config) {
-        let new = exclusive(config);
         let routes = self.queues.exclusive.write();
         let mut routes = routes.unwrap_or_else(PoisonError::into_inner);
+        let new = exclusive(config, &routes);
         if std::mem::replace(&mut *routes, new.clone()) == new {
             return;
         }
@@ -449,9 +449,25 @@ fn went_back(lost: LostCommits) -> Symptom {
     symptom.because(cause).counted(lost.times)
 }
 
-/// The routes whose source is an exclusive session.
-fn exclusive(config: &Config) -> BTreeSet<Name> {
-    let routes = config.routes.iter();
-    let exclusive = routes.filter(|route| config.is_exclusive(&route.source));
-    exclusive.map(|route| route.name.clone()).collect()
+/// The routes whose source is an exclusive session, by their names and ids. A route that was one
+/// `before` and is removed still counts, because its bindings may not have stored all messages yet.
+fn exclusive(config: &Config, before: &BTreeSet<Name>) -> BTreeSet<Name> {
+    let mut all = before.clone();
+    let mut set = |name: &Name, route: &RouteSpec| {
+        if config.is_exclusive(&route.source) {
+            all.insert(name.clone());
+        } else {
+            all.remove(name);
+        }
+    };
+    for route in &config.routes {
+        for binding in &route.bindings {
+            set(&binding.queue_key.route, route);
+        }
+    }
+    // The name of one route may be the id of another.
+    for route in &config.routes {
+        set(&route.name, route);
+    }
+    all
 }
