@@ -15,6 +15,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod adaptive_limit;
 mod backoff;
 pub mod bundle;
 mod clock;
@@ -43,6 +44,7 @@ mod topic;
 mod user_properties;
 mod verdict;
 
+pub use adaptive_limit::{AdaptiveLimit, Recovery};
 pub use backoff::{Backoff, InvalidBackoff};
 pub use bytes::Bytes;
 pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};

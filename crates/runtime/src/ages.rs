@@ -121,6 +121,12 @@ impl AgeTracker {
         age
     }
 
+    /// Whether a message that was received at `received` has expired. `expiry` is its expiry interval
+    /// in seconds.
+    pub(crate) fn has_expired(&self, received: Timestamp, expiry: Option<u32>) -> bool {
+        expiry.is_some_and(|seconds| self.age(received) >= Duration::from_secs(seconds.into()))
+    }
+
     /// The time since the first period began.
     fn run_time(&self) -> Duration {
         self.periods.front().map_or(Duration::ZERO, |first| {

@@ -19,7 +19,8 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::operator::{InjectError, inject};
 use crate::ages::{AgeTracker, ClockReading};
-use crate::lane::{EntryHandle, Lane, LaneConfig, LaneStatus};
+use crate::lane::{Lane, LaneConfig, LaneStatus};
+use crate::order::EntryHandle;
 use crate::queues::BindingQueues;
 use crate::session::SessionShare;
 use crate::settlement::SettlementToken;
@@ -124,9 +125,7 @@ impl RunningBinding {
     pub(crate) fn lane(&self) -> MutexGuard<'_, Lane> {
         let now = ClockReading::of(&*self.clock);
         let mut lane = self.lock();
-        if lane.advance_time(now) {
-            lane.inherit(self.clock.jumps());
-        }
+        lane.advance_time(now, || self.clock.jumps());
         lane
     }
 

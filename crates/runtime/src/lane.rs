@@ -11,35 +11,25 @@
 //! [`Lane::next`] computes the next step anew each time and returns it as a value, and the
 //! [worker](crate::worker) carries it out. So a missed event cannot leave a message waiting.
 //!
-//! Each field of [`Lane`] is a part with private fields. The modules `offering`, `verdict`, `faults`,
-//! `storing`, `reading`, `buffering`, `operator`, `steps` and `status` connect the parts. For the design see
+//! The lane keeps the messages and their [order](crate::order), and carries out what its
+//! [policies](crate::policy) decide. For the design see
 //! `docs/adr/0023-the-queue-is-a-write-behind-buffer.md`.
 
-mod breaker;
 mod buffering;
 mod config;
-mod deferrals;
-mod entries;
-mod entry;
-mod faults;
-mod head;
 mod lifecycle;
-mod link;
 mod offering;
 mod operator;
-mod ordered;
-mod oversized;
 mod prefetcher;
 mod reading;
 mod reporter;
-mod scheduler;
 mod status;
 mod steps;
 mod store_writer;
 mod storing;
+mod timer;
 mod verdict;
 mod watch;
-mod window;
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -47,37 +37,30 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, LinkState, Outgoing, Placement, ReadLimit, Reason, Seq, StoreUsage,
-    StoredMessage, Timestamp, Topic, View,
+    ClockJumps, DeadLetterInfo, DeferInfo, LinkState, Outgoing, Placement, ReadLimit, Reason, Seq,
+    StoreUsage, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_trail::DropPolicy;
 
-use self::breaker::CircuitBreaker;
-pub(crate) use self::breaker::{BindingHold, FaultKind};
-use self::buffering::LaneMemory;
 pub(crate) use self::config::LaneConfig;
-pub(crate) use self::deferrals::DeferralId;
-use self::deferrals::Deferrals;
-pub(crate) use self::entries::EntryHandle;
-use self::entries::{EntryGroup, LaneEntries};
-use self::entry::{DeliveryState, EntryOrigin, LaneEntry, StorageState};
-use self::head::HeadStatus;
 use self::lifecycle::LaneLifecycle;
-use self::link::{LinkTracker, Reconnected};
 use self::prefetcher::Prefetcher;
 pub(crate) use self::reporter::LanePhase;
 use self::reporter::Reporter;
-use self::scheduler::{KeyClass, Scheduler};
 pub(crate) use self::status::LaneStatus;
 use self::store_writer::StoreWriter;
 pub(crate) use self::watch::{WatchReceiver, WatchResult};
-use self::window::SendWindow;
 use crate::ages::{AgeTracker, ClockReading};
-use crate::session::SessionShare;
+use crate::order::{
+    DeferralId, Deferrals, DeliveryState, EntryGroup, EntryHandle, EntryOrigin, HeadStatus,
+    KeyClass, LaneEntries, LaneEntry, Scheduler, StorageState,
+};
+use crate::policy::{
+    Blame, BlameContext, ConnectionBlame, KeyMemory, LinkTracker, MessageMemory, PolicySettings,
+    Reconnected, RequestBlame, SendWindow, WritePolicy,
+};
+use crate::session::{SessionShare, SinkSession};
 use crate::settlement::SettlementToken;
-
-/// A lane looks for work at least this often, even if no event comes (I11).
-const MAX_IDLE: Duration = Duration::from_secs(30);
 
 /// Returns what the binding has in the store now.
 pub(crate) type UsageFn<'a> = &'a dyn Fn() -> StoreUsage;
@@ -117,20 +100,26 @@ pub(crate) enum LaneEffect {
 /// The messages of one binding that have not settled.
 pub(crate) struct Lane {
     config: Arc<LaneConfig>,
+    session: Arc<SinkSession>,
     time: AgeTracker,
     lifecycle: LaneLifecycle,
     link: LinkTracker,
-    session: SessionShare,
+    // The messages and their order.
     entries: LaneEntries,
     scheduler: Scheduler,
     deferrals: Deferrals,
-    window: SendWindow,
-    breaker: CircuitBreaker,
     head: HeadStatus,
+    // The policies.
+    settings: PolicySettings,
+    blame: Box<dyn Blame>,
+    window: SendWindow,
+    writes: WritePolicy,
+    memory: MessageMemory,
+    keys: KeyMemory,
+    // The work that is begun.
     prefetcher: Prefetcher,
     writer: StoreWriter,
     reporter: Reporter,
-    memory: LaneMemory,
     effects: VecDeque<LaneEffect>,
 }
 
@@ -151,13 +140,16 @@ impl Lane {
             time,
             lifecycle: LaneLifecycle::default(),
             link: LinkTracker::new(),
-            memory: LaneMemory::new(&config.memory, session.memory()),
-            session,
+            memory: MessageMemory::new(&config.memory, session.session()),
+            keys: KeyMemory::new(&config.memory),
+            session: session.session().clone(),
+            settings: config.policy_settings(),
+            blame: blame_for(&config, session),
+            writes: WritePolicy::default(),
             entries: LaneEntries::default(),
             scheduler: Scheduler::default(),
             deferrals: Deferrals::default(),
             window: SendWindow::default(),
-            breaker: CircuitBreaker::default(),
             head: HeadStatus::default(),
             prefetcher: Prefetcher::new(usage),
             writer: StoreWriter::default(),
@@ -169,6 +161,14 @@ impl Lane {
 
     pub(crate) const fn config(&self) -> &Arc<LaneConfig> {
         &self.config
+    }
+
+    pub(crate) const fn time(&self) -> &AgeTracker {
+        &self.time
+    }
+
+    pub(crate) const fn entries(&self) -> &LaneEntries {
+        &self.entries
     }
 
     pub(crate) const fn lifecycle(&mut self) -> &mut LaneLifecycle {
@@ -199,29 +199,14 @@ impl Lane {
         })
     }
 
-    /// When to call [`Lane::next`] again if no event comes, on the monotonic clock.
-    pub(crate) fn wakes_at(&self) -> Duration {
-        let now = self.now();
-        let times = self.write_times().chain(self.offer_times());
-        let times = times
-            .chain([self.prefetcher.retry_at()])
-            .chain(self.stop_deadline());
-        times
-            .filter(|at| *at > now)
-            .fold(now + MAX_IDLE, Duration::min)
-    }
-
     // === events ===
 
-    /// Updates the time. Returns whether the wall clock has jumped.
-    pub(crate) fn advance_time(&mut self, now: ClockReading) -> bool {
+    /// Updates the time. `jumps` is for [`AgeTracker::inherit`], if the wall clock has jumped.
+    pub(crate) fn advance_time(&mut self, now: ClockReading, jumps: impl FnOnce() -> ClockJumps) {
         self.scheduler.expire(now.monotonic);
-        self.time.advance(now)
-    }
-
-    /// See [`AgeTracker::inherit`].
-    pub(crate) fn inherit(&mut self, jumps: bridge_core::ClockJumps) {
-        self.time.inherit(jumps);
+        if self.time.advance(now) {
+            self.time.inherit(jumps());
+        }
     }
 
     /// Adds a message that has arrived. Returns whether the caller has to put it into the queue at
@@ -235,9 +220,9 @@ impl Lane {
         self.reporter.arrived(&self.time, message.message.size());
         let number = self.entries.next_number();
         if token.source_waits() {
-            self.writer.write_through(number);
+            self.writes.write_through(number);
         }
-        if self.config.is_direct_hold() {
+        if !self.settings.mode.stores_waiting {
             // Other bindings cannot end this wait by writing their messages.
             token.release_window();
         }
@@ -290,28 +275,18 @@ impl Lane {
         let now = self.now();
         self.head
             .set_failed(self.has_queue() || self.entries.has(EntryGroup::Arrived));
-        match self.link.changed(link, now) {
-            None => return,
-            Some(Reconnected::AfterOutage) => {
-                self.scheduler.retry_all_by(KeyClass::Safe, Duration::ZERO);
-            }
-            Some(Reconnected::AfterRefusal(Some((key, reason, at)))) => {
-                self.session
-                    .detector(|detector| detector.connection_spent(at));
-                if self
-                    .scheduler
-                    .refusal(&key)
-                    .is_none_or(|known| !known.closes)
-                {
-                    self.refuse_key(&key, reason, true);
-                }
-            }
-            Some(Reconnected::AfterRefusal(None)) => {}
+        let (was_up, reconnected) = (self.link.get().is_up(), self.link.changed(link, now));
+        if reconnected == Some(Reconnected::AfterOutage) {
+            self.scheduler.retry_all_by(KeyClass::Safe, Duration::ZERO);
         }
-        self.session
-            .detector(|detector| detector.reconnected(self.link.up_since()));
-        self.window.resume();
-        self.head.retry_now();
+        let cause = self.with_blame(|blame, cx| blame.link_changed(was_up, reconnected, cx));
+        if let Some((key, reason)) = cause.filter(|(key, _)| !self.scheduler.closes(key)) {
+            self.refuse_key(&key, reason, true);
+        }
+        if reconnected.is_some() {
+            self.window.resume();
+            self.head.retry_now();
+        }
     }
 
     // === new settings, and the end ===
@@ -320,6 +295,7 @@ impl Lane {
     pub(crate) fn reconfigure(&mut self, config: Arc<LaneConfig>) {
         let before = std::mem::replace(&mut self.config, config);
         self.reporter.reconfigure(self.config.clone());
+        self.settings = self.config.policy_settings();
         if before.spec.deferral != self.config.spec.deferral {
             for class in [KeyClass::Safe, KeyClass::Closing, KeyClass::Oversized] {
                 self.scheduler.retry_all_by(class, self.next_retry());
@@ -327,7 +303,7 @@ impl Lane {
         }
     }
 
-    pub(crate) const fn session(&self) -> &SessionShare {
+    pub(crate) const fn session(&self) -> &Arc<SinkSession> {
         &self.session
     }
 
@@ -340,9 +316,10 @@ impl Lane {
         usage: &StoreUsage,
     ) {
         (self.scheduler, self.deferrals, self.window, self.head) = Default::default();
-        self.memory = LaneMemory::new(&config.memory, session.memory());
-        self.breaker = CircuitBreaker::default();
-        (self.link, self.session) = (LinkTracker::new(), session);
+        (self.link, self.session) = (LinkTracker::new(), session.session().clone());
+        self.memory = MessageMemory::new(&config.memory, &self.session);
+        self.keys = KeyMemory::new(&config.memory);
+        self.blame = blame_for(&config, session);
         self.prefetcher = Prefetcher::new(usage);
         self.lifecycle.set_restarting(false);
         self.reconfigure(config);
@@ -394,6 +371,21 @@ impl Lane {
         self.time.now().monotonic
     }
 
+    fn with_blame<T>(
+        &mut self,
+        call: impl FnOnce(&mut dyn Blame, &mut BlameContext<'_>) -> T,
+    ) -> T {
+        let mut cx = BlameContext {
+            settings: &self.settings,
+            time: &self.time,
+            link: &self.link,
+            queue_waits: self.prefetcher.excess().is_some(),
+            scheduler: &mut self.scheduler,
+            window: &mut self.window,
+        };
+        call(&mut *self.blame, &mut cx)
+    }
+
     /// When a key that is refused now is retried.
     fn next_retry(&self) -> Duration {
         self.now()
@@ -439,17 +431,11 @@ impl Lane {
             .any(is_queued)
     }
 
-    /// When the oldest message in flight was offered.
-    fn oldest_offer(&self) -> Option<Duration> {
-        let (_, entry) = self.entries.first(EntryGroup::InFlight)?;
-        entry.offer().map(|offer| offer.at)
-    }
-
     /// When a stop does not wait for answers any more. An offer may be old although its request is
     /// new, if the message has waited in the sink for its key or for its bundle.
     fn stop_deadline(&self) -> Option<Duration> {
         let waits_in_sink = || self.config.orders_by_key() || self.config.spec.bundling().is_some();
-        let oldest = self.oldest_offer().filter(|_| !waits_in_sink());
+        let oldest = self.entries.oldest_offer().filter(|_| !waits_in_sink());
         self.lifecycle.stop_deadline(oldest)
     }
 
@@ -458,6 +444,14 @@ impl Lane {
         self.link.get().is_up()
             && self.lifecycle.paused().is_none()
             && self.window.retry_at() <= self.now()
+    }
+}
+
+fn blame_for(config: &LaneConfig, session: SessionShare) -> Box<dyn Blame> {
+    if config.orders_by_key() {
+        Box::new(RequestBlame::default())
+    } else {
+        Box::new(ConnectionBlame::new(session))
     }
 }
 

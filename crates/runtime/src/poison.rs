@@ -96,8 +96,8 @@ pub(crate) struct Strike<'a> {
     pub(crate) topic: &'a Topic,
     pub(crate) size: u64,
     pub(crate) kind: StrikeKind,
-    /// Whether the source waits for the message, and so may send no others.
-    pub(crate) holds_source: bool,
+    /// Whether other messages arrive while this one waits.
+    pub(crate) expects_evidence: bool,
     /// When the connection began, when the message was sent, and when the connection ended.
     pub(crate) connected_at: Duration,
     pub(crate) sent_at: Duration,
@@ -266,7 +266,7 @@ impl PoisonDetector {
             }
             // A source must not wait for the whole window, so its message is deferred with the topic.
             StrikeKind::TimedOut
-                if !strike.holds_source && known > Some(evidence.accepted_at_first) =>
+                if strike.expects_evidence && known > Some(evidence.accepted_at_first) =>
             {
                 PoisonCause::Message
             }
@@ -285,7 +285,7 @@ impl PoisonDetector {
             && evidence.strikes > 1
             && (cause == PoisonCause::Topic
                 || strike.kind == StrikeKind::TimedOut
-                || strike.holds_source);
+                || !strike.expects_evidence);
         let has_precedent = match cause {
             PoisonCause::Size => self
                 .too_large

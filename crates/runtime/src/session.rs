@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::Topic;
+use bridge_core::{AdaptiveLimit, Recovery, Topic};
 use tokio::sync::Notify;
 
 use crate::memory::SessionMemory;
@@ -27,13 +27,13 @@ pub(crate) struct SinkSession {
     memory: SessionMemory,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct SinkSessionState {
     in_flight: u64,
     detector: PoisonDetector,
-    /// How many messages may be sent at a time, after a connection has ended on unanswered
-    /// messages.
-    limit: Option<u64>,
+    /// How many messages may be sent at a time. It is reduced after a connection has ended on
+    /// unanswered messages.
+    limit: AdaptiveLimit,
     /// The bindings that send alone, or wait for that, in the order in which they asked.
     turns: VecDeque<usize>,
     /// Wakes the binding with this number.
@@ -56,6 +56,10 @@ impl SinkSession {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(crate) const fn memory(&self) -> &SessionMemory {
+        &self.memory
+    }
+
     /// Adds a binding to the session. `wake` wakes the binding.
     pub(crate) fn join(self: &Arc<Self>, wake: Arc<Notify>) -> SessionShare {
         let mut state = self.lock();
@@ -71,7 +75,24 @@ impl SinkSession {
     }
 }
 
+impl Default for SinkSessionState {
+    fn default() -> Self {
+        Self {
+            in_flight: 0,
+            detector: PoisonDetector::default(),
+            limit: AdaptiveLimit::new(u16::MAX.into(), Recovery::BY_ONE),
+            turns: VecDeque::new(),
+            wakes: BTreeMap::new(),
+            next_number: 0,
+        }
+    }
+}
+
 impl SinkSessionState {
+    fn is_below_limit(&self) -> bool {
+        (self.limit.reduced()).is_none_or(|limit| self.in_flight < limit)
+    }
+
     /// Wakes every binding, because one of them may be able to send now.
     fn wake(&self) {
         for wake in self.wakes.values() {
@@ -81,13 +102,8 @@ impl SinkSessionState {
 }
 
 impl SessionShare {
-    /// Another share of the same session.
-    pub(crate) fn join(&self, wake: Arc<Notify>) -> Self {
-        self.session.join(wake)
-    }
-
-    pub(crate) fn memory(&self) -> &SessionMemory {
-        &self.session.memory
+    pub(crate) const fn session(&self) -> &Arc<SinkSession> {
+        &self.session
     }
 
     /// Reserves a place for one message. Returns `None` if this binding may not send now; it is
@@ -101,34 +117,36 @@ impl SessionShare {
         let mut state = self.session.lock();
         let free = match state.turns.front() {
             Some(first) => *first == self.number && state.in_flight == 0,
-            None => state.limit.is_none_or(|limit| state.in_flight < limit),
+            None => state.is_below_limit(),
         };
         if !free {
             return None;
         }
         self.in_flight += 1;
         state.in_flight += 1;
-        Some(!state.turns.is_empty() || state.limit == Some(1))
+        Some(!state.turns.is_empty() || state.limit.get() == 1)
     }
 
     /// Whether a further message could be sent beside those in flight.
     pub(crate) fn has_room(&self) -> bool {
         let state = self.session.lock();
-        state.turns.is_empty() && state.limit.is_none_or(|limit| state.in_flight < limit)
+        state.turns.is_empty() && state.is_below_limit()
     }
 
     /// The broker has accepted a message with this topic and size. `None` is a message of QoS 0, which
     /// has no answer and so proves nothing.
     pub(crate) fn accepted(&self, message: Option<(&Topic, u64)>) {
         let mut state = self.session.lock();
-        if state.limit.is_some() || (message.is_some() && !state.detector.connection_works()) {
+        if state.limit.reduced().is_some()
+            || (message.is_some() && !state.detector.connection_works())
+        {
             state.wake();
         }
         if let Some((topic, size)) = message {
             state.detector.accepted(topic, size);
         }
-        let wider = state.limit.map(|limit| limit * 2);
-        state.limit = wider.filter(|limit| u16::try_from(*limit).is_ok());
+        let limit = state.limit.get();
+        state.limit.grow(limit);
     }
 
     /// Releases the place of a message, and the turn if the message had it.
@@ -139,7 +157,7 @@ impl SessionShare {
         self.in_flight = self.in_flight.saturating_sub(1);
         let mut state = self.session.lock();
         state.in_flight = state.in_flight.saturating_sub(1);
-        if state.limit.is_some() || (state.in_flight == 0 && !state.turns.is_empty()) {
+        if state.limit.reduced().is_some() || (state.in_flight == 0 && !state.turns.is_empty()) {
             state.wake();
         }
     }
@@ -148,8 +166,8 @@ impl SessionShare {
     pub(crate) fn end_isolation(&mut self) {
         self.release_turn();
         let mut state = self.session.lock();
-        let beside = state.in_flight + 1;
-        state.limit = state.limit.map(|limit| limit.max(beside));
+        let in_flight = state.in_flight;
+        state.limit.grow(in_flight);
         state.wake();
     }
 
@@ -176,7 +194,7 @@ impl SessionShare {
     /// The connection has ended on unanswered messages, so the session sends one message at a time
     /// at first.
     pub(crate) fn slow_start(&self) {
-        self.session.lock().limit = Some(1);
+        self.session.lock().limit.restart(1);
     }
 
     /// Calls `with` while the session is locked.

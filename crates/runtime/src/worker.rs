@@ -29,8 +29,10 @@ use tokio_util::sync::CancellationToken;
 use self::bundler::Bundler;
 use self::in_flight::InFlight;
 use crate::binding::RunningBinding;
-use crate::lane::{DeferralId, EntryHandle, Lane, LaneEffect};
+use crate::lane::{Lane, LaneEffect};
 use crate::memory::Overdraft;
+use crate::order::{DeferralId, EntryHandle};
+use crate::policy::MessageMemory;
 use crate::settlement::SettlementToken;
 use crate::steps::TIME_SLICE;
 
@@ -212,7 +214,7 @@ impl BindingWorker<'_> {
                 Completion::Store(handle, result) => lane.stored(handle, &result, usage),
                 Completion::Defer(id, result) => lane.deferral_saved(&id, &result),
                 Completion::Read(page, _permit) => lane.read(page),
-                Completion::Memory(overdraft) => lane.add_overdraft(overdraft),
+                Completion::Memory(overdraft) => lane.memory().add_overdraft(overdraft),
                 Completion::Retained(token) => {
                     lane.flush_ended();
                     token.into_iter().for_each(SettlementToken::settled);
@@ -291,7 +293,7 @@ impl BindingWorker<'_> {
             bundler.expect_more(self.admission.is_some() || lane.could_offer_more());
         }
         self.store.puts.extend(binding.take_puts());
-        self.adjust_memory(&lane);
+        self.adjust_memory(lane.memory());
         lane.log_phase();
         let longest = if yields {
             TIME_SLICE
@@ -309,13 +311,15 @@ impl BindingWorker<'_> {
     }
 
     /// Waits for the memory that the lane lacks, and frees the room that a burst has left.
-    fn adjust_memory(&mut self, lane: &Lane) {
-        if lane.needs_overdraft() != self.overdraft.is_some() {
-            self.overdraft = lane.needs_overdraft().then(|| lane.wait_for_overdraft());
+    fn adjust_memory(&mut self, memory: &MessageMemory) {
+        if memory.needs_overdraft() != self.overdraft.is_some() {
+            self.overdraft = memory
+                .needs_overdraft()
+                .then(|| memory.wait_for_overdraft());
         }
-        self.completed.shrink_to(lane.idle_capacity());
+        self.completed.shrink_to(memory.idle_capacity());
         if self.store.puts.is_empty() {
-            self.store.puts.shrink_to(lane.idle_capacity());
+            self.store.puts.shrink_to(memory.idle_capacity());
         }
     }
 

@@ -1,7 +1,7 @@
 //! Makes a [`Sink`] of a [`Sender`].
 
-mod concurrency;
 mod dispatcher;
+mod limits;
 mod suspects;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

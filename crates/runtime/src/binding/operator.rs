@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use bridge_core::{DeadLetterInfo, MessageId, Placement, PutTarget, Seq, StoredMessage};
+use bridge_core::{DeadLetterInfo, MessageId, Placement, PutTarget, Quantity, Seq, StoredMessage};
 
 use super::{RunningBinding, put};
 use crate::lane::WatchReceiver;
@@ -56,7 +56,8 @@ impl RunningBinding {
     /// Whether one more message of `size` bytes fits into the queue, with half of the bounds left
     /// for messages that arrive.
     pub(crate) fn leaves_room(&self, size: u64) -> bool {
-        self.lock().leaves_room(size, &|| self.usage())
+        let (lane, usage) = (self.lock(), self.usage());
+        lane.has_room_for_operator(size, &|| usage) && lane.bounds(usage).leave_half(size)
     }
 
     /// Stores a dead letter that was exported earlier.
@@ -68,7 +69,10 @@ impl RunningBinding {
     ) -> Result<(), InjectError> {
         let size = message.message.size();
         let mut lane = self.lane();
-        if !lane.fits_dead_letters(bridge_core::Quantity::default(), size, &self.usage()) {
+        if !lane
+            .bounds(self.usage())
+            .fit_dead_letters(Quantity::default(), size)
+        {
             return Err(InjectError::Full);
         }
         if self.has_ended() || lane.store_fails_or_waits() {

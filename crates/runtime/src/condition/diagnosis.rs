@@ -14,7 +14,8 @@ use super::list::RECENT;
 use super::symptom::{BINDINGS, Symptom};
 use super::trend::BindingTrend;
 use crate::ages::ClockReading;
-use crate::lane::{FaultKind, LaneStatus};
+use crate::lane::LaneStatus;
+use crate::order::FaultKind;
 use crate::{BindingSpec, OnDeadLettersFull, OnFull, RouteSpec, covered_outage};
 
 /// Something that has waited this long is stuck. The conditions are checked once a second, so this

@@ -544,7 +544,8 @@ impl ControlShared {
                     .map(|binding| binding.lane());
                 let lane = lane.as_deref();
                 MessageLocation::Queued {
-                    in_flight: lane.is_some_and(|lane| lane.is_in_flight(stored_entry.seq)),
+                    in_flight: lane
+                        .is_some_and(|lane| lane.entries().is_in_flight(stored_entry.seq)),
                     joins: lane
                         .zip(message)
                         .is_some_and(|(lane, message)| lane.next_try(message).is_some()),

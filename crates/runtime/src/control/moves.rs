@@ -132,7 +132,11 @@ impl ControlShared {
                 let facts = facts.ok_or(EntryOutcome::NotFound)?;
                 let served = served.as_ref().ok_or(EntryOutcome::BindingNotFound)?;
                 // In the queue, `on_expired` could drop the message, and nothing would be left.
-                if served.lane().has_expired(facts.received, facts.expiry) {
+                if served
+                    .lane()
+                    .time()
+                    .has_expired(facts.received, facts.expiry)
+                {
                     return Err(EntryOutcome::Expired);
                 }
                 if !served.reserve(facts.size) {

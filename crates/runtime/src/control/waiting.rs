@@ -110,7 +110,8 @@ impl Control {
                 let watched = binding.watch(stored.id);
                 {
                     let mut lane = binding.lane();
-                    if !lane.takes_dead_letter(stored.message.size(), &binding.usage()) {
+                    let (bounds, size) = (lane.bounds(binding.usage()), stored.message.size());
+                    if !bounds.fit_dead_letters(bridge_core::Quantity::default(), size) {
                         return Ok(EntryOutcome::DeadLettersFull);
                     }
                     if !lane.give_up_waiting(id.seq, &stored, entry.deferred.as_ref()) {

@@ -3,17 +3,26 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Backoff, BindingKey, Seq, StoredMessage, Timestamp, Topic};
+use bridge_core::{
+    Backoff, BindingKey, ConnectionLimits, Dispatch, LinkState, Message, Outgoing, Seq,
+    StoredMessage, Timestamp, Topic,
+};
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 
+use crate::ages::AgeTracker;
+use crate::mapping::{self, MappingError};
 use crate::memory::RuntimeMemory;
 use crate::metrics::BindingMetrics;
+use crate::order::{EntryOrigin, LaneEntry};
+use crate::policy::PolicySettings;
 use crate::steps::BindingSteps;
 use crate::tap::{TapEventKind, TapRecord, Taps};
 use crate::{Annotate, BindingSpec, DeliveryMode};
 
-/// The first delay after a refusal for now. Most quotas are counted per second.
-const FIRST_OVERLOAD_DELAY: Duration = Duration::from_millis(100);
+/// Room for the annotations, and for the parts of a packet that [`Message::size`] leaves out. A
+/// message with less room below the largest packet that the broker accepts is sent without
+/// annotations.
+const ANNOTATION_HEADROOM: u64 = 1_024;
 
 /// The settings, metrics and back-off of a lane.
 #[derive(Debug, Clone)]
@@ -42,7 +51,7 @@ pub(crate) struct LaneConfig {
 impl LaneConfig {
     /// The topic of a message at the destination, if it is valid.
     pub(super) fn destination_topic(&self, message: &StoredMessage) -> Option<Topic> {
-        crate::mapping::topic(message, &self.key.route, &self.spec)
+        mapping::topic(message, &self.key.route, &self.spec)
     }
 
     /// Whether the destination keeps only the order of each key, and not that of all messages.
@@ -52,10 +61,10 @@ impl LaneConfig {
 
     /// The result of `order_by`, if the binding has it.
     pub(super) fn order_key(&self, message: &StoredMessage) -> Option<Topic> {
-        crate::mapping::order_key(message, &self.key.route, &self.spec)
+        mapping::order_key(message, &self.key.route, &self.spec)
     }
 
-    /// The key of a message: see [`LaneEntry::key`](super::entry::LaneEntry::key).
+    /// The key of a message: see [`LaneEntry::key`].
     pub(super) fn key_of(&self, message: &StoredMessage) -> Topic {
         self.order_key(message)
             .unwrap_or_else(|| self.sent_to(message))
@@ -67,29 +76,65 @@ impl LaneConfig {
             .unwrap_or_else(|| message.message.topic.clone())
     }
 
-    pub(super) const fn is_direct_hold(&self) -> bool {
-        self.send_retry_budget().is_some()
-    }
-
-    /// Set for `direct_hold`: how long a message is held before it is left with the source.
-    pub(super) const fn send_retry_budget(&self) -> Option<Duration> {
-        match self.mode {
-            DeliveryMode::DirectHold { send_retry_budget } => Some(send_retry_budget),
-            DeliveryMode::StoreAndForward | DeliveryMode::Outbox => None,
+    pub(super) fn policy_settings(&self) -> PolicySettings {
+        PolicySettings {
+            mode: self.mode.into(),
+            max_attempts: self.spec.max_attempts.get(),
+            retry_window: self.spec.deferral.window,
+            retry_interval: self.spec.deferral.retry_interval,
+            fixed_address: self.spec.envelope.fixed_address,
+            backoff: self.backoff,
+            random: self.random,
         }
     }
 
-    /// The back-off after this many failures in a row.
-    pub(super) fn delay(&self, failures: u32) -> Duration {
-        self.backoff.delay(failures, (self.random)())
+    /// Whether a message that came at `arrived` has waited longer than `queue.max_age`.
+    pub(super) fn exceeds_max_age(&self, arrived: Timestamp, time: &AgeTracker) -> bool {
+        (self.spec.queue.max_age).is_some_and(|most| time.age(arrived) > most)
     }
 
-    /// The back-off after this many refusals for now in a row.
-    pub(super) fn overload_delay(&self, refusals: u32) -> Duration {
-        let shorter = Backoff::try_new(FIRST_OVERLOAD_DELAY, self.backoff.max_delay());
-        shorter
-            .unwrap_or(self.backoff)
-            .delay(refusals, (self.random)())
+    /// Converts a message for the destination.
+    pub(super) fn outgoing(
+        &self,
+        entry: &LaneEntry,
+        limits: &ConnectionLimits,
+        time: &AgeTracker,
+    ) -> Result<Outgoing, MappingError> {
+        let stored = &entry.message;
+        // For a deferred message, its window decides how long it may wait.
+        if entry.origin != EntryOrigin::Deferred
+            && self.exceeds_max_age(stored.id.created_at(), time)
+        {
+            return Err(MappingError::Expired);
+        }
+        let now = stored.received.after(time.age(stored.received));
+        let (route, topic) = (&self.key.route, entry.topic.clone());
+        mapping::outgoing(stored, topic, route, &self.spec, limits, now)
+    }
+
+    /// Adds the annotations to a message that is about to be sent, if its packet has room for them.
+    pub(super) fn annotate(&self, stored: &StoredMessage, message: &mut Message, link: LinkState) {
+        if let (Some(annotate), LinkState::Up { limits, .. }) = (self.annotate, link)
+            && (limits.maximum_packet_size)
+                .is_none_or(|most| message.size() + ANNOTATION_HEADROOM <= most.into())
+        {
+            annotate(stored, &self.key, &mut message.properties.user_properties);
+        }
+    }
+
+    /// How the sink sends a message with this key.
+    pub(super) fn dispatch(&self, key: Topic, message: &Message, is_retry: bool) -> Dispatch {
+        let (envelope, sent) = (&self.spec.envelope, &message.properties.user_properties);
+        let headers = envelope.headers.iter().filter(|_| envelope.batch.is_some());
+        let value = |(name, _): &(String, _)| sent.get(name).unwrap_or_default().to_owned();
+        Dispatch {
+            binding: self.key.clone(),
+            key,
+            batch: envelope.batch,
+            headers: headers.map(value).collect(),
+            is_retry,
+            fills_window: false,
+        }
     }
 
     /// Shows a message to the open taps. `queued` is the time that it waited in the queue.

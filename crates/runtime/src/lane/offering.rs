@@ -1,41 +1,34 @@
 //! Decides which message is offered next, and offers it.
 //!
 //! Keys that have waited and are due go first, then the queue, then messages that are only in memory.
-//! A probe goes in between when the [budget](crate::poison) allows it.
+//! A test goes in between when the [policy](crate::policy::Blame::tests) allows it.
 
 use std::time::Duration;
 
 use bridge_core::{
-    DeliveryPath, Dispatch, LinkState, Message, Outgoing, QoS, Reason, Seq, StoredMessage,
-    Timestamp, Topic,
+    DeliveryPath, LinkState, Message, Outgoing, QoS, Reason, Seq, StoredMessage, Timestamp, Topic,
 };
 use bridge_trail::DropPolicy;
 
-use super::entries::{EntryGroup, EntryHandle};
-use super::entry::{DeliveryState, EntryOrigin, LaneEntry, Offer, OfferKind};
 use super::prefetcher::{PARKED_PAGE, READ_AHEAD, is_below};
-use super::scheduler::{KeyClass, KeyGate, Scheduled};
 use super::verdict::TOO_LARGE;
-use super::{Lane, LaneEffect, UsageFn, oversized};
-use crate::mapping::{self, MappingError};
-use crate::poison::PoisonDetector;
-use crate::{CatchUpOrder, DeliveryMode};
+use super::{Lane, LaneEffect, UsageFn};
+use crate::mapping::MappingError;
+use crate::order::{
+    DeliveryState, EntryGroup, EntryHandle, EntryOrigin, KeyClass, KeyGate, LaneEntry, Offer,
+    OfferKind, Scheduled,
+};
+use crate::policy::{Attempt, TestContext};
+use crate::{CatchUpOrder, steps};
 
 /// Nothing is offered while this many refused messages wait for the store.
 const MAX_UNSAVED: u64 = 1_024;
 /// A message that has waited longer than this is part of a backlog. The rate of `catch_up` applies
 /// to it, and a stop leaves it in the queue.
 const BACKLOG_AGE: Duration = Duration::from_secs(5);
-/// Room for the annotations, and for the parts of a packet that [`Message::size`] leaves out. A
-/// message with less room below the largest packet that the broker accepts is sent without
-/// annotations.
-const ANNOTATION_HEADROOM: u64 = 1_024;
 /// So many keys may always wait after a fault. Beyond that, a new key is offered only if there is
 /// memory to park it, because with `order_by: ""` each message is a key (I34).
 const GUARANTEED_KEYS: usize = 100;
-/// With `direct_hold`, the source waits for a probe. So a probe is due at the latest when the
-/// connection is this old (I36).
-const MAX_HELD_PROBE_DELAY: Duration = Duration::from_secs(1);
 
 /// The message whose turn it is.
 enum Candidate {
@@ -47,27 +40,25 @@ impl Lane {
     /// Offers the next message, if there is one. Messages before it may be parked, deferred or
     /// dropped instead.
     pub(super) fn offer_next(&mut self, offers: bool, usage: UsageFn<'_>) {
-        self.end_isolation();
-        if self.isolated().is_some() {
+        if !self.with_blame(|blame, cx| blame.may_choose(cx)) {
             return;
         }
         loop {
-            let (handle, mut scheduled) = match offers.then(|| self.choose()).flatten() {
+            let (handle, scheduled) = match offers.then(|| self.choose()).flatten() {
                 Some(Candidate::InOrder(handle)) => (Some(handle), None),
                 Some(Candidate::Parked(next)) => (self.load(&next.key, next.position), Some(next)),
                 None => (None, None),
             };
-            let has_memory = handle.is_none_or(|handle| self.reserve_offer(handle));
-            scheduled = scheduled.filter(|_| has_memory);
-            if scheduled.as_ref().is_some_and(|next| next.kind.is_probe()) {
-                self.session.request_turn(self.now());
-            } else {
-                self.session.release_turn();
-            }
-            let Some(handle) = handle.filter(|_| has_memory) else {
+            let entry = handle.and_then(|handle| self.entries.get(handle));
+            let needs = entry.map(|entry| (entry.size(), self.memory_use()));
+            let has_memory = needs.is_none_or(|(size, used)| self.memory.reserve_offer(size, used));
+            let scheduled = scheduled.filter(|_| has_memory);
+            let is_probe = scheduled.as_ref().is_some_and(|next| next.kind.is_probe());
+            self.blame.chosen(is_probe, self.now());
+            let Some((handle, entry)) = handle.zip(entry).filter(|_| has_memory) else {
                 return;
             };
-            if self.awaits_steps(handle) {
+            if entry.seq().is_some() && steps::is_pending(&entry.message.message) {
                 return self.run_steps(handle, usage);
             }
             if let Some(outgoing) = self.map(handle)
@@ -84,7 +75,7 @@ impl Lane {
         if !self.may_offer() {
             return None;
         }
-        if self.breaker.prefers_queue(self.now())
+        if self.blame.prefers_queue(self.now())
             && let Some(next) = self.next_in_order()
         {
             return Some(Candidate::InOrder(next));
@@ -92,7 +83,8 @@ impl Lane {
         if let Some(next) = self.next_parked() {
             match self.parked_message(next.position) {
                 Some(message)
-                    if !self.is_paced(message) || self.is_deferred(&next.key, next.position) =>
+                    if !self.is_paced(message)
+                        || self.deferrals.contains(&next.key, next.position) =>
                 {
                     return Some(Candidate::Parked(next));
                 }
@@ -112,7 +104,7 @@ impl Lane {
             .map(|group| self.entries.quantity(group).entries);
         let max = self.config.spec.max_in_flight;
         self.can_send()
-            && self.window.has_room(in_flight, self.oldest_offer(), max, self.now())
+            && self.window.has_room(in_flight, self.entries.oldest_offer(), max, self.now())
             && !self.lifecycle.is_restarting()
             && !(self.config.orders_by_key() && self.recalls_at_stop())
             && !self.is_restoring()
@@ -125,11 +117,10 @@ impl Lane {
     /// `None`.
     pub(crate) fn could_offer_more(&self) -> bool {
         self.may_offer()
-            && self.session.has_room()
+            && self.blame.has_room()
             && !self.lifecycle.is_stopping()
             // The queue counts as blocked until its first message has an answer (I12).
             && !self.head.has_failed()
-            && self.isolated().is_none()
             && self.next_in_order().is_none()
             // A parked message may wait for an answer to the bundle.
             && !self.entries.has(EntryGroup::Parked)
@@ -150,7 +141,7 @@ impl Lane {
             _ if self.lifecycle.is_removed() || !self.prefetcher.knows_deferrals() => false,
             Some(_) if self.lifecycle.is_stopping() => self.sends_at_stop(&entry.message),
             Some(_) => !self.is_paced(&entry.message),
-            None => self.config.mode != DeliveryMode::Outbox,
+            None => self.settings.mode.sends_unstored(),
         };
         let would_park = || {
             self.scheduler.gate(entry.key()).is_some()
@@ -177,7 +168,7 @@ impl Lane {
 
     /// Whether the sink has to give back the messages that it has not sent yet.
     pub(crate) fn take_recall(&mut self) -> bool {
-        let is_held = self.breaker.take_recall();
+        let is_held = self.window.take_recall();
         self.entries.has(EntryGroup::InFlight)
             && (is_held
                 || self.lifecycle.paused().is_some()
@@ -194,7 +185,7 @@ impl Lane {
     }
 
     fn is_in_grace(&self) -> bool {
-        self.config.mode == DeliveryMode::StoreAndForward
+        self.settings.mode.sends_at_stop()
             && !self.lifecycle.is_removed()
             && self.lifecycle.is_in_grace(self.now())
     }
@@ -206,78 +197,40 @@ impl Lane {
         }
         let is_due = |next: &Scheduled| next.at <= self.now();
         let safe = self.scheduler.first(KeyClass::Safe).filter(is_due);
-        let next = self.next_bypass().or(safe);
-        next.or_else(|| self.probes().find(is_due))
+        match self.tests().into_iter().find(is_due) {
+            // A bypass has a deadline.
+            Some(test) if test.kind == OfferKind::Bypass => Some(test),
+            test => safe.or(test),
+        }
     }
 
-    /// The next probe of each class, with the time from which it is allowed.
-    fn probes(&self) -> impl Iterator<Item = Scheduled> {
-        self.scheduler.probes().filter_map(|probe| {
+    /// See [`Blame::tests`](crate::policy::Blame::tests).
+    pub(super) fn tests(&self) -> Vec<Scheduled> {
+        if self.scheduler.is_empty() {
+            return Vec::new();
+        }
+        let others_wait = |class| {
             // The unread part of the queue may have messages that show whether the connection works.
-            let unread = probe.class != KeyClass::Untried
+            let unread = class != KeyClass::Untried
                 && self.prefetcher.is_behind()
                 && self.prefetcher.knows_deferrals()
                 && self.can_park();
-            let busy = self.session.turn_deadline().is_none()
-                && (unread || self.next_in_order().is_some());
-            self.session
-                .detector(|detector| self.plan_probe(probe, detector, busy))
-        })
-    }
-
-    fn plan_probe(
-        &self,
-        mut probe: Scheduled,
-        detector: &PoisonDetector,
-        busy: bool,
-    ) -> Option<Scheduled> {
-        if busy && !detector.connection_works() {
-            return None;
-        }
-        let at = match (probe.class, self.scheduler.evidence(&probe.key)) {
-            (KeyClass::Oversized, _) => {
-                let latest = probe
-                    .at
-                    .saturating_add(self.config.spec.deferral.retry_interval);
-                (self.link.up_since() + oversized::MIN_UPTIME).clamp(probe.at, latest)
-            }
-            (KeyClass::Closing, _) => probe
-                .at
-                .max(detector.next_retry_at(self.config.spec.deferral.retry_interval)),
-            (KeyClass::Suspect, Some(evidence)) if !detector.is_conclusive(evidence) => {
-                let at = probe.at.max(self.link.up_since() + evidence.min_uptime());
-                let size = detector
-                    .size_to_probe(evidence)
-                    .filter(|_| at.max(detector.next_probe_at(busy)) <= self.now());
-                if let Some(smaller) =
-                    size.and_then(|size| self.scheduler.first_smaller(&probe.key, size))
-                {
-                    (probe.position, probe.kind) = (smaller, OfferKind::SizeProbe);
-                }
-                at
-            }
-            (KeyClass::Untried, _) if !detector.is_probing() => {
-                probe.kind = OfferKind::Retry;
-                return Some(probe);
-            }
-            _ => Duration::ZERO,
+            unread || self.next_in_order().is_some()
         };
-        probe.at = at.max(detector.next_probe_at(busy));
-        if self.config.is_direct_hold()
-            && matches!(probe.class, KeyClass::Suspect | KeyClass::Untried)
-            && !self.scheduler.has_lasting_suspicion(&probe.key)
-        {
-            probe.at = probe.at.min(self.link.up_since() + MAX_HELD_PROBE_DELAY);
-        }
-        Some(probe)
+        self.blame.tests(&TestContext {
+            settings: &self.settings,
+            now: self.now(),
+            link: &self.link,
+            entries: &self.entries,
+            scheduler: &self.scheduler,
+            others_wait: &others_wait,
+        })
     }
 
     fn needs_probe(&self, key: &Topic, stored: &StoredMessage) -> bool {
         // A message of QoS 0 has no answer, so a probe would show nothing.
         self.config.spec.qos_of(&stored.message) != QoS::AtMostOnce
-            && self
-                .session
-                .detector(|detector| detector.needs_probe(key, stored.message.size()))
+            && self.blame.needs_test(key, stored.message.size())
     }
 
     /// Whether a message of the queue has to wait because of the rate of `catch_up`.
@@ -294,7 +247,7 @@ impl Lane {
     pub(super) fn passes_the_queue(&self, stored: &StoredMessage) -> bool {
         let spec = &self.config.spec;
         spec.catch_up.order == CatchUpOrder::LiveFirst
-            && self.config.mode != DeliveryMode::Outbox
+            && self.settings.mode.sends_unstored()
             && self.can_send()
             && (self.prefetcher.is_behind() || self.entries.has(EntryGroup::Prefetched))
             && !spec.retain.apply(&stored.message)
@@ -302,21 +255,6 @@ impl Lane {
                 self.entries.quantity(EntryGroup::LiveFirst),
                 self.page(READ_AHEAD),
             )
-    }
-
-    /// When offers that wait for a time are due.
-    pub(super) fn offer_times(&self) -> impl Iterator<Item = Duration> {
-        let parked = self
-            .scheduler
-            .first(KeyClass::Safe)
-            .into_iter()
-            .chain(self.probes());
-        parked
-            .map(|next| next.at)
-            .chain(self.isolated().map(|(_, until)| until))
-            .chain(self.session.turn_deadline())
-            .chain(self.window.burst_deadline(self.oldest_offer()))
-            .chain([self.window.retry_at(), self.window.paced_until()])
     }
 
     // === offering ===
@@ -332,17 +270,7 @@ impl Lane {
             self.drop_message(handle, DropPolicy::Qos0);
             return None;
         }
-        // For a deferred message, its window decides how long it may wait.
-        let mapped = if entry.origin != EntryOrigin::Deferred
-            && self.exceeds_max_age(stored.id.created_at())
-        {
-            Err(MappingError::Expired)
-        } else {
-            let now = stored.received.after(self.time.age(stored.received));
-            let (route, spec) = (&self.config.key.route, &self.config.spec);
-            mapping::outgoing(stored, entry.topic.clone(), route, spec, &limits, now)
-        };
-        match mapped {
+        match self.config.outgoing(entry, &limits, &self.time) {
             Ok(outgoing) => return Some(outgoing),
             Err(MappingError::Expired) => self.expire(handle),
             Err(MappingError::Refused(reason)) => self.give_up(handle, reason, None),
@@ -392,8 +320,7 @@ impl Lane {
             (Some(refusal), _)
                 if live
                     && refusal.closes
-                    && !refusal.is_guess()
-                    && self.config.is_direct_hold() =>
+                    && !self.settings.mode.defers_unstored(refusal.is_guess()) =>
             {
                 self.give_up_unsent(handle, refusal.reason);
             }
@@ -407,32 +334,12 @@ impl Lane {
             _ if may_probe && self.needs_probe(key, &entry.message) => {
                 self.park_behind(handle, key, KeyGate::Untried);
             }
-            _ => match self.competing_value(entry, message) {
+            _ => match self.entries.competing_value(entry, message) {
                 Some(other) => self.park_behind(handle, key, KeyGate::Answer(other)),
                 None => return false,
             },
         }
         true
-    }
-
-    /// A retained message of the same key whose answer has to come first. A newer one must not be
-    /// replaced. An older one with QoS 2 is retained only when its exchange has finished, so it could
-    /// replace this one. A redriven message waits for any other, which may be the newer value.
-    fn competing_value(&self, entry: &LaneEntry, message: &Message) -> Option<EntryHandle> {
-        if !message.retain {
-            return None;
-        }
-        let newer = self
-            .entries
-            .newer_retained(entry)
-            .find_map(|(handle, newer)| newer.offer().map(|_| handle));
-        let is_redriven = entry.message.cause.is_some();
-        if newer.is_some() || (message.qos == QoS::ExactlyOnce && !is_redriven) {
-            return newer;
-        }
-        let mut older = self.entries.older_retained(entry).rev();
-        let (handle, offer) = older.find_map(|(handle, older)| Some((handle, older.offer()?)))?;
-        (offer.exactly_once || is_redriven).then_some(handle)
     }
 
     fn park_behind(&mut self, handle: EntryHandle, key: &Topic, gate: KeyGate) {
@@ -461,7 +368,7 @@ impl Lane {
             let has_room = is_below(parked, self.page(PARKED_PAGE));
             match entry.seq().zip(entry.failures) {
                 Some((seq, failures))
-                    if !(has_room || entry.retain.offered || self.breaker.bypasses(handle)) =>
+                    if !(has_room || entry.retain.offered || self.blame.needs_entry(handle)) =>
                 {
                     self.scheduler.keep_failures(seq, failures);
                     false
@@ -487,37 +394,39 @@ impl Lane {
             && next.is_none_or(|(_, next)| next.seq() >= Some(seq))
     }
 
-    /// Offers a message, unless the session lets this binding wait.
-    fn offer(
-        &mut self,
-        handle: EntryHandle,
-        mut outgoing: Outgoing,
-        mut scheduled: Option<Scheduled>,
-    ) {
-        let Some(entry) = self.entries.get(handle) else {
-            return;
-        };
-        let Some(alone) = self.session.begin(self.now()) else {
-            return;
-        };
+    /// Offers a message, unless the policy lets it wait.
+    fn offer(&mut self, handle: EntryHandle, mut outgoing: Outgoing, scheduled: Option<Scheduled>) {
         let (now, message) = (self.now(), &mut outgoing.message);
-        let (mut evidence, mut overtaken, mut failures) = (None, false, entry.failures);
-        if let Some(next) = &mut scheduled {
-            failures = failures.or(self.scheduler.take_inherited_failures(&next.key));
+        let Some(entry) = self.entries.get(handle).filter(|_| self.blame.admit(now)) else {
+            return;
+        };
+        let path = entry
+            .seq()
+            .map_or(DeliveryPath::Live, |_| DeliveryPath::Replay);
+        let offer = Offer {
+            was_parked: scheduled.is_some(),
+            // A bundle has no QoS 2 exchange that a later message could pass.
+            exactly_once: message.qos == QoS::ExactlyOnce && self.config.spec.bundling().is_none(),
+            ..Offer::new(now, path, OfferKind::Pipelined, self.window.round())
+        };
+        let (mut attempt, mut overtaken) = (Attempt::new(handle, entry, offer), false);
+        attempt.evidence = None;
+        if let Some(mut next) = scheduled {
             if next.kind == OfferKind::Retry && self.was_overdue(entry, now) {
                 // This is its last attempt, so the next message need not wait for the answer.
                 next.kind = OfferKind::Pipelined;
             }
-            evidence =
+            attempt.offer.kind = next.kind;
+            attempt.failures =
+                (attempt.failures).or(self.scheduler.take_inherited_failures(&next.key));
+            attempt.evidence =
                 self.scheduler
-                    .offered(next, handle, now, self.config.spec.deferral.retry_interval);
+                    .offered(&next, handle, now, self.settings.retry_interval);
             overtaken = self.scheduler.remove(&next.key, next.position)
-                || self
-                    .deferrals
-                    .of(entry)
-                    .is_some_and(|(_, deferral)| deferral.info.overtaken)
+                || (self.deferrals.of(entry)).is_some_and(|(_, deferral)| deferral.info.overtaken)
                 // Only an oversized message does not wait for the answer to a newer value.
-                || (next.kind == OfferKind::Oversized && self.competing_value(entry, message).is_some());
+                || (next.kind == OfferKind::Oversized
+                    && self.entries.competing_value(entry, message).is_some());
         }
         if let Some(rate) = self.config.spec.catch_up.rate
             && entry.origin == EntryOrigin::Queue
@@ -525,70 +434,26 @@ impl Lane {
         {
             self.window.pace(rate, now);
         }
-        if let (Some(annotate), LinkState::Up { limits, .. }) =
-            (self.config.annotate, self.link.get())
-            && limits
-                .maximum_packet_size
-                .is_none_or(|most| message.size() + ANNOTATION_HEADROOM <= most.into())
-        {
-            annotate(
-                &entry.message,
-                &self.config.key,
-                &mut message.properties.user_properties,
-            );
-        }
-        let kind = scheduled
-            .as_ref()
-            .map_or(OfferKind::Pipelined, |next| next.kind);
+        (self.config).annotate(&entry.message, message, self.link.get());
         outgoing.dispatch = entry.order_key.clone().map(|key| {
-            let (envelope, sent) = (
-                &self.config.spec.envelope,
-                &message.properties.user_properties,
-            );
-            let headers = envelope.headers.iter().filter(|_| envelope.batch.is_some());
-            let value = |(name, _): &(String, _)| sent.get(name).unwrap_or_default().to_owned();
-            Dispatch {
-                binding: self.config.key.clone(),
-                key,
-                batch: envelope.batch,
-                headers: headers.map(value).collect(),
-                is_retry: kind != OfferKind::Pipelined,
-                fills_window: envelope.batch.is_some() && self.fills_window(entry),
-            }
+            let is_retry = attempt.offer.kind != OfferKind::Pipelined;
+            let mut dispatch = self.config.dispatch(key, message, is_retry);
+            let in_flight = self.entries.quantity(EntryGroup::InFlight).entries;
+            dispatch.fills_window = dispatch.batch.is_some()
+                && (in_flight + 1 >= self.config.spec.max_in_flight.get().into()
+                    || self.memory.is_filled_by(attempt.size, self.memory_use()));
+            dispatch
         });
-        let offer = Offer {
-            at: now,
-            path: entry
-                .seq()
-                .map_or(DeliveryPath::Live, |_| DeliveryPath::Replay),
-            was_parked: scheduled.is_some(),
-            kind,
-            faults: self.breaker.faults(),
-            others_accepted: failures.is_some_and(|it| self.breaker.has_accepted_after(it.latest)),
-            round: self.window.round(),
-            alone,
-            // A bundle has no QoS 2 exchange that a later message could pass.
-            exactly_once: message.qos == QoS::ExactlyOnce && self.config.spec.bundling().is_none(),
-            unstorable: false,
-        };
+        self.window.offered(now);
+        self.link.offered();
+        self.with_blame(|blame, cx| blame.offered(&mut attempt, cx));
         self.entries.update(handle, |entry| {
-            (entry.delivery, entry.evidence) = (DeliveryState::InFlight(offer), evidence);
-            entry.failures = failures;
+            entry.delivery = DeliveryState::InFlight(attempt.offer);
+            (entry.failures, entry.evidence) = (attempt.failures, attempt.evidence);
             entry.retain.offered |= message.retain;
             entry.retain.overtaken |= overtaken;
             message.retain &= !entry.retain.overtaken;
         });
-        if offer.kind == OfferKind::Probe && !alone {
-            self.release_key(handle);
-        }
-        self.window.offered(now);
-        if let Some(at) = self
-            .breaker
-            .offered(&offer, |n| self.config.overload_delay(n))
-        {
-            self.window.pause(at);
-        }
-        self.link.offered();
         self.effects.push_back(LaneEffect::Offer(handle, outgoing));
     }
 
@@ -604,64 +469,14 @@ impl Lane {
         // A message that has just come is the newest, whatever the clocks of the replicas say.
         let stored = self.entries.get(handle).filter(|it| it.seq().is_some());
         let has_newer = stored.is_some_and(|entry| {
-            // The store learns of a retained value only when it settles.
-            let is_newer = |(_, other): (_, &LaneEntry)| {
-                matches!(other.delivery, DeliveryState::Retained)
-                    && other.message.received > entry.message.received
-            };
-            let older = self.entries.older_retained(entry);
-            let mut others = older.chain(self.entries.newer_retained(entry));
             in_store(entry.key(), &entry.message)
-                || (entry.message.cause.is_some() && others.any(is_newer))
+                // The store learns of a retained value only when it settles.
+                || (entry.message.cause.is_some() && self.entries.has_newer_value(entry))
         });
         let overtaken = self.entries.update(handle, |entry| {
             entry.retain.overtaken |= has_newer || at_session(entry.message.received);
             entry.retain.overtaken
         });
         overtaken == Some(true)
-    }
-
-    // === a message that is sent alone ===
-
-    /// The message that is sent alone, and until when the others wait for its answer. A broker that
-    /// refuses by closing does so at once: within 2 s, and the time for up to 64 kB at 64 kbit/s.
-    fn isolated(&self) -> Option<(EntryHandle, Duration)> {
-        let (handle, entry) = self.entries.first(EntryGroup::InFlight)?;
-        let offer = entry.offer().filter(|offer| offer.alone)?;
-        let timeout = Duration::from_millis(2_000 + entry.size().min(64_000) / 8);
-        Some((handle, offer.at + timeout))
-    }
-
-    /// Lets other messages go on if a message that is sent alone gets no answer.
-    fn end_isolation(&mut self) {
-        let Some((handle, _)) = self.isolated().filter(|(_, until)| *until <= self.now()) else {
-            return;
-        };
-        self.session.end_isolation();
-        self.entries.update(handle, |entry| {
-            if let DeliveryState::InFlight(offer) = &mut entry.delivery {
-                offer.alone = false;
-            }
-        });
-        self.release_key(handle);
-    }
-
-    /// A suspect is in flight beside other messages, and may never be answered. Its key does not wait
-    /// for the answer, if the broker has accepted that key before.
-    fn release_key(&mut self, handle: EntryHandle) {
-        let Some(entry) = self.entries.get(handle) else {
-            return;
-        };
-        let key = entry.key();
-        if entry
-            .offer()
-            .is_some_and(|offer| !matches!(offer.kind, OfferKind::SizeProbe | OfferKind::Oversized))
-            && self
-                .session
-                .detector(|detector| detector.last_accepted(key).is_some())
-            && self.scheduler.refusal(key).is_none()
-        {
-            self.scheduler.set_gate(key, KeyGate::Open);
-        }
     }
 }

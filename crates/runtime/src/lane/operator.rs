@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, MessageId, Quantity, Reason, Seq, StoreUsage, StoredMessage,
-    Timestamp,
+    DeadLetterInfo, DeferInfo, MessageId, Quantity, Reason, Seq, StoredMessage, Timestamp,
 };
 
-use super::entries::{EntryGroup, EntryHandle};
-use super::entry::{DeliveryState, EntryOrigin, FailedAttempts, SendOrder, StorageState};
 use super::{Lane, UsageFn, WatchReceiver};
+use crate::order::{
+    DeliveryState, EntryGroup, EntryHandle, EntryOrigin, FailedAttempts, StorageState,
+};
 use crate::settlement::SettlementToken;
 
 impl Lane {
@@ -55,17 +55,7 @@ impl Lane {
         {
             before = self.entries.quantity(EntryGroup::Unwritten);
         }
-        self.fits_queue(before, size, &usage())
-    }
-
-    /// Whether a message fits into the queue, with half of the bounds left for new messages.
-    pub(crate) fn leaves_room(&self, size: u64, usage: UsageFn<'_>) -> bool {
-        self.has_room_for_operator(size, usage)
-            && self
-                .config
-                .spec
-                .queue
-                .leave_room(&self.queue_length(usage), size)
+        self.bounds(usage()).fit_queue(before, size)
     }
 
     /// Reserves room in the queue for a redrive. Returns whether there is room.
@@ -92,12 +82,6 @@ impl Lane {
         entries.map(|entry| (entry.message.clone(), entry.offer().is_some()))
     }
 
-    /// Whether a stored message was sent and has no answer yet.
-    pub(crate) fn is_in_flight(&self, seq: Seq) -> bool {
-        let position = SendOrder::Stored(seq);
-        self.entries.find(EntryGroup::InFlight, position).is_some()
-    }
-
     /// When the first deferred message with the key of `message` is retried.
     pub(crate) fn next_try(&self, message: &StoredMessage) -> Option<Timestamp> {
         let key = self.config.key_of(message);
@@ -118,24 +102,6 @@ impl Lane {
         }
         self.window.resume();
         self.head.retry_now();
-    }
-
-    /// Whether there is room for one more dead letter of `size` bytes, including the dead letters
-    /// that the store does not have yet.
-    pub(crate) fn takes_dead_letter(&self, size: u64, usage: &StoreUsage) -> bool {
-        self.takes_dead_letters(Quantity::default(), size, usage)
-    }
-
-    /// Like [`Lane::takes_dead_letter`], if the dead letters `before` are added first.
-    pub(super) fn takes_dead_letters(
-        &self,
-        mut before: Quantity,
-        size: u64,
-        usage: &StoreUsage,
-    ) -> bool {
-        before += self.entries.quantity(EntryGroup::GivenUp);
-        before += self.entries.quantity(EntryGroup::DeadLetterMove);
-        self.fits_dead_letters(before, size, usage)
     }
 
     /// Gives up a message that waits in the store. Returns whether that is possible. A message that
@@ -171,13 +137,6 @@ impl Lane {
             Some(DeliveryState::GivenUp { info, .. }) => info.reason == Reason::GivenUpByOperator,
             _ => false,
         }
-    }
-
-    /// Whether a message that was received at `received` has expired. `expiry` is its expiry
-    /// interval in seconds.
-    pub(crate) fn has_expired(&self, received: Timestamp, expiry: Option<u32>) -> bool {
-        let age = self.time.age(received);
-        expiry.is_some_and(|seconds| age >= Duration::from_secs(seconds.into()))
     }
 
     pub(crate) fn watch(&mut self, id: MessageId) -> WatchReceiver {

@@ -10,6 +10,8 @@ use std::time::Duration;
 
 use bridge_core::{Quantity, ReadLimit, Seq, StoreUsage, StoredEntry, StoredMessage, Topic, View};
 
+use crate::order::Deferrals;
+
 /// How many messages of the queue are kept in memory ahead of the offers, and are read at once. The
 /// share of the lane limits their bytes.
 pub(super) const READ_AHEAD: usize = 512;
@@ -25,7 +27,7 @@ pub(super) enum ReadPurpose {
     Queue,
     /// The payload of this parked message, and of the entries after it.
     Parked(View, Topic, Seq),
-    /// The next messages of a [spilled](super::scheduler) key, which has this range.
+    /// The next messages of a [spilled](crate::order::Scheduler::spill) key, which has this range.
     Spilled(Topic, RangeInclusive<Seq>),
 }
 
@@ -91,6 +93,14 @@ pub(super) const fn low_water(page: ReadLimit) -> ReadLimit {
     ReadLimit {
         entries: page.entries / 2,
         bytes: page.bytes / 2,
+    }
+}
+
+impl ReadPurpose {
+    /// The read of a parked message, which may be deferred.
+    pub(super) fn parked(key: Topic, seq: Seq, deferrals: &Deferrals) -> Self {
+        let view = (deferrals.get(&key, seq)).map_or(View::Queue, |_| View::Deferred);
+        Self::Parked(view, key, seq)
     }
 }
 

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use bridge_core::{DeferInfo, Reason, Seq, StoreError, StoredEntry, StoredMessage, Topic, View};
 
-use super::deferrals::Deferral;
-use super::entries::{EntryGroup, EntryHandle};
-use super::entry::{DeliveryState, EntryOrigin, LaneEntry, SendOrder, StorageState};
 use super::prefetcher::{DeferredExcess, READ_AHEAD, ReadPurpose, is_below, low_water};
-use super::scheduler::KeyGate;
 use super::{Lane, LaneEffect, UsageFn};
+use crate::order::{
+    Deferral, DeliveryState, EntryGroup, EntryHandle, EntryOrigin, KeyGate, LaneEntry, SendOrder,
+    StorageState,
+};
 
 /// The pause before a result of the steps is read again, if its write had no answer yet.
 const RESULT_WAIT: Duration = Duration::from_millis(20);
@@ -37,7 +37,7 @@ impl Lane {
             Some((key, position @ SendOrder::Stored(seq)))
                 if self.parked_message(position).is_none() =>
             {
-                return self.reserve_and_read(self.read_of_parked(key, seq), true);
+                return self.reserve_and_read(ReadPurpose::parked(key, seq, &self.deferrals), true);
             }
             None if !self.entries.has(EntryGroup::InFlight) => self.prefetcher.clear_cache(),
             _ => {}
@@ -67,7 +67,10 @@ impl Lane {
     /// Whether the lane has to read deferred messages of an earlier run. It offers nothing meanwhile.
     pub(super) fn is_restoring(&self) -> bool {
         !self.prefetcher.knows_deferrals()
-            && (self.prefetcher.excess().is_none() || self.can_restore_more())
+            && (self.prefetcher.excess().is_none()
+                || self
+                    .keys
+                    .can_restore(None, &self.scheduler, &self.deferrals))
     }
 
     /// Decides how to go on while an earlier run has deferred more messages than fit into memory. The
@@ -76,9 +79,16 @@ impl Lane {
         if self.prefetcher.excess().is_none() {
             return;
         }
-        let excess = if self.can_restore_more() && !self.entries.has(EntryGroup::InFlight) {
+        let excess = if self
+            .keys
+            .can_restore(None, &self.scheduler, &self.deferrals)
+            && !self.entries.has(EntryGroup::InFlight)
+        {
             None
-        } else if self.takes_dead_letters(self.deferrals.quantity(), 0, &usage()) {
+        } else if self
+            .bounds(usage())
+            .fit_dead_letters(self.deferrals.quantity(), 0)
+        {
             Some(DeferredExcess::Overflows)
         } else {
             Some(DeferredExcess::Waits)
@@ -87,7 +97,8 @@ impl Lane {
     }
 
     fn reserve_and_read(&mut self, purpose: ReadPurpose, is_urgent: bool) -> Option<LaneEffect> {
-        let may_read = self.prefetcher.may_read(self.now()) && self.reserve_read(is_urgent);
+        let may_read = self.prefetcher.may_read(self.now())
+            && self.memory.reserve_read(is_urgent, self.memory_use());
         may_read.then(|| self.begin_read(purpose))?
     }
 
@@ -102,7 +113,7 @@ impl Lane {
     pub(crate) fn read(&mut self, result: Result<Vec<StoredEntry>, StoreError>) {
         self.reporter.read_answered(result.as_ref().err());
         let Ok(mut page) = result else {
-            return self.prefetcher.failed(self.now() + self.config.delay(1));
+            return self.prefetcher.failed(self.now() + self.settings.delay(1));
         };
         self.memory.read_ended();
         let last = page.last().map(|entry| entry.seq);
@@ -137,14 +148,17 @@ impl Lane {
                 _ if self.entries.find_stored(seq).is_some() => {}
                 (Ok(message), Some(info)) => {
                     let key = self.config.key_of(&message);
-                    if !self.can_restore(&key) {
+                    if !self
+                        .keys
+                        .can_restore(Some(&key), &self.scheduler, &self.deferrals)
+                    {
                         return self.prefetcher.not_restored(seq);
                     }
                     self.restore_deferral(&key, seq, message.message.size(), info);
                 }
                 // This is the result that is being written, or one with its id from before a crash. Only
                 // the answer to the write can tell, and later messages must not pass it (I08).
-                (Ok(message), None) if self.is_writing_result(message.id) => {
+                (Ok(message), None) if self.entries.is_writing_result(message.id) => {
                     self.prefetcher.evicted(seq);
                     return self.prefetcher.failed(self.now() + RESULT_WAIT);
                 }
@@ -224,8 +238,7 @@ impl Lane {
         let is_new = self.scheduler.gate(key).is_none();
         self.scheduler.park_deferred(key, seq, info.reason, true);
         // A key of an earlier part keeps its gate, or each part would wait for a retry again.
-        let closes = self.scheduler.refusal(key).is_some_and(|it| it.closes);
-        if info.reason == Reason::SuspectedRefusal && !closes {
+        if info.reason == Reason::SuspectedRefusal && !self.scheduler.closes(key) {
             self.refuse_key(key, info.reason, true);
         } else if is_new {
             self.scheduler.set_gate(key, KeyGate::Until(Duration::ZERO));
@@ -239,18 +252,6 @@ impl Lane {
     }
 
     // === the payloads of parked messages ===
-
-    pub(super) fn is_deferred(&self, key: &Topic, position: SendOrder) -> bool {
-        matches!(position, SendOrder::Stored(seq) if self.deferrals.get(key, seq).is_some())
-    }
-
-    pub(super) fn read_of_parked(&self, key: Topic, seq: Seq) -> ReadPurpose {
-        let view = self
-            .deferrals
-            .get(&key, seq)
-            .map_or(View::Queue, |_| View::Deferred);
-        ReadPurpose::Parked(view, key, seq)
-    }
 
     /// A parked message, unless it has to be read first.
     pub(super) fn parked_message(&self, position: SendOrder) -> Option<&Arc<StoredMessage>> {

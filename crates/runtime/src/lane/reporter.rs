@@ -3,15 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{DeadLetterInfo, Reason, Seq, StepId, StoreError, StoredMessage, Timestamp};
+use bridge_core::{
+    DeadLetterInfo, MessageId, Reason, Seq, StepId, StoreError, StoredMessage, Timestamp,
+};
 use bridge_trail::{DropPolicy, MessageOutcome};
 use prometheus::IntCounter;
 use tracing::{debug, error, info, warn};
 
 use super::config::LaneConfig;
-use super::entry::{DeliveryState, EntryOrigin, LaneEntry};
 use super::watch::{WatchResult, Watchers};
 use crate::ages::AgeTracker;
+use crate::order::{DeliveryState, EntryOrigin, FaultKind, LaneEntry};
+use crate::policy::DestinationFault;
 use crate::refusal_log::RefusalLog;
 use crate::refusals::Refusals;
 use crate::steps::{StepCounts, StepRun};
@@ -235,8 +238,39 @@ impl Reporter {
             .notify(entry.message.id, WatchResult::Dropped(policy));
     }
 
+    /// Counts and records what the steps have done with a message that has arrived.
+    pub(super) fn steps_ran(
+        &mut self,
+        original: &Arc<StoredMessage>,
+        run: &StepRun,
+        new_id: &dyn Fn() -> MessageId,
+        time: &AgeTracker,
+    ) {
+        self.passed_steps(run, time);
+        self.step_drops(original, run, run.payloads.is_empty(), new_id, time);
+    }
+
+    /// The first record has the id of the original if `keeps_id`.
+    pub(super) fn step_drops(
+        &self,
+        original: &Arc<StoredMessage>,
+        run: &StepRun,
+        mut keeps_id: bool,
+        new_id: &dyn Fn() -> MessageId,
+        time: &AgeTracker,
+    ) {
+        self.count_steps(&run.counts);
+        for step in run.drops() {
+            let mut dropped = original.clone();
+            if !std::mem::take(&mut keeps_id) {
+                Arc::make_mut(&mut dropped).id = new_id();
+            }
+            self.dropped_by_step(&dropped, step, time);
+        }
+    }
+
     /// A message from the source has been through the steps.
-    pub(super) fn passed_steps(&mut self, run: &StepRun, time: &AgeTracker) {
+    fn passed_steps(&mut self, run: &StepRun, time: &AgeTracker) {
         if run.payloads.is_empty() && run.failure.is_none() {
             // The route is not silent, and its steps do not fail on all messages.
             self.activity.filtered += 1;
@@ -245,7 +279,7 @@ impl Reporter {
         }
     }
 
-    pub(super) fn count_steps(&self, all: &[StepCounts]) {
+    fn count_steps(&self, all: &[StepCounts]) {
         for counts in all {
             let add = |[dropped, added, failed]: &[IntCounter; 3]| {
                 dropped.inc_by(counts.dropped);
@@ -270,12 +304,7 @@ impl Reporter {
         self.steps.iter().map(counts).collect()
     }
 
-    pub(super) fn dropped_by_step(
-        &self,
-        message: &Arc<StoredMessage>,
-        step: StepId,
-        time: &AgeTracker,
-    ) {
+    fn dropped_by_step(&self, message: &Arc<StoredMessage>, step: StepId, time: &AgeTracker) {
         let (outcome, now) = (
             MessageOutcome::Dropped(DropPolicy::Step(step)),
             time.now().wall,
@@ -295,7 +324,22 @@ impl Reporter {
         self.activity.left_since.get_or_insert(since);
     }
 
-    pub(super) fn attempt_failed(
+    /// A message is retried after a fault.
+    pub(super) fn retrying(
+        &mut self,
+        entry: &LaneEntry,
+        fault: &DestinationFault,
+        time: &AgeTracker,
+    ) {
+        let (reason, words) = (fault.reason, fault.words.as_deref());
+        match (fault.kind, reason) {
+            (FaultKind::Failure, _) => self.attempt_failed(entry, reason, words, time),
+            (_, Reason::Broker(_)) => self.refused_for_now(entry, reason, time),
+            _ => self.address_unavailable(entry, reason, words, time),
+        }
+    }
+
+    fn attempt_failed(
         &mut self,
         entry: &LaneEntry,
         reason: Reason,
@@ -314,7 +358,7 @@ impl Reporter {
         );
     }
 
-    pub(super) fn refused_for_now(&mut self, entry: &LaneEntry, reason: Reason, time: &AgeTracker) {
+    fn refused_for_now(&mut self, entry: &LaneEntry, reason: Reason, time: &AgeTracker) {
         warn_once!(
             self,
             entry,
@@ -326,7 +370,7 @@ impl Reporter {
     }
 
     /// The destination does not take a message for now, which is not the fault of the message.
-    pub(super) fn address_unavailable(
+    fn address_unavailable(
         &mut self,
         entry: &LaneEntry,
         reason: Reason,

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use bridge_core::{LinkState, StoreError, StoreUsage, Timestamp};
 
-use super::entries::EntryGroup;
-use super::entry::{DeliveryState, EntryOrigin, LaneEntry};
 use super::reporter::LaneActivity;
 use super::store_writer::RETRY_SLACK;
-use super::{BindingHold, FaultKind, Lane, LanePhase, UsageFn};
+use super::{Lane, LanePhase, UsageFn};
+use crate::StepCounts;
+use crate::order::{DeliveryState, EntryGroup, EntryOrigin, FaultKind, LaneEntry};
+use crate::policy::BindingHold;
 use crate::refusals::Refusals;
-use crate::{DeliveryMode, StepCounts};
 
 /// If the store has not answered after this time, the disk hangs and is not only slow.
 const STORE_HANG_TIMEOUT: Duration = Duration::from_secs(60);
@@ -85,7 +85,7 @@ impl Lane {
             LinkState::Up { .. } if self.hold().is_some() => return LanePhase::Blocked,
             LinkState::Up { .. } if self.head.is_blocked(self.now()) => LanePhase::Blocked,
             LinkState::Up { .. } => {
-                let replays = self.config.mode == DeliveryMode::Outbox
+                let replays = !self.settings.mode.sends_unstored()
                     || self.has_queue()
                     || self.is_slow()
                     || self.deferrals.pending() > 0
@@ -157,7 +157,7 @@ impl Lane {
             has_waiting: self.has_queue() || entries.clone().any(waits),
             in_flight: self.entries.quantity(EntryGroup::InFlight).entries,
             is_slow: self.is_slow(),
-            is_probing: self.session.detector(|detector| detector.is_probing()),
+            is_probing: self.blame.is_probing(),
             unacknowledged_for: unacknowledged.map(|since| self.now().saturating_sub(since)),
             waits_for_room: unwritten.is_some_and(|(_, entry)| {
                 self.is_write_due(entry) && !self.queue_has_room(entry.size(), usage)
@@ -172,7 +172,7 @@ impl Lane {
     }
 
     fn lacks_memory(&self) -> Option<&'static str> {
-        if self.needs_overdraft() {
+        if self.memory.needs_overdraft() {
             Some("the unanswered messages of other bindings use the memory (limits.memory)")
         } else if self.awaits_deferred() {
             Some("the destination has refused so many messages in a row that no more are deferred")
@@ -183,19 +183,9 @@ impl Lane {
         }
     }
 
-    /// A single fault is no hold: the retry, or the next message, is usually accepted.
     fn hold(&self) -> Option<&BindingHold> {
         let waits = self.scheduler.has_parked() || self.entries.has(EntryGroup::InFlight);
-        self.breaker.hold().filter(|hold| {
-            let lasts = self.time.now().wall.since(hold.refusals.since) >= SLOW_AFTER;
-            let is_repeated = lasts && hold.refusals.times > 1;
-            waits
-                && match hold.kind {
-                    FaultKind::Overload => true,
-                    FaultKind::Address => is_repeated,
-                    FaultKind::Failure => is_repeated && !self.breaker.has_one_failing_key(),
-                }
-        })
+        self.blame.hold(&self.time).filter(|_| waits)
     }
 
     /// A failure does not matter any more if no request has followed it, for example because the
@@ -233,8 +223,7 @@ impl Lane {
                     .held()
                     .is_some_and(|held| held.next_attempt.since(held.since) < SLOW_AFTER / 2) => {}
             // A broker that refuses by closing ends the connection often, so this is not logged.
-            LanePhase::LinkDown
-                if !is_slow && self.session.detector(|detector| detector.is_probing()) => {}
+            LanePhase::LinkDown if !is_slow && self.blame.is_probing() => {}
             LanePhase::Replaying if is_slow => self.reporter.slow(),
             phase => self.reporter.phase(phase),
         }

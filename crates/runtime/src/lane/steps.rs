@@ -9,11 +9,10 @@ use std::sync::Arc;
 use bridge_core::{MessageId, Placement, Quantity, Reason, StoredMessage};
 use bridge_trail::DropPolicy;
 
-use super::buffering::memory_of;
-use super::entries::{EntryGroup, EntryHandle};
-use super::entry::{DeliveryState, EntryOrigin, LaneEntry, StorageState};
 use super::{Lane, LaneEffect, UsageFn};
-use crate::steps::{self, StepPass, StepRun};
+use crate::order::{DeliveryState, EntryGroup, EntryHandle, EntryOrigin, LaneEntry, StorageState};
+use crate::policy::memory_of;
+use crate::steps::{StepPass, StepRun};
 
 impl Lane {
     /// Counts and records what the steps have done with a message that has arrived.
@@ -23,31 +22,7 @@ impl Lane {
         run: &StepRun,
         new_id: &dyn Fn() -> MessageId,
     ) {
-        self.reporter.passed_steps(run, &self.time);
-        self.report_drops(original, run, run.payloads.is_empty(), new_id);
-    }
-
-    /// The first record has the id of the original if `keeps_id`.
-    fn report_drops(
-        &mut self,
-        original: &Arc<StoredMessage>,
-        run: &StepRun,
-        mut keeps_id: bool,
-        new_id: &dyn Fn() -> MessageId,
-    ) {
-        self.reporter.count_steps(&run.counts);
-        for step in run.drops() {
-            let mut dropped = original.clone();
-            if !std::mem::take(&mut keeps_id) {
-                Arc::make_mut(&mut dropped).id = new_id();
-            }
-            self.reporter.dropped_by_step(&dropped, step, &self.time);
-        }
-    }
-
-    pub(super) fn awaits_steps(&self, handle: EntryHandle) -> bool {
-        let entry = self.entries.get(handle);
-        entry.is_some_and(|it| it.seq().is_some() && steps::is_pending(&it.message.message))
+        self.reporter.steps_ran(original, run, new_id, &self.time);
     }
 
     /// Replaces a message by the results of the steps, unless too many results wait for the store.
@@ -57,7 +32,8 @@ impl Lane {
         let size = self.entries.get(handle).map_or(0, LaneEntry::size);
         let is_busy = self.entries.has(EntryGroup::Done)
             && writing > 0
-            && (writing > self.memory_limit() / 2 || !self.queue_has_room(size, usage));
+            && (writing > self.memory.limit(self.can_send()) / 2
+                || !self.queue_has_room(size, usage));
         let Some(entry) = self.entries.get(handle).filter(|_| !is_busy) else {
             return;
         };
@@ -80,7 +56,7 @@ impl Lane {
             counts.dropped -= 1;
             self.drop_message(handle, DropPolicy::Step(counts.step));
         }
-        self.report_drops(&original, &run, false, &new_id);
+        (self.reporter).step_drops(&original, &run, false, &new_id, &self.time);
         if let Some(failure) = run.failure {
             return self.give_up(handle, Reason::StepFailed, Some(failure));
         }
@@ -115,30 +91,17 @@ impl Lane {
         if self.writer.has_failed() {
             return Some("the store has failed before it had the results of the steps".to_owned());
         }
-        let (mut usage, freed) = (usage(), Quantity::one(original.message.size()));
-        usage.queue.entries = usage.queue.entries.saturating_sub(1);
-        usage.queue.bytes = usage.queue.bytes.saturating_sub(freed.bytes);
-        if let Some(room) = &mut usage.room {
-            room.queue.entries = room.queue.entries.saturating_add(1);
-            room.queue.bytes = room.queue.bytes.saturating_add(freed.on_disk().bytes);
-        }
+        let bounds = self.bounds(usage()).without(original.message.size());
         let before = Quantity {
             entries: others.len() as u64,
             bytes: others.iter().map(|other| other.message.size()).sum(),
         };
-        (!self.fits_queue(before, last.message.size(), &usage)).then(|| {
+        (!bounds.fit_queue(before, last.message.size())).then(|| {
             format!(
                 "the queue has no room for the {} results of the steps; redrive when it is shorter",
                 messages.len()
             )
         })
-    }
-
-    /// Whether the store is writing the first result of an original, which has the same `id`.
-    pub(super) fn is_writing_result(&self, id: MessageId) -> bool {
-        let done = self.entries.of(EntryGroup::Done).map(|(_, entry)| entry);
-        let mut originals = done.take_while(|entry| entry.seq().is_some());
-        self.entries.is_writing(id) && originals.any(|entry| entry.message.id == id)
     }
 
     /// A message is stored or dropped. If it is the last result of the steps, their original ends.

@@ -1,4 +1,4 @@
-//! When a lane may ask the store to write, and when it has to.
+//! When a lane may ask the store to write.
 //!
 //! If the store fails, it gets only one request at a time, with a growing delay and without a limit
 //! of attempts (I20).
@@ -7,13 +7,6 @@ use std::time::Duration;
 
 use bridge_core::{Quantity, StoreUsage};
 
-use super::entry::SendOrder;
-
-/// Messages are written when the oldest one has made no progress for this time. A source with a
-/// queue of 1,000 messages survives this pause at up to 20,000 messages per second.
-const MAX_STALL: Duration = Duration::from_millis(50);
-/// Messages are written when the oldest one is this old, whatever progress there is.
-pub(super) const MAX_UNWRITTEN_AGE: Duration = Duration::from_secs(1);
 /// The longest delay before a failed store is tried again. The disk is local, and a source waits.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(2);
 /// A retry begins within this time after it is due.
@@ -28,10 +21,6 @@ pub(super) struct StoreWriter {
     /// The number of failures in a row.
     failures: u32,
     retry_at: Duration,
-    /// When the oldest unwritten message was last delivered.
-    progress_at: Duration,
-    /// The source waits for the messages up to this arrival.
-    write_through: u64,
     /// The messages up to this arrival are left with the source instead of being written.
     superseded: Option<u64>,
     /// Room in the queue that is reserved for running redrives.
@@ -100,11 +89,6 @@ impl StoreWriter {
         kept + moving.entries <= promised
     }
 
-    /// The source waits, so the messages up to this arrival are written at once.
-    pub(super) const fn write_through(&mut self, arrival: u64) {
-        self.write_through = arrival;
-    }
-
     pub(super) const fn supersede(&mut self, arrival: u64) {
         self.superseded = Some(arrival);
     }
@@ -115,19 +99,6 @@ impl StoreWriter {
 
     pub(super) const fn end_superseded(&mut self) {
         self.superseded = None;
-    }
-
-    /// When the message at `position` is written, if the oldest undelivered one came at `oldest`.
-    pub(super) fn write_behind_at(&self, position: SendOrder, oldest: Duration) -> Duration {
-        if position <= SendOrder::Memory(self.write_through) {
-            return Duration::ZERO;
-        }
-        (oldest.max(self.progress_at) + MAX_STALL).min(oldest + MAX_UNWRITTEN_AGE)
-    }
-
-    /// The destination has accepted the oldest unwritten message, so the source can send another one.
-    pub(super) const fn progress(&mut self, now: Duration) {
-        self.progress_at = now;
     }
 
     pub(super) const fn requested(&mut self) {

@@ -4,21 +4,21 @@
 
 use std::time::Duration;
 
-use bridge_core::{LinkState, Placement, Quantity, Seq, StoreError, StoreUsage, Timestamp};
+use bridge_core::{LinkState, Placement, Quantity, Seq, StoreError, StoreUsage};
 use bridge_trail::DropPolicy;
 
-use super::buffering::memory_of;
-use super::deferrals::{DeferralChange, DeferralId};
-use super::entries::{EntryGroup, EntryHandle};
-use super::entry::{DeliveryState, EntryOrigin, LaneEntry, SendOrder, StorageState};
 use super::prefetcher::{READ_AHEAD, ReadPurpose, is_below, low_water};
-use super::store_writer::MAX_UNWRITTEN_AGE;
 use super::{Lane, LaneEffect, UsageFn};
+use crate::order::{
+    DeferralChange, DeferralId, DeliveryState, EntryGroup, EntryHandle, EntryOrigin, LaneEntry,
+    SendOrder, StorageState,
+};
+use crate::policy::{StoreBounds, WriteContext, memory_of};
 use crate::settlement::SettlementToken;
-use crate::{DeliveryMode, OnDeadLettersFull, OnFull};
+use crate::{OnDeadLettersFull, OnFull};
 
 /// How often a lane looks for expired messages while its destination is not connected.
-const EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Lane {
     /// Makes the next request to the store, or drops a message for which it has no room.
@@ -57,61 +57,35 @@ impl Lane {
 
     // === when a message is written ===
 
-    /// When the oldest unwritten message is written, on the monotonic clock. The delivery modes
-    /// differ in this.
-    fn write_at(&self, entry: &LaneEntry) -> Option<Duration> {
-        let lifecycle = &self.lifecycle;
+    /// When the oldest unwritten message is written, on the monotonic clock.
+    pub(super) fn write_at(&self, entry: &LaneEntry) -> Option<Duration> {
+        let (lifecycle, can_send) = (&self.lifecycle, self.can_send());
         if lifecycle.is_restarting() && !self.entries.has(EntryGroup::InFlight) {
             // New settings take effect as soon as the store has answered.
             return None;
         }
-        match self.config.mode {
-            _ if lifecycle.is_removed() || entry.origin == EntryOrigin::Operator => {
-                Some(Duration::ZERO)
-            }
+        if lifecycle.is_removed() || entry.origin == EntryOrigin::Operator {
+            return Some(Duration::ZERO);
+        }
+        if memory_of(self.entries.quantity(EntryGroup::Done)) > self.memory.limit(can_send) / 2 {
             // The store is slower than the destination, and the source does not limit the delivered
             // messages any more.
-            _ if memory_of(self.entries.quantity(EntryGroup::Done)) > self.memory_limit() / 2 => {
-                None
-            }
-            DeliveryMode::Outbox => Some(Duration::ZERO),
-            // A guess must neither make a dead letter at once, nor keep the source waiting (I36).
-            _ if self.config.is_direct_hold()
-                && self.scheduler.has_lasting_suspicion(entry.key()) =>
-            {
-                Some(Duration::ZERO)
-            }
-            DeliveryMode::DirectHold { .. } => {
-                // A binding that has settled the message would get it twice if it were left.
-                let shared = entry.token.as_ref().is_some_and(SettlementToken::is_shared);
-                shared.then_some(entry.since + MAX_UNWRITTEN_AGE)
-            }
-            DeliveryMode::StoreAndForward => {
-                let has_to_wait = match entry.delivery {
-                    DeliveryState::Retained if !self.has_older_value(entry) => return None,
-                    DeliveryState::Parked | DeliveryState::Retained => true,
-                    _ => !self.can_send() || (lifecycle.is_stopping() && self.has_queue()),
-                };
-                if has_to_wait {
-                    return Some(Duration::ZERO);
-                }
-                let oldest = self
-                    .entries
-                    .oldest_active()
-                    .filter(|_| !entry.live_first)
-                    .map_or(entry.since, |oldest| oldest.since);
-                Some(
-                    self.writer
-                        .write_behind_at(entry.position(), oldest.min(entry.since)),
-                )
-            }
+            return None;
         }
+        let cx = WriteContext {
+            mode: &self.settings.mode,
+            entries: &self.entries,
+            scheduler: &self.scheduler,
+            deferrals: &self.deferrals,
+            is_halted: !can_send || (lifecycle.is_stopping() && self.has_queue()),
+        };
+        self.writes.due_at(entry, &cx)
     }
 
     /// Lets the lane store the messages that it has only in memory, without waiting for their delivery.
     pub(crate) fn write_arrivals(&mut self) {
         let number = self.entries.next_number();
-        self.writer.write_through(number);
+        self.writes.write_through(number);
     }
 
     pub(super) fn is_write_due(&self, entry: &LaneEntry) -> bool {
@@ -122,33 +96,8 @@ impl Lane {
     /// before it is sent, or one that waits until a stored message can make room for it.
     pub(crate) fn waits_for_sync(&self) -> bool {
         let unwritten = self.entries.first(EntryGroup::Unwritten);
-        (self.config.mode == DeliveryMode::Outbox && self.can_send())
+        (!self.settings.mode.sends_unstored() && self.can_send())
             || unwritten.is_some_and(|(_, entry)| self.is_write_due(entry) && !self.has_queue())
-    }
-
-    /// When writes that wait for a time are due.
-    pub(super) fn write_times(&self) -> impl Iterator<Item = Duration> {
-        let oldest = self
-            .entries
-            .first(EntryGroup::Unwritten)
-            .map(|(_, entry)| entry);
-        // With `direct_hold`, check again later: another binding may have settled the message by then.
-        let write = oldest.map(|entry| {
-            self.write_at(entry)
-                .unwrap_or(entry.since + MAX_UNWRITTEN_AGE)
-        });
-        let leave = oldest
-            .zip(self.config.send_retry_budget())
-            .map(|(entry, budget)| entry.since + budget);
-        write
-            .into_iter()
-            .chain(leave)
-            .chain(self.writer.failures_end_at())
-            .chain(
-                self.expires_in_outage()
-                    .then(|| self.now() + EXPIRY_INTERVAL),
-            )
-            .chain([self.writer.retry_at(), self.writer.next_expiry_check()])
     }
 
     /// Writes messages in the order of their arrival, whether they wait or are in flight.
@@ -168,62 +117,35 @@ impl Lane {
 
     // === the bounds of the queue ===
 
+    /// The room behind the running redrives, and behind the dead letters that are not stored yet.
+    pub(crate) fn bounds(&self, usage: StoreUsage) -> StoreBounds<'_> {
+        let mut given_up_first = self.entries.quantity(EntryGroup::GivenUp);
+        given_up_first += self.entries.quantity(EntryGroup::DeadLetterMove);
+        StoreBounds {
+            queue: &self.config.spec.queue,
+            dead_letters: &self.config.spec.dead_letters,
+            usage,
+            queued_first: self.writer.reserved(),
+            given_up_first,
+        }
+    }
+
     pub(super) fn queue_has_room(&self, size: u64, usage: UsageFn<'_>) -> bool {
-        self.lifecycle.is_removed() || self.fits_queue(Quantity::default(), size, &usage())
-    }
-
-    /// Whether the bounds of the queue and the budget of the store have room for a message of `size`
-    /// bytes, behind the messages `before` and those that running redrives will add.
-    pub(super) fn fits_queue(&self, mut before: Quantity, size: u64, usage: &StoreUsage) -> bool {
-        before += self.writer.reserved();
-        let mut length = usage.queue;
-        length += before;
-        before += Quantity::one(size);
-        self.config.spec.queue.have_room(&length, size) && usage.queue_takes(before)
-    }
-
-    /// The same for a dead letter, behind `before`.
-    pub(crate) fn fits_dead_letters(
-        &self,
-        mut before: Quantity,
-        size: u64,
-        usage: &StoreUsage,
-    ) -> bool {
-        let mut kept = usage.dead_letters;
-        kept += before;
-        before += Quantity::one(size);
-        self.config.spec.dead_letters.have_room(&kept, size) && usage.dead_letters_take(before)
-    }
-
-    /// The messages in the queue, and the ones that running redrives will add.
-    pub(super) fn queue_length(&self, usage: UsageFn<'_>) -> Quantity {
-        let mut length = usage().queue;
-        length += self.writer.reserved();
-        length
-    }
-
-    /// Whether a message that came at `arrived` has waited longer than `queue.max_age`.
-    pub(super) fn exceeds_max_age(&self, arrived: Timestamp) -> bool {
-        self.config
-            .spec
-            .queue
-            .max_age
-            .is_some_and(|most| self.time.age(arrived) > most)
-    }
-
-    /// Whether a stored message is older than `queue.max_age`, or than its own expiry interval.
-    fn is_expired(&self, handle: EntryHandle) -> bool {
-        self.entries.get(handle).is_some_and(|entry| {
-            let stored = &entry.message;
-            self.exceeds_max_age(stored.id.created_at())
-                || self.has_expired(stored.received, stored.message.properties.message_expiry)
-        })
+        self.lifecycle.is_removed() || self.bounds(usage()).fit_queue(Quantity::default(), size)
     }
 
     /// Takes one step to remove the oldest message of the queue: if it has expired, or else if `drops`.
     /// Returns whether there is such a step.
     fn remove_oldest(&mut self, drops: bool, usage: UsageFn<'_>) -> bool {
-        match self.load_oldest_waiting() {
+        let oldest = self.load_oldest_waiting();
+        let is_expired = |handle| {
+            self.entries.get(handle).is_some_and(|entry| {
+                let (stored, time) = (&entry.message, &self.time);
+                self.config.exceeds_max_age(stored.id.created_at(), time)
+                    || time.has_expired(stored.received, stored.message.properties.message_expiry)
+            })
+        };
+        match oldest {
             // The message has not expired, and was evicted since. Each call would read it again.
             Err(_) if !drops && self.now() < self.writer.next_expiry_check() => return false,
             Err(purpose) => {
@@ -231,7 +153,7 @@ impl Lane {
                 self.effects.extend(read);
             }
             // The dead letter of an expired message makes room only when it is written.
-            Ok(Some(oldest)) if self.is_expired(oldest) => {
+            Ok(Some(oldest)) if is_expired(oldest) => {
                 self.expire(oldest);
                 let request = self
                     .write_dead_letter(usage)
@@ -254,12 +176,16 @@ impl Lane {
             return;
         }
         let stored = usage();
-        if stored.room.is_some() && stored.oldest.is_some_and(|at| self.exceeds_max_age(at)) {
+        if stored.room.is_some()
+            && stored
+                .oldest
+                .is_some_and(|at| self.config.exceeds_max_age(at, &self.time))
+        {
             self.remove_oldest(false, usage);
         }
     }
 
-    fn expires_in_outage(&self) -> bool {
+    pub(super) fn expires_in_outage(&self) -> bool {
         self.config.spec.queue.max_age.is_some()
             && self.link.get() == LinkState::Down
             && !(self.lifecycle.is_stopping() || self.lifecycle.is_restarting())
@@ -270,7 +196,7 @@ impl Lane {
     fn make_room(&mut self, new: EntryHandle, usage: UsageFn<'_>) {
         let (on_full, stored) = (self.config.spec.queue.on_full, usage());
         let drops = on_full == OnFull::DropOldest;
-        let may_have_expired = stored.oldest.is_some_and(|at| self.exceeds_max_age(at))
+        let may_have_expired = stored.oldest.is_some_and(|at| self.config.exceeds_max_age(at, &self.time))
             // Only the message itself knows its expiry interval.
             || (stored.room.is_some() && !self.entries.has(EntryGroup::GivenUp));
         if (drops || may_have_expired) && self.remove_oldest(drops, usage) {
@@ -282,9 +208,7 @@ impl Lane {
             self.drop_message(new, DropPolicy::Newest);
         } else if self.lifecycle.is_stopping() && is_idle {
             // Nothing makes room any more. Later messages are left too, or they would overtake.
-            while let Some(handle) = self.first_unsent() {
-                self.leave(handle);
-            }
+            self.leave_unsent(|_| true);
         }
     }
 
@@ -301,7 +225,7 @@ impl Lane {
                 let loaded = self.load(&key, SendOrder::Stored(seq));
                 loaded
                     .map(Some)
-                    .ok_or_else(|| self.read_of_parked(key, seq))
+                    .ok_or_else(|| ReadPurpose::parked(key, seq, &self.deferrals))
             }
             _ if !self.prefetcher.reaches(next_seq) => Err(ReadPurpose::Queue),
             _ => Ok(next.map(|(handle, _)| handle)),
@@ -325,7 +249,11 @@ impl Lane {
         {
             room.dead_letters.bytes = u64::MAX;
         }
-        if self.lifecycle.is_removed() || self.fits_dead_letters(moving, size, &stored) {
+        let room = StoreBounds {
+            given_up_first: moving,
+            ..self.bounds(stored)
+        };
+        if self.lifecycle.is_removed() || room.fit_dead_letters(Quantity::default(), size) {
             self.reporter.dead_letter_fits();
             return self.entries.update(handle, |entry| {
                 let DeliveryState::GivenUp { info, requested } = &mut entry.delivery else {
@@ -439,7 +367,7 @@ impl Lane {
     fn store_answered(&mut self, failure: Option<&StoreError>) {
         if self
             .writer
-            .answered(failure.is_some(), self.now(), |n| self.config.delay(n))
+            .answered(failure.is_some(), self.now(), |n| self.settings.delay(n))
         {
             self.effects.push_back(LaneEffect::Resume);
         }
@@ -547,8 +475,8 @@ impl Lane {
         }
     }
 
-    /// Leaves messages with their source if a reload has ended the source, or if `direct_hold` has
-    /// held them as long as it may.
+    /// Leaves messages with their source if a reload has ended the source, or if they have
+    /// waited as long as the delivery mode allows.
     pub(super) fn leave_held_messages(&mut self) {
         self.leave_superseded();
         let source_ended = |entry: &LaneEntry| {
@@ -562,59 +490,35 @@ impl Lane {
             .first(EntryGroup::Unwritten)
             .is_some_and(|(_, entry)| source_ended(entry))
         {
-            while let Some(handle) = self
-                .first_unsent()
-                .filter(|first| self.entries.get(*first).is_some_and(source_ended))
-            {
-                self.leave(handle);
-            }
+            self.leave_unsent(source_ended);
         }
-        let Some(budget) = self.config.send_retry_budget() else {
+        let mode = self.settings.mode;
+        if mode.leave_after.is_none() {
             return;
-        };
+        }
         let is_stuck = !self.can_send() || self.head.is_blocked(self.now());
         let stops = self.lifecycle.is_stopping() && !self.lifecycle.is_removed();
         let cannot_go = !self.link.get().is_up() || self.lifecycle.paused().is_some();
         if stops && (cannot_go || self.has_queue() || self.entries.has(EntryGroup::Parked)) {
             // The source is about to be closed. It keeps every message that is not acknowledged.
-            while let Some(handle) = self.first_unsent() {
-                self.leave(handle);
-            }
+            self.leave_unsent(|_| true);
         }
         // The source would not deliver a message to a removed binding again.
         if !is_stuck || !self.config.redelivers || self.lifecycle.is_removed() {
             return;
         }
-        // Later messages are left together with an earlier one. Otherwise they would overtake it.
-        let (mut is_over, mut left) = (false, Vec::new());
-        let unwritten = self.entries.of(EntryGroup::Unwritten);
-        for (handle, entry) in unwritten.filter(|(_, entry)| entry.is_unsent()) {
-            is_over |= entry.since + budget <= self.now();
-            // The evidence against a suspect would be lost, and a message that has failed would never
-            // reach `max_attempts`. If another binding has left the message, the source redelivers it,
-            // and the attempts are counted on that copy.
-            let token = entry.token.as_ref();
-            let stays = token.is_some_and(SettlementToken::is_shared)
-                || (entry.failures.is_some() && !token.is_some_and(SettlementToken::is_left))
-                || entry.origin == EntryOrigin::Operator
-                || self.scheduler.evidence(entry.key()).is_some();
-            // With several keys, a later message with the key of a left one may be behind one that stays.
-            if is_over && !stays {
-                left.push(handle);
-            } else if left.is_empty() || !self.config.orders_by_key() {
-                break;
-            }
-        }
-        for handle in left {
+        let by_key = self.config.orders_by_key();
+        for handle in mode.overdue(&self.entries, &self.scheduler, by_key, self.now()) {
             let token = self.leave(handle);
             self.effects.extend(token.map(LaneEffect::Leave));
         }
     }
 
-    /// The oldest message that is only in memory and waits for an offer.
-    fn first_unsent(&self) -> Option<EntryHandle> {
-        let mut unwritten = self.entries.of(EntryGroup::Unwritten);
-        unwritten.find_map(|(handle, entry)| entry.is_unsent().then_some(handle))
+    /// Leaves the messages that are only in memory and wait for an offer, up to the first that stays.
+    fn leave_unsent(&mut self, is_left: impl Fn(&LaneEntry) -> bool) {
+        while let Some((handle, _)) = self.entries.first_unsent().filter(|(_, it)| is_left(it)) {
+            self.leave(handle);
+        }
     }
 
     /// Removes a message that is only in memory, without settling it.

@@ -16,12 +16,9 @@ use bridge_trail::Trail;
 use prometheus::Registry;
 use tokio::sync::{Notify, Semaphore};
 
-use super::deferrals::{Deferral, DeferralChange};
-use super::entry::SendOrder;
-use super::scheduler::{KeyGate, KeyRefusal};
 use super::*;
 use crate::metrics::RuntimeMetrics;
-use crate::session::SinkSession;
+use crate::order::{Deferral, DeferralChange, KeyGate, KeyRefusal, SendOrder};
 use crate::tap::Taps;
 use crate::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,
@@ -451,7 +448,7 @@ fn in_state(state: &str) -> (LaneHarness, EntryHandle) {
         match *step {
             "offer" => assert_eq!(table.offer(), Some(handle), "{state}"),
             "write" => {
-                table.lane.advance_time(at(2));
+                table.lane.advance_time(at(2), ClockJumps::default);
                 let write = table.lane.next(false, &|| usage(0));
                 assert!(
                     matches!(
@@ -508,19 +505,22 @@ fn a_delivered_message_counts_with_its_time_in_the_queue_and_a_clock_that_is_set
     let sum = |of: &prometheus::Histogram| Duration::from_secs_f64(of.get_sample_sum()).as_secs();
     let sums = || [&metrics.delivery_duration, &metrics.queue_wait].map(sum);
     table.lane.set_link(UP);
-    table.lane.advance_time(at(5));
+    table.lane.advance_time(at(5), ClockJumps::default);
     let handles = [(); 2].map(|()| table.offer().unwrap());
-    table.lane.advance_time(at(6));
+    table.lane.advance_time(at(6), ClockJumps::default);
     table.lane.answered(handles[0], Ok(answer(0)));
     assert_eq!(
         sums(),
         [5, 4],
         "it came at 1 s, was sent at 5 s and accepted at 6 s"
     );
-    table.lane.advance_time(ClockReading {
-        wall: Timestamp::from_millis(0),
-        ..at(7)
-    });
+    table.lane.advance_time(
+        ClockReading {
+            wall: Timestamp::from_millis(0),
+            ..at(7)
+        },
+        ClockJumps::default,
+    );
     let (took, _) = reporter::durations(
         table.lane.entries.get(handles[1]).unwrap(),
         &table.lane.time,
@@ -628,7 +628,7 @@ fn i11_a_look_for_others_begins_anew_when_one_comes_back() {
     assert_eq!(table.offer(), None, "one at a time");
     happens(&mut table.lane, second, "maybe sent");
     reconnect(&mut table, 4);
-    table.lane.advance_time(at(3_600));
+    table.lane.advance_time(at(3_600), ClockJumps::default);
     assert!(table.offer().is_some(), "both wait for ever");
 }
 
@@ -691,7 +691,7 @@ fn i11_a_newer_retained_value_does_not_wait_for_one_that_is_never_answered() {
         );
         happens(&mut table.lane, old, "timed out");
         reconnect(&mut table, epoch);
-        table.lane.advance_time(at(60 * epoch));
+        table.lane.advance_time(at(60 * epoch), ClockJumps::default);
         table.offer();
     }
     happens(&mut table.lane, old, "accepted");
@@ -748,7 +748,7 @@ fn i12_the_head_is_blocked_also_when_an_older_message_was_accepted_after_its_ref
             .status(&bridge_core::StoreUsage::default)
             .head_failed
     );
-    table.lane.advance_time(at(60));
+    table.lane.advance_time(at(60), ClockJumps::default);
     assert_eq!(table.offer(), Some(handles[1]));
     happens(&mut table.lane, handles[1], "accepted");
     assert!(
@@ -825,19 +825,19 @@ fn a_lane_that_shares_its_source_wakes_up_when_a_held_message_has_to_be_left() {
         .lane
         .arrive(&message(1, "t"), token(&heard), &|| no_queue);
     for (now, next) in [(1, 2), (2, 9)] {
-        table.lane.advance_time(at(now));
+        table.lane.advance_time(at(now), ClockJumps::default);
         assert!(table.next().is_none());
         let wakes_at = table.lane.wakes_at();
         assert_eq!(wakes_at, at(next).monotonic);
     }
-    table.lane.advance_time(at(9));
+    table.lane.advance_time(at(9), ClockJumps::default);
     assert!(matches!(table.next(), Some(LaneEffect::Leave(_))));
 }
 
 #[test]
 fn i20_a_refused_message_is_held_if_the_store_fails_or_hangs_and_not_if_it_is_slow() {
     let (mut table, handle) = in_state("memory, given up");
-    table.lane.advance_time(at(60));
+    table.lane.advance_time(at(60), ClockJumps::default);
     let held = |table: &LaneHarness| {
         let status = table.lane.status(&bridge_core::StoreUsage::default);
         (
@@ -849,7 +849,7 @@ fn i20_a_refused_message_is_held_if_the_store_fails_or_hangs_and_not_if_it_is_sl
     happens(&mut table.lane, handle, "store fails");
     assert_eq!(held(&table), (1, true));
     let (mut table, _) = in_state("memory, given up");
-    table.lane.advance_time(at(120));
+    table.lane.advance_time(at(120), ClockJumps::default);
     assert_eq!(held(&table), (1, true), "the disk hangs");
 }
 
@@ -884,7 +884,7 @@ fn i31_a_stop_waits_only_a_moment_for_the_answer_to_a_stored_message() {
     table.offers(1);
     assert!(!table.lane.has_ended());
     assert_eq!(table.lane.wakes_at(), at(4).monotonic);
-    table.lane.advance_time(at(4));
+    table.lane.advance_time(at(4), ClockJumps::default);
     assert!(table.lane.has_ended());
 }
 
@@ -906,7 +906,7 @@ fn a_stop_sends_new_messages_also_if_they_have_to_be_read_first() {
 fn i31_a_destination_that_hangs_is_not_live_and_a_stop_does_not_wait_for_it() {
     let (mut table, _) = in_state("stored, live");
     assert_eq!(table.lane.phase(), LanePhase::Live);
-    table.lane.advance_time(at(4));
+    table.lane.advance_time(at(4), ClockJumps::default);
     assert_eq!(table.lane.phase(), LanePhase::Replaying);
     table.lane.lifecycle().stop(at(4).monotonic);
     assert!(table.lane.has_ended());
@@ -918,7 +918,7 @@ fn i07_a_stop_waits_for_room_that_a_deferral_makes() {
     table.lane.set_link(UP);
     let refused = table.offer().unwrap();
     happens(&mut table.lane, refused, "refused by policy");
-    table.lane.advance_time(at(10));
+    table.lane.advance_time(at(10), ClockJumps::default);
     let (heard, full) = (table.heard.clone(), usage(1_000));
     let (arrived, _) = table
         .lane
@@ -939,13 +939,17 @@ fn i20_nothing_is_known_of_a_message_that_has_ended() {
     let mut table = LaneHarness::new(3);
     table.lane.set_link(UP);
     for code in [0x97, 0x97, 0x00, 0x90, 0x87, 0x00] {
-        table.lane.advance_time(at(table.lane.now().as_secs() + 60));
+        table
+            .lane
+            .advance_time(at(table.lane.now().as_secs() + 60), ClockJumps::default);
         if let Some(handle) = table.offer() {
             table.lane.answered(handle, Ok(answer(code)));
         }
     }
     for minutes in 1..30 {
-        table.lane.advance_time(at(3_600 + minutes * 60));
+        table
+            .lane
+            .advance_time(at(3_600 + minutes * 60), ClockJumps::default);
         while let Some(handle) = table.offer() {
             table.lane.answered(handle, Ok(answer(0)));
         }
@@ -995,7 +999,7 @@ fn i13_a_deferral_is_saved_once_and_again_after_a_failure() {
         .deferral_saved(&(topic, Seq::new(1)), &Err(failure));
     assert!(matches!(table.next(), Some(LaneEffect::Resume)));
     assert!(table.next().is_none(), "the store rests");
-    table.lane.advance_time(at(100));
+    table.lane.advance_time(at(100), ClockJumps::default);
     assert!(matches!(table.next(), Some(LaneEffect::Defer(..))));
 }
 
@@ -1005,8 +1009,8 @@ fn i08_a_topic_keeps_its_order_if_it_begins_to_wait_between_two_refusals() {
     table.lane.set_link(UP);
     let (first, second) = (table.offers(1), table.offers(2));
     happens(&mut table.lane, first, "refused for now");
-    table.lane.advance_time(at(5));
+    table.lane.advance_time(at(5), ClockJumps::default);
     happens(&mut table.lane, second, "refused for now");
-    table.lane.advance_time(at(6));
+    table.lane.advance_time(at(6), ClockJumps::default);
     table.offers(1);
 }

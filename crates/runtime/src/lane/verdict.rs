@@ -1,5 +1,5 @@
-//! Processes the answers of the destination. Only this file and [`faults`](super::faults) count
-//! attempts and give messages up (I19).
+//! Processes the answers of the destination: carries out its verdicts, and the decisions of the
+//! [policy](crate::policy::Blame) where there is none. Only this file gives messages up (I19).
 
 use std::time::Duration;
 
@@ -10,33 +10,21 @@ use bridge_core::{
 };
 use bridge_trail::{DropPolicy, MessageOutcome};
 
-use super::deferrals::{Deferral, DeferralChange};
-use super::entries::{EntryGroup, EntryHandle};
-use super::entry::{
-    DeliveryState, EntryOrigin, LaneEntry, Offer, OfferKind, SendOrder, StorageState,
-};
 use super::prefetcher::DeferredExcess;
-use super::scheduler::{KeyGate, KeyRefusal};
 use super::{Lane, LaneEffect};
 use crate::OnExpired;
-use crate::poison::{PoisonCause, PoisonDetector, PoisonEvidence, Strike, StrikeKind};
+use crate::order::{
+    Deferral, DeferralChange, DeliveryState, EntryGroup, EntryHandle, EntryOrigin, FaultKind,
+    KeyGate, KeyRefusal, LaneEntry, OfferKind, SendOrder, StorageState,
+};
+use crate::policy::{Attempt, BlameDecision, DestinationFault};
 
-/// A message that is refused for now holds up the other keys for about this long. Then only its own
-/// key waits, because the quota may be one for its topic.
-const MAX_HEAD_OF_LINE_WAIT: Duration = Duration::from_secs(3);
 /// The first pause of a key whose address is missing or forbidden.
 const MIN_ADDRESS_RETRY: Duration = Duration::from_secs(1);
 /// The text for [`Reason::SuspectedTooLarge`].
 pub(super) const TOO_LARGE: &str = "a guess: the connection ends whenever a message of this size is \
     sent, and the broker has accepted only smaller ones; a line that breaks during each long transfer \
     looks the same";
-
-/// An offer that has ended.
-pub(super) struct Attempt {
-    pub(super) handle: EntryHandle,
-    pub(super) key: Topic,
-    pub(super) offer: Offer,
-}
 
 impl Lane {
     /// Processes the answer of the destination to an offer, or the reason why the offer did not
@@ -46,70 +34,79 @@ impl Lane {
         handle: EntryHandle,
         mut answer: Result<Answer, AdmissionError>,
     ) {
-        let entry = self.entries.get(handle);
-        let Some((key, offer)) =
-            entry.and_then(|entry| Some((entry.key().clone(), entry.offer()?)))
+        let Some((entry, offer)) =
+            (self.entries.get(handle)).and_then(|it| Some((it, it.offer()?)))
         else {
             return;
         };
+        let attempt = &mut Attempt::new(handle, entry, offer);
         let secrets = &self.config.spec.envelope.secrets;
         if let Some(words) = answer.as_mut().ok().and_then(Answer::words_mut)
             && !secrets.is_empty()
         {
             *words = mask(words, secrets.iter().map(String::as_str));
         }
-        let attempt = Attempt { handle, key, offer };
+        let failed =
+            |kind, words| DestinationFault::new(kind, Reason::DestinationFailed, Some(words));
         match answer {
-            Ok(Answer::Accepted) => self.accepted(&attempt, MessageOutcome::Delivered),
+            Ok(Answer::Accepted) => self.accepted(attempt, MessageOutcome::Delivered),
             Ok(Answer::Answered {
                 by: AckPacket::Written,
                 ..
-            }) => self.accepted(&attempt, MessageOutcome::Sent),
+            }) => self.accepted(attempt, MessageOutcome::Sent),
             Ok(Answer::Answered {
                 by,
                 code,
                 reason_string,
-            }) => {
-                self.apply_verdict(
-                    &attempt,
-                    Verdict::of(by, code),
-                    Reason::Broker(code),
-                    reason_string,
-                );
-            }
+            }) => self.apply_verdict(
+                attempt,
+                Verdict::of(by, code),
+                Reason::Broker(code),
+                reason_string,
+            ),
             Ok(Answer::Refused(refusal @ (Refusal::Forbidden | Refusal::NotFound), words)) => {
-                self.address_refused(&attempt, Reason::Refused(refusal), words);
+                let (kind, reason) = (FaultKind::Address, Reason::Refused(refusal));
+                self.fault(attempt, DestinationFault::new(kind, reason, Some(words)));
             }
-            Ok(Answer::Unavailable(words)) => self.address_unavailable(&attempt, words),
-            Ok(Answer::Overloaded { words, retry_after }) => {
-                self.overloaded(&attempt, words, retry_after);
-            }
-            Ok(Answer::Unanswered(Unanswered::Recalled)) => self.recalled(handle),
-            Err(AdmissionError::KeyBusy) => self.key_busy(&attempt),
-            Ok(Answer::Refused(refusal, reason_string)) => {
+            Ok(Answer::Refused(refusal, words)) => {
                 self.apply_verdict(
-                    &attempt,
+                    attempt,
                     refusal.into(),
                     Reason::Refused(refusal),
-                    Some(reason_string),
+                    Some(words),
                 );
-                self.destination_works();
             }
-            Ok(Answer::Failed { reason, detail }) => self.failed(&attempt, reason, detail),
-            Ok(Answer::Unanswered(how)) => self.unanswered(&attempt, how),
-            Err(AdmissionError::LinkDown) => self.unanswered(&attempt, Unanswered::NeverSent),
+            Ok(Answer::Unavailable(words)) => {
+                self.fault(attempt, failed(FaultKind::Address, words));
+            }
+            Ok(Answer::Overloaded { words, retry_after }) => {
+                let mut fault = failed(FaultKind::Overload, words);
+                fault.retry_after = retry_after;
+                self.fault(attempt, fault);
+            }
+            Ok(Answer::Failed { reason, detail }) => {
+                self.fault(
+                    attempt,
+                    DestinationFault::new(FaultKind::Failure, reason, detail),
+                );
+            }
+            Ok(Answer::Unanswered(Unanswered::Recalled)) => {
+                self.carry_out(attempt, BlameDecision::Recall);
+            }
+            Ok(Answer::Unanswered(how)) => self.unanswered(attempt, how),
+            Err(AdmissionError::LinkDown) => self.unanswered(attempt, Unanswered::NeverSent),
+            Err(AdmissionError::KeyBusy) => self.key_busy(attempt),
             Err(AdmissionError::Refused(why)) => {
                 self.give_up(handle, why.reason(), Some(why.to_string()));
             }
         }
-        self.breaker.answered(&offer);
         self.scheduler.answered(&attempt.key, handle, false);
-        self.session.end(offer.alone && offer.kind.is_probe());
+        self.blame.ended(attempt);
     }
 
     fn apply_verdict(
         &mut self,
-        attempt: &Attempt,
+        attempt: &mut Attempt,
         verdict: Verdict,
         reason: Reason,
         reason_string: Option<String>,
@@ -117,72 +114,51 @@ impl Lane {
         let disposition = verdict.disposition(attempt.offer.path);
         if disposition != Disposition::Delivered {
             // The broker has answered, so the message is no suspect any more.
-            self.entries
-                .update(attempt.handle, |entry| entry.evidence = None);
+            attempt.evidence = None;
         }
         match disposition {
             Disposition::Delivered => return self.accepted(attempt, MessageOutcome::Delivered),
-            Disposition::Keep => return self.refused_for_now(attempt, reason, reason_string),
+            Disposition::Keep => {
+                let fault = DestinationFault::new(FaultKind::Overload, reason, reason_string);
+                return self.fault(attempt, fault);
+            }
             Disposition::DeadLetter => {
                 self.give_up(attempt.handle, reason, reason_string);
                 self.keep_deferring(attempt);
             }
-            Disposition::Defer => self.refused_by_policy(attempt, reason, reason_string),
+            Disposition::Defer => {
+                self.carry_out(attempt, BlameDecision::Defer(reason, reason_string));
+            }
         }
-        self.link.refused((attempt.key.clone(), reason, self.now()));
-        if attempt.offer.kind.is_probe() {
-            self.session
-                .detector(|detector| detector.probe_answered(false));
-        }
+        self.with_blame(|blame, cx| blame.refused(attempt, reason, cx));
     }
 
     // === accepted ===
 
-    fn accepted(&mut self, attempt: &Attempt, outcome: MessageOutcome) {
-        let (
-            &Attempt {
-                handle,
-                ref key,
-                offer,
-            },
-            now,
-        ) = (attempt, self.now());
-        let deferred_as = self.withdraw(handle).map(|deferral| deferral.info.reason);
-        if let Some(Reason::SuspectedRefusal | Reason::SuspectedTooLarge) = deferred_as
-            && offer.kind.is_probe()
-        {
-            self.session.detector(PoisonDetector::was_wrong);
-            self.scheduler.retry_suspected(now);
+    fn accepted(&mut self, attempt: &mut Attempt, outcome: MessageOutcome) {
+        let (handle, now) = (attempt.handle, self.now());
+        attempt.was_suspected = matches!(
+            self.withdraw(handle).map(|deferral| deferral.info.reason),
+            Some(Reason::SuspectedRefusal | Reason::SuspectedTooLarge)
+        );
+        let is_proof = outcome == MessageOutcome::Delivered;
+        for blamed in self.with_blame(|blame, cx| blame.accepted(attempt, is_proof, cx)) {
+            if blamed.entry(&self.entries).is_some() {
+                self.give_up(blamed.handle, Reason::RetriesExhausted, Some(blamed.words));
+            }
         }
-        self.blame_bypassed(&offer);
-        self.breaker.accepted(&offer);
-        self.destination_works();
-        let Some(entry) = self.entries.get(handle) else {
+        let (Attempt { key, offer, .. }, Some(entry)) = (&*attempt, self.entries.get(handle))
+        else {
             return;
         };
-        self.session
-            .accepted((outcome == MessageOutcome::Delivered).then(|| (key, entry.size())));
-        self.link.accepted(entry.position());
-        self.window
-            .accepted(offer.round, self.config.spec.max_in_flight, now);
+        (self.window).accepted(offer.round, self.config.spec.max_in_flight, now);
         if !offer.was_parked {
             self.window.accepted_in_order(key);
         }
-        if self
-            .entries
-            .first(EntryGroup::Unwritten)
-            .is_some_and(|(first, _)| first == handle)
-        {
-            self.writer.progress(now);
+        if (self.entries.first(EntryGroup::Unwritten)).is_some_and(|(first, _)| first == handle) {
+            self.writes.progress(now);
         }
         self.reporter.delivered(entry, outcome, &self.time);
-        match (offer.kind, &entry.evidence) {
-            (OfferKind::SizeProbe, Some(evidence)) => self.scheduler.suspect(key, evidence.clone()),
-            (OfferKind::Probe, evidence) => self
-                .session
-                .detector(|detector| detector.probe_answered(evidence.is_some())),
-            _ => {}
-        }
         self.scheduler.answered(key, handle, true);
         if entry.retain.offered && !entry.retain.overtaken {
             self.retained(handle);
@@ -223,7 +199,7 @@ impl Lane {
             .of(EntryGroup::Retained)
             .map(|(handle, entry)| {
                 let waits = matches!(entry.storage, StorageState::Writing(_))
-                    || self.has_older_value(entry);
+                    || self.entries.has_older_value(entry, &self.deferrals);
                 (handle, waits)
             });
         for (handle, waits) in retained.collect::<Vec<_>>() {
@@ -236,108 +212,88 @@ impl Lane {
         }
     }
 
-    pub(super) fn has_older_value(&self, entry: &LaneEntry) -> bool {
-        self.deferrals.is_pending(entry.key(), None)
-            || self.entries.older_retained(entry).next().is_some()
-    }
-
     // === no verdict ===
 
-    fn unanswered(&mut self, attempt: &Attempt, how: Unanswered) {
-        let Some(entry) = self.entries.get(attempt.handle) else {
+    fn fault(&mut self, attempt: &mut Attempt, fault: DestinationFault) {
+        let decision = self.with_blame(|blame, cx| blame.fault(attempt, &fault, cx));
+        let BlameDecision::Retry { at, .. } = decision else {
+            let is_refusal = !matches!(decision, BlameDecision::GiveUp(..));
+            self.carry_out(attempt, decision);
+            if is_refusal {
+                self.with_blame(|blame, cx| blame.refused(attempt, fault.reason, cx));
+            }
             return;
         };
+        if let Some(entry) = self.entries.get(attempt.handle) {
+            self.reporter.retrying(entry, &fault, &self.time);
+        }
+        self.carry_out(attempt, decision);
+        // Where keys pass each other, a passing fault does not hide the message that waits for long.
+        let is_head = !self.config.orders_by_key()
+            || attempt.offer.kind == OfferKind::Retry
+            || self.head.held().is_none();
+        if let Some(at) = at.filter(|_| is_head && !attempt.is_deferred) {
+            (self.head).refused(attempt.id, fault.reason, fault.words, self.time.now(), at);
+        }
+    }
+
+    fn unanswered(&mut self, attempt: &mut Attempt, how: Unanswered) {
         if how != Unanswered::NeverSent {
             self.config.metrics.unanswered.inc();
         }
-        if entry.origin != EntryOrigin::Deferred {
+        if !attempt.is_deferred {
             self.head.set_failed(true);
         }
-        if self.config.orders_by_key() {
-            return self.recalled(attempt.handle);
-        }
-        let Offer { alone, kind, .. } = attempt.offer;
-        let closed = how == Unanswered::MayHaveBeenSent;
-        if closed && !(alone && kind.is_probe()) {
-            self.session.slow_start();
-        }
-        let timed_out = how == Unanswered::TimedOut;
-        let is_known = self
-            .scheduler
-            .refusal(&attempt.key)
-            .is_some_and(|known| known.closes);
-        let strike = match kind {
-            _ if !(timed_out || (closed && alone)) => return self.put_back(attempt.handle),
-            OfferKind::SizeProbe => StrikeKind::SizeProbe,
-            OfferKind::Oversized => StrikeKind::KnownSize,
-            OfferKind::Probe if is_known => StrikeKind::KnownTopic,
-            OfferKind::Probe if timed_out => StrikeKind::TimedOut,
-            OfferKind::Probe => StrikeKind::Probe,
-            _ if timed_out => {
-                // The first timeout is no strike. The message is sent alone next time.
-                // A source that waits for it may send nothing more that could serve as evidence.
-                let skipped =
-                    self.config.is_direct_hold() && self.link.has_accepted_after(entry.position());
-                self.entries.update(attempt.handle, |entry| {
-                    entry.evidence = Some(Box::new(PoisonEvidence::timed_out(skipped)));
-                });
-                return self.put_back(attempt.handle);
-            }
-            _ => StrikeKind::Unplanned,
-        };
-        self.strike(attempt, strike);
+        let decision = self.with_blame(|blame, cx| blame.unanswered(attempt, how, cx));
+        self.carry_out(attempt, decision);
     }
 
-    fn strike(&mut self, attempt: &Attempt, kind: StrikeKind) {
-        let (now, config) = (self.now(), &self.config);
-        let culprit = self.entries.update(attempt.handle, |entry| {
-            let strike = Strike {
-                topic: &attempt.key,
-                size: entry.size(),
-                kind,
-                holds_source: config.is_direct_hold(),
-                connected_at: self.link.offered_on_since(),
-                sent_at: attempt.offer.at,
-                now,
-                retry_interval: config.spec.deferral.retry_interval,
-                retry_window: config.spec.deferral.window,
-            };
-            let evidence = entry.evidence.get_or_insert_default();
-            self.session
-                .detector(|detector| detector.strike(evidence, &strike, |n| config.delay(n)))
+    fn carry_out(&mut self, attempt: &Attempt, decision: BlameDecision) {
+        let (handle, key) = (attempt.handle, &attempt.key);
+        self.entries.update(handle, |entry| {
+            (entry.failures, entry.evidence) = (attempt.failures, attempt.evidence.clone());
         });
-        if self.link.get().is_up() && !self.link.is_unchanged() {
-            // The lane has seen the next connection before this answer.
-            self.session
-                .detector(|detector| detector.reconnected(self.link.up_since()));
-        }
-        // No other message could show that the connection works, because the queue waits for this one.
-        let blocks_queue = kind == StrikeKind::KnownTopic && self.prefetcher.excess().is_some();
-        match culprit
-            .flatten()
-            .or(blocks_queue.then_some(PoisonCause::Topic))
-        {
-            None => self.put_back(attempt.handle),
-            Some(PoisonCause::Topic) => {
-                let why = "a guess: the connection ends whenever this message is sent".to_owned();
-                self.refused_by_policy(attempt, Reason::SuspectedRefusal, Some(why));
+        match decision {
+            BlameDecision::Recall if attempt.is_deferred || self.scheduler.gate(key).is_some() => {
+                self.step_aside(handle);
             }
-            Some(PoisonCause::Size) => self.seems_too_large(attempt),
-            // The retry window of the message has passed in the queue.
-            Some(PoisonCause::Message) => {
-                let why =
-                    "the broker accepts later messages of this topic, but never answers this one";
-                self.give_up(
-                    attempt.handle,
-                    Reason::SuspectedRefusal,
-                    Some(why.to_owned()),
-                );
+            BlameDecision::Resend
+            | BlameDecision::Recall
+            | BlameDecision::Retry { key: None, .. } => self.put_back(handle),
+            BlameDecision::Retry {
+                key: Some(pause), ..
             }
+            | BlameDecision::DeferWhenStored(pause) => {
+                self.step_aside(handle);
+                self.scheduler.back_off(key, pause.until, pause.in_bursts);
+            }
+            BlameDecision::Defer(reason, words) => self.refused_by_policy(attempt, reason, words),
+            BlameDecision::DeferOversized => self.seems_too_large(handle),
+            BlameDecision::GiveUp(reason, words) => self.give_up(handle, reason, Some(words)),
         }
     }
 
-    /// Defers a message [apart from its key](super::oversized), until its window is over (I36).
-    fn seems_too_large(&mut self, &Attempt { handle, .. }: &Attempt) {
+    /// The sink has enough messages of the key. Further ones wait for the answer to the newest.
+    fn key_busy(&mut self, attempt: &Attempt) {
+        let (handle, key) = (attempt.handle, &attempt.key);
+        self.step_aside(handle);
+        if ![KeyGate::Open, KeyGate::Answer(handle)]
+            .map(Some)
+            .contains(&self.scheduler.gate(key))
+        {
+            return;
+        }
+        let mut in_flight = self.entries.of(EntryGroup::InFlight).rev();
+        let newest = in_flight.find(|(_, it)| it.key() == key && it.position() < attempt.position);
+        let gate = newest.map_or_else(
+            || KeyGate::Until(self.now() + self.settings.overload_delay(1)),
+            |(newest, _)| KeyGate::Answer(newest),
+        );
+        self.scheduler.set_gate(key, gate);
+    }
+
+    /// Defers a message apart from its key, until its window is over (I36).
+    fn seems_too_large(&mut self, handle: EntryHandle) {
         let (Some(entry), now) = (self.entries.get(handle), self.now()) else {
             return;
         };
@@ -355,7 +311,7 @@ impl Lane {
     }
 
     /// Lets a message wait for another offer, in its old position.
-    pub(super) fn put_back(&mut self, handle: EntryHandle) {
+    fn put_back(&mut self, handle: EntryHandle) {
         let offer = self.entries.get(handle).and_then(LaneEntry::offer);
         if offer.is_some_and(|offer| offer.kind == OfferKind::Oversized) {
             return self.park(handle);
@@ -385,7 +341,7 @@ impl Lane {
     }
 
     /// Lets a message that was offered wait with its key.
-    pub(super) fn step_aside(&mut self, handle: EntryHandle) {
+    fn step_aside(&mut self, handle: EntryHandle) {
         self.join_queue(handle);
         // Parked messages are sent first, so older ones that were put back have to wait there too.
         for older in self.entries.older_waiting(handle) {
@@ -396,59 +352,9 @@ impl Lane {
 
     // === refused ===
 
-    fn refused_for_now(
-        &mut self,
-        attempt: &Attempt,
-        reason: Reason,
-        reason_string: Option<String>,
-    ) {
-        let &Attempt {
-            handle,
-            ref key,
-            offer,
-        } = attempt;
-        let Some(entry) = self.entries.get(handle) else {
-            return;
-        };
-        let (now, id, origin) = (self.now(), entry.message.id, entry.origin);
-        self.reporter.refused_for_now(entry, reason, &self.time);
-        // A refusal says nothing about the other keys if its key already waits, or if the key is
-        // refused again and again while others are accepted.
-        let is_repeated = offer.was_parked
-            || (self.window.was_reduced_by(key)
-                && self.window.refused_for(now) >= MAX_HEAD_OF_LINE_WAIT);
-        let only_the_key = offer.kind != OfferKind::Pipelined
-            || matches!(self.scheduler.gate(key), Some(KeyGate::Until(_)))
-            || (self.window.take_others_flow() && is_repeated && !self.config.is_direct_hold());
-        let refusals = (!only_the_key && offer.round == self.window.round())
-            .then(|| self.window.shrink(key, now));
-        // If another key already waits, the keys have no common order any more.
-        let has_waited = self.window.refused_for(now) >= MAX_HEAD_OF_LINE_WAIT
-            || self.scheduler.oldest_stored().is_some();
-        let steps_aside = offer.was_parked || (has_waited && !self.config.is_direct_hold());
-        let mut retry_at =
-            refusals.map(|n| now + self.config.overload_delay(if steps_aside { 1 } else { n }));
-        if let Some(at) = retry_at {
-            self.window.pause(at);
-        }
-        if steps_aside {
-            self.step_aside(handle);
-            let at = self
-                .scheduler
-                .back_off(key, now, true, |n| self.config.overload_delay(n));
-            retry_at = retry_at.max(Some(at));
-        } else {
-            self.put_back(handle);
-        }
-        if let Some(at) = retry_at.filter(|_| origin != EntryOrigin::Deferred) {
-            self.head
-                .refused(id, reason, reason_string, self.time.now(), at);
-        }
-    }
-
     /// The broker refused the message because of its access rules, or closes the connection on its
     /// topic. The message gets a second chance until its window is over (I10).
-    pub(super) fn refused_by_policy(
+    fn refused_by_policy(
         &mut self,
         attempt: &Attempt,
         reason: Reason,
@@ -471,18 +377,13 @@ impl Lane {
             }
             self.give_up(handle, reason, reason_string);
             // If the broker has accepted the topic before, only this message may be at fault.
-            if self
-                .scheduler
-                .refusal(key)
-                .is_some_and(|known| known.closes)
-                && !(suspected && self.session.detector(|detector| detector.forget(key)))
-            {
+            if self.scheduler.closes(key) && !(suspected && self.blame.forget(key)) {
                 self.scheduler.set_gate(key, KeyGate::GiveUp(now));
             }
         } else {
             if entry.seq().is_some() {
                 self.defer(handle, reason, reason_string);
-            } else if self.config.is_direct_hold() && !suspected {
+            } else if !self.settings.mode.defers_unstored(suspected) {
                 self.give_up(handle, reason, reason_string);
             } else {
                 // It is deferred as soon as it is stored.
@@ -497,7 +398,12 @@ impl Lane {
 
     /// A live message has passed deferred ones and was refused. If its key has waited for that answer,
     /// the deferred ones are still retried at their old time (I10).
-    fn keep_deferring(&mut self, Attempt { handle, key, offer }: &Attempt) {
+    fn keep_deferring(
+        &mut self,
+        Attempt {
+            handle, key, offer, ..
+        }: &Attempt,
+    ) {
         if !offer.was_parked
             && self.scheduler.gate(key) == Some(KeyGate::Answer(*handle))
             && let Some((refusal, first)) =
@@ -572,8 +478,12 @@ impl Lane {
             .map(|(_, deferral)| deferral.info.clone());
         let (size, wall) = (entry.size(), self.time.now().wall);
         let bounds = &self.config.spec.deferral;
-        let has_room =
-            || bounds.have_room(&self.deferrals.quantity(), size) && self.can_defer(entry.key());
+        let has_room = || {
+            bounds.have_room(&self.deferrals.quantity(), size)
+                && self
+                    .keys
+                    .can_defer(entry.key(), &self.scheduler, &self.deferrals)
+        };
         if before.is_none() && !has_room() {
             self.config.metrics.deferred_overflow.inc();
             return self.give_up(handle, reason, reason_string);

@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::WINDOW;
-use super::concurrency::ConcurrencyLimit;
+use super::limits::{CallLimits, CallStart};
 use super::suspects::{CLEARED_AFTER, SuspectKeys};
 use crate::health::shorten;
 use crate::{BatchSlot, Batching};
@@ -59,7 +59,7 @@ pub(super) struct OpenBatch {
     pub(super) replies: Vec<(usize, oneshot::Sender<FencedAnswer>)>,
     queue: usize,
     began: Instant,
-    round: u32,
+    start: CallStart,
 }
 
 #[derive(Debug, Default)]
@@ -73,11 +73,8 @@ struct BindingQueue {
     calls: usize,
     /// With [`Batching::Pipelined`]: the calls that count.
     pipelines: HashMap<Pipeline, u16>,
-    limit: ConcurrencyLimit,
+    limits: CallLimits,
     suspects: SuspectKeys,
-    /// Set after a fault of the link: a slow line, or a server that is almost full, may accept a
-    /// smaller batch. Only calls of this binding raise it, because the others may be much faster.
-    reduced_bytes: Option<u64>,
     /// Counts the searches for a call.
     search: u64,
 }
@@ -131,13 +128,12 @@ impl Dispatcher {
         (self.is_open, self.calls) = (true, 0);
         for queue in &mut self.queues {
             *queue = BindingQueue {
-                limit: std::mem::take(&mut queue.limit),
+                limits: std::mem::take(&mut queue.limits),
                 suspects: std::mem::take(&mut queue.suspects),
                 fences: std::mem::take(&mut queue.fences),
-                reduced_bytes: queue.reduced_bytes,
                 ..BindingQueue::default()
             };
-            queue.limit.restart();
+            queue.limits.reconnected();
         }
     }
 
@@ -189,7 +185,7 @@ impl Dispatcher {
             let has_room = match self.batching {
                 Batching::Ordered => self.calls == 0,
                 Batching::Pipelined { .. } => is_shared_fairly,
-                Batching::Parallel => is_shared_fairly && queue.calls < queue.limit.get(),
+                Batching::Parallel => is_shared_fairly && queue.calls < queue.limits.calls(),
             };
             if !has_room || queue.waiting.is_empty() {
                 continue;
@@ -212,7 +208,7 @@ impl Dispatcher {
             .first()
             .map_or(DEFAULT_BATCH, |slot| limits(self.batching, &slot.outgoing));
         for queue in &mut self.queues {
-            queue.reduced_bytes = Some(queue.reduced_bytes.unwrap_or(configured.max_bytes) / 4);
+            queue.limits.link_failed(configured.max_bytes);
         }
     }
 
@@ -221,10 +217,10 @@ impl Dispatcher {
         self.calls = self.calls.saturating_sub(1);
         let is_slow = now >= batch.began + self.slow_after;
         if let Some(queue) = self.queues.get_mut(batch.queue) {
-            // On a narrow line, batches must not grow until they time out again.
+            // On a narrow line, batches must not grow until they time out again. Only calls of the same
+            // binding count, because the others may be much faster.
             if self.is_open && !is_slow {
-                let grown = queue.reduced_bytes.map(|bytes| bytes * 5 / 4 + 1_024);
-                queue.reduced_bytes = grown.filter(|bytes| *bytes < 128 * DEFAULT_BATCH.max_bytes);
+                queue.limits.ended_in_time();
             }
             queue.adapt(&batch, is_slow);
             queue.finish(batch, self.batching);
@@ -304,14 +300,13 @@ impl BindingQueue {
             let (_, most) = *first.get_or_insert_with(|| (&**request, limits(batching, outgoing)));
             has_suspects = key.is_suspect;
             bytes += outgoing.message.size();
-            let max_bytes = most.max_bytes.min(self.reduced_bytes.unwrap_or(u64::MAX));
-            if bytes > max_bytes && !chosen.is_empty() {
+            if bytes > self.limits.bytes(most.max_bytes) && !chosen.is_empty() {
                 return Ok(chosen);
             }
             chosen.push(position);
             if outgoing.is_retry()
                 || chosen.len() >= most.max_messages.into()
-                || (has_suspects && chosen.len() >= self.suspects.max_messages().into())
+                || (has_suspects && self.limits.is_full_of_suspects(chosen.len()))
             {
                 return Ok(chosen);
             }
@@ -340,7 +335,7 @@ impl BindingQueue {
             replies: Vec::with_capacity(chosen.len()),
             queue,
             began,
-            round: self.limit.round(),
+            start: self.limits.begin(self.calls),
         };
         let mut skipped = Vec::new();
         let end = chosen.last().map_or(0, |last| last + 1);
@@ -374,10 +369,10 @@ impl BindingQueue {
         let is_retry = batch.slots.iter().all(|slot| slot.outgoing.is_retry());
         match fault {
             None if is_slow => {}
-            None => self.limit.succeeded(self.calls),
-            Some(_) if is_retry && self.calls < self.limit.get() => {}
-            Some(Some(Answer::Overloaded { .. })) => self.limit.overloaded(batch.round),
-            Some(_) if is_slow => self.limit.overloaded(batch.round),
+            None => self.limits.succeeded(batch.start),
+            Some(_) if is_retry && self.calls < self.limits.calls() => {}
+            Some(Some(Answer::Overloaded { .. })) => self.limits.overloaded(batch.start),
+            Some(_) if is_slow => self.limits.overloaded(batch.start),
             Some(_) => {}
         }
     }
@@ -392,7 +387,7 @@ impl BindingQueue {
         if !self.fences.is_empty() {
             self.fences.retain(|_, fence| Arc::strong_count(fence) > 1);
         }
-        let mut broken = Vec::new();
+        let (mut broken, mut cleared) = (Vec::new(), 0);
         for (slot, (key, reply)) in batch.slots.into_iter().zip(batch.replies) {
             let interrupted = Answer::Unanswered(Unanswered::Interrupted);
             let mut answer = slot.answer.unwrap_or(interrupted);
@@ -403,16 +398,20 @@ impl BindingQueue {
                     traffic.in_calls > 0 && (traffic.is_broken || !answer.is_final());
                 if slot.spoils_batch && limits(batching, &slot.outgoing).max_messages > 1 {
                     self.suspects.add(slot.outgoing.key());
+                    self.limits.batch_spoilt();
+                    cleared = 0;
                     let was_suspect = std::mem::replace(&mut traffic.is_suspect, true);
                     broken.extend((!was_suspect && traffic.is_full()).then_some(key));
                 } else if traffic.is_suspect && answer == Answer::Accepted {
                     traffic.is_suspect = self.suspects.accepted(slot.outgoing.key());
+                    cleared += 1;
                 }
             }
             broken.extend((!answer.is_final()).then_some(key));
             self.release(key, slot.outgoing.key());
             self.reply(slot.outgoing.key(), reply, answer);
         }
+        self.limits.suspects_accepted(cleared);
         if !broken.is_empty() {
             broken.sort_unstable();
             self.give_back(Unanswered::Recalled, |key| {

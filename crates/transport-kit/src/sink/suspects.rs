@@ -21,19 +21,11 @@ pub(super) struct SuspectKeys {
     /// For the hash of each key: its accepted messages since the latest bad one.
     accepted: HashMap<u64, u8>,
     hasher: RandomState,
-    /// How many messages the next batch of suspects may have, beside its first one.
-    further_messages: u16,
 }
 
 impl SuspectKeys {
     pub(super) fn contains(&self, key: &Topic) -> bool {
         !self.accepted.is_empty() && self.accepted.contains_key(&self.hasher.hash_one(key))
-    }
-
-    /// The most messages in a batch of suspects. It is one after a bad message, and doubles with
-    /// each accepted batch, because many devices may be corrected at once.
-    pub(super) const fn max_messages(&self) -> u16 {
-        self.further_messages.saturating_add(1)
     }
 
     /// A message of `key` has spoilt a request.
@@ -42,12 +34,10 @@ impl SuspectKeys {
             self.accepted.clear();
         }
         self.accepted.insert(self.hasher.hash_one(key), 0);
-        self.further_messages = 0;
     }
 
     /// A message of a suspect key was accepted. Returns whether the key is still a suspect.
     pub(super) fn accepted(&mut self, key: &Topic) -> bool {
-        self.further_messages = self.further_messages.saturating_add(1);
         let hash = self.hasher.hash_one(key);
         let count = self.accepted.remove(&hash).map(|count| count + 1);
         let count = count.filter(|count| *count < CLEARED_AFTER);
@@ -65,11 +55,9 @@ mod tests {
         let (mut suspects, key) = (SuspectKeys::default(), Topic::parse("a").unwrap());
         for _ in 0..2 {
             suspects.add(&key);
-            assert_eq!(suspects.max_messages(), 1);
             assert!((1..CLEARED_AFTER).all(|_| suspects.accepted(&key)));
         }
         assert!(!suspects.accepted(&key) && !suspects.contains(&key));
-        assert_eq!(suspects.max_messages(), 17);
     }
 
     #[test]

@@ -109,7 +109,7 @@ impl LaneScenario {
             let (wall, monotonic) = (at(1).wall.after(passed), at(1).monotonic + passed);
             self.table
                 .lane
-                .advance_time(ClockReading { wall, monotonic });
+                .advance_time(ClockReading { wall, monotonic }, ClockJumps::default);
             self.reply();
             self.connect();
             traffic(self);
@@ -710,7 +710,8 @@ fn i34_a_lane_with_little_memory_evicts_messages_and_still_sends_all_in_order() 
         let mut others = PoolShare::new(&memory.buffers, Arc::default());
         assert!(others.reserve(others.available() - (128 << 10)));
         let mut scene = LaneScenario::new(20, denying(refusal));
-        scene.table.lane.memory = LaneMemory::new(&memory, scene.table.lane.session.memory());
+        scene.table.lane.memory = MessageMemory::new(&memory, &scene.table.lane.session);
+        scene.table.lane.keys = KeyMemory::new(&memory);
         scene.run(30, |scene| {
             let stored = scene
                 .table

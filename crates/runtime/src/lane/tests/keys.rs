@@ -12,8 +12,8 @@ fn unordered(queue: u64, mode: DeliveryMode) -> LaneHarness {
     config.mode = mode;
     config.spec.envelope.order_by = Some(OrderBy::Nothing);
     config.memory = RuntimeMemory::new(MemoryBudget::default().with_cache_limit(100_000));
-    table.lane.memory = LaneMemory::new(&config.memory, table.lane.session.memory());
-    table.lane.reconfigure(Arc::new(config));
+    let session = table.lane.session.join(Arc::default());
+    table.lane.restart(Arc::new(config), session, &usage(queue));
     table.lane.set_link(UP);
     table
 }
@@ -22,7 +22,7 @@ fn unordered(queue: u64, mode: DeliveryMode) -> LaneHarness {
 fn i34_a_long_hold_does_not_collect_keys_without_a_limit() {
     let mut table = unordered(1_000, DeliveryMode::StoreAndForward);
     for step in 4..2_000 {
-        table.lane.advance_time(at(step / 2));
+        table.lane.advance_time(at(step / 2), ClockJumps::default);
         if let Some(handle) = table.offer() {
             let unavailable = Answer::Unavailable(String::new());
             table.lane.answered(handle, Ok(unavailable));
@@ -59,7 +59,7 @@ fn given_up_after(queue: u64, answers: &[Answer]) -> Option<usize> {
     table.lane.reconfigure(Arc::new(config));
     let mut answered = 0;
     for second in 2..9_000 {
-        table.lane.advance_time(at(second));
+        table.lane.advance_time(at(second), ClockJumps::default);
         while let Some(handle) = table.offer() {
             if table.number(handle) != 1 {
                 table.lane.answered(handle, Ok(Answer::Accepted));
@@ -98,7 +98,7 @@ fn i36_three_bad_keys_hold_up_a_healthy_destination_only_for_seconds() {
     let mut table = unordered(50, DeliveryMode::StoreAndForward);
     let mut accepted = Vec::new();
     for second in 2..7 {
-        table.lane.advance_time(at(second));
+        table.lane.advance_time(at(second), ClockJumps::default);
         while let Some(handle) = table.offer() {
             let answer = if table.number(handle) <= 3 {
                 FAILED
@@ -159,7 +159,7 @@ fn i35_a_failing_key_needs_little_memory_whatever_its_backlog_and_keeps_its_orde
     assert_eq!(good, 20);
     assert!(table.lane.scheduler.memory() < 10_000);
 
-    table.lane.advance_time(at(100));
+    table.lane.advance_time(at(100), ClockJumps::default);
     for number in (1..20_000_u64).filter(|number| !number.is_multiple_of(1_000)) {
         let handle = offer_after_reads(&mut table).unwrap();
         assert_eq!(table.number(handle), number);
@@ -198,7 +198,7 @@ fn many_spilled_keys_share_their_reads() {
             .spilled(&"7".parse().unwrap())
             .is_some()
     );
-    table.lane.advance_time(at(100));
+    table.lane.advance_time(at(100), ClockJumps::default);
     let mut latest = std::collections::BTreeMap::new();
     for _ in 0..20_000 {
         let handle = offer_after_reads(&mut table).unwrap();
@@ -217,7 +217,7 @@ fn i35_a_key_that_has_failed_for_the_whole_window_gets_one_attempt_for_each_mess
     let mut table = mostly_bad(999);
     let mut attempts = std::collections::BTreeMap::<u64, Vec<u64>>::new();
     for second in 2..1_200 {
-        table.lane.advance_time(at(second));
+        table.lane.advance_time(at(second), ClockJumps::default);
         let token = token(&table.heard);
         table
             .lane
@@ -265,7 +265,7 @@ fn a_stop_does_not_recall_a_message_that_it_would_offer_again() {
 fn a_stop_recalls_a_backlog() {
     let mut table = unordered(1, DeliveryMode::StoreAndForward);
     let handle = table.offers(1);
-    table.lane.advance_time(at(10));
+    table.lane.advance_time(at(10), ClockJumps::default);
     table.lane.lifecycle().stop(at(10).monotonic);
     assert!(table.lane.take_recall());
     let recalled = Answer::Unanswered(Unanswered::Recalled);

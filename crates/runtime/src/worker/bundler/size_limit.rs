@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use bridge_core::{Answer, Unanswered, Verdict};
+use bridge_core::{AdaptiveLimit, Answer, Recovery, Unanswered, Verdict};
 
 use super::PACKET_TOO_LARGE;
 
@@ -15,26 +15,25 @@ const MIN_LIFETIME: Duration = Duration::from_secs(2);
 /// How long a limit holds after 0x95, or after many lost connections.
 const MAX_LIFETIME: Duration = Duration::from_secs(600);
 
+const RECOVERY: Recovery = Recovery {
+    percent: 100,
+    increment: 0,
+    interval: Duration::ZERO,
+    min_hold: MIN_LIFETIME,
+    max_hold: MAX_LIFETIME,
+};
+
 /// What the answers of a broker show about the largest payload that it accepts. Sizes are bytes.
 #[derive(Debug, Default)]
 pub(super) struct SizeLimit {
     largest_accepted: u64,
-    assumed: Option<AssumedLimit>,
-}
-
-#[derive(Debug, Clone, Copy)]
-struct AssumedLimit {
-    bytes: u64,
-    /// The size of the bundle that was lost or refused.
-    failed: u64,
-    lifetime: Duration,
-    /// The lifetime begins with the first accepted bundle, at this monotonic time.
-    since: Option<Duration>,
+    /// The size of the bundle that was lost or refused, and the limit that follows from it.
+    assumed: Option<(u64, AdaptiveLimit)>,
 }
 
 impl SizeLimit {
     pub(super) fn bytes(&self) -> u64 {
-        self.assumed.map_or(u64::MAX, |limit| limit.bytes)
+        (self.assumed.as_ref()).map_or(u64::MAX, |(_, limit)| limit.get())
     }
 
     /// Notes the answer to a bundle with `count` messages. Returns whether they have to be sent again in
@@ -51,11 +50,11 @@ impl SizeLimit {
                 self.accepted(size, now);
             }
             Answer::Answered { code, .. } if count > 1 && *code == PACKET_TOO_LARGE => {
-                self.shrink(size, MAX_LIFETIME);
+                self.shrink(size).set_hold(MAX_LIFETIME);
                 return true;
             }
             Answer::Unanswered(Unanswered::MayHaveBeenSent | Unanswered::TimedOut) if count > 1 => {
-                self.lost(size, now);
+                self.lost(size);
             }
             _ => {}
         }
@@ -64,47 +63,32 @@ impl SizeLimit {
 
     fn accepted(&mut self, size: u64, now: Duration) {
         self.largest_accepted = self.largest_accepted.max(size);
-        self.assumed.take_if(|limit| size >= limit.failed);
-        if let Some(limit) = &mut self.assumed {
-            limit.since.get_or_insert(now);
-            if limit.has_expired(now) {
-                limit.bytes = limit.bytes.saturating_mul(2);
-            }
+        self.assumed.take_if(|(failed, _)| size >= *failed);
+        if let Some((_, limit)) = &mut self.assumed {
+            limit.succeeded(now);
         }
     }
 
-    fn lost(&mut self, size: u64, now: Duration) {
-        if size <= self.largest_accepted {
-            // Probably the line, which may explain the earlier losses too. If it happens again, the broker
-            // may have a new limit.
-            self.largest_accepted /= 2;
-            if let Some(limit) = &mut self.assumed {
-                limit.lifetime = MIN_LIFETIME;
-            }
+    fn lost(&mut self, size: u64) {
+        if size > self.largest_accepted {
+            self.shrink(size);
             return;
         }
-        let lifetime = match self.assumed {
-            Some(limit) if limit.has_expired(now) => MAX_LIFETIME.min(limit.lifetime * 2),
-            Some(limit) => limit.lifetime,
-            None => MIN_LIFETIME,
-        };
-        self.shrink(size, lifetime);
+        // Probably the line, which may explain the earlier losses too. If it happens again, the broker
+        // may have a new limit.
+        self.largest_accepted /= 2;
+        if let Some((_, limit)) = &mut self.assumed {
+            limit.set_hold(MIN_LIFETIME);
+        }
     }
 
-    fn shrink(&mut self, failed: u64, lifetime: Duration) {
-        self.largest_accepted *= u64::from(self.largest_accepted < failed);
-        self.assumed = Some(AssumedLimit {
-            bytes: self.largest_accepted.max(failed / 2),
-            failed,
-            lifetime,
-            since: None,
-        });
-    }
-}
-
-impl AssumedLimit {
-    fn has_expired(&self, now: Duration) -> bool {
-        self.since.is_some_and(|since| now >= since + self.lifetime)
+    fn shrink(&mut self, size: u64) -> &mut AdaptiveLimit {
+        self.largest_accepted *= u64::from(self.largest_accepted < size);
+        let new = || (size, AdaptiveLimit::new(u64::MAX, RECOVERY));
+        let (failed, limit) = self.assumed.get_or_insert_with(new);
+        *failed = size;
+        limit.reduce(self.largest_accepted.max(size / 2));
+        limit
     }
 }
 

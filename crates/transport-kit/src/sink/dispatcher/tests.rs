@@ -108,7 +108,7 @@ fn the_number_of_requests_grows_with_success_and_halves_once_for_each_overload()
             }));
             finish(dispatcher, running.pop_front().unwrap(), answer);
         }
-        dispatcher.queues[0].limit.get()
+        dispatcher.queues[0].limits.calls()
     };
     assert_eq!(after(12, &Answer::Accepted), 16);
     assert_eq!(after(10, &overloaded), 8);

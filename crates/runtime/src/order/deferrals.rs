@@ -11,22 +11,22 @@ use super::entry::{FailedAttempts, LaneEntry, SendOrder};
 /// How many changes the store saves at a time.
 const MAX_SAVING: usize = 1_024;
 /// The memory for a deferred message, here and in the scheduler.
-pub(super) const DEFERRAL_BYTES: u64 = 200;
+pub(crate) const DEFERRAL_BYTES: u64 = 200;
 
 /// Names a deferred message: its key and its sequence number.
 pub(crate) type DeferralId = (Topic, Seq);
 
 /// A deferred message without its payload.
 #[derive(Debug)]
-pub(super) struct Deferral {
-    pub(super) size: u64,
-    pub(super) info: DeferInfo,
-    pub(super) failures: Option<FailedAttempts>,
+pub(crate) struct Deferral {
+    pub(crate) size: u64,
+    pub(crate) info: DeferInfo,
+    pub(crate) failures: Option<FailedAttempts>,
 }
 
 /// Why the store has to save a deferral.
 #[derive(Debug)]
-pub(super) enum DeferralChange {
+pub(crate) enum DeferralChange {
     /// The message leaves the queue.
     New(Arc<StoredMessage>),
     /// The destination has refused the message again.
@@ -37,7 +37,7 @@ pub(super) enum DeferralChange {
 
 /// The deferred messages of a lane.
 #[derive(Debug, Default)]
-pub(super) struct Deferrals {
+pub(crate) struct Deferrals {
     all: BTreeMap<DeferralId, Deferral>,
     bytes: u64,
     unsaved: BTreeMap<DeferralId, DeferralChange>,
@@ -57,36 +57,40 @@ impl DeferralChange {
 }
 
 impl Deferrals {
-    pub(super) fn quantity(&self) -> Quantity {
+    pub(crate) fn quantity(&self) -> Quantity {
         Quantity {
             entries: self.all.len() as u64,
             bytes: self.bytes,
         }
     }
 
-    pub(super) fn get(&self, key: &Topic, seq: Seq) -> Option<&Deferral> {
+    pub(crate) fn get(&self, key: &Topic, seq: Seq) -> Option<&Deferral> {
         self.all.get(&(key.clone(), seq))
     }
 
+    pub(crate) fn contains(&self, key: &Topic, position: SendOrder) -> bool {
+        matches!(position, SendOrder::Stored(seq) if self.get(key, seq).is_some())
+    }
+
     /// The oldest deferred message of a key.
-    pub(super) fn first(&self, key: &Topic) -> Option<&Deferral> {
+    pub(crate) fn first(&self, key: &Topic) -> Option<&Deferral> {
         self.all.range(all_of(key)).next().map(|(_, first)| first)
     }
 
     /// The deferral of an entry, if the entry is deferred.
-    pub(super) fn of(&self, entry: &LaneEntry) -> Option<(Seq, &Deferral)> {
+    pub(crate) fn of(&self, entry: &LaneEntry) -> Option<(Seq, &Deferral)> {
         let seq = entry.deferred_seq()?;
         Some((seq, self.get(entry.key(), seq)?))
     }
 
     /// How many messages have failed without a verdict.
-    pub(super) fn failed(&self) -> usize {
+    pub(crate) fn failed(&self) -> usize {
         let all = self.all.values();
         all.filter(|deferral| deferral.failures.is_some()).count()
     }
 
     /// Adds or replaces a message. `change` is `None` if the store has it like this.
-    pub(super) fn insert(
+    pub(crate) fn insert(
         &mut self,
         key: &Topic,
         seq: Seq,
@@ -105,13 +109,13 @@ impl Deferrals {
         }
     }
 
-    pub(super) fn set_failures(&mut self, key: &Topic, seq: Seq, failures: Option<FailedAttempts>) {
+    pub(crate) fn set_failures(&mut self, key: &Topic, seq: Seq, failures: Option<FailedAttempts>) {
         if let Some(deferral) = self.all.get_mut(&(key.clone(), seq)) {
             deferral.failures = failures;
         }
     }
 
-    pub(super) fn remove(&mut self, key: &Topic, seq: Seq) -> Option<Deferral> {
+    pub(crate) fn remove(&mut self, key: &Topic, seq: Seq) -> Option<Deferral> {
         let id = (key.clone(), seq);
         let deferral = self.all.remove(&id)?;
         self.unsaved.remove(&id);
@@ -121,7 +125,7 @@ impl Deferrals {
 
     /// The destination has retained the message at `position`. The older ones of its key are sent
     /// without their retain flag, after a restart too.
-    pub(super) fn overtake(&mut self, key: &Topic, position: SendOrder) {
+    pub(crate) fn overtake(&mut self, key: &Topic, position: SendOrder) {
         let last = match position {
             SendOrder::Stored(seq) => seq,
             SendOrder::Memory(_) => Seq::new(u64::MAX),
@@ -140,19 +144,19 @@ impl Deferrals {
     // === saving ===
 
     /// How many changes are not saved yet.
-    pub(super) fn pending(&self) -> u64 {
+    pub(crate) fn pending(&self) -> u64 {
         (self.unsaved.len() + self.saving.len()) as u64
     }
 
     /// These changes, with the size of the messages that they keep in memory.
-    pub(super) fn unsaved(&self) -> Quantity {
+    pub(crate) fn unsaved(&self) -> Quantity {
         let entries = self.pending();
         let bytes = if entries > 0 { self.unsaved_bytes } else { 0 };
         Quantity { entries, bytes }
     }
 
     /// Whether a change of this message, or with `None` of any message of the key, is not saved yet.
-    pub(super) fn is_pending(&self, key: &Topic, seq: Option<Seq>) -> bool {
+    pub(crate) fn is_pending(&self, key: &Topic, seq: Option<Seq>) -> bool {
         let ids = seq.map_or_else(
             || all_of(key),
             |seq| (key.clone(), seq)..=(key.clone(), seq),
@@ -165,7 +169,7 @@ impl Deferrals {
     }
 
     /// Takes the next change for the store.
-    pub(super) fn begin_save(&mut self) -> Option<(DeferralId, DeferInfo)> {
+    pub(crate) fn begin_save(&mut self) -> Option<(DeferralId, DeferInfo)> {
         let first = self.unsaved.first_entry()?;
         if self.saving.len() >= MAX_SAVING || self.saving.contains_key(first.key()) {
             return None;
@@ -177,14 +181,14 @@ impl Deferrals {
     }
 
     /// The store has saved a change.
-    pub(super) fn saved(&mut self, id: &DeferralId) -> Option<DeferralChange> {
+    pub(crate) fn saved(&mut self, id: &DeferralId) -> Option<DeferralChange> {
         let change = self.saving.remove(id)?;
         self.unsaved_bytes = self.unsaved_bytes.saturating_sub(change.size());
         Some(change)
     }
 
     /// The store has failed, so the change is saved again.
-    pub(super) fn not_saved(&mut self, id: &DeferralId) {
+    pub(crate) fn not_saved(&mut self, id: &DeferralId) {
         match self.saving.remove(id).filter(|_| self.all.contains_key(id)) {
             // A later change saves this fact too.
             Some(DeferralChange::Overtaken) if self.unsaved.contains_key(id) => {}

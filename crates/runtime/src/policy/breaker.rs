@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use bridge_core::{MessageId, Topic};
 
-use super::entries::EntryHandle;
-use super::entry::{Offer, OfferKind};
+use crate::order::{
+    DeliveryState, EntryHandle, FaultKind, LaneEntries, LaneEntry, Offer, OfferKind,
+};
 use crate::refusals::Refusals;
 
 /// The breaker opens when so many keys have begun to wait.
@@ -40,7 +41,6 @@ pub(super) struct CircuitBreaker {
     failing: Option<(Topic, bool)>,
     /// The destination has asked for a pause until this time.
     not_before: Duration,
-    recalls: bool,
     bypass: Option<Bypass>,
     next_bypass: Duration,
     /// When a message was last given up without evidence.
@@ -55,15 +55,6 @@ pub(crate) struct BindingHold {
     pub(crate) kind: FaultKind,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum FaultKind {
-    /// The address is missing, forbidden or unavailable, or the login has failed.
-    Address,
-    Overload,
-    /// The message may be the cause.
-    Failure,
-}
-
 /// The first messages of a key have failed too often, and no other key shows whether the destination
 /// works. So the message behind them is offered. If it is accepted, they are at fault.
 #[derive(Debug)]
@@ -74,11 +65,20 @@ struct Bypass {
 }
 
 #[derive(Debug)]
-pub(super) struct BypassedMessage {
-    pub(super) handle: EntryHandle,
+pub(crate) struct BypassedMessage {
+    pub(crate) handle: EntryHandle,
     pub(super) id: MessageId,
     /// Its latest failure.
-    pub(super) words: String,
+    pub(crate) words: String,
+}
+
+impl BypassedMessage {
+    /// `None` if an operator or a bound has removed the message meanwhile.
+    pub(crate) fn entry<'a>(&self, entries: &'a LaneEntries) -> Option<&'a LaneEntry> {
+        entries.get(self.handle).filter(|entry| {
+            entry.message.id == self.id && matches!(entry.delivery, DeliveryState::Parked)
+        })
+    }
 }
 
 impl CircuitBreaker {
@@ -114,10 +114,6 @@ impl CircuitBreaker {
         self.not_before
     }
 
-    pub(super) const fn take_recall(&mut self) -> bool {
-        std::mem::replace(&mut self.recalls, false)
-    }
-
     // === events ===
 
     /// Counts a fault of `key`, and returns its number.
@@ -147,9 +143,7 @@ impl CircuitBreaker {
         let opens = is_new && self.new_keys == OPENS_AT;
         let asked = asked.filter(|_| is_new || self.is_open());
         self.not_before = self.not_before.max(asked.unwrap_or_default());
-        let pauses = opens || asked.is_some();
-        self.recalls |= pauses;
-        pauses.then_some(first_probe.max(self.not_before))
+        (opens || asked.is_some()).then_some(first_probe.max(self.not_before))
     }
 
     /// Returns when the next offer may follow, if it has to wait. `delay` gives the back-off.
@@ -196,10 +190,15 @@ impl CircuitBreaker {
     // === a message that always fails, without evidence from other keys ===
 
     /// Whether a message may be given up although nothing shows that it is at fault: only once in
-    /// each `window`, and only if no other key fails. If the binding `holds_source`, failing keys can fill
-    /// the window of the source, so that no healthy message comes. So such a binding ignores other keys.
-    pub(super) fn gives_up(&mut self, holds_source: bool, window: Duration, now: Duration) -> bool {
-        let gives_up = (holds_source || self.has_one_failing_key())
+    /// each `window`, and only if no other key fails. A binding that `expects_evidence` from no healthy
+    /// message ignores the other keys.
+    pub(super) fn gives_up(
+        &mut self,
+        expects_evidence: bool,
+        window: Duration,
+        now: Duration,
+    ) -> bool {
+        let gives_up = (!expects_evidence || self.has_one_failing_key())
             && self.gave_up_at.is_none_or(|at| now >= at + window);
         if gives_up {
             // The next message may have another key, and then be the only one that fails.

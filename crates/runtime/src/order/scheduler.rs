@@ -25,12 +25,12 @@ const PARKED_BYTES: u64 = 130;
 const CLOSING_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A spilled key is read again when it has fewer parked messages before its range. A
-/// [bypass](super::breaker) needs that many.
+/// [bypass](OfferKind::Bypass) needs that many.
 const REFILL_BELOW: usize = 6;
 
 /// What the messages of a key wait for. Times are monotonic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum KeyGate {
+pub(crate) enum KeyGate {
     /// They do not wait: they are sent in their order, before the queue.
     #[default]
     Open,
@@ -47,15 +47,15 @@ pub(super) enum KeyGate {
 
 /// Why the messages of a key are deferred.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct KeyRefusal {
-    pub(super) reason: Reason,
+pub(crate) struct KeyRefusal {
+    pub(crate) reason: Reason,
     /// Whether the broker closes the connection when it refuses the key.
-    pub(super) closes: bool,
+    pub(crate) closes: bool,
 }
 
 /// What the next offer of a key risks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum KeyClass {
+pub(crate) enum KeyClass {
     /// The offer has no known risk.
     Safe,
     /// The connection has ended on the key, but the key may not be the cause.
@@ -72,18 +72,18 @@ pub(super) enum KeyClass {
 
 /// The next message of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Scheduled {
-    pub(super) key: Topic,
-    pub(super) position: SendOrder,
-    pub(super) class: KeyClass,
+pub(crate) struct Scheduled {
+    pub(crate) key: Topic,
+    pub(crate) position: SendOrder,
+    pub(crate) class: KeyClass,
     /// From when it may be offered, on the monotonic clock.
-    pub(super) at: Duration,
-    pub(super) kind: OfferKind,
+    pub(crate) at: Duration,
+    pub(crate) kind: OfferKind,
 }
 
 /// The waiting keys of a lane.
 #[derive(Debug, Default)]
-pub(super) struct Scheduler {
+pub(crate) struct Scheduler {
     keys: HashMap<Topic, KeyQueue>,
     /// The keys of each class that have a next step, in the order of their turns.
     ranks: BTreeMap<KeyClass, BTreeSet<(Rank, Topic)>>,
@@ -98,7 +98,7 @@ pub(super) struct Scheduler {
     next_closing_retry: Duration,
     /// The sum of [`key_bytes`] for all keys.
     key_bytes: u64,
-    pub(super) oversized: OversizedMessages,
+    pub(crate) oversized: OversizedMessages,
 }
 
 #[derive(Debug, Default)]
@@ -145,14 +145,14 @@ struct Rank {
 
 /// The memory for a key that waits. The scheduler may have two copies of its text, and the deferrals a
 /// third one.
-pub(super) fn key_bytes(key: &Topic) -> u64 {
+pub(crate) fn key_bytes(key: &Topic) -> u64 {
     900 + 3 * key.as_str().len() as u64
 }
 
 // === impl KeyRefusal ===
 
 impl KeyRefusal {
-    pub(super) fn is_guess(self) -> bool {
+    pub(crate) fn is_guess(self) -> bool {
         self.reason == Reason::SuspectedRefusal
     }
 }
@@ -160,26 +160,26 @@ impl KeyRefusal {
 // === impl Scheduler ===
 
 impl Scheduler {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.keys.is_empty() && self.oversized.is_empty()
     }
 
-    pub(super) fn key_count(&self) -> usize {
+    pub(crate) fn key_count(&self) -> usize {
         self.keys.len()
     }
 
     /// Whether a message is parked that is not deferred.
-    pub(super) fn has_parked(&self) -> bool {
+    pub(crate) fn has_parked(&self) -> bool {
         !(self.queued.is_empty() && self.refills.is_empty())
     }
 
     /// The memory for these messages in bytes.
-    pub(super) fn parked_memory(&self) -> u64 {
+    pub(crate) fn parked_memory(&self) -> u64 {
         (self.queued.len() + self.failures.len()) as u64 * PARKED_BYTES
     }
 
     /// The memory for the keys and these messages in bytes.
-    pub(super) fn memory(&self) -> u64 {
+    pub(crate) fn memory(&self) -> u64 {
         self.key_bytes + self.parked_memory() + self.oversized.memory()
     }
 
@@ -190,13 +190,13 @@ impl Scheduler {
     }
 
     /// The gate of a key; `None` if the key does not wait.
-    pub(super) fn gate(&self, key: &Topic) -> Option<KeyGate> {
+    pub(crate) fn gate(&self, key: &Topic) -> Option<KeyGate> {
         self.keys.get(key).map(|queue| queue.gate)
     }
 
     /// Whether a message has to wait behind its key. A live message passes deferred ones (I10),
     /// unless it could cost the connection.
-    pub(super) fn holds(&self, key: &Topic, live: bool) -> bool {
+    pub(crate) fn holds(&self, key: &Topic, live: bool) -> bool {
         self.keys.get(key).is_some_and(|queue| {
             let only_deferred = queue.queued.is_empty() && queue.evidence.is_none();
             !(live && only_deferred && queue.defers().is_some_and(|refusal| !refusal.closes))
@@ -204,39 +204,64 @@ impl Scheduler {
     }
 
     /// Set while messages of the key from the queue are deferred without an offer.
-    pub(super) fn refusal(&self, key: &Topic) -> Option<KeyRefusal> {
+    pub(crate) fn refusal(&self, key: &Topic) -> Option<KeyRefusal> {
         self.keys.get(key)?.defers()
     }
 
-    pub(super) fn evidence(&self, key: &Topic) -> Option<&PoisonEvidence> {
+    /// Whether the broker is known to close the connection on a key.
+    pub(crate) fn closes(&self, key: &Topic) -> bool {
+        self.refusal(key).is_some_and(|refusal| refusal.closes)
+    }
+
+    /// Whether a key waits for a time after `now`.
+    pub(crate) fn waits_after(&self, key: &Topic, now: Duration) -> bool {
+        matches!(self.gate(key), Some(KeyGate::Until(at)) if at > now)
+    }
+
+    /// When a key is retried that is refused for now. `delay` gives the back-off for a number of
+    /// refusals in a row.
+    pub(crate) fn retry_time(
+        &self,
+        key: &Topic,
+        now: Duration,
+        delay: impl Fn(u32) -> Duration,
+    ) -> Duration {
+        match self.keys.get(key).map(|queue| (queue.gate, queue.retries)) {
+            // Another message that was in flight at the same time has set the gate.
+            Some((KeyGate::Until(at), _)) if at > now => at,
+            known => now + delay(known.map_or(1, |(_, retries)| retries.saturating_add(1))),
+        }
+    }
+
+    pub(crate) fn evidence(&self, key: &Topic) -> Option<&PoisonEvidence> {
         self.keys.get(key)?.evidence.as_deref()
     }
 
     /// Whether the next message of a key is to be deferred on suspicion, or waits for a stable connection.
-    pub(super) fn has_lasting_suspicion(&self, key: &Topic) -> bool {
+    pub(crate) fn has_lasting_suspicion(&self, key: &Topic) -> bool {
         self.refusal(key).is_some_and(KeyRefusal::is_guess)
             || self.evidence(key).is_some_and(PoisonEvidence::is_lasting)
     }
 
     /// Whether this message of the queue is parked.
-    pub(super) fn is_parked(&self, seq: Seq) -> bool {
+    pub(crate) fn is_parked(&self, seq: Seq) -> bool {
         self.queued.contains_key(&SendOrder::Stored(seq))
     }
 
     /// The part of the queue with the spilled messages of a key.
-    pub(super) fn spilled(&self, key: &Topic) -> Option<&RangeInclusive<Seq>> {
+    pub(crate) fn spilled(&self, key: &Topic) -> Option<&RangeInclusive<Seq>> {
         self.keys.get(key)?.spilled.as_ref()
     }
 
     /// A spilled key whose next messages have to be read, with its range.
-    pub(super) fn next_refill(&self) -> Option<(Topic, RangeInclusive<Seq>)> {
+    pub(crate) fn next_refill(&self) -> Option<(Topic, RangeInclusive<Seq>)> {
         let (_, key) = self.refills.first()?;
         Some((key.clone(), self.spilled(key)?.clone()))
     }
 
     /// Whether a key takes the entry `seq` of a page that begins at `start`: the page has its whole
     /// range up to this entry, and the key needs more messages or has fewer than `max_parked`.
-    pub(super) fn takes_refill(
+    pub(crate) fn takes_refill(
         &self,
         key: &Topic,
         start: Seq,
@@ -251,7 +276,7 @@ impl Scheduler {
     }
 
     /// The oldest parked message of the queue.
-    pub(super) fn oldest_stored(&self) -> Option<(Seq, &Topic)> {
+    pub(crate) fn oldest_stored(&self) -> Option<(Seq, &Topic)> {
         match self.queued.first_key_value()? {
             (SendOrder::Stored(seq), key) => Some((*seq, key)),
             (SendOrder::Memory(_), _) => None,
@@ -259,7 +284,7 @@ impl Scheduler {
     }
 
     /// The first message of a key that has fewer than `size` bytes, unless the key is deferred.
-    pub(super) fn first_smaller(&self, key: &Topic, size: u64) -> Option<SendOrder> {
+    pub(crate) fn first_smaller(&self, key: &Topic, size: u64) -> Option<SendOrder> {
         let queue = self.keys.get(key).filter(|queue| queue.refusal.is_none())?;
         let below = |size| queue.queued.iter().find(|(_, parked)| parked.size < size);
         // A message of nearly the same size would most likely end the connection too.
@@ -268,23 +293,23 @@ impl Scheduler {
     }
 
     /// The message of a key behind the one at `position`, unless the key is deferred.
-    pub(super) fn next_after(&self, key: &Topic, position: SendOrder) -> Option<SendOrder> {
+    pub(crate) fn next_after(&self, key: &Topic, position: SendOrder) -> Option<SendOrder> {
         let queue = self.keys.get(key).filter(|queue| queue.refusal.is_none())?;
         let mut later = queue.queued.range(position..).map(|(later, _)| *later);
         later.find(|later| *later != position && queue.is_before_spilled(*later))
     }
 
-    pub(super) fn failures(&self, seq: Seq) -> Option<FailedAttempts> {
+    pub(crate) fn failures(&self, seq: Seq) -> Option<FailedAttempts> {
         self.failures.get(&seq).copied()
     }
 
     /// How many messages have their failures here.
-    pub(super) fn failed(&self) -> usize {
+    pub(crate) fn failed(&self) -> usize {
         self.failures.len()
     }
 
     /// The next message of a class. It may not be due yet.
-    pub(super) fn first(&self, class: KeyClass) -> Option<Scheduled> {
+    pub(crate) fn first(&self, class: KeyClass) -> Option<Scheduled> {
         if class == KeyClass::Oversized {
             return self.oversized.first().map(|(seq, key, at)| Scheduled {
                 key: key.clone(),
@@ -310,7 +335,7 @@ impl Scheduler {
     }
 
     /// The next message of each class that is sent as a probe, in the order of their turns.
-    pub(super) fn probes(&self) -> impl Iterator<Item = Scheduled> {
+    pub(crate) fn probes(&self) -> impl Iterator<Item = Scheduled> {
         let mut classes = [
             KeyClass::Suspect,
             KeyClass::Untried,
@@ -323,7 +348,7 @@ impl Scheduler {
 
     /// When the first deferred message of a key is retried; `None` if there is none, or if it is in
     /// flight.
-    pub(super) fn next_retry(&self, key: &Topic) -> Option<Duration> {
+    pub(crate) fn next_retry(&self, key: &Topic) -> Option<Duration> {
         let Some(queue) = self
             .keys
             .get(key)
@@ -344,7 +369,7 @@ impl Scheduler {
     // === messages ===
 
     /// Parks a message that is not deferred. The gate of a new key is open.
-    pub(super) fn park(&mut self, key: &Topic, position: SendOrder, size: u64) {
+    pub(crate) fn park(&mut self, key: &Topic, position: SendOrder, size: u64) {
         self.queued.insert(position, self.shared(key));
         let overtaken = false;
         self.update(key, |queue| {
@@ -357,7 +382,7 @@ impl Scheduler {
 
     /// Leaves a stored message to the range of its key, if the key has one or has `max_parked` older
     /// messages here. Returns whether it has done that.
-    pub(super) fn spill(&mut self, key: &Topic, seq: Seq, max_parked: usize) -> bool {
+    pub(crate) fn spill(&mut self, key: &Topic, seq: Seq, max_parked: usize) -> bool {
         let position = SendOrder::Stored(seq);
         let range = self.keys.get(key).and_then(|queue| match &queue.spilled {
             Some(range) => (*range.start() <= seq).then(|| *range.start()..=seq.max(*range.end())),
@@ -377,7 +402,7 @@ impl Scheduler {
     }
 
     /// The spilled messages of a key up to `last` are parked now.
-    pub(super) fn refilled(&mut self, key: &Topic, last: Seq) {
+    pub(crate) fn refilled(&mut self, key: &Topic, last: Seq) {
         let next = Seq::new(last.get().saturating_add(1));
         self.update(key, |queue| {
             let rest = queue.spilled.take().map(|range| next..=*range.end());
@@ -386,23 +411,23 @@ impl Scheduler {
     }
 
     /// The next offered message of a key begins with these failures, and with the shortest back-off.
-    pub(super) fn inherit_failures(&mut self, key: &Topic, failures: FailedAttempts) {
+    pub(crate) fn inherit_failures(&mut self, key: &Topic, failures: FailedAttempts) {
         if let Some(queue) = self.keys.get_mut(key) {
             (queue.inherited, queue.retries) = (Some(Box::new(failures)), 0);
         }
     }
 
-    pub(super) fn take_inherited_failures(&mut self, key: &Topic) -> Option<FailedAttempts> {
+    pub(crate) fn take_inherited_failures(&mut self, key: &Topic) -> Option<FailedAttempts> {
         Some(*self.keys.get_mut(key)?.inherited.take()?)
     }
 
     /// Keeps the failures of a parked message whose entry leaves the memory.
-    pub(super) fn keep_failures(&mut self, seq: Seq, failures: FailedAttempts) {
+    pub(crate) fn keep_failures(&mut self, seq: Seq, failures: FailedAttempts) {
         self.failures.insert(seq, failures);
     }
 
     /// A parked message was stored, and so has a new position.
-    pub(super) fn moved(&mut self, key: &Topic, from: SendOrder, to: SendOrder) {
+    pub(crate) fn moved(&mut self, key: &Topic, from: SendOrder, to: SendOrder) {
         self.queued.remove(&from);
         self.queued.insert(to, self.shared(key));
         self.update(key, |queue| {
@@ -413,7 +438,7 @@ impl Scheduler {
 
     /// Parks a deferred message. It is not offered until it is parked as `saved`. Returns whether
     /// it was [overtaken](Self::overtake) while it waited in the queue.
-    pub(super) fn park_deferred(
+    pub(crate) fn park_deferred(
         &mut self,
         key: &Topic,
         seq: Seq,
@@ -437,7 +462,7 @@ impl Scheduler {
 
     /// Removes a message, and its key if nothing else waits there. Returns whether the message was
     /// [overtaken](Self::overtake).
-    pub(super) fn remove(&mut self, key: &Topic, position: SendOrder) -> bool {
+    pub(crate) fn remove(&mut self, key: &Topic, position: SendOrder) -> bool {
         self.queued.remove(&position);
         if let SendOrder::Stored(seq) = position {
             self.failures.remove(&seq);
@@ -458,7 +483,7 @@ impl Scheduler {
     }
 
     /// The destination has retained the message at `position`, before older ones of its key.
-    pub(super) fn overtake(&mut self, key: &Topic, position: SendOrder) {
+    pub(crate) fn overtake(&mut self, key: &Topic, position: SendOrder) {
         if let Some(queue) = self.keys.get_mut(key) {
             for (_, older) in queue.queued.range_mut(..position) {
                 older.overtaken = true;
@@ -469,13 +494,13 @@ impl Scheduler {
     // === gates ===
 
     /// Sets the gate of a key that has parked messages, or that waits for an answer.
-    pub(super) fn set_gate(&mut self, key: &Topic, gate: KeyGate) {
+    pub(crate) fn set_gate(&mut self, key: &Topic, gate: KeyGate) {
         self.update(key, |queue| queue.gate = gate);
     }
 
     /// The destination has refused a key. It is retried at `retry_at`. Returns its parked messages
     /// that are not stored, and removes them: only stored messages can be deferred.
-    pub(super) fn refuse(
+    pub(crate) fn refuse(
         &mut self,
         key: &Topic,
         mut refusal: KeyRefusal,
@@ -493,7 +518,7 @@ impl Scheduler {
     }
 
     /// The next offer of a key is a probe with this evidence.
-    pub(super) fn suspect(&mut self, key: &Topic, evidence: Box<PoisonEvidence>) {
+    pub(crate) fn suspect(&mut self, key: &Topic, evidence: Box<PoisonEvidence>) {
         self.update(key, |queue| {
             if queue.defers().is_none_or(|refusal| !refusal.closes) {
                 queue.gate = KeyGate::Until(evidence.not_before());
@@ -502,31 +527,20 @@ impl Scheduler {
         });
     }
 
-    /// The destination refuses a key for now. `delay` gives the back-off for a number of refusals
-    /// in a row. `in_bursts` is for a sink that may send a message although the one before it is
-    /// refused. Returns the time of the retry.
-    pub(super) fn back_off(
-        &mut self,
-        key: &Topic,
-        now: Duration,
-        in_bursts: bool,
-        delay: impl Fn(u32) -> Duration,
-    ) -> Duration {
-        self.update(key, |queue| match queue.gate {
-            // Another message that was in flight at the same time has set the gate.
-            KeyGate::Until(at) if at > now => at,
-            _ => {
+    /// Lets a key wait until its [`Self::retry_time`]. `in_bursts` is for a sink that may send a
+    /// message although the one before it is refused.
+    pub(crate) fn back_off(&mut self, key: &Topic, until: Duration, in_bursts: bool) {
+        self.update(key, |queue| {
+            if queue.gate != KeyGate::Until(until) {
                 queue.retries = queue.retries.saturating_add(1);
                 queue.burst = in_bursts.then_some(KeyBurst { length: 1, sent: 0 });
-                let at = now + delay(queue.retries);
-                queue.gate = KeyGate::Until(at);
-                at
+                queue.gate = KeyGate::Until(until);
             }
-        })
+        });
     }
 
     /// A message is offered as the entry `handle`. Returns the evidence against its key.
-    pub(super) fn offered(
+    pub(crate) fn offered(
         &mut self,
         message: &Scheduled,
         handle: EntryHandle,
@@ -558,7 +572,7 @@ impl Scheduler {
 
     /// The offer of an entry has ended. If its key still waits for this answer, the key is
     /// released.
-    pub(super) fn answered(&mut self, key: &Topic, handle: EntryHandle, accepted: bool) {
+    pub(crate) fn answered(&mut self, key: &Topic, handle: EntryHandle, accepted: bool) {
         if self.gate(key) == Some(KeyGate::Answer(handle)) {
             self.update(key, |queue| {
                 queue.gate = KeyGate::Until(Duration::ZERO);
@@ -573,14 +587,14 @@ impl Scheduler {
     }
 
     /// Retries a key at `at`, if it would wait longer.
-    pub(super) fn retry_by(&mut self, key: &Topic, at: Duration) {
+    pub(crate) fn retry_by(&mut self, key: &Topic, at: Duration) {
         if matches!(self.gate(key), Some(KeyGate::Until(later)) if later > at) {
             self.set_gate(key, KeyGate::Until(at));
         }
     }
 
     /// Calls [`Self::retry_by`] for all keys of a class.
-    pub(super) fn retry_all_by(&mut self, class: KeyClass, at: Duration) {
+    pub(crate) fn retry_all_by(&mut self, class: KeyClass, at: Duration) {
         if class == KeyClass::Oversized {
             self.oversized.retry_by(at);
         }
@@ -591,7 +605,7 @@ impl Scheduler {
 
     /// The broker has accepted a message that was deferred on suspicion. So the other suspicions may be
     /// wrong too, and are tested now.
-    pub(super) fn retry_suspected(&mut self, now: Duration) {
+    pub(crate) fn retry_suspected(&mut self, now: Duration) {
         self.next_closing_retry = now;
         self.oversized.retry_by(now);
         if let Some(next) = self.first(KeyClass::Closing) {
@@ -600,7 +614,7 @@ impl Scheduler {
     }
 
     /// Forgets the [`KeyClass::Empty`] keys whose time is over.
-    pub(super) fn expire(&mut self, now: Duration) {
+    pub(crate) fn expire(&mut self, now: Duration) {
         while let Some(empty) = self.first(KeyClass::Empty).filter(|empty| empty.at <= now) {
             self.set_gate(&empty.key, KeyGate::Open);
         }

@@ -10,7 +10,7 @@ use crate::refusals::Refusals;
 
 /// The latest attempt with the first message.
 #[derive(Debug, Default)]
-pub(super) struct HeadStatus {
+pub(crate) struct HeadStatus {
     failed: bool,
     /// The message that was refused for now, and why.
     held: Option<(MessageId, Arc<Refusals>)>,
@@ -19,24 +19,24 @@ pub(super) struct HeadStatus {
 }
 
 impl HeadStatus {
-    pub(super) const fn has_failed(&self) -> bool {
+    pub(crate) const fn has_failed(&self) -> bool {
         self.failed
     }
 
-    pub(super) fn held(&self) -> Option<&Arc<Refusals>> {
+    pub(crate) fn held(&self) -> Option<&Arc<Refusals>> {
         self.held.as_ref().map(|(_, held)| held)
     }
 
     /// Whether the message was refused for now, and its retry is not due yet.
-    pub(super) fn is_blocked(&self, now: Duration) -> bool {
+    pub(crate) fn is_blocked(&self, now: Duration) -> bool {
         self.held.is_some() && now < self.retry_at
     }
 
-    pub(super) const fn set_failed(&mut self, failed: bool) {
+    pub(crate) const fn set_failed(&mut self, failed: bool) {
         self.failed = failed || self.held.is_some();
     }
 
-    pub(super) fn refused(
+    pub(crate) fn refused(
         &mut self,
         id: MessageId,
         reason: Reason,
@@ -50,12 +50,12 @@ impl HeadStatus {
         (self.failed, self.held, self.retry_at) = (true, Some((id, Arc::new(held))), retry_at);
     }
 
-    pub(super) const fn retry_now(&mut self) {
+    pub(crate) const fn retry_now(&mut self) {
         self.retry_at = Duration::ZERO;
     }
 
     /// A message has left the queue. Returns whether it was the one that was refused.
-    pub(super) fn left(&mut self, id: MessageId) -> bool {
+    pub(crate) fn left(&mut self, id: MessageId) -> bool {
         self.held.take_if(|(held, _)| *held == id).is_some()
     }
 }

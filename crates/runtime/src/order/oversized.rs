@@ -9,14 +9,12 @@ use std::time::Duration;
 
 use bridge_core::{Seq, Topic};
 
-/// A retry waits for a connection of this age, but at most for one more interval.
-pub(super) const MIN_UPTIME: Duration = Duration::from_secs(10);
 /// The memory for a message here, without the text of its key.
 const ENTRY_BYTES: u64 = 100;
 
 /// The oversized messages, the oldest first. Times are monotonic.
 #[derive(Debug, Default)]
-pub(super) struct OversizedMessages {
+pub(crate) struct OversizedMessages {
     /// The key of each message, and whether the store has finished deferring it.
     messages: BTreeMap<Seq, (Topic, bool)>,
     memory: u64,
@@ -26,39 +24,39 @@ pub(super) struct OversizedMessages {
 }
 
 impl OversizedMessages {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.messages.is_empty()
     }
 
-    pub(super) fn contains(&self, seq: Seq) -> bool {
+    pub(crate) fn contains(&self, seq: Seq) -> bool {
         self.messages.contains_key(&seq)
     }
 
     /// The memory in bytes.
-    pub(super) const fn memory(&self) -> u64 {
+    pub(crate) const fn memory(&self) -> u64 {
         self.memory
     }
 
     /// The oldest message, and the time of its retry.
-    pub(super) fn first(&self) -> Option<(Seq, &Topic, Duration)> {
+    pub(crate) fn first(&self) -> Option<(Seq, &Topic, Duration)> {
         let (seq, (key, saved)) = self.messages.first_key_value()?;
         saved.then_some((*seq, key, self.retry_at))
     }
 
     /// A size and a time: messages with at least this size that were overdue then become dead letters
     /// without a retry.
-    pub(super) const fn given_up(&self) -> Option<(u64, Duration)> {
+    pub(crate) const fn given_up(&self) -> Option<(u64, Duration)> {
         self.given_up
     }
 
-    pub(super) fn insert(&mut self, seq: Seq, key: &Topic, saved: bool) {
+    pub(crate) fn insert(&mut self, seq: Seq, key: &Topic, saved: bool) {
         if self.messages.insert(seq, (key.clone(), saved)).is_none() {
             self.memory += ENTRY_BYTES + key.as_str().len() as u64;
         }
     }
 
     /// Returns whether the message was here.
-    pub(super) fn remove(&mut self, seq: Seq) -> bool {
+    pub(crate) fn remove(&mut self, seq: Seq) -> bool {
         let Some((key, _)) = self.messages.remove(&seq) else {
             return false;
         };
@@ -67,24 +65,24 @@ impl OversizedMessages {
     }
 
     /// Sets the time of the next retry.
-    pub(super) const fn retry_at(&mut self, at: Duration) {
+    pub(crate) const fn retry_at(&mut self, at: Duration) {
         (self.retry_at, self.given_up) = (at, None);
     }
 
     /// A message is about to be deferred. If it is the only one, its wait for a retry begins now.
-    pub(super) fn begin_wait(&mut self, now: Duration) {
+    pub(crate) fn begin_wait(&mut self, now: Duration) {
         if self.is_empty() {
             self.retry_at(self.retry_at.max(now));
         }
     }
 
     /// Retries at `at`, if the messages would wait longer.
-    pub(super) fn retry_by(&mut self, at: Duration) {
+    pub(crate) fn retry_by(&mut self, at: Duration) {
         self.retry_at = self.retry_at.min(at);
     }
 
     /// The broker has refused a message of `size` bytes after its window.
-    pub(super) const fn give_up_from(&mut self, size: u64, now: Duration) {
+    pub(crate) const fn give_up_from(&mut self, size: u64, now: Duration) {
         (self.retry_at, self.given_up) = (now, Some((size, now)));
     }
 }

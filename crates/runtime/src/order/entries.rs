@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Included};
+use std::time::Duration;
 
-use bridge_core::{MessageId, Quantity, Seq, Topic};
+use bridge_core::{Message, MessageId, QoS, Quantity, Seq, Topic};
 use slab::Slab;
 
+use super::deferrals::Deferrals;
 use super::entry::{DeliveryState, EntryOrigin, LaneEntry, SendOrder, StorageState};
 use super::ordered::OrderedMap;
 
@@ -15,7 +17,7 @@ pub(crate) struct EntryHandle(usize);
 
 /// A set of entries that is indexed. [`Membership::of`] says which entries are in it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum EntryGroup {
+pub(crate) enum EntryGroup {
     /// Only in memory, and could be written to the queue.
     Unwritten,
     Writing,
@@ -42,7 +44,7 @@ const GROUPS: usize = EntryGroup::DeadLetterMove as usize + 1;
 
 /// The entries of a lane.
 #[derive(Debug, Default)]
-pub(super) struct LaneEntries {
+pub(crate) struct LaneEntries {
     all: Slab<LaneEntry>,
     index: EntryIndex,
     arrivals: u64,
@@ -70,26 +72,26 @@ struct Membership {
 
 impl LaneEntries {
     /// The number for a message that has just arrived.
-    pub(super) const fn next_number(&mut self) -> u64 {
+    pub(crate) const fn next_number(&mut self) -> u64 {
         self.arrivals += 1;
         self.arrivals
     }
 
-    pub(super) fn insert(&mut self, entry: LaneEntry) -> EntryHandle {
+    pub(crate) fn insert(&mut self, entry: LaneEntry) -> EntryHandle {
         let handle = EntryHandle(self.all.vacant_key());
         self.index.add(handle, &entry, Membership::of(&entry));
         self.all.insert(entry);
         handle
     }
 
-    pub(super) fn remove(&mut self, handle: EntryHandle) -> Option<LaneEntry> {
+    pub(crate) fn remove(&mut self, handle: EntryHandle) -> Option<LaneEntry> {
         let entry = self.all.try_remove(handle.0)?;
         self.index.remove(&entry, Membership::of(&entry));
         Some(entry)
     }
 
     /// Changes an entry, but neither its message nor its topic.
-    pub(super) fn update<T>(
+    pub(crate) fn update<T>(
         &mut self,
         handle: EntryHandle,
         change: impl FnOnce(&mut LaneEntry) -> T,
@@ -106,18 +108,18 @@ impl LaneEntries {
         Some(result)
     }
 
-    pub(super) fn set_delivery(&mut self, handle: EntryHandle, delivery: DeliveryState) {
+    pub(crate) fn set_delivery(&mut self, handle: EntryHandle, delivery: DeliveryState) {
         self.update(handle, |entry| entry.delivery = delivery);
     }
 
     /// Changes all entries, and keeps those for which `change` returns true. Their handles stay valid.
-    pub(super) fn retain(&mut self, mut change: impl FnMut(&mut LaneEntry) -> bool) {
+    pub(crate) fn retain(&mut self, mut change: impl FnMut(&mut LaneEntry) -> bool) {
         self.all.retain(|_, entry| change(entry));
         self.index = self.build_index();
     }
 
     /// Frees the room that a burst has left, if that is more than `capacity` entries.
-    pub(super) fn shrink(&mut self, capacity: usize) {
+    pub(crate) fn shrink(&mut self, capacity: usize) {
         if self.all.capacity() > capacity.max(4 * self.all.len()).max(16) {
             self.all.shrink_to_fit();
         }
@@ -131,17 +133,17 @@ impl LaneEntries {
         index
     }
 
-    pub(super) fn get(&self, handle: EntryHandle) -> Option<&LaneEntry> {
+    pub(crate) fn get(&self, handle: EntryHandle) -> Option<&LaneEntry> {
         self.all.get(handle.0)
     }
 
     /// All entries, in no particular order.
-    pub(super) fn all(&self) -> impl Iterator<Item = &LaneEntry> + Clone {
+    pub(crate) fn all(&self) -> impl Iterator<Item = &LaneEntry> + Clone {
         self.all.iter().map(|(_, entry)| entry)
     }
 
     /// The members of a group, the oldest first.
-    pub(super) fn of(
+    pub(crate) fn of(
         &self,
         group: EntryGroup,
     ) -> impl DoubleEndedIterator<Item = (EntryHandle, &LaneEntry)> {
@@ -150,13 +152,13 @@ impl LaneEntries {
     }
 
     /// The oldest member of a group.
-    pub(super) fn first(&self, group: EntryGroup) -> Option<(EntryHandle, &LaneEntry)> {
+    pub(crate) fn first(&self, group: EntryGroup) -> Option<(EntryHandle, &LaneEntry)> {
         let handle = self.group(group).0.first()?;
         Some((*handle, self.get(*handle)?))
     }
 
     /// The oldest entry that waits for its turn or is in flight.
-    pub(super) fn oldest_active(&self) -> Option<&LaneEntry> {
+    pub(crate) fn oldest_active(&self) -> Option<&LaneEntry> {
         let groups = [
             EntryGroup::InFlight,
             EntryGroup::Prefetched,
@@ -169,15 +171,39 @@ impl LaneEntries {
             .min_by_key(|entry| entry.position())
     }
 
-    pub(super) fn find(&self, group: EntryGroup, position: SendOrder) -> Option<EntryHandle> {
+    /// When the oldest message in flight was offered.
+    pub(crate) fn oldest_offer(&self) -> Option<Duration> {
+        let (_, entry) = self.first(EntryGroup::InFlight)?;
+        entry.offer().map(|offer| offer.at)
+    }
+
+    /// The oldest message that is only in memory and waits for an offer.
+    pub(crate) fn first_unsent(&self) -> Option<(EntryHandle, &LaneEntry)> {
+        let mut unwritten = self.of(EntryGroup::Unwritten);
+        unwritten.find(|(_, entry)| entry.is_unsent())
+    }
+
+    /// Whether a stored message was sent and has no answer yet.
+    pub(crate) fn is_in_flight(&self, seq: Seq) -> bool {
+        (self.find(EntryGroup::InFlight, SendOrder::Stored(seq))).is_some()
+    }
+
+    /// Whether the store is writing the first result of the steps for an original with the same `id`.
+    pub(crate) fn is_writing_result(&self, id: MessageId) -> bool {
+        let done = self.of(EntryGroup::Done).map(|(_, entry)| entry);
+        let mut originals = done.take_while(|entry| entry.seq().is_some());
+        self.is_writing(id) && originals.any(|entry| entry.message.id == id)
+    }
+
+    pub(crate) fn find(&self, group: EntryGroup, position: SendOrder) -> Option<EntryHandle> {
         self.group(group).0.get(position).copied()
     }
 
-    pub(super) fn find_stored(&self, seq: Seq) -> Option<EntryHandle> {
+    pub(crate) fn find_stored(&self, seq: Seq) -> Option<EntryHandle> {
         self.find(EntryGroup::Stored, SendOrder::Stored(seq))
     }
 
-    pub(super) fn quantity(&self, group: EntryGroup) -> Quantity {
+    pub(crate) fn quantity(&self, group: EntryGroup) -> Quantity {
         let (members, bytes) = self.group(group);
         Quantity {
             entries: members.len() as u64,
@@ -185,22 +211,22 @@ impl LaneEntries {
         }
     }
 
-    pub(super) fn has(&self, group: EntryGroup) -> bool {
+    pub(crate) fn has(&self, group: EntryGroup) -> bool {
         !self.group(group).0.is_empty()
     }
 
     /// Whether the store has every entry.
-    pub(super) fn are_all_stored(&self) -> bool {
+    pub(crate) fn are_all_stored(&self) -> bool {
         self.all.len() == self.group(EntryGroup::Stored).0.len()
     }
 
     /// Whether the store has not answered the write of this message yet.
-    pub(super) fn is_writing(&self, id: MessageId) -> bool {
+    pub(crate) fn is_writing(&self, id: MessageId) -> bool {
         self.index.writing.contains(&id)
     }
 
     /// The older entries with the key of an entry that wait for their turn.
-    pub(super) fn older_waiting(&self, handle: EntryHandle) -> Vec<EntryHandle> {
+    pub(crate) fn older_waiting(&self, handle: EntryHandle) -> Vec<EntryHandle> {
         // A message that has passed the queue does not wait for it.
         let Some(entry) = self.get(handle).filter(|entry| !entry.live_first) else {
             return Vec::new();
@@ -216,7 +242,7 @@ impl LaneEntries {
     }
 
     /// The older entries with the key of `entry` that were offered as retained messages.
-    pub(super) fn older_retained(
+    pub(crate) fn older_retained(
         &self,
         entry: &LaneEntry,
     ) -> impl DoubleEndedIterator<Item = (EntryHandle, &LaneEntry)> {
@@ -229,16 +255,50 @@ impl LaneEntries {
     }
 
     /// Like [`Self::older_retained`], for the newer entries.
-    pub(super) fn newer_retained(
-        &self,
-        entry: &LaneEntry,
-    ) -> impl Iterator<Item = (EntryHandle, &LaneEntry)> {
+    fn newer_retained(&self, entry: &LaneEntry) -> impl Iterator<Item = (EntryHandle, &LaneEntry)> {
         let newest = (entry.key().clone(), SendOrder::Memory(u64::MAX));
         let newer = self.index.retained.range((
             Excluded((entry.key().clone(), entry.position())),
             Included(newest),
         ));
         newer.filter_map(|(_, handle)| Some((*handle, self.get(*handle)?)))
+    }
+
+    /// A retained message of the same key whose answer has to come first. A newer one must not be
+    /// replaced. An older one with QoS 2 is retained only when its exchange has finished, so it could
+    /// replace this one. A redriven message waits for any other, which may be the newer value.
+    pub(crate) fn competing_value(
+        &self,
+        entry: &LaneEntry,
+        message: &Message,
+    ) -> Option<EntryHandle> {
+        if !message.retain {
+            return None;
+        }
+        let newer = self
+            .newer_retained(entry)
+            .find_map(|(handle, newer)| newer.offer().map(|_| handle));
+        let is_redriven = entry.message.cause.is_some();
+        if newer.is_some() || (message.qos == QoS::ExactlyOnce && !is_redriven) {
+            return newer;
+        }
+        let mut older = self.older_retained(entry).rev();
+        let (handle, offer) = older.find_map(|(handle, older)| Some((handle, older.offer()?)))?;
+        (offer.exactly_once || is_redriven).then_some(handle)
+    }
+
+    /// Whether an older retained value of the key of `entry` could still replace it after a crash.
+    pub(crate) fn has_older_value(&self, entry: &LaneEntry, deferrals: &Deferrals) -> bool {
+        deferrals.is_pending(entry.key(), None) || self.older_retained(entry).next().is_some()
+    }
+
+    /// Whether the destination has retained a message of the key of `entry` that was received later.
+    pub(crate) fn has_newer_value(&self, entry: &LaneEntry) -> bool {
+        let mut others = self.older_retained(entry).chain(self.newer_retained(entry));
+        others.any(|(_, other)| {
+            matches!(other.delivery, DeliveryState::Retained)
+                && other.message.received > entry.message.received
+        })
     }
 
     #[expect(
@@ -251,7 +311,7 @@ impl LaneEntries {
 
     /// The index that is updated step by step has to equal one that is built anew.
     #[cfg(test)]
-    pub(super) fn assert_consistent(&self) {
+    pub(crate) fn assert_consistent(&self) {
         assert_eq!(self.build_index(), self.index);
     }
 }

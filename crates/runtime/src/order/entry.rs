@@ -6,14 +6,13 @@ use std::time::Duration;
 
 use bridge_core::{DeadLetterInfo, DeliveryPath, Seq, StoredMessage, Timestamp, Topic};
 
-use super::breaker::FaultKind;
 use crate::poison::PoisonEvidence;
 use crate::settlement::SettlementToken;
 
 /// The position of a message in the order of sending. Messages are stored in the order of their
 /// arrival, so storing a message does not change the order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum SendOrder {
+pub(crate) enum SendOrder {
     /// The sequence number in the store.
     Stored(Seq),
     /// The number of the arrival.
@@ -22,7 +21,7 @@ pub(super) enum SendOrder {
 
 /// Whether a message would survive a crash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum StorageState {
+pub(crate) enum StorageState {
     /// It is only in memory. The value is the number of its arrival.
     Memory(u64),
     /// The store is writing it to the queue.
@@ -33,7 +32,7 @@ pub(super) enum StorageState {
 
 /// How far the delivery of a message has come.
 #[derive(Debug)]
-pub(super) enum DeliveryState {
+pub(crate) enum DeliveryState {
     /// It waits for its turn.
     Waiting,
     /// Its key waits in the [scheduler](super::scheduler).
@@ -55,31 +54,29 @@ pub(super) enum DeliveryState {
 
 /// How a message was offered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Offer {
+pub(crate) struct Offer {
     /// When, on the monotonic clock.
-    pub(super) at: Duration,
+    pub(crate) at: Duration,
     /// The path at that moment. A write during the offer does not change it (I04, I10).
-    pub(super) path: DeliveryPath,
-    pub(super) kind: OfferKind,
-    /// The [round](super::window::SendWindow::round) of the window.
-    pub(super) round: u32,
-    /// The [faults](super::breaker::CircuitBreaker::faults) of the binding so far.
-    pub(super) faults: u32,
+    pub(crate) path: DeliveryPath,
+    pub(crate) kind: OfferKind,
+    /// The [round](crate::policy::SendWindow::round) of the window.
+    pub(crate) round: u32,
+    /// How many faults the binding has had so far.
+    pub(crate) faults: u32,
     /// Whether the destination has accepted another message since the latest failure of this one.
-    pub(super) others_accepted: bool,
-    /// Whether it is the only message of its session in flight.
-    pub(super) alone: bool,
+    pub(crate) others_accepted: bool,
     /// Whether its key has waited in the scheduler.
-    pub(super) was_parked: bool,
+    pub(crate) was_parked: bool,
     /// Whether it has QoS 2.
-    pub(super) exactly_once: bool,
+    pub(crate) exactly_once: bool,
     /// The store has refused the message as too large during this offer.
-    pub(super) unstorable: bool,
+    pub(crate) unstorable: bool,
 }
 
 /// The purpose of an offer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum OfferKind {
+pub(crate) enum OfferKind {
     /// A normal offer. Later messages of the key do not wait for its answer.
     Pipelined,
     /// Whether the destination accepts the key again.
@@ -94,9 +91,19 @@ pub(super) enum OfferKind {
     Bypass,
 }
 
+/// What an answer without a verdict speaks of.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FaultKind {
+    /// The address is missing, forbidden or unavailable, or the login has failed.
+    Address,
+    Overload,
+    /// The message may be the cause.
+    Failure,
+}
+
 /// Where a message comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum EntryOrigin {
+pub(crate) enum EntryOrigin {
     /// From the source. It has not had to wait in the queue, although it may be stored there.
     Source,
     /// From an operator. It is stored before anything else happens to it.
@@ -109,61 +116,79 @@ pub(super) enum EntryOrigin {
 
 /// How a message takes part in the retained value of its topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) struct RetainState {
+pub(crate) struct RetainState {
     /// It was offered as a retained message.
-    pub(super) offered: bool,
+    pub(crate) offered: bool,
     /// The destination has a newer value, so the message is sent without the retain flag.
-    pub(super) overtaken: bool,
+    pub(crate) overtaken: bool,
 }
 
 /// How often the destination has failed on a message without a verdict (I19).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct FailedAttempts {
-    pub(super) count: u32,
-    pub(super) first: Timestamp,
+pub(crate) struct FailedAttempts {
+    pub(crate) count: u32,
+    pub(crate) first: Timestamp,
     /// The failures that count, because the destination has accepted other messages meanwhile.
-    pub(super) spent: u32,
+    pub(crate) spent: u32,
     /// The same count for refusals of the address, which spend no attempt.
-    pub(super) refused: u32,
+    pub(crate) refused: u32,
     /// The kind of the latest failure.
     kind: FaultKind,
     /// When the failures of this kind began, with this message or an older one of its key.
-    pub(super) since: Timestamp,
+    pub(crate) since: Timestamp,
     /// How many failures of this kind have followed the last one that counts.
-    pub(super) unproven: u32,
+    pub(crate) unproven: u32,
     /// The number of the latest failure among the faults of the binding.
-    pub(super) latest: NonZeroU32,
+    pub(crate) latest: NonZeroU32,
 }
 
 /// A message that the lane has in memory.
 #[derive(Debug)]
-pub(super) struct LaneEntry {
-    pub(super) message: Arc<StoredMessage>,
+pub(crate) struct LaneEntry {
+    pub(crate) message: Arc<StoredMessage>,
     /// The topic at the destination; `None` if the template gives no valid topic.
-    pub(super) topic: Option<Topic>,
+    pub(crate) topic: Option<Topic>,
     /// The result of `order_by`, if the binding has it.
-    pub(super) order_key: Option<Topic>,
-    pub(super) storage: StorageState,
-    pub(super) delivery: DeliveryState,
-    pub(super) origin: EntryOrigin,
+    pub(crate) order_key: Option<Topic>,
+    pub(crate) storage: StorageState,
+    pub(crate) delivery: DeliveryState,
+    pub(crate) origin: EntryOrigin,
     /// This binding's part of the acknowledgement, until the message is stored or done.
-    pub(super) token: Option<SettlementToken>,
+    pub(crate) token: Option<SettlementToken>,
     /// When the binding got the message, on the monotonic clock.
-    pub(super) since: Duration,
+    pub(crate) since: Duration,
     /// Whether it is sent before the queue (`catch_up.order: live_first`).
-    pub(super) live_first: bool,
-    pub(super) retain: RetainState,
-    pub(super) failures: Option<FailedAttempts>,
+    pub(crate) live_first: bool,
+    pub(crate) retain: RetainState,
+    pub(crate) failures: Option<FailedAttempts>,
     /// The evidence against its key, while it is in flight as a probe.
-    pub(super) evidence: Option<Box<PoisonEvidence>>,
+    pub(crate) evidence: Option<Box<PoisonEvidence>>,
     /// The message of the queue from which the steps have made this one, as their last result.
-    pub(super) replaces: Option<Seq>,
+    pub(crate) replaces: Option<Seq>,
+}
+
+// === impl Offer ===
+
+impl Offer {
+    pub(crate) const fn new(at: Duration, path: DeliveryPath, kind: OfferKind, round: u32) -> Self {
+        Self {
+            at,
+            path,
+            kind,
+            round,
+            faults: 0,
+            others_accepted: false,
+            was_parked: false,
+            exactly_once: false,
+            unstorable: false,
+        }
+    }
 }
 
 // === impl OfferKind ===
 
 impl OfferKind {
-    pub(super) const fn is_probe(self) -> bool {
+    pub(crate) const fn is_probe(self) -> bool {
         matches!(self, Self::Probe | Self::SizeProbe | Self::Oversized)
     }
 }
@@ -171,7 +196,7 @@ impl OfferKind {
 // === impl FailedAttempts ===
 
 impl FailedAttempts {
-    pub(super) const fn new(count: u32, first: Timestamp) -> Self {
+    pub(crate) const fn new(count: u32, first: Timestamp) -> Self {
         Self {
             count,
             first,
@@ -185,7 +210,7 @@ impl FailedAttempts {
     }
 
     /// The failures with which the next message of the key begins, after this one is given up.
-    pub(super) const fn of_next_message(self, spent: u32, now: Timestamp) -> Self {
+    pub(crate) const fn of_next_message(self, spent: u32, now: Timestamp) -> Self {
         Self {
             spent,
             since: self.since,
@@ -196,7 +221,7 @@ impl FailedAttempts {
 
     /// Adds a failure. If other messages were accepted since the one before, it counts, and so does
     /// the one before if it has the same kind (I35).
-    pub(super) fn add(
+    pub(crate) fn add(
         &mut self,
         number: NonZeroU32,
         kind: FaultKind,
@@ -225,7 +250,7 @@ impl FailedAttempts {
 
 impl LaneEntry {
     /// A message of the queue that waits for its turn.
-    pub(super) fn new(
+    pub(crate) fn new(
         message: Arc<StoredMessage>,
         topic: Option<Topic>,
         storage: StorageState,
@@ -250,12 +275,12 @@ impl LaneEntry {
 
     /// Messages with the same key keep their order (I08). The key is the result of `order_by`, or
     /// else the topic at the destination.
-    pub(super) fn key(&self) -> &Topic {
+    pub(crate) fn key(&self) -> &Topic {
         let key = self.order_key.as_ref().or(self.topic.as_ref());
         key.unwrap_or(&self.message.message.topic)
     }
 
-    pub(super) const fn position(&self) -> SendOrder {
+    pub(crate) const fn position(&self) -> SendOrder {
         match self.storage {
             StorageState::Memory(number) | StorageState::Writing(number) => {
                 SendOrder::Memory(number)
@@ -264,7 +289,7 @@ impl LaneEntry {
         }
     }
 
-    pub(super) const fn seq(&self) -> Option<Seq> {
+    pub(crate) const fn seq(&self) -> Option<Seq> {
         match self.storage {
             StorageState::Stored(seq) => Some(seq),
             StorageState::Memory(_) | StorageState::Writing(_) => None,
@@ -272,11 +297,11 @@ impl LaneEntry {
     }
 
     /// The sequence number, if the message is deferred.
-    pub(super) fn deferred_seq(&self) -> Option<Seq> {
+    pub(crate) fn deferred_seq(&self) -> Option<Seq> {
         self.seq().filter(|_| self.origin == EntryOrigin::Deferred)
     }
 
-    pub(super) const fn offer(&self) -> Option<Offer> {
+    pub(crate) const fn offer(&self) -> Option<Offer> {
         match self.delivery {
             DeliveryState::InFlight(offer) => Some(offer),
             _ => None,
@@ -284,7 +309,7 @@ impl LaneEntry {
     }
 
     /// Whether the message waits for an offer.
-    pub(super) const fn is_unsent(&self) -> bool {
+    pub(crate) const fn is_unsent(&self) -> bool {
         matches!(
             self.delivery,
             DeliveryState::Waiting | DeliveryState::Parked
@@ -292,12 +317,12 @@ impl LaneEntry {
     }
 
     /// Whether the message has never waited in the store.
-    pub(super) const fn is_new(&self) -> bool {
+    pub(crate) const fn is_new(&self) -> bool {
         matches!(self.origin, EntryOrigin::Source | EntryOrigin::Operator)
     }
 
     /// The store is asked to put the message into the queue.
-    pub(super) fn begin_write(&mut self) {
+    pub(crate) fn begin_write(&mut self) {
         if let StorageState::Memory(number) = self.storage {
             self.storage = StorageState::Writing(number);
         }
@@ -307,7 +332,7 @@ impl LaneEntry {
     }
 
     /// The size in bytes, as the limits of the store count it.
-    pub(super) fn size(&self) -> u64 {
+    pub(crate) fn size(&self) -> u64 {
         let reason = match &self.delivery {
             DeliveryState::GivenUp { info, .. } => info.size(),
             _ => 0,
@@ -316,7 +341,7 @@ impl LaneEntry {
     }
 
     /// Whether the entry can be removed from memory, and be read again without any loss.
-    pub(super) fn is_evictable(&self) -> bool {
+    pub(crate) fn is_evictable(&self) -> bool {
         self.seq().is_some() && self.failures.is_none() && self.retain == RetainState::default()
     }
 }

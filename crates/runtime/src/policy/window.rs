@@ -7,10 +7,17 @@
 use std::num::{NonZeroU16, NonZeroU32};
 use std::time::Duration;
 
-use bridge_core::{Quantity, Topic};
+use bridge_core::{AdaptiveLimit, Quantity, Recovery, Topic};
 
 /// A reduced window grows by a quarter after this time without a refusal.
 const GROWTH_INTERVAL: Duration = Duration::from_millis(250);
+const RECOVERY: Recovery = Recovery {
+    percent: 25,
+    increment: 1,
+    interval: GROWTH_INTERVAL,
+    min_hold: GROWTH_INTERVAL,
+    max_hold: GROWTH_INTERVAL,
+};
 /// A burst does not wait longer for one message, because the broker may never answer it.
 const BURST_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timers fire late. Messages that were due within this time may be sent together, so that the rate
@@ -19,20 +26,22 @@ const TIMER_SLACK: Duration = Duration::from_millis(20);
 
 /// The send window of a lane. Times are monotonic.
 #[derive(Debug, Default)]
-pub(super) struct SendWindow {
+pub(crate) struct SendWindow {
     reduced: Option<ReducedWindow>,
     round: u32,
     /// See [`Self::take_others_flow`].
     others_flow: bool,
     /// Nothing is offered before this time.
     retry_at: Duration,
+    /// See [`Self::pause_and_recall`].
+    recalls: bool,
     /// When the rate of `catch_up` allows the next message.
     paced_until: Duration,
 }
 
 #[derive(Debug)]
 struct ReducedWindow {
-    messages: u64,
+    messages: AdaptiveLimit,
     /// How many rounds were refused since the last accepted message.
     refusals: u32,
     /// The key of the latest refusal, and the time for [`SendWindow::refused_for`].
@@ -40,14 +49,12 @@ struct ReducedWindow {
     since: Duration,
     /// When the latest burst was sent.
     burst_at: Option<Duration>,
-    /// Set by the first accepted message after a refusal.
-    grows_at: Option<Duration>,
 }
 
 impl SendWindow {
     /// Whether one more message may be offered. `oldest` is when the oldest message in flight was
     /// offered.
-    pub(super) fn has_room(
+    pub(crate) fn has_room(
         &self,
         in_flight: Quantity,
         oldest: Option<Duration>,
@@ -57,7 +64,7 @@ impl SendWindow {
         let fits_burst = |reduced: &ReducedWindow| {
             let is_late = self.burst_deadline(oldest).is_some_and(|at| at <= now);
             let awaited = in_flight.entries.saturating_sub(is_late.into());
-            awaited == 0 || (reduced.burst_at == Some(now) && awaited < reduced.messages)
+            awaited == 0 || (reduced.burst_at == Some(now) && awaited < reduced.messages.get())
         };
         self.retry_at <= now
             && in_flight.entries < max.get().into()
@@ -65,7 +72,7 @@ impl SendWindow {
     }
 
     /// When a reduced window stops waiting for the message that was offered at `oldest`.
-    pub(super) fn burst_deadline(&self, oldest: Option<Duration>) -> Option<Duration> {
+    pub(crate) fn burst_deadline(&self, oldest: Option<Duration>) -> Option<Duration> {
         self.reduced
             .as_ref()
             .and(oldest)
@@ -73,89 +80,97 @@ impl SendWindow {
     }
 
     /// Counts the pauses. Messages that were offered in one round count as one refusal.
-    pub(super) const fn round(&self) -> u32 {
+    pub(crate) const fn round(&self) -> u32 {
         self.round
     }
 
-    pub(super) const fn retry_at(&self) -> Duration {
+    pub(crate) const fn retry_at(&self) -> Duration {
         self.retry_at
     }
 
     /// For how long the destination has refused every message, or again and again the same key.
-    pub(super) fn refused_for(&self, now: Duration) -> Duration {
+    pub(crate) fn refused_for(&self, now: Duration) -> Duration {
         self.reduced
             .as_ref()
             .map_or(Duration::ZERO, |reduced| now.saturating_sub(reduced.since))
     }
 
-    pub(super) const fn offered(&mut self, now: Duration) {
+    pub(crate) const fn offered(&mut self, now: Duration) {
         if let Some(reduced) = &mut self.reduced {
             reduced.burst_at = Some(now);
         }
     }
 
     /// The destination has accepted a message that was offered in `round`.
-    pub(super) fn accepted(&mut self, round: u32, max: NonZeroU16, now: Duration) {
+    pub(crate) fn accepted(&mut self, round: u32, max: NonZeroU16, now: Duration) {
         let Some(reduced) = self.reduced.as_mut().filter(|_| round == self.round) else {
             return;
         };
         reduced.refusals = 0;
-        if *reduced.grows_at.get_or_insert(now + GROWTH_INTERVAL) <= now {
-            reduced.messages += 1 + reduced.messages / 4;
-            reduced.grows_at = Some(now + GROWTH_INTERVAL);
-        }
+        reduced.messages.succeeded(now);
         self.reduced
-            .take_if(|reduced| reduced.messages > max.get().into());
+            .take_if(|reduced| reduced.messages.get() > max.get().into());
     }
 
     /// The destination has accepted a message of a key that does not wait.
-    pub(super) fn accepted_in_order(&mut self, key: &Topic) {
+    pub(crate) fn accepted_in_order(&mut self, key: &Topic) {
         self.others_flow |= !self.was_reduced_by(key);
     }
 
     /// Whether the window has last shrunk because of this key.
-    pub(super) fn was_reduced_by(&self, key: &Topic) -> bool {
+    pub(crate) fn was_reduced_by(&self, key: &Topic) -> bool {
         self.reduced
             .as_ref()
             .is_some_and(|reduced| reduced.key == *key)
     }
 
     /// Whether other keys than the refused ones were accepted since the last call.
-    pub(super) const fn take_others_flow(&mut self) -> bool {
+    pub(crate) const fn take_others_flow(&mut self) -> bool {
         std::mem::replace(&mut self.others_flow, false)
     }
 
     /// The destination is overloaded. Returns how many rounds in a row it has refused.
-    pub(super) fn shrink(&mut self, key: &Topic, now: Duration) -> u32 {
+    pub(crate) fn shrink(&mut self, key: &Topic, now: Duration) -> u32 {
         let before = self.reduced.as_ref();
         let refusals = before.map_or(0, |before| before.refusals).saturating_add(1);
         let continued = before.filter(|before| before.refusals > 0 || before.key == *key);
+        let mut messages = AdaptiveLimit::new(u64::MAX, RECOVERY);
+        messages.reduce(before.map_or(1, |before| before.messages.get() / 2));
         self.reduced = Some(ReducedWindow {
             refusals,
             key: key.clone(),
             since: continued.map_or(now, |before| before.since),
-            messages: before.map_or(1, |before| (before.messages / 2).max(1)),
+            messages,
             burst_at: None,
-            grows_at: None,
         });
         refusals
     }
 
     /// Ends the round. The next one begins at `retry_at`.
-    pub(super) const fn pause(&mut self, retry_at: Duration) {
+    pub(crate) const fn pause(&mut self, retry_at: Duration) {
         (self.round, self.retry_at) = (self.round.wrapping_add(1), retry_at);
     }
 
-    pub(super) const fn resume(&mut self) {
+    /// Like [`Self::pause`], and the sink has to give back the messages that it has not sent yet.
+    pub(crate) const fn pause_and_recall(&mut self, retry_at: Duration) {
+        self.pause(retry_at);
+        self.recalls = true;
+    }
+
+    pub(crate) const fn take_recall(&mut self) -> bool {
+        std::mem::replace(&mut self.recalls, false)
+    }
+
+    pub(crate) const fn resume(&mut self) {
         self.retry_at = Duration::ZERO;
     }
 
-    pub(super) const fn paced_until(&self) -> Duration {
+    pub(crate) const fn paced_until(&self) -> Duration {
         self.paced_until
     }
 
     /// Counts a message that is sent at `rate` per second.
-    pub(super) fn pace(&mut self, rate: NonZeroU32, now: Duration) {
+    pub(crate) fn pace(&mut self, rate: NonZeroU32, now: Duration) {
         let earliest = now.saturating_sub(TIMER_SLACK);
         self.paced_until = self.paced_until.max(earliest) + Duration::from_secs(1) / rate.get();
     }
