@@ -33,7 +33,7 @@ pub(crate) struct RunHistory {
 #[derive(Debug, Default)]
 pub(crate) struct ServerHistory {
     /// The index of a message is its number.
-    pub(crate) published: Vec<Publication>,
+    pub(crate) published: Vec<PublishRecord>,
     pub(crate) receipts: Vec<ObservedMessage>,
     /// The numbers that the plain subscriber got, if there is one.
     pub(crate) reference: Option<BTreeSet<usize>>,
@@ -43,7 +43,7 @@ pub(crate) struct ServerHistory {
 
 /// A message that a publisher has sent. It is never sent again.
 #[derive(Debug, Clone)]
-pub(crate) struct Publication {
+pub(crate) struct PublishRecord {
     pub(crate) at: Duration,
     pub(crate) topic: String,
     pub(crate) payload: String,

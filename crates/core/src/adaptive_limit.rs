@@ -5,12 +5,12 @@ use std::time::Duration;
 /// A limit that falls with a failure, and recovers with success (I36).
 ///
 /// It remembers the value to which it was [reduced](Self::reduce). Below that value it doubles, like
-/// the slow start of TCP (RFC 5681). Above it, it grows by its [`Recovery`].
+/// the slow start of TCP (RFC 5681). Above it, it grows by its [`LimitGrowth`].
 ///
 /// ```
-/// use bridge_core::{AdaptiveLimit, Recovery};
+/// use bridge_core::{AdaptiveLimit, LimitGrowth};
 ///
-/// let mut calls = AdaptiveLimit::new(100, Recovery::BY_ONE);
+/// let mut calls = AdaptiveLimit::new(100, LimitGrowth::BY_ONE);
 /// calls.reduce(10);
 /// calls.restart(2);
 /// let sizes = [(); 5].map(|()| {
@@ -21,22 +21,22 @@ use std::time::Duration;
 /// ```
 #[derive(Debug, Clone)]
 pub struct AdaptiveLimit {
-    recovery: Recovery,
+    growth: LimitGrowth,
     max: u64,
     value: u64,
     /// Below this, the limit doubles.
     threshold: u64,
     /// How long the latest reduction holds.
-    hold: Duration,
+    cooldown: Duration,
     /// The time of the first success since the reduction, or of the latest step.
     since: Option<Duration>,
     has_grown: bool,
 }
 
 /// How an [`AdaptiveLimit`] grows beyond the value that it remembers. Only [`AdaptiveLimit::succeeded`]
-/// keeps to the times.
+/// applies the durations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Recovery {
+pub struct LimitGrowth {
     /// Each step adds this share of the limit, in percent.
     pub percent: u64,
     /// Each step also adds this.
@@ -44,31 +44,31 @@ pub struct Recovery {
     /// The shortest time between two steps.
     pub interval: Duration,
     /// The time from the first success to the first step.
-    pub min_hold: Duration,
-    /// That time doubles whenever the steps end in another reduction, up to this.
-    pub max_hold: Duration,
+    pub min_cooldown: Duration,
+    /// The maximum of that time, which doubles whenever growth ends in another reduction.
+    pub max_cooldown: Duration,
 }
 
-impl Recovery {
+impl LimitGrowth {
     /// Each step adds one, without any wait.
     pub const BY_ONE: Self = Self {
         percent: 0,
         increment: 1,
         interval: Duration::ZERO,
-        min_hold: Duration::ZERO,
-        max_hold: Duration::ZERO,
+        min_cooldown: Duration::ZERO,
+        max_cooldown: Duration::ZERO,
     };
 }
 
 impl AdaptiveLimit {
     /// A limit that is at its maximum.
-    pub const fn new(max: u64, recovery: Recovery) -> Self {
+    pub const fn new(max: u64, growth: LimitGrowth) -> Self {
         Self {
-            recovery,
+            growth,
             max,
             value: max,
             threshold: max,
-            hold: recovery.min_hold,
+            cooldown: growth.min_cooldown,
             since: None,
             has_grown: false,
         }
@@ -92,36 +92,39 @@ impl AdaptiveLimit {
     /// Sets the limit after an overload, and remembers it.
     pub fn reduce(&mut self, value: u64) {
         if std::mem::take(&mut self.has_grown) {
-            self.hold = self.hold.saturating_mul(2).min(self.recovery.max_hold);
+            self.cooldown = self
+                .cooldown
+                .saturating_mul(2)
+                .min(self.growth.max_cooldown);
         }
         let value = value.min(self.max).max(1);
         (self.value, self.threshold, self.since) = (value, value, None);
     }
 
     /// Changes how long the latest reduction holds, because there is more evidence for or against it.
-    pub const fn set_hold(&mut self, hold: Duration) {
-        self.hold = hold;
+    pub const fn set_cooldown(&mut self, cooldown: Duration) {
+        self.cooldown = cooldown;
     }
 
-    /// Raises the limit after a success that has `used` this much. A limit that is not used up takes no
-    /// step, so it takes at most one in a round trip.
+    /// Raises the limit after a success that has `used` this much of it. Above the remembered value,
+    /// the limit grows only if it was fully used.
     pub fn grow(&mut self, used: u64) {
         if self.value < self.threshold {
             self.value = used.saturating_mul(2).clamp(self.value, self.threshold);
         } else if self.value <= used && self.reduced().is_some() {
-            let share = self.value.saturating_mul(self.recovery.percent) / 100;
-            let step = share.saturating_add(self.recovery.increment);
+            let share = self.value.saturating_mul(self.growth.percent) / 100;
+            let step = share.saturating_add(self.growth.increment);
             self.value = self.value.saturating_add(step).min(self.max);
             (self.threshold, self.has_grown) = (self.value, true);
         }
     }
 
-    /// Takes a step after a success at the monotonic time `now`, if the [`Recovery`] allows one.
+    /// Takes a step after a success at the monotonic time `now`, if the [`LimitGrowth`] allows one.
     pub fn succeeded(&mut self, now: Duration) {
         let wait = if self.has_grown {
-            self.recovery.interval
+            self.growth.interval
         } else {
-            self.hold
+            self.cooldown
         };
         if self.since.get_or_insert(now).saturating_add(wait) <= now {
             self.since = Some(now);
@@ -138,7 +141,7 @@ mod tests {
 
     #[test]
     fn a_limit_that_is_not_used_does_not_grow() {
-        let mut limit = AdaptiveLimit::new(100, Recovery::BY_ONE);
+        let mut limit = AdaptiveLimit::new(100, LimitGrowth::BY_ONE);
         limit.reduce(10);
         limit.grow(9);
         assert_eq!(limit.get(), 10);
@@ -149,7 +152,7 @@ mod tests {
 
     #[test]
     fn a_limit_stays_between_one_and_its_maximum() {
-        let mut limit = AdaptiveLimit::new(3, Recovery::BY_ONE);
+        let mut limit = AdaptiveLimit::new(3, LimitGrowth::BY_ONE);
         limit.reduce(0);
         assert_eq!(limit.reduced(), Some(1));
         (0..9).for_each(|_| limit.grow(u64::MAX));
@@ -158,12 +161,12 @@ mod tests {
 
     #[test]
     fn i36_a_limit_holds_twice_as_long_each_time_that_growing_fails() {
-        let recovery = Recovery {
-            min_hold: 2 * SECOND,
-            max_hold: 10 * SECOND,
-            ..Recovery::BY_ONE
+        let growth = LimitGrowth {
+            min_cooldown: 2 * SECOND,
+            max_cooldown: 10 * SECOND,
+            ..LimitGrowth::BY_ONE
         };
-        let mut limit = AdaptiveLimit::new(100, recovery);
+        let mut limit = AdaptiveLimit::new(100, growth);
         let holds = [(); 5].map(|()| {
             limit.reduce(10);
             (0..99).find(|seconds| {

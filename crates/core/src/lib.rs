@@ -16,6 +16,7 @@
 //! ```
 
 mod adaptive_limit;
+mod answers;
 mod backoff;
 pub mod bundle;
 mod clock;
@@ -30,6 +31,7 @@ mod outage;
 mod permit;
 pub mod quantity;
 mod reason;
+mod receipt;
 mod replicas;
 mod retained;
 pub mod secrets;
@@ -44,7 +46,8 @@ mod topic;
 mod user_properties;
 mod verdict;
 
-pub use adaptive_limit::{AdaptiveLimit, Recovery};
+pub use adaptive_limit::{AdaptiveLimit, LimitGrowth};
+pub use answers::{Answers, Reply, SendResult};
 pub use backoff::{Backoff, InvalidBackoff};
 pub use bytes::Bytes;
 pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};
@@ -58,16 +61,17 @@ pub use message::{Expiry, Message, PayloadFormat, Properties, QoS};
 pub use outage::{Outage, ReconnectOutcome};
 pub use permit::{Permission, Permit};
 pub use reason::{Reason, ReasonCode, Refusal};
+pub use receipt::{AckRun, Acknowledge, AcknowledgeMany, Receipt};
 pub use replicas::{ClusterState, PeerPage, PeerQueues, PeerReplica, Replicas};
 pub use retained::{RetainedError, RetainedReplay, RetainedRequest};
 pub use seq_map::SeqMap;
 pub use sink::{
     AdmissionError, Answer, AnswerFuture, BatchLimits, ConnectionLimits, Dispatch, Envelope,
-    LinkState, LocalRefusal, OrderBy, Outgoing, Sink, Unanswered,
+    LinkState, LocalRefusal, OrderBy, Outgoing, Publication, Sink, Unanswered,
 };
 pub use source::{
-    Acknowledge, Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, Source, SourceState,
-    SourceWindow, Subscription, UnsettledMessages,
+    Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, Source, SourceState, SourceWindow,
+    Subscription, UnsettledMessages,
 };
 pub use state::{MemoryState, StateStore};
 pub use step::{

@@ -1,27 +1,27 @@
-//! The contract of a destination: publish in two steps, and learn what became of each message.
+//! The contract of a destination: send a run of messages, and learn what became of each. A *run* is
+//! several messages that are handed over in one call.
 
 use std::fmt;
+use std::future::poll_fn;
 use std::time::Duration;
 
 use crate::{
-    AckPacket, BindingKey, BoxFuture, InvalidTemplate, Message, Outage, QoS, Reason, ReasonCode,
-    ReconnectOutcome, Refusal, Template, TemplateValue, Topic,
+    AckPacket, Answers, BindingKey, BoxFuture, InvalidTemplate, Message, Outage, QoS, Reason,
+    ReasonCode, ReconnectOutcome, Refusal, Reply, Template, TemplateValue, Topic,
 };
 
 /// A session that publishes messages to a broker, or to another system.
 ///
 /// ```text
-///   publish(a) ──admitted──► answer of a ┐
-///   publish(b) ──admitted──► answer of b ├─ arrive in any order, each exactly once
-///   publish(c) ──admitted──► answer of c ┘
+///   send([a, b, c]) ──admitted──► the reply of each message: in any order, exactly once
 ///        order of admission = order on the wire
 /// ```
 ///
 /// Publishing has two steps, so that many messages can be in flight and still stay in order.
-/// [`Sink::publish`] completes when the message has its place in the window (step one). The
-/// [`AnswerFuture`] that it returns completes with the broker's answer for that message, or with
-/// the information that no answer will arrive (step two). A sink may send admitted messages
-/// together, as a batch. Each of them still gets its own answer.
+/// [`Sink::send`] completes when the messages have their places in the window (step one). The
+/// [`Reply`] of each message gets the broker's answer, or the information that no answer will
+/// arrive (step two). A sink may send admitted messages together, as a batch. Each of them still
+/// gets its own answer.
 ///
 /// Promises of an implementation:
 /// - A refusal is an [`Answer::Answered`] or an [`Answer::Refused`]. It neither ends the connection
@@ -37,11 +37,37 @@ use crate::{
 /// - A message that this broker can never accept is refused locally, before it is sent (I05).
 /// - The sink never counts attempts and never gives up a message (I19).
 pub trait Sink: Send + Sync + fmt::Debug {
-    /// Waits for a free place in the window, and takes it.
+    /// Admits the messages in their order, and waits for places in the window where necessary. A
+    /// message that is not admitted has its [`AdmissionError`] when the call completes.
     ///
-    /// If one task makes all calls, messages are sent in the order of the calls. Returns
-    /// [`AdmissionError::LinkDown`] as soon as there is no connection: it does not wait for one.
-    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>>;
+    /// If one task makes all calls, messages are sent in the order of the calls. The call never waits
+    /// for a connection: all remaining messages get [`AdmissionError::LinkDown`].
+    fn send(&self, run: Vec<Publication>) -> BoxFuture<'_, ()>;
+
+    /// How many messages [`Sink::send`] would probably admit without waiting. The caller keeps further
+    /// messages, so that they can still be stored, expire or be passed.
+    fn room(&self) -> usize {
+        1
+    }
+
+    /// [Sends](Sink::send) a single message. Completes when it is admitted.
+    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
+        let mut answers = Answers::default();
+        let reply = answers.reply(0);
+        let admitted = self.send(vec![Publication { outgoing, reply }]);
+        Box::pin(async move {
+            admitted.await;
+            if let Some(error) = answers.admission_error() {
+                return Err(error);
+            }
+            let answer: AnswerFuture = Box::pin(async move {
+                poll_fn(|cx| answers.poll_ready(cx)).await;
+                let answer = answers.take().find_map(|(_, result)| result.ok());
+                answer.unwrap_or(Answer::Unanswered(Unanswered::NeverSent))
+            });
+            Ok(answer)
+        })
+    }
 
     /// Answers the admitted messages of a binding that are not sent yet with [`Unanswered::Recalled`].
     fn recall(&self, binding: &BindingKey) {
@@ -56,7 +82,7 @@ pub trait Sink: Send + Sync + fmt::Debug {
         None
     }
 
-    /// The configured limit for which [`Sink::publish`] lets messages wait at present, in words.
+    /// The configured limit for which [`Sink::send`] lets messages wait at present, in words.
     fn throttled_by(&self) -> Option<String> {
         None
     }
@@ -78,6 +104,15 @@ pub trait Sink: Send + Sync + fmt::Debug {
 
     /// Waits a moment for the answers to admitted messages, disconnects from the broker, and stops.
     fn close(&self) -> BoxFuture<'_, ()>;
+}
+
+/// A message, and where its answer goes.
+#[derive(Debug)]
+pub struct Publication {
+    /// The message.
+    pub outgoing: Outgoing,
+    /// Gets the answer.
+    pub reply: Reply,
 }
 
 /// A message to publish, already mapped for this destination.
@@ -228,7 +263,7 @@ impl Envelope {
     }
 }
 
-/// The second step of a publish: completes with the answer.
+/// The second step of [`Sink::publish`]: completes with the answer.
 pub type AnswerFuture = BoxFuture<'static, Answer>;
 
 /// The result of publishing an admitted message.
@@ -261,7 +296,7 @@ pub enum Answer {
     Unanswered(Unanswered),
     /// The destination failed on this message without a verdict: an HTTP 500, or a timeout.
     /// The connection is up, and the message may be sent again; the caller counts
-    /// the attempts (I19). MQTT brokers never cause this answer.
+    /// the attempts (I19), if the message has a [`Dispatch`]. MQTT brokers never cause this answer.
     Failed {
         /// The kind of failure.
         reason: Reason,

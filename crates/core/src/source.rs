@@ -1,10 +1,11 @@
 //! The contract of a source: it keeps each message until the message is acknowledged.
 
+use std::collections::VecDeque;
 use std::fmt;
 
 use crate::{
-    BoxFuture, Message, Outage, QoS, ReconnectOutcome, RetainedError, RetainedReplay,
-    RetainedRequest, Timestamp, Topic, TopicFilter,
+    BoxFuture, Message, Outage, QoS, ReadLimit, Receipt, ReconnectOutcome, RetainedError,
+    RetainedReplay, RetainedRequest, Timestamp, Topic, TopicFilter,
 };
 
 /// A session that receives messages from a broker.
@@ -20,6 +21,12 @@ use crate::{
 pub trait Source: Send + Sync + fmt::Debug {
     /// The next message, or `None` when the source is closed. Only one caller at a time.
     fn next(&self) -> BoxFuture<'_, Option<Delivery>>;
+
+    /// Adds the messages that [`Source::next`] would return without waiting to `run`, until they reach
+    /// `limit`. Bytes count as in [`Message::size`]. The default adds none.
+    fn take_ready(&self, run: &mut VecDeque<Delivery>, limit: ReadLimit) {
+        let _ = (run, limit);
+    }
 
     /// Tells the source that the caller counts attempts and writes dead letters for this
     /// subscription (I19). From now on the transport must not count attempts, give up messages or
@@ -82,7 +89,7 @@ pub trait Source: Send + Sync + fmt::Debug {
         Vec::new()
     }
 
-    /// Whether the source delivers a message again after it was [left](Acknowledge::leave). A
+    /// Whether the source delivers a message again after it was [left](Receipt::leave). A
     /// source that does not keep unacknowledged messages would lose it.
     fn redelivers(&self) -> bool {
         true
@@ -95,7 +102,7 @@ pub trait Source: Send + Sync + fmt::Debug {
         let _ = (bytes, reserve);
     }
 
-    /// What is known about the window of the source. Called for each message.
+    /// What is known about the window of the source. Called for each run of messages.
     fn window(&self) -> SourceWindow {
         SourceWindow::default()
     }
@@ -198,7 +205,21 @@ pub struct Delivery {
     /// Set if the message is known to be a retained value that a subscription has caused.
     pub replay: Option<RetainedReplay>,
     /// Acknowledges the message.
-    pub acknowledge: Box<dyn Acknowledge>,
+    pub acknowledge: Receipt,
+}
+
+impl ReadLimit {
+    /// Adds the deliveries that `next` has to `run`, for [`Source::take_ready`].
+    pub fn fill(self, run: &mut VecDeque<Delivery>, mut next: impl FnMut() -> Option<Delivery>) {
+        let mut bytes = 0;
+        while run.len() < self.entries
+            && bytes < self.bytes
+            && let Some(delivery) = next()
+        {
+            bytes += delivery.message.size();
+            run.push_back(delivery);
+        }
+    }
 }
 
 /// What is known about a message that a source could not deliver.
@@ -257,26 +278,5 @@ impl DiscardReason {
             Self::InvalidTopic => "its topic was invalid",
             Self::InvalidProperties => "a text in its properties was invalid",
         }
-    }
-}
-
-/// The right to acknowledge one delivery. Dropping it unused leaves the message with the source.
-pub trait Acknowledge: Send + Sync + fmt::Debug {
-    /// The message is settled: the source may forget it.
-    fn settled(self: Box<Self>);
-
-    /// The message stays with the source, which has to deliver it again. An MQTT source does this
-    /// on the next connection; the implementation decides when to reconnect for this.
-    fn leave(self: Box<Self>);
-
-    /// Whether the source would also deliver messages again that have settled, for example those of the
-    /// same bundle.
-    fn is_shared(&self) -> bool {
-        false
-    }
-
-    /// Whether another part of the same delivery was left with the source.
-    fn is_left(&self) -> bool {
-        false
     }
 }

@@ -71,6 +71,23 @@ pub struct AckTicket {
     number: u64,
 }
 
+/// A ticket fits into a number, for the first 2^48 messages of a process: 30 years at 300,000 a second.
+impl From<AckTicket> for u64 {
+    fn from(ticket: AckTicket) -> Self {
+        ticket.number << 16 | Self::from(ticket.packet_id)
+    }
+}
+
+impl From<u64> for AckTicket {
+    fn from(number: u64) -> Self {
+        let [.., high, low] = number.to_be_bytes();
+        Self {
+            packet_id: u16::from_be_bytes([high, low]),
+            number: number >> 16,
+        }
+    }
+}
+
 /// What the receiver has done with a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AckDecision {

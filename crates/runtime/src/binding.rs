@@ -184,13 +184,17 @@ impl RunningBinding {
 pub(crate) fn dispatch(
     message: &Arc<StoredMessage>,
     bindings: &[Arc<RunningBinding>],
-    tokens: Vec<SettlementToken>,
+    tokens: impl IntoIterator<Item = SettlementToken>,
+    now: ClockReading,
 ) {
     // All locks are held until the put is made, so no worker can come in between and reorder.
-    let mut guards = Vec::with_capacity(bindings.len());
+    let mut guards = Vec::new();
     let (mut parts, mut destinations) = (Vec::new(), Vec::new());
     for (binding, token) in bindings.iter().zip(tokens) {
-        let mut lane = binding.lane();
+        let mut lane = binding.lock();
+        if now.monotonic >= lane.now() && now != lane.time().now() {
+            lane.advance_time(now, || binding.clock.jumps());
+        }
         let (handle, is_stored) = lane.arrive(message, token, &|| binding.usage());
         if is_stored {
             destinations.push(PutTarget {
@@ -201,7 +205,9 @@ pub(crate) fn dispatch(
         } else {
             binding.wake.notify_one();
         }
-        guards.push(lane);
+        if is_stored || bindings.len() > 1 {
+            guards.push(lane);
+        }
     }
     put(message, destinations, &parts);
 }

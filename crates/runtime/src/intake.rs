@@ -7,14 +7,15 @@ mod route_table;
 mod steps;
 mod unrouted;
 
+use std::collections::VecDeque;
 use std::pin::{Pin, pin};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use bridge_core::{
     Backoff, Clock, Delivery, DiscardReason, DiscardedMessage, FilterTrie, MarkOwnedError, Message,
-    MessageId, MessageIds, Name, Source, Store, StoredMessage, Subscription, Topic, TopicFilter,
-    UnsettledMessages,
+    MessageId, MessageIds, Name, ReadLimit, Source, SourceWindow, Store, StoredMessage,
+    Subscription, Topic, TopicFilter, UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use tokio::sync::futures::Notified;
@@ -29,10 +30,11 @@ use self::route_table::RouteTable;
 use self::steps::StepDebt;
 pub(crate) use self::unrouted::UnroutedMessages;
 use crate::RouteSpec;
+use crate::ages::ClockReading;
 use crate::binding::{self, RunningBinding};
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
 use crate::metrics::SourceMetrics;
-use crate::settlement::{self, Urgency};
+use crate::settlement::{self, SettlementToken, Urgency};
 use crate::topology::Topology;
 use crate::window::WindowTracker;
 
@@ -41,6 +43,12 @@ use crate::window::WindowTracker;
 pub(crate) const UNSETTLED_PARTS: u32 = 64 * 1024;
 /// The smallest message counts as so many parts, so that the number of messages is limited as well.
 const MIN_MESSAGE_PARTS: u32 = 16;
+
+/// The most that is taken from a source at once. A message counts once for each of its bindings.
+const MAX_RUN: ReadLimit = ReadLimit {
+    entries: 64,
+    bytes: 64 << 10,
+};
 
 /// The subscriptions of one session, so that each of `routes` gets its messages.
 ///
@@ -154,6 +162,17 @@ pub(crate) struct Intake {
     pub(crate) _ended: DropGuard,
 }
 
+/// What the intake remembers from one message to the next.
+#[derive(Default)]
+struct IntakeState {
+    order: RetainedOrder,
+    window: WindowTracker,
+    debt: StepDebt,
+    /// `now` and `source_window` are read again whenever the intake may have waited.
+    now: ClockReading,
+    source_window: SourceWindow,
+}
+
 impl Intake {
     /// Takes messages until the source is closed or `stop` is signalled. Returns the name of the
     /// session.
@@ -217,28 +236,34 @@ impl Intake {
 
     async fn serve(&self, stop: &IntakeStop) {
         let mut over = pin!(self.stopped(stop));
-        let (mut order, mut window) = (RetainedOrder::default(), WindowTracker::default());
+        let mut state = IntakeState::default();
         // The most bindings that a message has had. Those of the next one are known only with the routes.
         let mut fan_out = 1;
-        let mut debt = StepDebt::default();
         let mut replaced = pin!(self.router.replaced.notified());
         let mut bundle: Option<OpenBundle> = None;
+        let (mut run, mut run_length) = (VecDeque::new(), 0);
         loop {
             // A stop finishes a bundle if there is memory, or its first messages would come again.
-            if debt.is_due() {
-                let finishes = bundle.is_some() && debt.fits(&self.unsettled);
+            if state.debt.is_due() {
+                let finishes = bundle.is_some() && state.debt.fits(&self.unsettled);
                 tokio::select! {
                     biased;
                     () = &mut over, if !finishes => return,
                     () = stop.deadline_passed.cancelled(), if finishes => return,
-                    () = self.pay(&mut debt) => {}
+                    () = self.pay(&mut state.debt) => {}
                 }
             }
             let mut delivery = bundle.as_mut().and_then(Iterator::next);
             if delivery.is_some() {
                 consume_budget().await;
             } else {
-                bundle = None;
+                (bundle, delivery) = (None, run.pop_front());
+            }
+            let begins_run = delivery.is_none();
+            if begins_run {
+                for _ in 0..std::mem::take(&mut run_length) {
+                    consume_budget().await;
+                }
                 delivery = tokio::select! {
                     biased;
                     () = &mut over => return,
@@ -247,8 +272,10 @@ impl Intake {
             }
             let Some(delivery) = delivery else { return };
             let parts = self.parts_for(&delivery.message, fan_out);
-            let free = |_| self.unsettled.clone().try_acquire_many_owned(parts).ok();
-            let share = if let Some(share) = bundle.as_ref().and_then(free) {
+            let free = (!begins_run).then(|| self.unsettled.clone().try_acquire_many_owned(parts));
+            let free = free.and_then(Result::ok);
+            let may_have_waited = free.is_none() || bundle.is_some();
+            let share = if let Some(share) = free {
                 Ok(share)
             } else {
                 tokio::select! {
@@ -259,6 +286,10 @@ impl Intake {
             };
             // The semaphore is closed only after this intake has ended.
             let Ok(mut share) = share else { return };
+            if may_have_waited {
+                state.now = ClockReading::of(&*self.clock);
+                state.source_window = self.source.window();
+            }
             let routes = self.router.routes();
             let topic = bundle
                 .as_ref()
@@ -267,25 +298,36 @@ impl Intake {
             let rest = if bundle.is_some() {
                 routes.keep_unpacking(&delivery.message.topic, &mut bindings);
                 // No connection limits the rate of these records in the trail (I30).
-                debt.has_dropped |= bindings.is_empty();
+                state.debt.has_dropped |= bindings.is_empty();
                 Some(delivery)
             } else {
                 let (to, share) = (&mut bindings, &mut share);
-                let opened = self.open_bundle(&routes, delivery, to, share, &mut debt);
+                let opened = self.open_bundle(&routes, delivery, to, share, &mut state.debt);
                 bundle = opened.1;
                 opened.0
             };
             if let Some(rest) = rest {
-                let taken = self.take(
-                    &routes,
-                    (rest, bindings),
-                    share,
-                    &mut order,
-                    &mut window,
-                    &mut debt,
-                );
-                fan_out = fan_out.max(taken);
+                fan_out = fan_out.max(self.take(&routes, (rest, bindings), share, &mut state));
             }
+            // A run is given to the bindings without any wait, so no stop and no left message can come
+            // in between. Steps and bundles may have to wait.
+            if begins_run && !routes.has_steps && !routes.unpacks {
+                self.source.take_ready(&mut run, self.run_limit(fan_out));
+                run_length = run.len();
+            }
+        }
+    }
+
+    /// The limit for [`Source::take_ready`]. Payloads and entries each get half of the free memory. The
+    /// last message may exceed the limit.
+    fn run_limit(&self, fan_out: usize) -> ReadLimit {
+        let parts = self.unsettled.available_permits() as u64 / 2;
+        let free = parts * self.memory.unsettled() / u64::from(UNSETTLED_PARTS);
+        let entries =
+            (free / ENTRY_OVERHEAD / fan_out as u64).min(parts / u64::from(MIN_MESSAGE_PARTS));
+        ReadLimit {
+            entries: (MAX_RUN.entries / fan_out).min(entries.try_into().unwrap_or(usize::MAX)),
+            bytes: MAX_RUN.bytes.min(free / (1 + fan_out as u64)),
         }
     }
 
@@ -361,22 +403,21 @@ impl Intake {
     /// tells the store how long it may wait with the sync of this message and the next ones.
     fn urgency(
         &self,
-        window: &mut WindowTracker,
+        state: &mut IntakeState,
         (id, message): (MessageId, &Message),
         to: &[Arc<RunningBinding>],
     ) -> Urgency {
         let is_short = self.is_short_of_memory();
         let is_urgent = || is_short || to.iter().any(|binding| binding.lock().waits_for_sync());
-        let (urgency, delay) = window.arrive(message, self.source.window(), is_urgent, &self.clock);
+        let (source, time) = (state.source_window, (&self.clock, state.now.monotonic));
+        let (urgency, delay) = state
+            .window
+            .arrive(message, (source, is_short), is_urgent, time);
         if let Some(delay) = delay {
             let delay = (!delay.is_zero()).then_some((id, delay));
             self.store.delay_puts(&self.session, delay);
         }
-        if is_short {
-            Urgency::SourceWaits
-        } else {
-            urgency
-        }
+        urgency
     }
 
     /// Gives a message to its bindings, and returns their number.
@@ -385,9 +426,7 @@ impl Intake {
         routes: &RouteTable,
         (mut delivery, mut bindings): (Delivery, Vec<Arc<RunningBinding>>),
         mut share: tokio::sync::OwnedSemaphorePermit,
-        order: &mut RetainedOrder,
-        window: &mut WindowTracker,
-        debt: &mut StepDebt,
+        state: &mut IntakeState,
     ) -> usize {
         self.metrics.received.inc();
         if delivery.redelivered {
@@ -409,7 +448,7 @@ impl Intake {
             let key = routes.trail_key.clone();
             self.trail.with_key(key).record(message, record);
         }
-        let urgency = self.urgency(window, (id, &delivery.message), &bindings);
+        let urgency = self.urgency(state, (id, &delivery.message), &bindings);
         if let Some(replay) = &delivery.replay {
             delivery.message.qos = replay.qos;
             if routes.keep_receivers(replay, &mut bindings) {
@@ -418,7 +457,9 @@ impl Intake {
         }
         routes.clear_outdated_retain_flag(&mut delivery, &bindings);
         if !bindings.is_empty() && (delivery.message.retain || routes.retains_always) {
-            delivery.received = order.stamp(&delivery.message.topic, delivery.received);
+            delivery.received = state
+                .order
+                .stamp(&delivery.message.topic, delivery.received);
         }
         // Only the bridge may set this mark, because it moves a message to the end of its queue.
         crate::steps::unmark_pending(&mut delivery.message);
@@ -432,10 +473,13 @@ impl Intake {
         if routes.has_steps && bindings.iter().any(|binding| binding.steps().is_some()) {
             let is_requested = delivery.replay.is_some_and(|it| it.bindings.is_some());
             let (message, source) = ((&stored, is_requested), (delivery.acknowledge, share));
-            self.dispatch_through_steps(message, &bindings, source, &urgency, debt);
+            self.dispatch_through_steps(message, &bindings, source, &urgency, &mut state.debt);
+        } else if bindings.len() == 1 {
+            let token = SettlementToken::whole(delivery.acknowledge, share, urgency);
+            binding::dispatch(&stored, &bindings, [token], state.now);
         } else {
             let tokens = settlement::tokens(delivery.acknowledge, share, bindings.len(), &urgency);
-            binding::dispatch(&stored, &bindings, tokens);
+            binding::dispatch(&stored, &bindings, tokens, state.now);
         }
         bindings.len()
     }

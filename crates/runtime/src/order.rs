@@ -1,5 +1,4 @@
-//! The messages of a [lane](crate::lane), and the order in which they are sent. These parts decide
-//! nothing: they keep what the lane and its [policies](crate::policy) have decided.
+//! The messages of a [lane](crate::lane), and the order in which they are sent.
 
 mod deferrals;
 mod entries;

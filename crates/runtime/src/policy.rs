@@ -27,7 +27,7 @@ mod write;
 
 use self::blame::KeyBackOff;
 pub(crate) use self::blame::{
-    Attempt, Blame, BlameContext, BlameDecision, DestinationFault, TestContext,
+    Blame, BlameContext, BlameDecision, DestinationFault, DiagnosticContext, OfferAttempt,
 };
 pub(crate) use self::bounds::StoreBounds;
 pub(crate) use self::breaker::BindingHold;

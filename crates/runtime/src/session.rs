@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{AdaptiveLimit, Recovery, Topic};
+use bridge_core::{AdaptiveLimit, LimitGrowth, Topic};
 use tokio::sync::Notify;
 
 use crate::memory::SessionMemory;
@@ -80,7 +80,7 @@ impl Default for SinkSessionState {
         Self {
             in_flight: 0,
             detector: PoisonDetector::default(),
-            limit: AdaptiveLimit::new(u16::MAX.into(), Recovery::BY_ONE),
+            limit: AdaptiveLimit::new(u16::MAX.into(), LimitGrowth::BY_ONE),
             turns: VecDeque::new(),
             wakes: BTreeMap::new(),
             next_number: 0,

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bridge_core::Acknowledge;
+use bridge_core::{AckRun, Acknowledge, Receipt};
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::window::WindowSlot;
@@ -14,7 +14,7 @@ use crate::window::WindowSlot;
 struct Settlement {
     bindings: usize,
     waiting_for: AtomicUsize,
-    acknowledge: Mutex<Option<Box<dyn Acknowledge>>>,
+    acknowledge: Mutex<Option<Receipt>>,
     /// The memory permit of the message, released when all bindings have settled. The semaphore is
     /// closed when a reload has ended the source: the broker then delivers the message again to the
     /// next one.
@@ -23,7 +23,20 @@ struct Settlement {
 
 /// The part of one binding in a settlement. If it is dropped unused, the message is left with its
 /// source.
-pub(crate) struct SettlementToken(Arc<Settlement>, Urgency);
+pub(crate) struct SettlementToken(SettlementPart, Urgency);
+
+enum SettlementPart {
+    /// The message has no other binding. The permit is that of [`Settlement::share`].
+    Whole(Receipt, OwnedSemaphorePermit),
+    OneOf(Arc<Settlement>),
+}
+
+/// Messages that a binding has settled. Their sources are acknowledged together when it is dropped.
+#[derive(Debug, Default)]
+pub(crate) struct SettledRun {
+    acks: AckRun,
+    shares: Option<OwnedSemaphorePermit>,
+}
 
 /// How much the source is held up while a binding keeps a message only in memory.
 #[derive(Debug, Clone)]
@@ -46,7 +59,7 @@ impl fmt::Debug for SettlementToken {
 /// Creates the tokens for `bindings` bindings. Without bindings, the message is acknowledged at
 /// once.
 pub(crate) fn tokens(
-    acknowledge: Box<dyn Acknowledge>,
+    acknowledge: Receipt,
     share: OwnedSemaphorePermit,
     bindings: usize,
     urgency: &Urgency,
@@ -62,7 +75,7 @@ pub(crate) fn tokens(
         share,
     });
     (0..bindings)
-        .map(|_| SettlementToken(settlement.clone(), urgency.clone()))
+        .map(|_| SettlementToken(SettlementPart::OneOf(settlement.clone()), urgency.clone()))
         .collect()
 }
 
@@ -86,13 +99,18 @@ impl Acknowledge for SettlementToken {
 }
 
 impl SettlementToken {
+    /// The token for a message that has one binding.
+    pub(crate) const fn whole(
+        receipt: Receipt,
+        share: OwnedSemaphorePermit,
+        urgency: Urgency,
+    ) -> Self {
+        Self(SettlementPart::Whole(receipt, share), urgency)
+    }
+
     /// The binding has settled the message. The last binding acknowledges it to the source.
     pub(crate) fn settled(self) {
-        if self.0.waiting_for.fetch_sub(1, Ordering::AcqRel) == 1
-            && let Some(acknowledge) = self.take()
-        {
-            acknowledge.settled();
-        }
+        SettledRun::default().push(self);
     }
 
     /// Whether the message has to be written at once, so that the source can go on (I31).
@@ -109,34 +127,68 @@ impl SettlementToken {
     /// were left with the source, that part would come again. Returns false after any part was left.
     pub(crate) fn is_shared(&self) -> bool {
         !self.is_left()
-            && (self.0.waiting_for.load(Ordering::Acquire) < self.0.bindings
-                || self.acknowledge().as_ref().is_some_and(|it| it.is_shared()))
+            && match &self.0 {
+                SettlementPart::Whole(receipt, _) => receipt.is_shared(),
+                SettlementPart::OneOf(all) => {
+                    all.waiting_for.load(Ordering::Acquire) < all.bindings
+                        || all.receipt().as_ref().is_some_and(Receipt::is_shared)
+                }
+            }
     }
 
     /// Whether another part was left with the source.
     pub(crate) fn is_left(&self) -> bool {
-        self.acknowledge().as_ref().is_none_or(|it| it.is_left())
+        match &self.0 {
+            SettlementPart::Whole(receipt, _) => receipt.is_left(),
+            SettlementPart::OneOf(all) => all.receipt().as_ref().is_none_or(Receipt::is_left),
+        }
     }
 
     /// Whether a reload has ended the source, so that its broker delivers the message again.
     pub(crate) fn is_left_behind(&self) -> bool {
-        self.0.share.semaphore().is_closed()
+        let share = match &self.0 {
+            SettlementPart::Whole(_, share) => share,
+            SettlementPart::OneOf(all) => &all.share,
+        };
+        share.semaphore().is_closed()
     }
 
     /// The binding could not settle the message, so the source has to deliver it again.
     pub(crate) fn leave(self) {
-        if let Some(acknowledge) = self.take() {
-            acknowledge.leave();
+        let receipt = match self.0 {
+            SettlementPart::Whole(receipt, _) => Some(receipt),
+            SettlementPart::OneOf(all) => all.receipt().take(),
+        };
+        receipt.into_iter().for_each(Receipt::leave);
+    }
+}
+
+impl Settlement {
+    fn receipt(&self) -> MutexGuard<'_, Option<Receipt>> {
+        let receipt = self.acknowledge.lock();
+        receipt.unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl SettledRun {
+    pub(crate) fn push(&mut self, token: SettlementToken) {
+        match token.0 {
+            SettlementPart::Whole(receipt, share) => {
+                self.acks.push(receipt);
+                match &mut self.shares {
+                    Some(all) if Arc::ptr_eq(all.semaphore(), share.semaphore()) => {
+                        all.merge(share);
+                    }
+                    other => *other = Some(share),
+                }
+            }
+            SettlementPart::OneOf(all) => {
+                let is_last = all.waiting_for.fetch_sub(1, Ordering::AcqRel) == 1;
+                if let Some(receipt) = is_last.then(|| all.receipt().take()).flatten() {
+                    self.acks.push(receipt);
+                }
+            }
         }
-    }
-
-    fn take(&self) -> Option<Box<dyn Acknowledge>> {
-        self.acknowledge().take()
-    }
-
-    fn acknowledge(&self) -> MutexGuard<'_, Option<Box<dyn Acknowledge>>> {
-        let acknowledge = self.0.acknowledge.lock();
-        acknowledge.unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -171,7 +223,7 @@ mod tests {
 
     fn three(counted: &Counted, shares: &Arc<Semaphore>) -> [SettlementToken; 3] {
         let share = shares.clone().try_acquire_owned().unwrap();
-        tokens(Box::new(counted.clone()), share, 3, &Urgency::None)
+        tokens(Receipt::new(counted.clone()), share, 3, &Urgency::None)
             .try_into()
             .unwrap()
     }
@@ -205,15 +257,29 @@ mod tests {
         let (counted, shares) = (Counted::default(), Arc::new(Semaphore::new(3)));
         let [a, b, c] = three(&counted, &shares);
         let share = shares.clone().try_acquire_owned().unwrap();
-        let at_binding = tokens(Box::new(b), share, 1, &Urgency::None).remove(0);
+        let at_binding = tokens(Receipt::new(b), share, 1, &Urgency::None).remove(0);
         assert!(!at_binding.is_shared());
         a.settled();
         assert!(at_binding.is_shared());
         let share = shares.clone().try_acquire_owned().unwrap();
-        let sibling = tokens(Box::new(c), share, 1, &Urgency::None).remove(0);
+        let sibling = tokens(Receipt::new(c), share, 1, &Urgency::None).remove(0);
         assert!(!sibling.is_left());
         at_binding.leave();
         assert!(sibling.is_left() && !sibling.is_shared());
+    }
+
+    #[test]
+    fn i34_a_run_gives_its_memory_back_to_each_source() {
+        let (counted, mut run) = (Counted::default(), SettledRun::default());
+        let sources = [2, 2].map(|permits| Arc::new(Semaphore::new(permits)));
+        for source in [&sources[0], &sources[0], &sources[1]] {
+            let share = source.clone().try_acquire_owned().unwrap();
+            let receipt = Receipt::new(counted.clone());
+            run.push(SettlementToken::whole(receipt, share, Urgency::None));
+        }
+        drop(run);
+        assert_eq!(counted.counts(), (3, 0));
+        assert_eq!(sources.map(|it| it.available_permits()), [2, 2]);
     }
 
     #[test]
@@ -231,7 +297,7 @@ mod tests {
     fn a_delivery_that_no_binding_wants_is_acknowledged_at_once() {
         let (counted, shares) = (Counted::default(), Arc::new(Semaphore::new(1)));
         let share = shares.clone().try_acquire_owned().unwrap();
-        assert!(tokens(Box::new(counted.clone()), share, 0, &Urgency::None).is_empty());
+        assert!(tokens(Receipt::new(counted.clone()), share, 0, &Urgency::None).is_empty());
         assert_eq!(counted.counts(), (1, 0));
     }
 }

@@ -9,7 +9,7 @@
 mod estimate;
 mod sync_pacer;
 
-use std::collections::BTreeSet;
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -21,8 +21,13 @@ use crate::settlement::Urgency;
 
 /// Messages are written when the window has been full for this much longer than it has had room.
 const MAX_WAIT: Duration = Duration::from_millis(50);
+/// One pause counts this much at most. A lane writes during a pause by itself, and a single one does not
+/// show that the destination is slow.
+const MAX_PAUSE: Duration = Duration::from_millis(30);
 /// Storing a message takes about this long. The store cannot help a source that waits less.
 const WRITE_COST: Duration = Duration::from_micros(100);
+/// A large message takes longer: 500 MB a second.
+const WRITE_NANOS_PER_BYTE: u64 = 2;
 /// For how long messages are written at once. Then the destinations get another chance.
 const WRITE_PERIOD: Duration = Duration::from_secs(2);
 
@@ -45,8 +50,8 @@ pub(crate) struct WindowSlot {
 /// Measures for how long the window of a source may have been full. Times are monotonic.
 #[derive(Debug, Default)]
 struct WaitMeter {
-    /// The numbers of the messages that keep a place.
-    held: BTreeSet<u64>,
+    /// The numbers of the messages that keep a place, sorted.
+    held: VecDeque<u64>,
     arrivals: u64,
     full_at: u64,
     /// The time with a full window, minus the time with room, up to `measured_at`.
@@ -59,20 +64,34 @@ struct WaitMeter {
 
 impl WindowTracker {
     /// Returns how soon a new message has to be written, and the result of [`SyncPacer::arrive`].
+    /// If the intake `lacks_memory`, the source waits as it does with a full window.
     /// `is_urgent` says that more than the acknowledgement waits for the sync.
     pub(crate) fn arrive(
         &mut self,
         message: &Message,
-        source: SourceWindow,
+        (source, lacks_memory): (SourceWindow, bool),
         is_urgent: impl Fn() -> bool,
-        clock: &Arc<dyn Clock>,
+        (clock, now): (&Arc<dyn Clock>, Duration),
     ) -> (Urgency, Option<Duration>) {
-        let (bytes, now) = (message.size(), clock.monotonic());
+        let bytes = message.size();
         let (places, urgency) = if message.qos == QoS::AtMostOnce {
             self.estimate.observe(source, now);
-            (0, Urgency::None)
+            // It holds no place, so the meter cannot see it.
+            (
+                0,
+                if lacks_memory {
+                    Urgency::SourceWaits
+                } else {
+                    Urgency::None
+                },
+            )
         } else {
-            let number = lock(&self.meter).arrive(source, &mut self.estimate, now);
+            let mut meter = lock(&self.meter);
+            let number = meter.arrive(bytes, source, &mut self.estimate, now);
+            if lacks_memory {
+                meter.full_at = 1;
+            }
+            drop(meter);
             let holds = |number| {
                 let (clock, meter) = (clock.clone(), self.meter.clone());
                 let slot = Arc::new(WindowSlot {
@@ -92,7 +111,7 @@ impl WindowTracker {
 
 impl Drop for WindowSlot {
     fn drop(&mut self) {
-        lock(&self.meter).release(self.number, self.clock.monotonic());
+        lock(&self.meter).release(self.number, || self.clock.monotonic());
     }
 }
 
@@ -106,15 +125,17 @@ impl WaitMeter {
     /// Returns the number of the message; `None` if it has to be written at once.
     fn arrive(
         &mut self,
+        bytes: u64,
         mut source: SourceWindow,
         window: &mut WindowEstimate,
         now: Duration,
     ) -> Option<u64> {
-        self.measure(now);
+        self.measure(self.is_full(), now);
         source.in_use = source.in_use.max(self.used() + 1);
         window.observe(source, now);
         self.full_at = window.full_at();
-        self.waited = self.waited.saturating_sub(WRITE_COST);
+        let cost = WRITE_COST + Duration::from_nanos(bytes.saturating_mul(WRITE_NANOS_PER_BYTE));
+        self.waited = self.waited.saturating_sub(cost);
         if self.waited > MAX_WAIT {
             (self.waited, self.write_until) = (Duration::ZERO, now + WRITE_PERIOD);
         }
@@ -122,26 +143,38 @@ impl WaitMeter {
             return None;
         }
         self.arrivals += 1;
-        self.held.insert(self.arrivals);
+        self.held.push_back(self.arrivals);
         Some(self.arrivals)
     }
 
-    fn release(&mut self, number: u64, now: Duration) {
-        self.measure(now);
-        self.held.remove(&number);
+    /// Reads the clock only if the window gets room.
+    fn release(&mut self, number: u64, now: impl FnOnce() -> Duration) {
+        let was_full = self.is_full();
+        if self.held.front() == Some(&number) {
+            self.held.pop_front();
+        } else if let Ok(at) = self.held.binary_search(&number) {
+            self.held.remove(at);
+        }
+        if was_full && !self.is_full() {
+            self.measure(was_full, now());
+        }
+    }
+
+    fn is_full(&self) -> bool {
+        self.used() >= self.full_at.max(1)
     }
 
     /// Acknowledgements leave in order, so all messages from the oldest held one on use a place.
     fn used(&self) -> u64 {
-        let oldest = self.held.first();
+        let oldest = self.held.front();
         oldest.map_or(0, |oldest| self.arrivals + 1 - oldest)
     }
 
-    fn measure(&mut self, now: Duration) {
+    fn measure(&mut self, was_full: bool, now: Duration) {
         let passed = now.saturating_sub(self.measured_at);
         self.measured_at += passed;
-        self.waited = if self.used() >= self.full_at.max(1) {
-            self.waited + passed
+        self.waited = if was_full {
+            self.waited + passed.min(MAX_PAUSE)
         } else {
             self.waited.saturating_sub(passed)
         };
@@ -150,8 +183,6 @@ impl WaitMeter {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::VecDeque;
-
     use super::*;
 
     /// A source with a window publishes at a rate, and each message is answered after `micros`.
@@ -166,10 +197,10 @@ mod tests {
                 && (answered <= now || in_flight.len() == window)
             {
                 now = now.max(answered);
-                meter.release(number, answered);
+                meter.release(number, || answered);
                 in_flight.pop_front();
             }
-            let Some(number) = meter.arrive(SourceWindow::default(), &mut estimate, now) else {
+            let Some(number) = meter.arrive(0, SourceWindow::default(), &mut estimate, now) else {
                 return Some(now.as_nanos() / interval.as_nanos() - u128::from(sent));
             };
             in_flight.push_back((number, now + Duration::from_micros(micros)));
@@ -192,6 +223,50 @@ mod tests {
                 "{case:?}: {backlog:?}"
             );
         }
+    }
+
+    #[test]
+    fn a_single_pause_of_a_fast_destination_is_no_reason_to_write_later_messages() {
+        let (mut meter, mut estimate) = (WaitMeter::default(), WindowEstimate::default());
+        let mut now = Duration::ZERO;
+        for burst in 0..1_000 {
+            let mut arrive = |_| meter.arrive(0, SourceWindow::default(), &mut estimate, now);
+            let numbers: Option<Vec<_>> = (0..20).map(&mut arrive).collect();
+            now += Duration::from_millis(if burst % 100 == 0 { 80 } else { 1 });
+            for number in numbers.expect("a message is written") {
+                meter.release(number, || now);
+            }
+        }
+    }
+
+    /// Whether writing begins while the memory has room for only two messages of 1 MB, and the
+    /// destination takes one in this time.
+    fn writes_when_memory_is_short(interval: Duration) -> bool {
+        let clock = Arc::new(bridge_core::ManualClock::new(
+            bridge_core::Timestamp::default(),
+        ));
+        let (shared, mut tracker): (Arc<dyn Clock>, _) = (clock.clone(), WindowTracker::default());
+        let message = Message::new("t".parse().unwrap(), vec![0; 1_000_000]);
+        let source = SourceWindow {
+            messages: 1_000,
+            is_declared: true,
+            ..SourceWindow::default()
+        };
+        let mut held = VecDeque::new();
+        (0..100).any(|_| {
+            let time = (&shared, shared.monotonic());
+            held.push_front(tracker.arrive(&message, (source, true), || true, time).0);
+            held.truncate(2);
+            clock.advance(interval);
+            matches!(held[0], Urgency::SourceWaits)
+        })
+    }
+
+    #[test]
+    fn i31_a_source_that_waits_for_memory_gets_writes_unless_the_destination_is_as_fast_as_a_disk()
+    {
+        assert!(writes_when_memory_is_short(Duration::from_millis(10)));
+        assert!(!writes_when_memory_is_short(Duration::from_millis(1)));
     }
 
     #[test]

@@ -2,10 +2,9 @@
 //! reports the results to the lane. All decisions are made in the lane.
 //!
 //! At each wake-up it locks the lane once, reports all results that are there, and carries out all
-//! steps that follow.
+//! steps that follow. Messages go to the sink in runs, and so do their acknowledgements to the source.
 
 mod bundler;
-mod in_flight;
 
 use std::collections::VecDeque;
 use std::future::{pending, poll_fn};
@@ -15,11 +14,12 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bridge_core::{
-    AdmissionError, AnswerFuture, BoxFuture, LinkState, Move, MoveResult, Outgoing, ReadLimit, Seq,
-    Sink, Store as _, StoreError, StoreFuture, StoredEntry, StoredMessage, Timestamp, Topic, View,
+    AdmissionError, Answer, Answers, BoxFuture, LinkState, Move, MoveResult, Outgoing, Publication,
+    ReadLimit, Seq, Sink, Store as _, StoreError, StoreFuture, StoredEntry, StoredMessage,
+    Timestamp, Topic, Unanswered, View,
 };
 use bridge_trail::Trail;
-use futures_util::future::{FutureExt, Shared};
+use futures_util::future::{FutureExt, OptionFuture, Shared};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::{consume_budget, unconstrained};
@@ -27,20 +27,16 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use self::bundler::Bundler;
-use self::in_flight::InFlight;
 use crate::binding::RunningBinding;
 use crate::lane::{Lane, LaneEffect};
 use crate::memory::Overdraft;
 use crate::order::{DeferralId, EntryHandle};
 use crate::policy::MessageMemory;
-use crate::settlement::SettlementToken;
+use crate::settlement::{SettledRun, SettlementToken};
 use crate::steps::TIME_SLICE;
 
-/// A message that waits for a free place in the window of the destination.
-type Admission<'a> = (
-    EntryHandle,
-    BoxFuture<'a, Result<AnswerFuture, AdmissionError>>,
-);
+/// The most messages that go to the sink at once.
+const MAX_RUN: usize = 64;
 
 struct BindingWorker<'a> {
     binding: &'a RunningBinding,
@@ -49,8 +45,12 @@ struct BindingWorker<'a> {
     bundler: Option<&'a Bundler<'a>>,
     /// The state of the link that the lane knows.
     link: LinkState,
-    admission: Option<Admission<'a>>,
-    in_flight: InFlight<EntryHandle>,
+    /// The offers that the sink does not have yet, and how many it has room for.
+    run: Vec<Publication>,
+    room: usize,
+    /// A run that waits for free places in the window of the destination.
+    admission: Option<BoxFuture<'a, ()>>,
+    answers: Answers,
     store: &'a mut StoreRequests,
     /// The place of the lane among those that wait for an overdraft.
     overdraft: Option<BoxFuture<'static, Option<Overdraft>>>,
@@ -70,7 +70,6 @@ struct StoreRequests {
 
 /// The result of an [`LaneEffect`].
 enum Completion {
-    Offer(EntryHandle, Result<bridge_core::Answer, AdmissionError>),
     Store(EntryHandle, Result<Option<Seq>, StoreError>),
     Defer(DeferralId, Result<(), StoreError>),
     /// With the permit for the read.
@@ -82,6 +81,15 @@ enum Completion {
     /// No older value can replace a retained message any more. Without a token, the store has
     /// failed: the source sends the message again.
     Retained(Option<SettlementToken>),
+}
+
+/// What the lane has just learnt from the sink.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reported {
+    Nothing,
+    Answers,
+    /// A message has found no connection. Nothing more is offered until the next wake-up.
+    LinkDown,
 }
 
 /// Marks a binding as ended when its worker ends, even if the worker is aborted.
@@ -105,7 +113,9 @@ pub(crate) async fn run(binding: Arc<RunningBinding>, stopping: CancellationToke
             bundler: bundler.as_ref(),
             link: LinkState::Down,
             admission: None,
-            in_flight: InFlight::new(),
+            run: Vec::new(),
+            room: 0,
+            answers: Answers::default(),
             store: &mut store,
             overdraft: None,
             completed: Vec::new(),
@@ -123,7 +133,7 @@ pub(crate) async fn run(binding: Arc<RunningBinding>, stopping: CancellationToke
     }
 }
 
-impl BindingWorker<'_> {
+impl<'a> BindingWorker<'a> {
     async fn serve(mut self, stopping: &CancellationToken) {
         let (binding, sink, bundler) = (self.binding, self.sink, self.bundler);
         let mut send_bundles = pin!(async {
@@ -163,9 +173,6 @@ impl BindingWorker<'_> {
 
     /// Collects all results that are there. Ready if the lane may have a new step.
     fn poll_results(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        let answers = self.in_flight.poll_answers(cx);
-        self.completed
-            .extend(answers.map(|(handle, answer)| Completion::Offer(handle, Ok(answer))));
         while let Some((handle, put)) = self.store.puts.front_mut()
             && let Poll::Ready(result) = unconstrained(put).poll_unpin(cx)
         {
@@ -182,18 +189,9 @@ impl BindingWorker<'_> {
             self.completed.extend(overdraft.map(Completion::Memory));
             self.overdraft = None;
         }
-        if let Some((handle, admission)) = &mut self.admission
-            && let Poll::Ready(result) = admission.poll_unpin(cx)
-        {
-            match result {
-                Ok(answer) => self.in_flight.push(*handle, answer),
-                Err(why) => self.completed.push(Completion::Offer(*handle, Err(why))),
-            }
-            self.admission = None;
-            return Poll::Ready(());
-        }
-        if self.completed.is_empty() {
-            Poll::Pending
+        let admitted = self.admission.take_if(|run| run.poll_unpin(cx).is_ready());
+        if admitted.is_none() && self.completed.is_empty() {
+            self.answers.poll_ready(cx)
         } else {
             Poll::Ready(())
         }
@@ -208,9 +206,9 @@ impl BindingWorker<'_> {
         if stops {
             lane.lifecycle().stop(binding.clock.monotonic());
         }
+        self.report_answers(&mut lane);
         for completion in self.completed.drain(..) {
             match completion {
-                Completion::Offer(handle, answer) => lane.answered(handle, answer),
                 Completion::Store(handle, result) => lane.stored(handle, &result, usage),
                 Completion::Defer(id, result) => lane.deferral_saved(&id, &result),
                 Completion::Read(page, _permit) => lane.read(page),
@@ -223,11 +221,11 @@ impl BindingWorker<'_> {
         }
         // Another replica may own the stored messages now.
         let owns_store = binding.store.may_send(&binding.queue_key);
-        let mut is_connected = true;
+        let (mut is_connected, mut settled) = (true, SettledRun::default());
         let (steps_end, mut yields) = (lane.now() + TIME_SLICE, false);
         let waits_for_trail = lane.config().trail.is_behind();
         loop {
-            if is_connected {
+            if is_connected && self.run.is_empty() {
                 // The lane has to know the current connection before it returns an offer, because
                 // messages from an earlier connection go first.
                 self.link = self.sink.link();
@@ -239,9 +237,12 @@ impl BindingWorker<'_> {
                 && self.admission.is_none()
                 && (owns_store || !lane.has_stored_messages());
             match lane.next(offers, usage) {
-                None => break,
+                None => match self.send(&mut lane) {
+                    Reported::Nothing => break,
+                    reported => is_connected = reported != Reported::LinkDown,
+                },
                 Some(LaneEffect::Offer(handle, outgoing)) => {
-                    is_connected = self.offer(&mut lane, handle, outgoing);
+                    is_connected = self.offer(&mut lane, handle, outgoing) != Reported::LinkDown;
                 }
                 Some(LaneEffect::Put(handle, message, to)) => binding.put(handle, message, to),
                 Some(LaneEffect::DeadLetter(handle, seq, info)) => {
@@ -276,16 +277,21 @@ impl BindingWorker<'_> {
                             Some(async move { store.flush().await }.boxed().shared());
                     }
                 }
-                Some(LaneEffect::Acknowledge(token)) => token.settled(),
+                Some(LaneEffect::Acknowledge(token)) => settled.push(token),
                 Some(LaneEffect::Retained(value, token)) => {
                     self.retained(&mut lane, value, token);
                 }
-                Some(LaneEffect::Leave(token)) => token.leave(),
+                Some(LaneEffect::Leave(token)) => {
+                    // The source may reconnect for this message, so it gets the acknowledgements first.
+                    drop(std::mem::take(&mut settled));
+                    token.leave();
+                }
                 Some(LaneEffect::StepsRan) => {
                     yields = binding.clock.monotonic() >= steps_end;
                 }
             }
         }
+        drop(settled);
         if lane.take_recall() {
             self.sink.recall(&lane.config().key);
         }
@@ -318,6 +324,7 @@ impl BindingWorker<'_> {
                 .then(|| memory.wait_for_overdraft());
         }
         self.completed.shrink_to(memory.idle_capacity());
+        self.answers.shrink_to(memory.idle_capacity());
         if self.store.puts.is_empty() {
             self.store.puts.shrink_to(memory.idle_capacity());
         }
@@ -339,9 +346,8 @@ impl BindingWorker<'_> {
         self.store.others.push(Box::pin(request.map(completion)));
     }
 
-    /// Publishes a message. Returns `false` if there is no connection: then nothing more is offered
-    /// until the link changes.
-    fn offer(&mut self, lane: &mut Lane, handle: EntryHandle, mut outgoing: Outgoing) -> bool {
+    /// Adds a message to the run, and sends the run if it is complete.
+    fn offer(&mut self, lane: &mut Lane, handle: EntryHandle, mut outgoing: Outgoing) -> Reported {
         let (store, key) = (&self.binding.store, &self.binding.queue_key);
         let mut lookup = None;
         if outgoing.message.retain {
@@ -354,30 +360,68 @@ impl BindingWorker<'_> {
             let at_session = |received| store.offer_value(key, &outgoing.message.topic, received);
             outgoing.message.retain = !lane.is_overtaken(handle, newer, at_session);
         }
-        let mut admission = match lookup.filter(|_| outgoing.message.retain) {
-            None => self.sink.publish(outgoing),
-            Some(has_newer) => {
-                let (sink, link, store, key) = (self.sink, self.link, store.clone(), key.clone());
-                Box::pin(async move {
-                    let has_newer = has_newer.await.ok();
-                    // On a new connection, older messages without an answer go first.
-                    let has_newer =
-                        has_newer.filter(|_| sink.link() == link && store.may_send(&key));
-                    outgoing.message.retain = !has_newer.ok_or(AdmissionError::LinkDown)?;
-                    sink.publish(outgoing).await
-                })
+        if let Some(has_newer) = lookup.filter(|_| outgoing.message.retain) {
+            let (sink, link, store, key) = (self.sink, self.link, store.clone(), key.clone());
+            let reported = self.send(lane);
+            if reported != Reported::Nothing {
+                // An older message of its key may have to wait now, so the lane has to choose again.
+                lane.answered(handle, Ok(Answer::Unanswered(Unanswered::Recalled)));
+                return reported;
             }
-        };
-        match (&mut admission).now_or_never() {
-            None => self.admission = Some((handle, admission)),
-            Some(Ok(answer)) => self.in_flight.push(handle, answer),
-            Some(Err(why)) => {
-                let is_connected = why != AdmissionError::LinkDown;
-                lane.answered(handle, Err(why));
-                return is_connected;
-            }
+            let (earlier, reply) = (self.admission.take(), self.answers.reply(handle.tag()));
+            let admission = async move {
+                OptionFuture::from(earlier).await;
+                let has_newer = has_newer.await.ok();
+                // On a new connection, older messages without an answer go first.
+                match has_newer.filter(|_| sink.link() == link && store.may_send(&key)) {
+                    Some(has_newer) => outgoing.message.retain = !has_newer,
+                    None => return reply.send(Err(AdmissionError::LinkDown)),
+                }
+                sink.send(vec![Publication { outgoing, reply }]).await;
+            };
+            return self.admit(lane, Box::pin(admission));
         }
-        true
+        let reply = self.answers.reply(handle.tag());
+        if self.run.is_empty() {
+            self.room = self.sink.room().clamp(1, MAX_RUN);
+        }
+        self.run.push(Publication { outgoing, reply });
+        if self.run.len() < self.room {
+            return Reported::Nothing;
+        }
+        self.send(lane)
+    }
+
+    /// Gives the run to the sink.
+    fn send(&mut self, lane: &mut Lane) -> Reported {
+        if self.run.is_empty() {
+            return Reported::Nothing;
+        }
+        let admission = self.sink.send(std::mem::take(&mut self.run));
+        self.admit(lane, admission)
+    }
+
+    /// Begins an admission. The lane learns at once which messages were not admitted, or later ones
+    /// could pass them.
+    fn admit(&mut self, lane: &mut Lane, mut admission: BoxFuture<'a, ()>) -> Reported {
+        if (&mut admission).now_or_never().is_none() {
+            self.admission = Some(admission);
+        }
+        self.report_answers(lane)
+    }
+
+    /// Gives the lane the answers that are there.
+    fn report_answers(&mut self, lane: &mut Lane) -> Reported {
+        let mut reported = Reported::Nothing;
+        for (tag, result) in self.answers.take() {
+            if result == Err(AdmissionError::LinkDown) {
+                reported = Reported::LinkDown;
+            } else if reported == Reported::Nothing {
+                reported = Reported::Answers;
+            }
+            lane.answered(EntryHandle::of_tag(tag), result);
+        }
+        reported
     }
 
     /// The destination has retained a message. Its source is acknowledged when neither another

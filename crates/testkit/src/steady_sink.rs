@@ -4,8 +4,8 @@ use std::future::{pending, ready};
 use std::sync::{Mutex, MutexGuard};
 
 use bridge_core::{
-    AckPacket, AdmissionError, Answer, AnswerFuture, BoxFuture, ConnectionLimits, LinkState,
-    Outgoing, QoS, Reason, ReasonCode, Sink,
+    AckPacket, Answer, BoxFuture, ConnectionLimits, LinkState, Publication, QoS, Reason,
+    ReasonCode, Sink,
 };
 
 /// A destination that is always connected and gives every message the same answer. At first it
@@ -68,16 +68,17 @@ fn answered(code: u8) -> Answer {
 }
 
 impl Sink for SteadySink {
-    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
-        let outgoing = outgoing.message;
+    fn send(&self, run: Vec<Publication>) -> BoxFuture<'_, ()> {
         let mut state = self.state();
-        state.offered += 1;
-        let answer = state.answer.clone();
-        if matches!(&answer, Answer::Answered { code, .. } if !code.is_refusal()) {
-            let payload = String::from_utf8_lossy(&outgoing.payload).into_owned();
-            state.accepted.push(payload);
+        for Publication { outgoing, reply } in run {
+            state.offered += 1;
+            if matches!(&state.answer, Answer::Answered { code, .. } if !code.is_refusal()) {
+                let payload = String::from_utf8_lossy(&outgoing.message.payload);
+                state.accepted.push(payload.into_owned());
+            }
+            reply.send(Ok(state.answer.clone()));
         }
-        Box::pin(async { Ok(Box::pin(ready(answer)) as AnswerFuture) })
+        Box::pin(ready(()))
     }
 
     fn link(&self) -> LinkState {

@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bridge_core::{
-    Acknowledge, Delivery, MemoryBudget, MemoryState, Message, StateStore, Timestamp, TopicFilter,
+    Acknowledge, Delivery, MemoryBudget, MemoryState, Message, Receipt, StateStore, Timestamp,
+    TopicFilter,
 };
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
@@ -223,25 +224,37 @@ impl SourceInbox {
             if let Some(end) = pause.filter(|end| *end > Instant::now()) {
                 sleep_until(end).await;
             }
-            let Some((number, received)) = self.state().waiting.pop_first() else {
-                self.0.arrived.notified().await;
-                continue;
-            };
+            match self.take_ready() {
+                Some(delivery) => return delivery,
+                None => self.0.arrived.notified().await,
+            }
+        }
+    }
+
+    /// The oldest message that is not handed out, unless a message was just left.
+    pub(crate) fn take_ready(&self) -> Option<Delivery> {
+        loop {
+            let mut state = self.state();
+            if state.not_before.is_some() {
+                return None;
+            }
+            let (number, received) = state.waiting.pop_first()?;
+            drop(state);
             if received.progress.withdrawn.load(Ordering::SeqCst) {
                 self.free(&received);
                 continue;
             }
-            return Delivery {
+            return Some(Delivery {
                 message: received.message.clone(),
                 received: received.at,
                 redelivered: received.redelivered,
                 replay: None,
-                acknowledge: Box::new(HandedOut {
+                acknowledge: Receipt::new(HandedOut {
                     inbox: self.clone(),
                     number,
                     received: Some(received),
                 }),
-            };
+            });
         }
     }
 

@@ -4,12 +4,13 @@ mod dispatcher;
 mod limits;
 mod suspects;
 
+use std::future::poll_fn;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
-    AdmissionError, Answer, AnswerFuture, BindingKey, BoxFuture, Clock, ConnectionLimits,
-    LinkState, Outage, Outgoing, Permit, QoS, ReconnectOutcome, Sink, Unanswered,
+    BindingKey, BoxFuture, Clock, ConnectionLimits, LinkState, Outage, Permit, Publication, QoS,
+    ReconnectOutcome, Sink,
 };
 use futures_util::FutureExt as _;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
@@ -109,15 +110,18 @@ impl SessionWriter for BatchSink {
 }
 
 impl Sink for BatchSink {
-    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
-        let admitted = self.driver.dispatcher().admit(outgoing, Instant::now());
+    fn send(&self, run: Vec<Publication>) -> BoxFuture<'_, ()> {
+        let (mut dispatcher, now) = (self.driver.dispatcher(), Instant::now());
+        for publication in run {
+            dispatcher.admit(publication, now);
+        }
+        drop(dispatcher);
         self.driver.admitted.notify_one();
-        let answer = admitted.map(|answer| {
-            let interrupted = Answer::Unanswered(Unanswered::Interrupted);
-            Box::pin(async { answer.await.map_or(interrupted, |(answer, _fence)| answer) })
-                as AnswerFuture
-        });
-        Box::pin(std::future::ready(answer))
+        Box::pin(std::future::ready(()))
+    }
+
+    fn room(&self) -> usize {
+        usize::MAX
     }
 
     fn recall(&self, binding: &BindingKey) {
@@ -319,8 +323,8 @@ impl SinkDriver {
         let abandoned = async {
             self.closing.cancelled().await;
             let unwanted = async {
-                for (_, reply) in &mut batch.replies {
-                    reply.closed().await;
+                for (_, reply) in &batch.replies {
+                    poll_fn(|cx| reply.poll_abandoned(cx)).await;
                 }
             };
             let _ = timeout(CLOSING, unwanted).await;

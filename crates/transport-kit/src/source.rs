@@ -1,11 +1,12 @@
 //! Makes a [`Source`] of a [`Receiver`].
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BoxFuture, Clock, Delivery, MarkOwnedError, Outage, ReconnectOutcome, Source, SourceState,
-    StateStore, TopicFilter, UnsettledMessages,
+    BoxFuture, Clock, Delivery, MarkOwnedError, Outage, ReadLimit, ReconnectOutcome, Source,
+    SourceState, StateStore, TopicFilter, UnsettledMessages,
 };
 use tokio::sync::Notify;
 use tokio::time::timeout;
@@ -101,6 +102,12 @@ impl Source for ReceiverSource {
     fn next(&self) -> BoxFuture<'_, Option<Delivery>> {
         self.asked.notify_one();
         Box::pin(self.ended.run_until_cancelled(self.inbox.take()))
+    }
+
+    fn take_ready(&self, run: &mut VecDeque<Delivery>, limit: ReadLimit) {
+        if !self.ended.is_cancelled() {
+            limit.fill(run, || self.inbox.take_ready());
+        }
     }
 
     fn limit_memory(&self, bytes: u64, _reserve: u64) {

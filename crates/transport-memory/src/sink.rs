@@ -1,8 +1,8 @@
 //! The sink. Each message is answered immediately.
 
 use bridge_core::{
-    AckPacket, AdmissionError, Answer, AnswerFuture, BoxFuture, ConnectionLimits, LinkState,
-    LocalRefusal, Message, Name, Outgoing, QoS, ReasonCode, Sink,
+    AckPacket, AdmissionError, Answer, BoxFuture, ConnectionLimits, LinkState, LocalRefusal,
+    Message, Name, Publication, QoS, ReasonCode, Sink,
 };
 use tokio::sync::watch;
 
@@ -82,11 +82,11 @@ fn refused(outgoing: &Message, limits: ConnectionLimits, max_bytes: u64) -> Opti
 }
 
 impl Sink for MemorySink {
-    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
-        Box::pin(async {
-            let answer = self.offer(outgoing.message)?;
-            Ok(Box::pin(std::future::ready(answer)) as AnswerFuture)
-        })
+    fn send(&self, run: Vec<Publication>) -> BoxFuture<'_, ()> {
+        for Publication { outgoing, reply } in run {
+            reply.send(self.offer(outgoing.message));
+        }
+        Box::pin(std::future::ready(()))
     }
 
     fn link(&self) -> LinkState {

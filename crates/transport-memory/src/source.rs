@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bridge_core::{
-    Acknowledge, BoxFuture, Delivery, MarkOwnedError, Message, QoS, Source, SourceState,
+    Acknowledge, BoxFuture, Delivery, MarkOwnedError, Message, QoS, Receipt, Source, SourceState,
     TopicFilter,
 };
 
@@ -80,7 +80,7 @@ fn delivery(claim: UnackedDelivery, qos: QoS, taken: DeliveredMessage) -> Delive
         received: taken.received,
         redelivered: taken.redelivered,
         replay: None,
-        acknowledge: Box::new(MemoryAckHandle(Some(claim))),
+        acknowledge: Receipt::new(MemoryAckHandle(Some(claim))),
     }
 }
 

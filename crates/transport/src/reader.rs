@@ -27,6 +27,7 @@ mod restart;
 mod stale;
 mod subscribing;
 
+use std::collections::VecDeque;
 use std::future::pending;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,9 +35,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BoxFuture, Clock, Delivery, DiscardedMessage, Outage, Permit, ReconnectOutcome,
-    RetainedError, RetainedRequest, Source, SourceState, SourceWindow, StateStore, TopicFilter,
-    UnsettledMessages,
+    Backoff, BoxFuture, Clock, Delivery, DiscardedMessage, Outage, Permit, ReadLimit,
+    ReconnectOutcome, RetainedError, RetainedRequest, Source, SourceState, SourceWindow,
+    StateStore, TopicFilter, UnsettledMessages,
 };
 use bridge_mqtt::ConnAck;
 use bridge_transport_kit::{DesiredSubscriptions, SessionState};
@@ -365,6 +366,10 @@ impl Source for MqttReader {
 
     fn next(&self) -> BoxFuture<'_, Option<Delivery>> {
         Box::pin(self.shared.inbox.next())
+    }
+
+    fn take_ready(&self, run: &mut VecDeque<Delivery>, limit: ReadLimit) {
+        self.shared.inbox.take_ready(run, limit);
     }
 
     fn discarded(&self) -> BoxFuture<'_, DiscardedMessage> {

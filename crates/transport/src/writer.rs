@@ -17,8 +17,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
-    AdmissionError, AnswerFuture, BoxFuture, Clock, LinkState, Outage, Outgoing, Permit,
-    ReconnectOutcome, Sink,
+    BoxFuture, Clock, LinkState, Outage, Permit, Publication, ReconnectOutcome, Sink,
 };
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
 use std::task::Context;
@@ -36,7 +35,7 @@ use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole};
 use crate::stats::Counters;
 use crate::{Protocol, SessionConfig, SessionKind, SessionStats};
 
-use publish_handle::PublishHandle;
+use publish_handle::{PublishHandle, link_down};
 use state_loss::StateLossDetector;
 
 /// How many seconds a broker keeps an ephemeral session that publishes, so that QoS 2 exchanges can be
@@ -159,14 +158,18 @@ impl MqttWriter {
 // === impl Sink for Writer ===
 
 impl Sink for MqttWriter {
-    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
+    fn send(&self, run: Vec<Publication>) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let publish_handle = self
-                .shared
-                .publish_handle()
-                .ok_or(AdmissionError::LinkDown)?;
-            publish_handle.publish(&self.shared, outgoing.message).await
+            match self.shared.publish_handle() {
+                Some(publish_handle) => publish_handle.send(&self.shared, run).await,
+                None => link_down(run.into_iter().map(|publication| publication.reply)),
+            }
         })
+    }
+
+    fn room(&self) -> usize {
+        let publish_handle = self.shared.publish_handle();
+        publish_handle.map_or(0, |it| it.room(&self.shared.line))
     }
 
     fn link(&self) -> LinkState {

@@ -75,11 +75,11 @@ impl ApiResponse {
 /// An answer that is read piece by piece.
 pub(crate) struct ResponseStream<'a> {
     client: &'a ApiConnection,
-    reply: Reply,
+    reply: ApiReply,
 }
 
 /// The head of an answer, and the rest of it.
-struct Reply {
+struct ApiReply {
     status: StatusCode,
     body: Incoming,
     /// The body ends with the connection.
@@ -219,7 +219,7 @@ impl ApiConnection {
         request: Request<Bytes>,
         time_limit: Duration,
         changing: bool,
-    ) -> Result<Reply, ClientError> {
+    ) -> Result<ApiReply, ClientError> {
         let mut connection = self
             .connect()
             .await
@@ -230,7 +230,7 @@ impl ApiConnection {
         if !status.is_success() {
             return Err(self.refusal(response, changing).await?);
         }
-        Ok(Reply {
+        Ok(ApiReply {
             status,
             body: response.into_body(),
             _connection: connection,

@@ -8,7 +8,7 @@ use bridge_testkit::Exception;
 use super::timing::store_hangs_since;
 use super::{Anomaly, Judgement};
 use crate::history::{
-    DENIED_TOPIC, ExportedLetter, ObservedMessage, Publication, RunHistory, digest, number_in,
+    DENIED_TOPIC, ExportedLetter, ObservedMessage, PublishRecord, RunHistory, digest, number_in,
 };
 use crate::plan::{ChaosPlan, FaultKind, TimedFault};
 use crate::profile::{MessageFlow, Node, Profile, name};
@@ -29,7 +29,7 @@ struct FlowJudge<'a> {
     plan: &'a ChaosPlan,
     history: &'a RunHistory,
     flow: MessageFlow,
-    published: &'a [Publication],
+    published: &'a [PublishRecord],
     /// The faults of the nodes that the flow passes.
     faults: Vec<TimedFault>,
     /// The numbers in the order of their arrival.
@@ -415,7 +415,7 @@ impl<'a> FlowJudge<'a> {
 
     /// Whether the bridge may have asked for the retained values before `receipt`: a broker had lost
     /// its data.
-    fn may_replay(&self, sent: &Publication, receipt: &ObservedMessage) -> bool {
+    fn may_replay(&self, sent: &PublishRecord, receipt: &ObservedMessage) -> bool {
         let causes_replay = |fault: &TimedFault| {
             fault.kind == FaultKind::Kill
                 && self.plan.profile.is_mqtt(fault.node)

@@ -1,7 +1,9 @@
 //! The judge on histories that are written by hand.
 
 use super::*;
-use crate::history::{ExportedLetter, ObservedMessage, Publication, StatusSample, digest, payload};
+use crate::history::{
+    ExportedLetter, ObservedMessage, PublishRecord, StatusSample, digest, payload,
+};
 use crate::profile::Node;
 
 const MESSAGES: usize = 60;
@@ -30,7 +32,7 @@ fn judged(scenario: &str, change: impl FnOnce(&mut RunHistory)) -> Judgement {
             payload: payload.clone(),
         };
         history.server(Node::Cloud).receipts.push(receipt);
-        let sent = Publication {
+        let sent = PublishRecord {
             at,
             topic: "a".to_owned(),
             payload,

@@ -12,7 +12,7 @@ use tokio::process::Child;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
-use crate::history::{ObservedMessage, Publication, RunHistory, number_in, payload};
+use crate::history::{ObservedMessage, PublishRecord, RunHistory, number_in, payload};
 use crate::plan::ChaosPlan;
 use crate::profile::{Node, name};
 
@@ -96,7 +96,7 @@ impl SourceClient {
                     device => format!("data/{place}/{device}"),
                 };
                 let payload = payload(number, sizes.try_recv().unwrap_or(16));
-                Publication {
+                PublishRecord {
                     at: history.now(),
                     topic,
                     payload,
@@ -111,7 +111,7 @@ impl SourceClient {
         }
     }
 
-    async fn send(&mut self, messages: &mut [Publication], qos: u8) -> io::Result<()> {
+    async fn send(&mut self, messages: &mut [PublishRecord], qos: u8) -> io::Result<()> {
         let text = &messages[0].payload;
         messages[0].acknowledged = match self {
             Self::Mqtt(port, connection) => {
@@ -119,7 +119,7 @@ impl SourceClient {
                     Some(client) => client,
                     None => Box::new(RawClient::connect(*port, "publisher").await?),
                 };
-                let packet = |message: &Publication| RawPublish {
+                let packet = |message: &PublishRecord| RawPublish {
                     retain: message.retain,
                     ..RawPublish::new(&message.topic, message.payload.clone()).qos(qos)
                 };

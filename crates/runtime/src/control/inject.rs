@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Acknowledge, BindingKey, Message, MessageId, Name, StoredMessage};
+use bridge_core::{Acknowledge, BindingKey, Message, MessageId, Name, Receipt, StoredMessage};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio::time::Instant;
 
@@ -207,7 +207,7 @@ pub(super) fn tokens(
 ) -> (Vec<SettlementToken>, oneshot::Receiver<()>) {
     let (sender, told) = oneshot::channel();
     let tokens = settlement::tokens(
-        Box::new(StoredSignal(sender)),
+        Receipt::new(StoredSignal(sender)),
         share,
         bindings,
         &settlement::Urgency::None,

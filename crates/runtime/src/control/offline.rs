@@ -5,8 +5,8 @@ use std::future::{pending, ready};
 use std::sync::Arc;
 
 use bridge_core::{
-    AdmissionError, AnswerFuture, Backoff, BindingKey, BoxFuture, Clock, LinkState, MemoryBudget,
-    Outgoing, Sink, Store, StoreError,
+    AdmissionError, Backoff, BindingKey, BoxFuture, Clock, LinkState, MemoryBudget, Publication,
+    Sink, Store, StoreError,
 };
 use bridge_trail::Trail;
 use prometheus::Registry;
@@ -40,8 +40,11 @@ pub struct OfflineRuntime {
 struct DisconnectedSink;
 
 impl Sink for DisconnectedSink {
-    fn publish(&self, _: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
-        Box::pin(ready(Err(AdmissionError::LinkDown)))
+    fn send(&self, run: Vec<Publication>) -> BoxFuture<'_, ()> {
+        for publication in run {
+            publication.reply.send(Err(AdmissionError::LinkDown));
+        }
+        Box::pin(ready(()))
     }
 
     fn link(&self) -> LinkState {

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::vec;
 
 use bridge_core::bundle::BundleReader;
-use bridge_core::{Delivery, QoS, Reason, RetainedReplay, StoredMessage, Timestamp, Topic};
+use bridge_core::{
+    Delivery, QoS, Reason, Receipt, RetainedReplay, StoredMessage, Timestamp, Topic,
+};
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::Intake;
@@ -46,7 +48,7 @@ impl Iterator for OpenBundle {
             message,
             received: self.received,
             redelivered: self.redelivered,
-            acknowledge: Box::new(token),
+            acknowledge: Receipt::new(token),
         })
     }
 }
@@ -113,7 +115,7 @@ impl Intake {
         let Some(token) = for_others else {
             return (None, bundle);
         };
-        delivery.acknowledge = Box::new(token);
+        delivery.acknowledge = Receipt::new(token);
         (Some(delivery), bundle)
     }
 }

@@ -30,7 +30,7 @@ pub(super) struct RouteTable {
     /// The index of the route of each queue. A binding may be renamed before this table is replaced.
     route_indexes: BTreeMap<BindingKey, usize>,
     /// Whether a route unpacks bundles.
-    unpacks: bool,
+    pub(super) unpacks: bool,
     /// Whether a binding retains messages that were not published as retained ones.
     pub(super) retains_always: bool,
     /// Whether a route or a binding has steps.

@@ -4,11 +4,12 @@ use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use bridge_core::{Acknowledge, Reason, StoredMessage};
+use bridge_core::{Acknowledge, Reason, Receipt, StoredMessage};
 use bridge_trail::Trail;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{Intake, UNSETTLED_PARTS};
+use crate::ages::ClockReading;
 use crate::binding::{self, RunningBinding};
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
 use crate::settlement::{self, SettlementToken, Urgency};
@@ -97,7 +98,7 @@ impl Intake {
         &self,
         (stored, is_requested): (&Arc<StoredMessage>, bool),
         bindings: &[Arc<RunningBinding>],
-        (acknowledge, mut share): (Box<dyn Acknowledge>, OwnedSemaphorePermit),
+        (acknowledge, mut share): (Receipt, OwnedSemaphorePermit),
         urgency: &Urgency,
         debt: &mut StepDebt,
     ) {
@@ -163,9 +164,10 @@ impl Intake {
         for (message, token) in followed.iter().zip(whole) {
             message.follow(token);
         }
-        let mut tokens = settlement::tokens(Box::new(end), empty, count, urgency).into_iter();
+        let mut tokens = settlement::tokens(Receipt::new(end), empty, count, urgency).into_iter();
+        let now = ClockReading::of(&*self.clock);
         for (message, group) in outputs {
-            binding::dispatch(&message, group, tokens.by_ref().take(group.len()).collect());
+            binding::dispatch(&message, group, tokens.by_ref().take(group.len()), now);
         }
         for ((binding, failure), token) in failures.into_iter().zip(tokens) {
             let mut original = StoredMessage::clone(stored);

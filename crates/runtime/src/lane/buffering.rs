@@ -124,13 +124,16 @@ impl Lane {
 
     /// Whether a message of the queue may be parked. If not, the rest of the queue waits behind it.
     pub(super) fn can_park(&self) -> bool {
-        let is_full = || self.keys.uses_one_of(1, &self.scheduler, &self.deferrals);
+        let is_full = || {
+            self.keys
+                .uses_percent(100, &self.scheduler, &self.deferrals)
+        };
         !(self.awaits_deferred() || (self.scheduler.has_parked() && is_full()))
     }
 
     /// How many messages of a key are parked, before further ones are spilled.
     pub(super) fn max_parked_per_key(&self) -> usize {
-        if self.keys.uses_one_of(4, &self.scheduler, &self.deferrals) {
+        if self.keys.uses_percent(25, &self.scheduler, &self.deferrals) {
             MIN_PARKED_PER_KEY
         } else {
             self.page(PARKED_PAGE).entries.max(MIN_PARKED_PER_KEY)
@@ -146,6 +149,6 @@ impl Lane {
             && deferred > 0
             && (self.reporter.activity().refusals.as_ref())
                 .is_some_and(|refusals| u64::from(refusals.times) * 2 >= deferred)
-            && self.keys.uses_one_of(2, &self.scheduler, &self.deferrals)
+            && self.keys.uses_percent(50, &self.scheduler, &self.deferrals)
     }
 }

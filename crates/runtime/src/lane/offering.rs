@@ -1,7 +1,7 @@
 //! Decides which message is offered next, and offers it.
 //!
 //! Keys that have waited and are due go first, then the queue, then messages that are only in memory.
-//! A test goes in between when the [policy](crate::policy::Blame::tests) allows it.
+//! A probe goes in between when the [policy](crate::policy::Blame::diagnostic_offers) allows it.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use crate::order::{
     DeliveryState, EntryGroup, EntryHandle, EntryOrigin, KeyClass, KeyGate, LaneEntry, Offer,
     OfferKind, Scheduled,
 };
-use crate::policy::{Attempt, TestContext};
+use crate::policy::{DiagnosticContext, OfferAttempt};
 use crate::{CatchUpOrder, steps};
 
 /// Nothing is offered while this many refused messages wait for the store.
@@ -197,15 +197,15 @@ impl Lane {
         }
         let is_due = |next: &Scheduled| next.at <= self.now();
         let safe = self.scheduler.first(KeyClass::Safe).filter(is_due);
-        match self.tests().into_iter().find(is_due) {
+        match self.diagnostic_offers().into_iter().find(is_due) {
             // A bypass has a deadline.
-            Some(test) if test.kind == OfferKind::Bypass => Some(test),
-            test => safe.or(test),
+            Some(offer) if offer.kind == OfferKind::Bypass => Some(offer),
+            offer => safe.or(offer),
         }
     }
 
-    /// See [`Blame::tests`](crate::policy::Blame::tests).
-    pub(super) fn tests(&self) -> Vec<Scheduled> {
+    /// See [`Blame::diagnostic_offers`](crate::policy::Blame::diagnostic_offers).
+    pub(super) fn diagnostic_offers(&self) -> Vec<Scheduled> {
         if self.scheduler.is_empty() {
             return Vec::new();
         }
@@ -217,7 +217,7 @@ impl Lane {
                 && self.can_park();
             unread || self.next_in_order().is_some()
         };
-        self.blame.tests(&TestContext {
+        self.blame.diagnostic_offers(&DiagnosticContext {
             settings: &self.settings,
             now: self.now(),
             link: &self.link,
@@ -230,7 +230,7 @@ impl Lane {
     fn needs_probe(&self, key: &Topic, stored: &StoredMessage) -> bool {
         // A message of QoS 0 has no answer, so a probe would show nothing.
         self.config.spec.qos_of(&stored.message) != QoS::AtMostOnce
-            && self.blame.needs_test(key, stored.message.size())
+            && self.blame.needs_probe(key, stored.message.size())
     }
 
     /// Whether a message of the queue has to wait because of the rate of `catch_up`.
@@ -409,7 +409,7 @@ impl Lane {
             exactly_once: message.qos == QoS::ExactlyOnce && self.config.spec.bundling().is_none(),
             ..Offer::new(now, path, OfferKind::Pipelined, self.window.round())
         };
-        let (mut attempt, mut overtaken) = (Attempt::new(handle, entry, offer), false);
+        let (mut attempt, mut overtaken) = (OfferAttempt::new(handle, entry, offer), false);
         attempt.evidence = None;
         if let Some(mut next) = scheduled {
             if next.kind == OfferKind::Retry && self.was_overdue(entry, now) {

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use bridge_core::{
     AckPacket, Acknowledge, AdmissionError, Answer, Backoff, BindingKey, ConnectionLimits, Message,
-    MessageId, Name, QoS, Quantity, Reason, ReasonCode, StoreError, Template, Timestamp, Topic,
-    Unanswered,
+    MessageId, Name, QoS, Quantity, Reason, ReasonCode, Receipt, StoreError, Template, Timestamp,
+    Topic, Unanswered,
 };
 use bridge_trail::Trail;
 use prometheus::Registry;
@@ -123,6 +123,12 @@ impl LaneHarness {
             queue,
             entry,
         }
+    }
+
+    fn configure(&mut self, change: impl FnOnce(&mut LaneConfig)) {
+        let mut config = LaneConfig::clone(&self.lane.config);
+        change(&mut config);
+        self.lane.reconfigure(Arc::new(config));
     }
 
     fn next(&mut self) -> Option<LaneEffect> {
@@ -264,7 +270,7 @@ fn answer(code: u8) -> Answer {
 fn token(heard: &Heard) -> SettlementToken {
     let share = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
     let tokens = settlement::tokens(
-        Box::new(heard.clone()),
+        Receipt::new(heard.clone()),
         share,
         1,
         &settlement::Urgency::None,
@@ -398,6 +404,10 @@ fn every_state_answers_every_event() {
                 .find(|(from, events, _)| *from == state && events.contains(&event));
             let expected = change.map_or(state, |(.., to)| to);
             let (mut table, handle) = in_state(state);
+            if event == "failed" {
+                // Only a destination that answers each request by itself gives this answer.
+                table.lane.blame = Box::new(RequestBlame::default());
+            }
             happens(&mut table.lane, handle, event);
             table.is_consistent();
             assert_eq!(table.state(handle), expected, "{state} × {event}");
@@ -702,7 +712,7 @@ fn i11_a_newer_retained_value_does_not_wait_for_one_that_is_never_answered() {
 #[test]
 fn i08_the_retry_of_an_old_value_waits_for_the_answer_to_a_newer_one() {
     let mut table = LaneHarness::new(1);
-    Arc::make_mut(&mut table.lane.config).spec.retain = RetainPolicy::Always;
+    table.configure(|config| config.spec.retain = RetainPolicy::Always);
     table.lane.set_link(UP);
     let old = table.offers(1);
     happens(&mut table.lane, old, "refused by policy");
@@ -816,10 +826,8 @@ fn a_redrive_finds_room_while_others_leave_the_queue() {
 #[test]
 fn a_lane_that_shares_its_source_wakes_up_when_a_held_message_has_to_be_left() {
     let mut table = LaneHarness::new(0);
-    let config = Arc::make_mut(&mut table.lane.config);
-    config.mode = DeliveryMode::DirectHold {
-        send_retry_budget: Duration::from_secs(8),
-    };
+    let send_retry_budget = Duration::from_secs(8);
+    table.configure(|config| config.mode = DeliveryMode::DirectHold { send_retry_budget });
     let (heard, no_queue) = (table.heard.clone(), usage(0));
     table
         .lane

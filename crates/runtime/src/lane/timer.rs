@@ -30,9 +30,9 @@ enum LaneTimer {
     /// A key is retried.
     KeyRetry,
     /// A message is offered to find out who is at fault.
-    Test,
-    /// A test stops waiting for an answer.
-    TestTimeout,
+    Diagnostic,
+    /// A probe stops waiting for an answer.
+    ProbeTimeout,
     /// A reduced window stops waiting for an answer.
     BurstTimeout,
     /// A pause of the window ends.
@@ -53,8 +53,8 @@ impl LaneTimer {
         Self::ExpiryWhenFull,
         Self::ExpiryInOutage,
         Self::KeyRetry,
-        Self::Test,
-        Self::TestTimeout,
+        Self::Diagnostic,
+        Self::ProbeTimeout,
         Self::BurstTimeout,
         Self::Pause,
         Self::CatchUp,
@@ -74,11 +74,11 @@ impl LaneTimer {
             Self::ExpiryWhenFull => Some(lane.writer.next_expiry_check()),
             Self::ExpiryInOutage => lane.expires_in_outage().then(|| now + EXPIRY_INTERVAL),
             Self::KeyRetry => lane.scheduler.first(KeyClass::Safe).map(|next| next.at),
-            Self::Test => {
-                let times = lane.tests().into_iter().map(|test| test.at);
+            Self::Diagnostic => {
+                let times = lane.diagnostic_offers().into_iter().map(|offer| offer.at);
                 times.filter(|at| *at > now).min()
             }
-            Self::TestTimeout => lane.blame.deadline(now),
+            Self::ProbeTimeout => lane.blame.deadline(now),
             Self::BurstTimeout => lane.window.burst_deadline(lane.entries.oldest_offer()),
             Self::Pause => Some(lane.window.retry_at()),
             Self::CatchUp => Some(lane.window.paced_until()),

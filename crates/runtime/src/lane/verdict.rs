@@ -17,7 +17,7 @@ use crate::order::{
     Deferral, DeferralChange, DeliveryState, EntryGroup, EntryHandle, EntryOrigin, FaultKind,
     KeyGate, KeyRefusal, LaneEntry, OfferKind, SendOrder, StorageState,
 };
-use crate::policy::{Attempt, BlameDecision, DestinationFault};
+use crate::policy::{BlameDecision, DestinationFault, OfferAttempt};
 
 /// The first pause of a key whose address is missing or forbidden.
 const MIN_ADDRESS_RETRY: Duration = Duration::from_secs(1);
@@ -39,7 +39,7 @@ impl Lane {
         else {
             return;
         };
-        let attempt = &mut Attempt::new(handle, entry, offer);
+        let attempt = &mut OfferAttempt::new(handle, entry, offer);
         let secrets = &self.config.spec.envelope.secrets;
         if let Some(words) = answer.as_mut().ok().and_then(Answer::words_mut)
             && !secrets.is_empty()
@@ -106,7 +106,7 @@ impl Lane {
 
     fn apply_verdict(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut OfferAttempt,
         verdict: Verdict,
         reason: Reason,
         reason_string: Option<String>,
@@ -135,19 +135,21 @@ impl Lane {
 
     // === accepted ===
 
-    fn accepted(&mut self, attempt: &mut Attempt, outcome: MessageOutcome) {
+    fn accepted(&mut self, attempt: &mut OfferAttempt, outcome: MessageOutcome) {
         let (handle, now) = (attempt.handle, self.now());
         attempt.was_suspected = matches!(
             self.withdraw(handle).map(|deferral| deferral.info.reason),
             Some(Reason::SuspectedRefusal | Reason::SuspectedTooLarge)
         );
-        let is_proof = outcome == MessageOutcome::Delivered;
-        for blamed in self.with_blame(|blame, cx| blame.accepted(attempt, is_proof, cx)) {
+        // This comes first, because it ends the pause of the window that the policy may want to keep.
+        for blamed in self.blame.take_bypassed(&attempt.offer) {
             if blamed.entry(&self.entries).is_some() {
                 self.give_up(blamed.handle, Reason::RetriesExhausted, Some(blamed.words));
             }
         }
-        let (Attempt { key, offer, .. }, Some(entry)) = (&*attempt, self.entries.get(handle))
+        let is_proof = outcome == MessageOutcome::Delivered;
+        self.with_blame(|blame, cx| blame.accepted(attempt, is_proof, cx));
+        let (OfferAttempt { key, offer, .. }, Some(entry)) = (&*attempt, self.entries.get(handle))
         else {
             return;
         };
@@ -214,7 +216,7 @@ impl Lane {
 
     // === no verdict ===
 
-    fn fault(&mut self, attempt: &mut Attempt, fault: DestinationFault) {
+    fn fault(&mut self, attempt: &mut OfferAttempt, fault: DestinationFault) {
         let decision = self.with_blame(|blame, cx| blame.fault(attempt, &fault, cx));
         let BlameDecision::Retry { at, .. } = decision else {
             let is_refusal = !matches!(decision, BlameDecision::GiveUp(..));
@@ -237,7 +239,7 @@ impl Lane {
         }
     }
 
-    fn unanswered(&mut self, attempt: &mut Attempt, how: Unanswered) {
+    fn unanswered(&mut self, attempt: &mut OfferAttempt, how: Unanswered) {
         if how != Unanswered::NeverSent {
             self.config.metrics.unanswered.inc();
         }
@@ -248,7 +250,7 @@ impl Lane {
         self.carry_out(attempt, decision);
     }
 
-    fn carry_out(&mut self, attempt: &Attempt, decision: BlameDecision) {
+    fn carry_out(&mut self, attempt: &OfferAttempt, decision: BlameDecision) {
         let (handle, key) = (attempt.handle, &attempt.key);
         self.entries.update(handle, |entry| {
             (entry.failures, entry.evidence) = (attempt.failures, attempt.evidence.clone());
@@ -274,7 +276,7 @@ impl Lane {
     }
 
     /// The sink has enough messages of the key. Further ones wait for the answer to the newest.
-    fn key_busy(&mut self, attempt: &Attempt) {
+    fn key_busy(&mut self, attempt: &OfferAttempt) {
         let (handle, key) = (attempt.handle, &attempt.key);
         self.step_aside(handle);
         if ![KeyGate::Open, KeyGate::Answer(handle)]
@@ -356,12 +358,12 @@ impl Lane {
     /// topic. The message gets a second chance until its window is over (I10).
     fn refused_by_policy(
         &mut self,
-        attempt: &Attempt,
+        attempt: &OfferAttempt,
         reason: Reason,
         reason_string: Option<String>,
     ) {
         let (
-            &Attempt {
+            &OfferAttempt {
                 handle, ref key, ..
             },
             now,
@@ -400,9 +402,9 @@ impl Lane {
     /// the deferred ones are still retried at their old time (I10).
     fn keep_deferring(
         &mut self,
-        Attempt {
+        OfferAttempt {
             handle, key, offer, ..
-        }: &Attempt,
+        }: &OfferAttempt,
     ) {
         if !offer.was_parked
             && self.scheduler.gate(key) == Some(KeyGate::Answer(*handle))

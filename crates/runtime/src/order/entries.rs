@@ -68,6 +68,19 @@ struct Membership {
     size: u64,
 }
 
+// === impl EntryHandle ===
+
+impl EntryHandle {
+    /// The handle as the tag of a [`Reply`](bridge_core::Reply).
+    pub(crate) const fn tag(self) -> usize {
+        self.0
+    }
+
+    pub(crate) const fn of_tag(tag: usize) -> Self {
+        Self(tag)
+    }
+}
+
 // === impl LaneEntries ===
 
 impl LaneEntries {

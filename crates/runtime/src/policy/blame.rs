@@ -1,8 +1,8 @@
 //! Who is to blame for an answer without a verdict: the message, its key or the destination.
 //!
-//! An [ordered connection](super::connection) ends without a word, so a message shows its guilt by
-//! ending it again and again. A [request](super::request) fails by itself, so a message shows its guilt
-//! by failing while others are accepted. Only these two count attempts (I19).
+//! An [ordered connection](super::connection) closes without a reason, so a message is blamed if the
+//! connection closes repeatedly after it. [Requests](super::request) fail separately, so a message is
+//! blamed if it fails while others are accepted. Only these two policies count attempts (I19).
 
 use std::fmt;
 use std::time::Duration;
@@ -23,12 +23,12 @@ use crate::poison::PoisonEvidence;
 pub(crate) trait Blame: fmt::Debug + Send {
     // === what is sent next ===
 
-    /// The parked messages whose offers would show who is at fault, in the order of their turns. They
-    /// may not be due yet.
-    fn tests(&self, cx: &TestContext<'_>) -> Vec<Scheduled>;
+    /// The probes and bypasses: parked messages whose offers would show who is at fault. They are in
+    /// the order of their turns, and may not be due yet.
+    fn diagnostic_offers(&self, cx: &DiagnosticContext<'_>) -> Vec<Scheduled>;
 
-    /// Whether a message has to be parked, and be sent as a test.
-    fn needs_test(&self, _key: &Topic, _size: u64) -> bool {
+    /// Whether a message has to be parked, and be sent as a probe.
+    fn needs_probe(&self, _key: &Topic, _size: u64) -> bool {
         false
     }
 
@@ -68,26 +68,26 @@ pub(crate) trait Blame: fmt::Debug + Send {
     }
 
     /// The admitted message is sent. The policy may add facts to its offer.
-    fn offered(&mut self, attempt: &mut Attempt, cx: &mut BlameContext<'_>);
+    fn offered(&mut self, attempt: &mut OfferAttempt, cx: &mut BlameContext<'_>);
 
     // === answers ===
 
-    /// The destination has accepted a message; `is_proof` unless that has no answer (QoS 0). Returns
-    /// the messages that this shows to be at fault.
-    fn accepted(
-        &mut self,
-        attempt: &Attempt,
-        is_proof: bool,
-        cx: &mut BlameContext<'_>,
-    ) -> Vec<BypassedMessage>;
+    /// The destination has accepted a message. `is_proof` is false for QoS 0, which has no
+    /// acknowledgement.
+    fn accepted(&mut self, attempt: &OfferAttempt, is_proof: bool, cx: &mut BlameContext<'_>);
+
+    /// The messages that are at fault if this offer is accepted, because it has bypassed them.
+    fn take_bypassed(&mut self, _offer: &Offer) -> Vec<BypassedMessage> {
+        Vec::new()
+    }
 
     /// The destination has refused a message, which is now deferred or given up.
-    fn refused(&mut self, attempt: &Attempt, reason: Reason, cx: &mut BlameContext<'_>);
+    fn refused(&mut self, attempt: &OfferAttempt, reason: Reason, cx: &mut BlameContext<'_>);
 
     /// The destination has answered, but not with a verdict.
     fn fault(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut OfferAttempt,
         fault: &DestinationFault,
         cx: &mut BlameContext<'_>,
     ) -> BlameDecision;
@@ -95,7 +95,7 @@ pub(crate) trait Blame: fmt::Debug + Send {
     /// The destination will not answer.
     fn unanswered(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut OfferAttempt,
         how: Unanswered,
         cx: &mut BlameContext<'_>,
     ) -> BlameDecision;
@@ -107,7 +107,7 @@ pub(crate) trait Blame: fmt::Debug + Send {
     }
 
     /// The last call for each offer.
-    fn ended(&mut self, attempt: &Attempt);
+    fn ended(&mut self, attempt: &OfferAttempt);
 
     /// The link has changed. Returns the key on whose refusal the broker has closed the connection.
     fn link_changed(
@@ -144,20 +144,20 @@ pub(crate) struct BlameContext<'a> {
     pub(crate) window: &'a mut SendWindow,
 }
 
-/// What [`Blame::tests`] may look at.
-pub(crate) struct TestContext<'a> {
+/// What [`Blame::diagnostic_offers`] may look at.
+pub(crate) struct DiagnosticContext<'a> {
     pub(crate) settings: &'a PolicySettings,
     pub(crate) now: Duration,
     pub(crate) link: &'a LinkTracker,
     pub(crate) entries: &'a LaneEntries,
     pub(crate) scheduler: &'a Scheduler,
-    /// Whether other messages could be sent in place of a test of this class.
+    /// Whether other messages could be sent in place of a probe of this class.
     pub(crate) others_wait: &'a dyn Fn(KeyClass) -> bool,
 }
 
 /// An offer of a message. The lane keeps the changes of `offer`, `failures` and `evidence`.
 #[derive(Debug)]
-pub(crate) struct Attempt {
+pub(crate) struct OfferAttempt {
     pub(crate) handle: EntryHandle,
     pub(crate) id: MessageId,
     pub(crate) key: Topic,
@@ -192,7 +192,7 @@ pub(crate) enum BlameDecision {
     Retry {
         /// Set if the message waits with its key, while the other keys go on.
         key: Option<KeyBackOff>,
-        /// When it is retried, unless it only shares the fate of an older message.
+        /// The time of the retry; `None` if the message only waits behind an older one.
         at: Option<Duration>,
     },
     /// The key is refused, and gets its second chance (I10).
@@ -217,7 +217,7 @@ impl BlameContext<'_> {
     }
 }
 
-impl Attempt {
+impl OfferAttempt {
     pub(crate) fn new(handle: EntryHandle, entry: &LaneEntry, offer: Offer) -> Self {
         Self {
             handle,

@@ -103,7 +103,7 @@ mod tests {
 
     #[test]
     fn i34_the_budget_of_the_store_counts_too_and_a_message_that_leaves_makes_room() {
-        let mut full = bounds(1, 0);
+        let mut full = bounds(2, 0);
         full.usage.room = Some(bridge_core::StoreRoom {
             queue: NONE,
             dead_letters: NONE,

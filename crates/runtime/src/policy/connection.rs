@@ -8,10 +8,9 @@ use std::time::Duration;
 
 use bridge_core::{Reason, Topic, Unanswered};
 
-use super::breaker::BypassedMessage;
 use super::{
-    Attempt, Blame, BlameContext, BlameDecision, DestinationFault, KeyBackOff, Reconnected,
-    TestContext,
+    Blame, BlameContext, BlameDecision, DestinationFault, DiagnosticContext, KeyBackOff,
+    OfferAttempt, Reconnected,
 };
 use crate::order::{EntryHandle, KeyClass, KeyGate, OfferKind, Scheduled, Scheduler, SendOrder};
 use crate::poison::{PoisonCause, PoisonDetector, PoisonEvidence, Strike, StrikeKind};
@@ -60,7 +59,7 @@ impl ConnectionBlame {
         }
     }
 
-    fn is_alone(&self, attempt: &Attempt) -> bool {
+    fn is_alone(&self, attempt: &OfferAttempt) -> bool {
         (self.isolated.as_ref()).is_some_and(|it| it.handle == attempt.handle)
     }
 
@@ -77,7 +76,7 @@ impl ConnectionBlame {
 
     fn strike(
         &self,
-        attempt: &mut Attempt,
+        attempt: &mut OfferAttempt,
         kind: StrikeKind,
         cx: &BlameContext<'_>,
     ) -> BlameDecision {
@@ -121,7 +120,7 @@ impl ConnectionBlame {
 }
 
 impl Blame for ConnectionBlame {
-    fn tests(&self, cx: &TestContext<'_>) -> Vec<Scheduled> {
+    fn diagnostic_offers(&self, cx: &DiagnosticContext<'_>) -> Vec<Scheduled> {
         let plan = |probe: Scheduled| {
             let busy = self.session.turn_deadline().is_none() && (cx.others_wait)(probe.class);
             (self.session).detector(|detector| plan_probe(probe, detector, busy, cx))
@@ -129,7 +128,7 @@ impl Blame for ConnectionBlame {
         cx.scheduler.probes().filter_map(plan).collect()
     }
 
-    fn needs_test(&self, key: &Topic, size: u64) -> bool {
+    fn needs_probe(&self, key: &Topic, size: u64) -> bool {
         (self.session).detector(|detector| detector.needs_probe(key, size))
     }
 
@@ -166,7 +165,7 @@ impl Blame for ConnectionBlame {
         alone.is_some()
     }
 
-    fn offered(&mut self, attempt: &mut Attempt, cx: &mut BlameContext<'_>) {
+    fn offered(&mut self, attempt: &mut OfferAttempt, cx: &mut BlameContext<'_>) {
         let kind = attempt.offer.kind;
         if self.is_admitted_alone {
             // A broker that refuses by closing does so at once: within 2 s, and the time for up to
@@ -183,13 +182,8 @@ impl Blame for ConnectionBlame {
         }
     }
 
-    fn accepted(
-        &mut self,
-        attempt: &Attempt,
-        is_proof: bool,
-        cx: &mut BlameContext<'_>,
-    ) -> Vec<BypassedMessage> {
-        let Attempt { key, offer, .. } = attempt;
+    fn accepted(&mut self, attempt: &OfferAttempt, is_proof: bool, cx: &mut BlameContext<'_>) {
+        let OfferAttempt { key, offer, .. } = attempt;
         if attempt.was_suspected && offer.kind.is_probe() {
             self.session.detector(PoisonDetector::was_wrong);
             cx.scheduler.retry_suspected(cx.now());
@@ -203,10 +197,9 @@ impl Blame for ConnectionBlame {
             }
             _ => {}
         }
-        Vec::new()
     }
 
-    fn refused(&mut self, attempt: &Attempt, reason: Reason, cx: &mut BlameContext<'_>) {
+    fn refused(&mut self, attempt: &OfferAttempt, reason: Reason, cx: &mut BlameContext<'_>) {
         self.refusal = Some((attempt.key.clone(), reason, cx.now()));
         if attempt.offer.kind.is_probe() {
             (self.session).detector(|detector| detector.probe_answered(false));
@@ -215,7 +208,7 @@ impl Blame for ConnectionBlame {
 
     fn fault(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut OfferAttempt,
         fault: &DestinationFault,
         cx: &mut BlameContext<'_>,
     ) -> BlameDecision {
@@ -252,7 +245,7 @@ impl Blame for ConnectionBlame {
 
     fn unanswered(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut OfferAttempt,
         how: Unanswered,
         cx: &mut BlameContext<'_>,
     ) -> BlameDecision {
@@ -286,7 +279,7 @@ impl Blame for ConnectionBlame {
         self.session.detector(|detector| detector.forget(key))
     }
 
-    fn ended(&mut self, attempt: &Attempt) {
+    fn ended(&mut self, attempt: &OfferAttempt) {
         let alone = self.isolated.take_if(|it| it.handle == attempt.handle);
         (self.session).end(alone.is_some() && attempt.offer.kind.is_probe());
     }
@@ -321,7 +314,7 @@ fn plan_probe(
     mut probe: Scheduled,
     detector: &PoisonDetector,
     busy: bool,
-    cx: &TestContext<'_>,
+    cx: &DiagnosticContext<'_>,
 ) -> Option<Scheduled> {
     if busy && !detector.connection_works() {
         return None;

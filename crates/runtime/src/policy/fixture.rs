@@ -8,8 +8,8 @@ use bridge_core::{
 };
 
 use super::{
-    Attempt, Blame, BlameContext, BlameDecision, DestinationFault, LinkTracker, PolicySettings,
-    SendWindow,
+    Blame, BlameContext, BlameDecision, DestinationFault, LinkTracker, OfferAttempt,
+    PolicySettings, SendWindow,
 };
 use crate::DeliveryMode;
 use crate::ages::{AgeTracker, ClockReading};
@@ -92,7 +92,7 @@ impl<B: Blame> BlameFixture<B> {
         call(&mut self.blame, &mut cx)
     }
 
-    pub(super) fn offer(&mut self, key: &str, kind: OfferKind) -> Attempt {
+    pub(super) fn offer(&mut self, key: &str, kind: OfferKind) -> OfferAttempt {
         self.offer_after(key, kind, None)
     }
 
@@ -102,12 +102,12 @@ impl<B: Blame> BlameFixture<B> {
         key: &str,
         kind: OfferKind,
         failures: Option<FailedAttempts>,
-    ) -> Attempt {
+    ) -> OfferAttempt {
         let now = self.time.now();
         assert!(self.blame.admit(now.monotonic));
         let handle = arrived(&mut self.entries, key, now);
         let offer = Offer::new(now.monotonic, DeliveryPath::Live, kind, self.window.round());
-        let mut attempt = Attempt::new(handle, self.entries.get(handle).unwrap(), offer);
+        let mut attempt = OfferAttempt::new(handle, self.entries.get(handle).unwrap(), offer);
         attempt.failures = failures;
         self.with(|blame, cx| blame.offered(&mut attempt, cx));
         attempt
@@ -122,7 +122,7 @@ impl<B: Blame> BlameFixture<B> {
 
     pub(super) fn fault(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut OfferAttempt,
         fault: &DestinationFault,
     ) -> BlameDecision {
         let decision = self.with(|blame, cx| blame.fault(attempt, fault, cx));
@@ -130,7 +130,11 @@ impl<B: Blame> BlameFixture<B> {
         decision
     }
 
-    pub(super) fn unanswered(&mut self, attempt: &mut Attempt, how: Unanswered) -> BlameDecision {
+    pub(super) fn unanswered(
+        &mut self,
+        attempt: &mut OfferAttempt,
+        how: Unanswered,
+    ) -> BlameDecision {
         let decision = self.with(|blame, cx| blame.unanswered(attempt, how, cx));
         self.blame.ended(attempt);
         decision

@@ -216,14 +216,14 @@ impl KeyMemory {
         }
     }
 
-    /// Whether the keys use at least one of this many `parts` of the share.
-    pub(crate) fn uses_one_of(
+    /// Whether the keys use at least `percent` of the share.
+    pub(crate) fn uses_percent(
         &self,
-        parts: u64,
+        percent: u64,
         scheduler: &Scheduler,
         deferrals: &Deferrals,
     ) -> bool {
-        key_memory(scheduler, deferrals) >= self.share.fair() / parts
+        key_memory(scheduler, deferrals) >= self.share.fair() * percent / 100
     }
 
     /// Whether there is memory for one more deferred message. It leaves some for parked messages. The
@@ -240,7 +240,7 @@ impl KeyMemory {
             || bytes.saturating_sub(scheduler.parked_memory()) <= self.share.fair()
     }
 
-    /// Whether there is memory for a deferred message of an earlier run, or with `None` for a page of
+    /// Whether there is memory for a deferred message from before a restart, or with `None` for a page of
     /// them. The bindings may start in any order, so each binding may take all free memory.
     pub(crate) fn can_restore(
         &self,
@@ -334,7 +334,7 @@ mod tests {
             };
             deferrals.insert(&key, Seq::new(deferrals.quantity().entries), deferral, None);
         }
-        assert!(keys.uses_one_of(2, &scheduler, &deferrals));
-        assert!(!keys.uses_one_of(1, &scheduler, &deferrals));
+        assert!(keys.uses_percent(50, &scheduler, &deferrals));
+        assert!(!keys.uses_percent(100, &scheduler, &deferrals));
     }
 }

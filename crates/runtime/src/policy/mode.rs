@@ -29,7 +29,7 @@ pub(crate) enum WriteRule {
     First,
     /// If it is not delivered soon.
     Behind,
-    /// If leaving it with its source would do harm.
+    /// Only if a redelivery would duplicate it, or its key is under lasting suspicion.
     LastResort,
 }
 
@@ -68,7 +68,7 @@ impl ModePolicy {
         self.writes == WriteRule::Behind
     }
 
-    /// Whether a refused message that is not stored gets a second chance. A guess always does (I36).
+    /// Whether a refused message that is not stored is deferred. A suspected refusal always is (I36).
     pub(crate) const fn defers_unstored(&self, is_guess: bool) -> bool {
         self.stores_waiting || is_guess
     }

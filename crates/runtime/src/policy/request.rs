@@ -10,11 +10,12 @@ use bridge_core::{Reason, Unanswered};
 
 use super::breaker::{BindingHold, BypassedMessage, CircuitBreaker};
 use super::{
-    Attempt, Blame, BlameContext, BlameDecision, DestinationFault, KeyBackOff, TestContext,
+    Blame, BlameContext, BlameDecision, DestinationFault, DiagnosticContext, KeyBackOff,
+    OfferAttempt,
 };
 use crate::ages::AgeTracker;
 use crate::order::{
-    EntryHandle, FailedAttempts, FaultKind, KeyClass, KeyGate, OfferKind, Scheduled,
+    EntryHandle, FailedAttempts, FaultKind, KeyClass, KeyGate, Offer, OfferKind, Scheduled,
 };
 use crate::refusals::Refusals;
 
@@ -36,7 +37,7 @@ impl RequestBlame {
     /// deferred. Otherwise the binding waits, unless it turns out that other messages are accepted.
     fn address_refused(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut OfferAttempt,
         fault: &DestinationFault,
         cx: &mut BlameContext<'_>,
     ) -> BlameDecision {
@@ -61,7 +62,7 @@ impl RequestBlame {
     /// The destination has failed on a message, which may be the cause.
     fn failed(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut OfferAttempt,
         fault: &DestinationFault,
         cx: &mut BlameContext<'_>,
     ) -> BlameDecision {
@@ -110,7 +111,7 @@ impl RequestBlame {
     /// Returns all failures of the message; `None` if it only shares the fate of an older one.
     fn count_failure(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut OfferAttempt,
         kind: FaultKind,
         cx: &BlameContext<'_>,
     ) -> Option<FailedAttempts> {
@@ -126,7 +127,7 @@ impl RequestBlame {
     /// Lets the key of a message wait, and the binding if the breaker says so.
     fn wait(
         &mut self,
-        attempt: &Attempt,
+        attempt: &OfferAttempt,
         fault: &DestinationFault,
         cx: &mut BlameContext<'_>,
     ) -> BlameDecision {
@@ -176,7 +177,7 @@ impl RequestBlame {
     }
 
     /// The message that passes the failing ones of its key, if that is due.
-    fn next_bypass(&self, cx: &TestContext<'_>) -> Option<Scheduled> {
+    fn next_bypass(&self, cx: &DiagnosticContext<'_>) -> Option<Scheduled> {
         let last = self.breaker.last_bypassed(cx.now)?.entry(cx.entries)?;
         matches!(cx.scheduler.gate(last.key())?, KeyGate::Until(_)).then_some(())?;
         Some(Scheduled {
@@ -190,8 +191,8 @@ impl RequestBlame {
 }
 
 impl Blame for RequestBlame {
-    /// There are probes only if the binding had an ordered connection in an earlier run.
-    fn tests(&self, cx: &TestContext<'_>) -> Vec<Scheduled> {
+    /// There are probes only if the binding had an ordered connection before a restart.
+    fn diagnostic_offers(&self, cx: &DiagnosticContext<'_>) -> Vec<Scheduled> {
         let bypass = self.next_bypass(cx).into_iter();
         bypass.chain(cx.scheduler.probes()).collect()
     }
@@ -204,7 +205,7 @@ impl Blame for RequestBlame {
         self.breaker.bypasses(handle)
     }
 
-    fn offered(&mut self, attempt: &mut Attempt, cx: &mut BlameContext<'_>) {
+    fn offered(&mut self, attempt: &mut OfferAttempt, cx: &mut BlameContext<'_>) {
         let offer = &mut attempt.offer;
         offer.faults = self.breaker.faults();
         offer.others_accepted =
@@ -214,28 +215,26 @@ impl Blame for RequestBlame {
         }
     }
 
-    /// Messages that the accepted one has passed are at fault. Sending them again would break the order.
-    fn accepted(
-        &mut self,
-        attempt: &Attempt,
-        _is_proof: bool,
-        cx: &mut BlameContext<'_>,
-    ) -> Vec<BypassedMessage> {
+    fn accepted(&mut self, attempt: &OfferAttempt, _is_proof: bool, cx: &mut BlameContext<'_>) {
         self.breaker.accepted(&attempt.offer);
         self.destination_works(cx);
-        match attempt.offer.kind {
+    }
+
+    /// Sending them again would break the order.
+    fn take_bypassed(&mut self, offer: &Offer) -> Vec<BypassedMessage> {
+        match offer.kind {
             OfferKind::Bypass => self.breaker.take_bypassed(),
             _ => Vec::new(),
         }
     }
 
-    fn refused(&mut self, _: &Attempt, _: Reason, cx: &mut BlameContext<'_>) {
+    fn refused(&mut self, _: &OfferAttempt, _: Reason, cx: &mut BlameContext<'_>) {
         self.destination_works(cx);
     }
 
     fn fault(
         &mut self,
-        attempt: &mut Attempt,
+        attempt: &mut OfferAttempt,
         fault: &DestinationFault,
         cx: &mut BlameContext<'_>,
     ) -> BlameDecision {
@@ -251,14 +250,14 @@ impl Blame for RequestBlame {
 
     fn unanswered(
         &mut self,
-        _: &mut Attempt,
+        _: &mut OfferAttempt,
         _: Unanswered,
         _: &mut BlameContext<'_>,
     ) -> BlameDecision {
         BlameDecision::Recall
     }
 
-    fn ended(&mut self, attempt: &Attempt) {
+    fn ended(&mut self, attempt: &OfferAttempt) {
         self.breaker.answered(&attempt.offer);
     }
 

@@ -7,16 +7,16 @@
 use std::num::{NonZeroU16, NonZeroU32};
 use std::time::Duration;
 
-use bridge_core::{AdaptiveLimit, Quantity, Recovery, Topic};
+use bridge_core::{AdaptiveLimit, LimitGrowth, Quantity, Topic};
 
 /// A reduced window grows by a quarter after this time without a refusal.
 const GROWTH_INTERVAL: Duration = Duration::from_millis(250);
-const RECOVERY: Recovery = Recovery {
+const GROWTH: LimitGrowth = LimitGrowth {
     percent: 25,
     increment: 1,
     interval: GROWTH_INTERVAL,
-    min_hold: GROWTH_INTERVAL,
-    max_hold: GROWTH_INTERVAL,
+    min_cooldown: GROWTH_INTERVAL,
+    max_cooldown: GROWTH_INTERVAL,
 };
 /// A burst does not wait longer for one message, because the broker may never answer it.
 const BURST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -134,7 +134,7 @@ impl SendWindow {
         let before = self.reduced.as_ref();
         let refusals = before.map_or(0, |before| before.refusals).saturating_add(1);
         let continued = before.filter(|before| before.refusals > 0 || before.key == *key);
-        let mut messages = AdaptiveLimit::new(u64::MAX, RECOVERY);
+        let mut messages = AdaptiveLimit::new(u64::MAX, GROWTH);
         messages.reduce(before.map_or(1, |before| before.messages.get() / 2));
         self.reduced = Some(ReducedWindow {
             refusals,

@@ -47,7 +47,9 @@ impl WritePolicy {
     /// When `entry` is written; `None` if it needs no write at present.
     pub(crate) fn due_at(&self, entry: &LaneEntry, cx: &WriteContext<'_>) -> Option<Duration> {
         match (cx.mode.writes, &entry.delivery) {
-            (WriteRule::First, _) | (WriteRule::Behind, DeliveryState::Parked) => Some(Duration::ZERO),
+            (WriteRule::First, _) | (WriteRule::Behind, DeliveryState::Parked) => {
+                Some(Duration::ZERO)
+            }
             // A guess must neither make a dead letter at once, nor keep the source waiting (I36).
             (WriteRule::LastResort, _) if cx.scheduler.has_lasting_suspicion(entry.key()) => {
                 Some(Duration::ZERO)

@@ -14,10 +14,10 @@ use std::time::Duration;
 
 use bridge_core::bundle::{self, BundleError};
 use bridge_core::{
-    AckPacket, AdmissionError, Answer, AnswerFuture, BatchLimits, BoxFuture, LinkState,
-    LocalRefusal, Message, Outgoing, QoS, ReasonCode, Sink, Store as _, Topic, Unanswered, Verdict,
+    AckPacket, AdmissionError, Answer, BatchLimits, BoxFuture, LinkState, LocalRefusal, Message,
+    Publication, QoS, ReasonCode, Reply, Sink, Store as _, Topic, Unanswered, Verdict,
 };
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::Notify;
 use tokio::time::timeout;
 
 use self::size_limit::SizeLimit;
@@ -61,7 +61,7 @@ struct AdmittedMessage {
     since: Duration,
     /// Whether this replica owned the queue then.
     owned_store: bool,
-    answer: oneshot::Sender<Answer>,
+    reply: Reply,
 }
 
 // === impl Bundler ===
@@ -96,14 +96,14 @@ impl<'a> Bundler<'a> {
             let due_at = self.state().due_at(&self.limits);
             match due_at.map(|at| at.saturating_sub(self.now())) {
                 None => self.changed.notified().await,
-                Some(Duration::ZERO) => self.send(&mut size_limit).await,
+                Some(Duration::ZERO) => self.send_bundle(&mut size_limit).await,
                 Some(left) => drop(timeout(left, self.changed.notified()).await),
             }
         }
     }
 
     /// Sends one bundle, and answers its messages.
-    async fn send(&self, size_limit: &mut SizeLimit) {
+    async fn send_bundle(&self, size_limit: &mut SizeLimit) {
         let Some((count, packed)) = self.pack(size_limit) else {
             return self.state().give_back(Unanswered::NeverSent);
         };
@@ -183,24 +183,28 @@ impl<'a> Bundler<'a> {
 }
 
 impl Sink for Bundler<'_> {
-    /// Admits the message at once: the window of the lane limits how many messages wait here.
-    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
-        let (answer, answered) = oneshot::channel();
-        let admitted = AdmittedMessage {
-            message: outgoing.message,
-            since: self.now(),
-            owned_store: self.owns_store(),
-            answer,
-        };
+    /// Admits the messages at once: the window of the lane limits how many messages wait here.
+    fn send(&self, run: Vec<Publication>) -> BoxFuture<'_, ()> {
+        let (since, owned_store) = (self.now(), self.owns_store());
         let mut state = self.state();
-        state.bytes += admitted.message.size();
-        state.waiting.push_back(admitted);
-        if state.waiting.len() == 1 || state.is_full(&self.limits) {
+        let was_empty = state.waiting.is_empty();
+        for Publication { outgoing, reply } in run {
+            state.bytes += outgoing.message.size();
+            state.waiting.push_back(AdmittedMessage {
+                message: outgoing.message,
+                since,
+                owned_store,
+                reply,
+            });
+        }
+        if was_empty || state.is_full(&self.limits) {
             self.changed.notify_one();
         }
-        let lost = Answer::Unanswered(Unanswered::Interrupted);
-        let answered: AnswerFuture = Box::pin(async { answered.await.unwrap_or(lost) });
-        Box::pin(ready(Ok(answered)))
+        Box::pin(ready(()))
+    }
+
+    fn room(&self) -> usize {
+        usize::MAX
     }
 
     fn link(&self) -> LinkState {
@@ -254,8 +258,7 @@ impl BundlerState {
         };
         for admitted in self.waiting.drain(..count) {
             self.bytes -= admitted.message.size();
-            // An error means that the worker has ended.
-            let _ = admitted.answer.send(answer.clone());
+            admitted.reply.send(Ok(answer.clone()));
             // The lane tests each message alone that has timed out. One of them is enough.
             if answer == Answer::Unanswered(Unanswered::TimedOut) {
                 answer = Answer::Unanswered(Unanswered::AfterAnother);
@@ -269,7 +272,7 @@ impl BundlerState {
 
     fn give_back(&mut self, how: Unanswered) {
         for admitted in std::mem::take(self).waiting {
-            let _ = admitted.answer.send(Answer::Unanswered(how));
+            admitted.reply.send(Ok(Answer::Unanswered(how)));
         }
     }
 }

@@ -195,6 +195,11 @@ async fn a_stop_does_not_wait_for_room_among_the_dead_letters() {
     }
 }
 
+/// Only a destination that answers each request by itself fails without a verdict.
+fn by_topic(spec: &mut bridge_runtime::BindingSpec) {
+    spec.envelope.order_by = Some(bridge_core::OrderBy::Topic);
+}
+
 /// Fails on all messages of the topic `hard` while the switch is on.
 fn fail_hard(fixture: &Fixture) -> Arc<AtomicBool> {
     let failing = Arc::new(AtomicBool::new(true));
@@ -213,7 +218,10 @@ fn fail_hard(fixture: &Fixture) -> Arc<AtomicBool> {
 async fn i19_a_message_that_fails_without_a_verdict_is_given_up_on_after_max_attempts() {
     for mode in [DeliveryMode::StoreAndForward, DeliveryMode::Outbox] {
         let fixture = Setup::new(mode)
-            .adjust(|spec| spec.deferral.window = Duration::ZERO)
+            .adjust(|spec| {
+                by_topic(spec);
+                spec.deferral.window = Duration::ZERO;
+            })
             .start();
         fail_hard(&fixture);
         fixture.source.arrive("easy");
@@ -242,7 +250,10 @@ async fn i19_a_message_that_fails_without_a_verdict_is_given_up_on_after_max_att
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i19_a_failure_that_passes_delivers_in_order_and_forgets_the_count() {
     let fixture = Setup::new(DeliveryMode::Outbox)
-        .adjust(|spec| spec.max_attempts = u32::MAX.try_into().unwrap())
+        .adjust(|spec| {
+            by_topic(spec);
+            spec.max_attempts = u32::MAX.try_into().unwrap();
+        })
         .start();
     let failing = fail_hard(&fixture);
     fixture.sink().connect();
@@ -272,6 +283,7 @@ async fn i19_a_failure_that_passes_delivers_in_order_and_forgets_the_count() {
 async fn i19_a_failure_amid_a_second_chance_is_counted_and_forgotten_with_its_message() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(|spec| {
+            by_topic(spec);
             spec.deferral.window = Duration::ZERO;
             spec.deferral.retry_interval = Duration::from_millis(5);
         })
@@ -303,7 +315,10 @@ async fn i19_a_failure_amid_a_second_chance_is_counted_and_forgotten_with_its_me
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i20_retries_that_are_exhausted_while_the_store_fails_leave_one_dead_letter() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
-        .adjust(|spec| spec.deferral.window = Duration::ZERO)
+        .adjust(|spec| {
+            by_topic(spec);
+            spec.deferral.window = Duration::ZERO;
+        })
         .start();
     fail_hard(&fixture);
     fixture.source.arrive("hard");

@@ -6,10 +6,12 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{AdmissionError, Answer, BatchLimits, BindingKey, Outgoing, Topic, Unanswered};
+use bridge_core::{
+    AdmissionError, Answer, BatchLimits, BindingKey, Outgoing, Publication, Reply, Topic,
+    Unanswered,
+};
 use foldhash::fast::RandomState;
 use slab::Slab;
-use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::WINDOW;
@@ -32,10 +34,9 @@ const MAX_SESSION_CALLS: usize = 512;
 
 pub(super) type HashMap<K, V> = std::collections::HashMap<K, V, RandomState>;
 
-/// An answer. While the [`KeyFence`] exists, no message of the key is admitted: the lane has offered
-/// it before it knew that an older one has to be sent again.
-pub(super) type FencedAnswer = (Answer, Option<KeyFence>);
-pub(super) type KeyFence = Arc<()>;
+/// An answer holds this until the lane has it. Meanwhile no message of the key is admitted: the lane has
+/// offered it before it knew that an older one has to be sent again.
+type KeyFence = Arc<()>;
 
 /// The admitted messages of a session.
 #[derive(Debug)]
@@ -56,7 +57,7 @@ pub(super) struct Dispatcher {
 pub(super) struct OpenBatch {
     pub(super) slots: Vec<BatchSlot>,
     /// For each slot: the number of its key, and its reply.
-    pub(super) replies: Vec<(usize, oneshot::Sender<FencedAnswer>)>,
+    pub(super) replies: Vec<(usize, Reply)>,
     queue: usize,
     began: Instant,
     start: CallStart,
@@ -90,7 +91,7 @@ struct Pipeline {
 #[derive(Debug)]
 struct SendRequest {
     outgoing: Outgoing,
-    reply: oneshot::Sender<FencedAnswer>,
+    reply: Reply,
     key: usize,
     since: Instant,
 }
@@ -145,14 +146,10 @@ impl Dispatcher {
         }
     }
 
-    /// Returns where the answer arrives.
-    pub(super) fn admit(
-        &mut self,
-        outgoing: Outgoing,
-        now: Instant,
-    ) -> Result<oneshot::Receiver<FencedAnswer>, AdmissionError> {
+    /// Lets a message wait for its call, or answers why it cannot.
+    pub(super) fn admit(&mut self, Publication { outgoing, reply }: Publication, now: Instant) {
         if !self.is_open {
-            return Err(AdmissionError::LinkDown);
+            return reply.send(Err(AdmissionError::LinkDown));
         }
         let binding = outgoing.dispatch.as_ref().map(|it| it.binding.clone());
         let number = *self.numbers.entry(binding).or_insert_with(|| {
@@ -161,10 +158,9 @@ impl Dispatcher {
         });
         let is_single = limits(self.batching, &outgoing).max_messages == 1;
         let most = if is_single { MAX_PER_KEY } else { usize::MAX };
-        let queue = self.queues.get_mut(number);
-        queue
-            .ok_or(AdmissionError::LinkDown)?
-            .admit(outgoing, most, now)
+        if let Some(queue) = self.queues.get_mut(number) {
+            queue.admit(outgoing, reply, most, now);
+        }
     }
 
     pub(super) fn recall(&mut self, binding: &BindingKey) {
@@ -231,18 +227,11 @@ impl Dispatcher {
 // === impl BindingQueue ===
 
 impl BindingQueue {
-    fn admit(
-        &mut self,
-        outgoing: Outgoing,
-        most_per_key: usize,
-        since: Instant,
-    ) -> Result<oneshot::Receiver<FencedAnswer>, AdmissionError> {
-        let (reply, answer) = oneshot::channel();
+    fn admit(&mut self, outgoing: Outgoing, reply: Reply, most_per_key: usize, since: Instant) {
         let name = outgoing.key();
         let is_up = |fence: &KeyFence| Arc::strong_count(fence) > 1;
         if self.fences.get(name).is_some_and(is_up) {
-            self.reply(name, reply, Answer::Unanswered(Unanswered::Recalled));
-            return Ok(answer);
+            return self.reply(name, reply, Answer::Unanswered(Unanswered::Recalled));
         }
         let number = self.numbers.entry(name.clone());
         let key = *number.or_insert_with(|| {
@@ -255,7 +244,7 @@ impl BindingQueue {
             Some(traffic) if traffic.admitted < most_per_key && !traffic.is_full() => {
                 traffic.admitted += 1;
             }
-            _ => return Err(AdmissionError::KeyBusy),
+            _ => return reply.send(Err(AdmissionError::KeyBusy)),
         }
         self.waiting.push_back(Box::new(SendRequest {
             outgoing,
@@ -263,7 +252,6 @@ impl BindingQueue {
             key,
             since,
         }));
-        Ok(answer)
     }
 
     /// The positions of the messages for the next call, or when a batch is due.
@@ -447,11 +435,10 @@ impl BindingQueue {
         }
     }
 
-    fn reply(&mut self, key: &Topic, reply: oneshot::Sender<FencedAnswer>, answer: Answer) {
+    fn reply(&mut self, key: &Topic, reply: Reply, answer: Answer) {
         let fence =
             (!answer.is_final()).then(|| self.fences.entry(key.clone()).or_default().clone());
-        // The lane may have ended.
-        let _ = reply.send((answer, fence));
+        reply.send_guarded(answer, fence);
     }
 }
 

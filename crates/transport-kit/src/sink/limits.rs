@@ -1,6 +1,6 @@
 //! How many calls a binding may have at a time, and how large they may be.
 
-use bridge_core::{AdaptiveLimit, Recovery};
+use bridge_core::{AdaptiveLimit, LimitGrowth};
 
 const FIRST_CALLS: u64 = 4;
 const MAX_CALLS: u64 = 256;
@@ -13,7 +13,7 @@ pub(super) struct CallLimits {
     /// Like the congestion window of TCP, it doubles with each round trip until the first overload.
     /// From then on it halves with each overload, and grows by one with each round trip.
     calls: AdaptiveLimit,
-    /// Counts the reductions of `calls`. The calls that began in one round cause only one.
+    /// Counts the reductions of `calls`. A call that began before the latest one changes nothing.
     round: u32,
     /// Reduced after a fault of the link: a slow line, or a server that is almost full, may accept a
     /// smaller batch.
@@ -33,16 +33,16 @@ pub(super) struct CallStart {
 
 impl Default for CallLimits {
     fn default() -> Self {
-        let by_a_quarter = Recovery {
+        let by_a_quarter = LimitGrowth {
             percent: 25,
             increment: 1_024,
-            ..Recovery::BY_ONE
+            ..LimitGrowth::BY_ONE
         };
         let mut limits = Self {
-            calls: AdaptiveLimit::new(MAX_CALLS, Recovery::BY_ONE),
+            calls: AdaptiveLimit::new(MAX_CALLS, LimitGrowth::BY_ONE),
             round: 0,
             bytes: AdaptiveLimit::new(MAX_BYTES, by_a_quarter),
-            suspects: AdaptiveLimit::new(u16::MAX.into(), Recovery::BY_ONE),
+            suspects: AdaptiveLimit::new(u16::MAX.into(), LimitGrowth::BY_ONE),
         };
         limits.reconnected();
         limits
@@ -73,7 +73,9 @@ impl CallLimits {
     }
 
     pub(super) fn succeeded(&mut self, start: CallStart) {
-        self.calls.grow(start.calls);
+        if start.round == self.round {
+            self.calls.grow(start.calls);
+        }
     }
 
     pub(super) fn overloaded(&mut self, start: CallStart) {
@@ -128,6 +130,15 @@ mod tests {
         let answers = [ok, ok, ok, CallLimits::overloaded, ok, ok];
         let calls = answers.map(|answer| round_trip(&mut limits, answer));
         assert_eq!(calls, [8, 16, 32, 16, 17, 18]);
+    }
+
+    #[test]
+    fn calls_that_began_before_an_overload_do_not_undo_the_reduction() {
+        let mut limits = CallLimits::default();
+        let full = limits.begin(3);
+        limits.overloaded(full);
+        (0..3).for_each(|_| limits.succeeded(full));
+        assert_eq!(limits.calls(), 2);
     }
 
     #[test]

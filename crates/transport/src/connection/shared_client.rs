@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{AckPacket, Answer, Clock, Message, ReasonCode, Subscription};
+use bridge_core::{AckPacket, Answer, Clock, Message, ReasonCode, Reply, Subscription};
 use bridge_mqtt::{Ack, AckKind, Client, PublishResult, RetainHandling, SubAck, Timeouts};
 use bridge_transport_kit::ReconnectDelay;
 use futures_util::task::AtomicWaker;
@@ -15,6 +15,7 @@ use tokio::time::timeout;
 
 use super::rate_limiter::RateLimiter;
 use crate::SessionConfig;
+use crate::retained_echoes::{RetainedDigest, RetainedEchoes};
 use crate::stats::Counters;
 
 /// One client of a broker, over all of its connections.
@@ -43,8 +44,13 @@ pub(crate) struct SharedClient {
 /// The receiver of an answer from the broker.
 #[derive(Debug)]
 pub(crate) enum ResponseSlot {
-    /// For a message that the session forwards, with its place in the window.
-    Message(oneshot::Sender<Answer>, OwnedSemaphorePermit),
+    /// For a message that the session forwards, with its place in the window. The echoes learn the
+    /// answer to a retained value.
+    Message(
+        Reply,
+        OwnedSemaphorePermit,
+        Option<(Arc<Mutex<RetainedEchoes>>, RetainedDigest)>,
+    ),
     /// For a status message, with its place in the window.
     Own(oneshot::Sender<Answer>, OwnedSemaphorePermit),
     /// For a SUBSCRIBE or UNSUBSCRIBE.
@@ -191,8 +197,7 @@ impl SharedClient {
     /// Whether messages are unanswered, and nobody waits for their answers any more.
     pub(crate) fn is_abandoned(&self) -> bool {
         let client = self.lock();
-        let is_dropped =
-            |claim: &ResponseSlot| matches!(claim, ResponseSlot::Message(to, _) if to.is_closed());
+        let is_dropped = |claim: &ResponseSlot| matches!(claim, ResponseSlot::Message(to, ..) if to.is_abandoned());
         client.unanswered() > 0 && client.claims().all(is_dropped)
     }
 
@@ -294,17 +299,24 @@ impl SharedClient {
 impl ResponseSlot {
     /// Passes the answer on, and frees the place in the window.
     pub(crate) fn complete(self, answer: Answer, counters: &Counters) {
-        let (waiting, place) = match self {
-            Self::Message(waiting, place) => {
+        match self {
+            Self::Message(reply, place, retained) => {
                 counters.told(&answer);
-                (waiting, place)
+                if let (Some((echoes, digest)), Answer::Answered { code, .. }) = (retained, &answer)
+                {
+                    let mut echoes = echoes.lock().unwrap_or_else(PoisonError::into_inner);
+                    echoes.answered(digest, !code.is_refusal());
+                }
+                drop(place);
+                reply.send(Ok(answer));
             }
-            Self::Own(waiting, place) => (waiting, place),
-            Self::Request(_) => return,
-        };
-        drop(place);
-        // The receiver may have stopped waiting.
-        let _ = waiting.send(answer);
+            Self::Own(waiting, place) => {
+                drop(place);
+                // The receiver may have stopped waiting.
+                let _ = waiting.send(answer);
+            }
+            Self::Request(_) => {}
+        }
     }
 }
 

@@ -1,8 +1,8 @@
-//! The right to acknowledge one message.
+//! Acknowledges messages to the broker.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bridge_core::Acknowledge;
+use bridge_core::{AcknowledgeMany, Receipt};
 use bridge_mqtt::{AckDecision, AckScope, AckTicket};
 use tokio::sync::Notify;
 
@@ -21,7 +21,7 @@ pub(super) struct AckSender {
     /// Notified when a message of the current connection is left with the broker.
     pub(super) left: Notify,
     /// The messages that have settled while an [`AckDelay`] exists.
-    pub(super) delayed: Mutex<Option<Vec<AckTicket>>>,
+    pub(super) delayed: Mutex<Option<Vec<u64>>>,
 }
 
 /// Delays the acknowledgements until it is dropped.
@@ -43,12 +43,12 @@ impl AckSender {
     /// Sends the acknowledgements that were delayed.
     pub(super) fn end_delay(&self) {
         let delayed = self.delayed().take();
-        for ticket in delayed.into_iter().flatten() {
-            self.settle(ticket, AckDecision::Settled);
+        if let Some(tickets) = delayed {
+            self.settled(&tickets);
         }
     }
 
-    fn delayed(&self) -> MutexGuard<'_, Option<Vec<AckTicket>>> {
+    fn delayed(&self) -> MutexGuard<'_, Option<Vec<u64>>> {
         self.delayed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -59,61 +59,33 @@ impl AckSender {
         self.counters.left.add(1);
     }
 
-    fn settle(&self, ticket: AckTicket, given: AckDecision) {
-        if let (AckDecision::Settled, Some(delayed)) = (given, &mut *self.delayed()) {
-            return delayed.push(ticket);
+    /// The right to acknowledge a message. A QoS 0 message has no ticket.
+    pub(super) fn receipt(self: &Arc<Self>, ticket: Option<AckTicket>) -> Receipt {
+        ticket.map_or(Receipt::NONE, |it| Receipt::ticket(self.clone(), it.into()))
+    }
+}
+
+impl AcknowledgeMany for AckSender {
+    fn settled(&self, tickets: &[u64]) {
+        if let Some(delayed) = &mut *self.delayed() {
+            return delayed.extend(tickets);
         }
-        let concern = self
-            .line
-            .with_client(|client, now| client.settle(ticket, given, now));
-        match (concern, given) {
-            (AckScope::CurrentConnection, AckDecision::Left) => {
-                self.counters.left.add(1);
-                self.left.notify_one();
-            }
-            (AckScope::NotNeeded, AckDecision::Settled) => {
-                self.counters.late_acknowledgements.add(1);
-            }
-            (AckScope::CurrentConnection, AckDecision::Settled)
-            | (AckScope::NotNeeded, AckDecision::Left) => {}
-        }
+        let late = self.line.with_client(|client, now| {
+            let settle = |ticket: &u64| client.settle((*ticket).into(), AckDecision::Settled, now);
+            let scopes = tickets.iter().map(settle);
+            scopes.filter(|it| *it == AckScope::NotNeeded).count()
+        });
+        self.counters.late_acknowledgements.add(late as u64);
         self.line.notify_ack();
     }
-}
 
-/// The right to acknowledge one message; empty for a QoS 0 message.
-#[derive(Debug)]
-pub(super) struct AckHandle(Option<(Arc<AckSender>, AckTicket)>);
-
-impl AckHandle {
-    pub(super) fn new(acks: &Arc<AckSender>, ticket: Option<AckTicket>) -> Self {
-        Self(ticket.map(|ticket| (Arc::clone(acks), ticket)))
-    }
-
-    #[cfg(test)]
-    pub(super) const fn for_qos_0() -> Self {
-        Self(None)
-    }
-
-    fn settle(&mut self, given: AckDecision) {
-        if let Some((acks, ticket)) = self.0.take() {
-            acks.settle(ticket, given);
+    fn leave(&self, ticket: u64) {
+        let scope = (self.line)
+            .with_client(|client, now| client.settle(ticket.into(), AckDecision::Left, now));
+        if scope == AckScope::CurrentConnection {
+            self.counters.left.add(1);
+            self.left.notify_one();
         }
-    }
-}
-
-impl Acknowledge for AckHandle {
-    fn settled(mut self: Box<Self>) {
-        self.settle(AckDecision::Settled);
-    }
-
-    fn leave(mut self: Box<Self>) {
-        self.settle(AckDecision::Left);
-    }
-}
-
-impl Drop for AckHandle {
-    fn drop(&mut self) {
-        self.settle(AckDecision::Left);
+        self.line.notify_ack();
     }
 }

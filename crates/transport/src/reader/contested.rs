@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{Acknowledge, StateStore, StoreError};
+use bridge_core::{Acknowledge, Receipt, StateStore, StoreError};
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -31,19 +31,19 @@ pub(super) struct UnsavedTopics {
 
 /// Acknowledges a settled message when the routes and the write have both let go of it.
 #[derive(Debug, Default)]
-struct JointAck(Mutex<Option<Box<dyn Acknowledge>>>);
+struct JointAck(Mutex<Option<Receipt>>);
 
 #[derive(Debug)]
-struct AckAfterSave(Box<dyn Acknowledge>, Arc<JointAck>);
+struct AckAfterSave(Receipt, Arc<JointAck>);
 
 impl UnsavedTopics {
     /// Asks for a write, and delays this acknowledgement until then.
-    pub(super) fn add(&self, acknowledge: Box<dyn Acknowledge>) -> Box<dyn Acknowledge> {
+    pub(super) fn add(&self, acknowledge: Receipt) -> Receipt {
         let joint = Arc::<JointAck>::default();
         let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
         waiting.push(Arc::clone(&joint));
         self.added.notify_one();
-        Box::new(AckAfterSave(acknowledge, joint))
+        Receipt::new(AckAfterSave(acknowledge, joint))
     }
 
     fn take(&self) -> Vec<Arc<JointAck>> {

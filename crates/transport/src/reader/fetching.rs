@@ -60,7 +60,7 @@ const DENIED_FOR: Duration = Duration::from_secs(600);
 /// Live messages wait behind the values. A fetch that takes longer than this is reported.
 const SLOW_FETCH: Duration = Duration::from_secs(3);
 
-type Reply = oneshot::Sender<Result<u64, RetainedError>>;
+type FetchReply = oneshot::Sender<Result<u64, RetainedError>>;
 
 /// What a SUBSCRIBE asks about retained values.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -90,7 +90,7 @@ pub(super) struct RetainedFetcher {
 #[derive(Debug, Default)]
 pub(super) struct FetcherState {
     pub(super) tracker: ReplayTracker,
-    requests: VecDeque<(RetainedRequest, Reply)>,
+    requests: VecDeque<(RetainedRequest, FetchReply)>,
     /// The subscriptions that the broker certainly has, if it resumes the session.
     pub(super) broker_subscriptions: Vec<Subscription>,
     /// The same from the run before, until the first attempt to connect has ended.
@@ -127,7 +127,7 @@ pub(super) struct FetcherState {
 /// A fetch that is due.
 #[derive(Debug)]
 pub(super) enum FetchJob {
-    Requested(RetainedRequest, Reply),
+    Requested(RetainedRequest, FetchReply),
     /// The backlog that the fetch with this identifier has overtaken has arrived.
     Check(u32),
 }
@@ -388,7 +388,7 @@ impl FetchRunner<'_, '_> {
     async fn answer(
         &mut self,
         request: RetainedRequest,
-        done: Reply,
+        done: FetchReply,
     ) -> Result<(), SubscribeError> {
         let (shared, retained) = (self.shared, &self.shared.retained);
         let wanted: FilterTrie<()> = request.filters.iter().map(|it| (it, ())).collect();

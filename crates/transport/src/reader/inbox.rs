@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use std::task::Context;
 use std::time::Duration;
 
-use bridge_core::{Delivery, QoS};
+use bridge_core::{Delivery, QoS, ReadLimit};
 use futures_util::task::AtomicWaker;
 use tokio::sync::Notify;
 
@@ -127,10 +127,7 @@ impl Inbox {
             let (delivery, closed, full) =
                 self.with(|waiting| (waiting.take(), waiting.closed, waiting.full.is_some()));
             if delivery.is_some() {
-                self.taken.notify_one();
-                if full {
-                    self.reader.wake();
-                }
+                self.made_room(full);
                 return delivery;
             }
             if closed {
@@ -139,6 +136,24 @@ impl Inbox {
             // A delivery that was added in the meantime has stored a notification, so none is
             // missed.
             self.filled.notified().await;
+        }
+    }
+
+    /// See [`Source::take_ready`](bridge_core::Source::take_ready).
+    pub(super) fn take_ready(&self, run: &mut VecDeque<Delivery>, limit: ReadLimit) {
+        let was_full = self.with(|waiting| {
+            limit.fill(run, || waiting.take());
+            waiting.full.is_some()
+        });
+        if !run.is_empty() {
+            self.made_room(was_full);
+        }
+    }
+
+    fn made_room(&self, was_full: bool) {
+        self.taken.notify_one();
+        if was_full {
+            self.reader.wake();
         }
     }
 
@@ -209,7 +224,6 @@ mod tests {
     use bridge_core::{Message, Timestamp, Topic};
 
     use super::*;
-    use crate::reader::ack::AckHandle;
 
     const TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -221,7 +235,7 @@ mod tests {
             received: Timestamp::from_millis(0),
             redelivered: false,
             replay: None,
-            acknowledge: Box::new(AckHandle::for_qos_0()),
+            acknowledge: bridge_core::Receipt::NONE,
         }
     }
 

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::Acknowledge;
+use bridge_core::{Acknowledge, Receipt};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
@@ -171,7 +171,7 @@ fn decode(bytes: &[u8]) -> Option<(u64, Vec<RetainedDigest>)> {
 /// it is settled: until then, a stop may lose it.
 #[derive(Debug)]
 pub(super) struct ValueAckHandle {
-    pub(super) acknowledge: Box<dyn Acknowledge>,
+    pub(super) acknowledge: Receipt,
     pub(super) writer: Arc<WriterShared>,
     pub(super) digest: RetainedDigest,
 }

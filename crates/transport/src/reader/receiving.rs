@@ -11,14 +11,13 @@ use std::sync::atomic::Ordering;
 use std::task::Context;
 use std::time::Duration;
 
-use bridge_core::{Acknowledge, Delivery, Message, QoS, RetainedReplay, SourceState};
+use bridge_core::{Delivery, Message, QoS, Receipt, RetainedReplay, SourceState};
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish, UnusableMessage};
 use futures_util::future::FutureExt;
 use tokio::time::{Sleep, sleep};
 use tracing::{error, warn};
 
 use super::ReaderShared;
-use super::ack::AckHandle;
 use super::fetched::FIRST_FETCH_IDENTIFIER;
 use super::fetching::{FetchedAckHandle, log_incomplete};
 use super::known_values::ValueAckHandle;
@@ -91,7 +90,7 @@ impl DeliveryHandler {
             shared.leaving.store(true, Ordering::Relaxed);
             shared.overflowed.notify_one();
         } else {
-            Box::new(AckHandle::new(&shared.acks, Some(ticket))).settled();
+            shared.acks.receipt(Some(ticket)).settled();
             shared.counters.dropped_overflow.add(1);
         }
         if !std::mem::replace(&mut self.logged_overflow, true) {
@@ -298,7 +297,7 @@ impl MessageHandler for DeliveryHandler {
             // order.
             return self.shared.acks.skip(ticket);
         }
-        let mut receipt: Box<dyn Acknowledge> = Box::new(AckHandle::new(&self.shared.acks, ticket));
+        let mut receipt = self.shared.acks.receipt(ticket);
         let mut message = match publish.content {
             Ok(message) => message,
             Err(why) => {
@@ -330,7 +329,7 @@ impl MessageHandler for DeliveryHandler {
                     let Some(replay) = self.classify_fetched(&message, identifier) else {
                         return;
                     };
-                    receipt = Box::new(FetchedAckHandle(
+                    receipt = Receipt::new(FetchedAckHandle(
                         self.shared.retained.lock().unsettled.clone(),
                     ));
                     Some(replay)
@@ -341,7 +340,7 @@ impl MessageHandler for DeliveryHandler {
             && replay.as_ref().is_none_or(|it| it.bindings.is_none())
             && let Some(digest) = self.shared.writer.retained_echoes().digest(&message)
         {
-            receipt = Box::new(ValueAckHandle {
+            receipt = Receipt::new(ValueAckHandle {
                 acknowledge: receipt,
                 writer: Arc::clone(&self.shared.writer),
                 digest,

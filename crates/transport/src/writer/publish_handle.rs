@@ -1,15 +1,15 @@
 //! Publishes on one connection: adapts each message to the limits of the broker, and waits for a
 //! place in the window.
 
+use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bridge_core::{
-    AdmissionError, Answer, AnswerFuture, ConnectionLimits, Message, Properties, QoS, Unanswered,
-    bundle,
+    AdmissionError, ConnectionLimits, Message, Properties, Publication, QoS, Reply, bundle,
 };
 use bridge_mqtt::PublishResult;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 use tracing::warn;
 
 use super::WriterShared;
@@ -32,6 +32,25 @@ pub(super) struct PublishHandle {
     logged_adaptations: Mutex<Downgrades>,
 }
 
+/// A message that the broker can take, and that waits for its place.
+#[derive(Debug)]
+struct AdaptedMessage {
+    message: Message,
+    reply: Reply,
+    given_up: Downgrades,
+    properties_lost: bool,
+}
+
+/// The turns in which a message may be published.
+type PublishTurns<'a> = [Option<SemaphorePermit<'a>>; 2];
+
+/// Tells the callers that their messages were not sent, because there is no connection.
+pub(super) fn link_down(replies: impl IntoIterator<Item = Reply>) {
+    for reply in replies {
+        reply.send(Err(AdmissionError::LinkDown));
+    }
+}
+
 impl PublishHandle {
     pub(super) fn new(limits: ConnectionLimits, window_permits: Arc<Semaphore>) -> Self {
         Self {
@@ -43,13 +62,41 @@ impl PublishHandle {
         }
     }
 
-    /// Waits for a place in the window, and publishes.
-    pub(super) async fn publish(
-        &self,
-        shared: &WriterShared,
-        mut message: Message,
-    ) -> Result<AnswerFuture, AdmissionError> {
-        let config = &shared.config;
+    /// How many messages can be published without waiting. Zero with declared rates, because each
+    /// message waits for the limiter.
+    pub(super) fn room(&self, line: &SharedClient) -> usize {
+        if line.limiter.is_active() {
+            0
+        } else {
+            self.window_permits.available_permits()
+        }
+    }
+
+    /// Publishes the messages in their order, as many at a time as the window allows.
+    pub(super) async fn send(&self, shared: &WriterShared, run: Vec<Publication>) {
+        let adapted = run.into_iter().filter_map(|it| self.adapt(shared, it));
+        let mut run: VecDeque<_> = adapted.collect();
+        while let Some(first) = run.front() {
+            let Some((mut places, _turns)) = self.acquire_place(&shared.line, &first.message).await
+            else {
+                break;
+            };
+            let more = self.room(&shared.line).min(run.len() - 1);
+            let permits = Arc::clone(&self.window_permits);
+            if let Ok(more) = permits.try_acquire_many_owned(more.try_into().unwrap_or(0)) {
+                places.merge(more);
+            }
+            if !self.publish(shared, &mut run, places) {
+                break;
+            }
+        }
+        link_down(run.into_iter().map(|it| it.reply));
+    }
+
+    /// Adapts a message to the limits of the broker, or refuses it (I05).
+    fn adapt(&self, shared: &WriterShared, publication: Publication) -> Option<AdaptedMessage> {
+        let (config, reply) = (&shared.config, publication.reply);
+        let mut message = publication.outgoing.message;
         let mut properties_lost =
             config.protocol == Protocol::V311 && message.properties != Properties::default();
         if properties_lost {
@@ -63,70 +110,97 @@ impl PublishHandle {
         };
         let given_up = packet::adapt(&mut message, &self.limits, policies);
         shared.order().mark(&mut message);
-        packet::check(config.protocol, &message, &self.limits).map_err(AdmissionError::Refused)?;
-        let rate_turn = self.rate_turn(&shared.line, &message).await?;
+        if let Err(why) = packet::check(config.protocol, &message, &self.limits) {
+            reply.send(Err(AdmissionError::Refused(why)));
+            return None;
+        }
+        Some(AdaptedMessage {
+            message,
+            reply,
+            given_up,
+            properties_lost,
+        })
+    }
+
+    /// Waits until a message may be published, and takes its place in the window. Returns `None` if the
+    /// connection has ended.
+    async fn acquire_place<'a>(
+        &'a self,
+        line: &'a SharedClient,
+        message: &Message,
+    ) -> Option<(OwnedSemaphorePermit, PublishTurns<'a>)> {
+        let rate_turn = self.rate_turn(line, message).await.ok()?;
         let is_qos0 = message.qos == QoS::AtMostOnce;
         let must_wait =
-            self.qos0_order.available_permits() == 0 || (is_qos0 && shared.line.is_congested());
+            self.qos0_order.available_permits() == 0 || (is_qos0 && line.is_congested());
         let turn = if must_wait {
             self.qos0_order.acquire().await.ok()
         } else {
             None
         };
         if must_wait && is_qos0 {
-            shared
-                .line
-                .until(|client| !client.is_congested() || self.window_permits.is_closed())
+            line.until(|client| !client.is_congested() || self.window_permits.is_closed())
                 .await;
         }
-        let place = Arc::clone(&self.window_permits).acquire_owned().await;
-        let place = place.map_err(|_| AdmissionError::LinkDown)?;
-        if self.closed.load(Ordering::Acquire) {
-            return Err(AdmissionError::LinkDown);
-        }
-        shared.order().publishing(&message);
-        let (claim, answer) = oneshot::channel();
-        let claim = ResponseSlot::Message(claim, place);
-        let published = shared.line.with_client(|client, now| {
-            // The connection that this place belongs to may have ended in the meantime.
-            if self.window_permits.is_closed() {
-                return PublishResult::NotNow(claim);
+        let place = Arc::clone(&self.window_permits)
+            .acquire_owned()
+            .await
+            .ok()?;
+        (!self.closed.load(Ordering::Acquire)).then_some((place, [turn, rate_turn]))
+    }
+
+    /// Publishes the first messages of `run`, at most one for each place. Returns `false` if the
+    /// connection has ended.
+    fn publish(
+        &self,
+        shared: &WriterShared,
+        run: &mut VecDeque<AdaptedMessage>,
+        mut places: OwnedSemaphorePermit,
+    ) -> bool {
+        let (line, counters, before) = (&shared.line, &shared.counters, run.len());
+        line.with_client(|client, now| {
+            // The connection that these places belong to may have ended in the meantime.
+            while !self.window_permits.is_closed() {
+                let waits = |next: &AdaptedMessage| {
+                    next.message.qos == QoS::AtMostOnce && client.is_congested()
+                };
+                if run.len() < before && run.front().is_some_and(waits) {
+                    return true;
+                }
+                let Some((place, next)) =
+                    places.split(1).and_then(|it| Some((it, run.pop_front()?)))
+                else {
+                    return true;
+                };
+                let message = &next.message;
+                shared.order().publishing(message);
+                // An ordered value is known by its echo. If the echo is lost, a replay has to take its place.
+                let digest = (message.retain && !shared.order().orders(message))
+                    .then(|| shared.retained_echoes().published(message));
+                let retained =
+                    (digest.flatten()).map(|it| (Arc::clone(&shared.retained_echoes), it));
+                if message.retain && self.limits.maximum_qos == QoS::ExactlyOnce {
+                    client.prepare_retained(now);
+                }
+                let claim = ResponseSlot::Message(next.reply, place, retained);
+                match client.publish(message, claim, now) {
+                    PublishResult::Sent => line.limiter.published(message),
+                    PublishResult::Finished(claim, ack) => claim.complete(answer_of(ack), counters),
+                    PublishResult::NotNow(claim) => {
+                        if let ResponseSlot::Message(reply, ..) = claim {
+                            link_down([reply]);
+                        }
+                        return false;
+                    }
+                }
+                counters.admitted.add(1);
+                counters.properties_lost.add(next.properties_lost.into());
+                if next.given_up != Downgrades::default() {
+                    self.count(shared, next.given_up);
+                }
             }
-            if message.retain && self.limits.maximum_qos == QoS::ExactlyOnce {
-                client.prepare_retained(now);
-            }
-            client.publish(&message, claim, now)
-        });
-        if matches!(published, PublishResult::Sent) {
-            shared.line.limiter.published(&message);
-        }
-        drop((turn, rate_turn));
-        match published {
-            PublishResult::Sent => {}
-            PublishResult::Finished(claim, ack) => claim.complete(answer_of(ack), &shared.counters),
-            PublishResult::NotNow(_) => return Err(AdmissionError::LinkDown),
-        }
-        shared.counters.admitted.add(1);
-        shared.counters.properties_lost.add(properties_lost.into());
-        if given_up != Downgrades::default() {
-            self.count(shared, given_up);
-        }
-        // An ordered value is known by its echo. If the echo is lost, a replay has to take its place.
-        let retained = (message.retain && !shared.order().orders(&message))
-            .then(|| shared.retained_echoes().published(&message));
-        let retained = retained
-            .flatten()
-            .map(|digest| (Arc::clone(&shared.retained_echoes), digest));
-        Ok(Box::pin(async move {
-            // The connection always sends an answer, except if its task fails.
-            let lost = Answer::Unanswered(Unanswered::MayHaveBeenSent);
-            let answer = answer.await.unwrap_or(lost);
-            if let (Some((echoes, digest)), Answer::Answered { code, .. }) = (retained, &answer) {
-                let mut echoes = echoes.lock().unwrap_or_else(PoisonError::into_inner);
-                echoes.answered(digest, !code.is_refusal());
-            }
-            answer
-        }))
+            false
+        })
     }
 
     /// Waits until the declared rates allow `message`, or until the connection has ended.

@@ -391,8 +391,9 @@ fn i36_with_direct_hold_a_suspicion_ends_within_two_seconds_after_the_last_cut()
     for seconds in [5, 40, 100, 200] {
         let mut scene = losing_large_messages_until(seconds * 1_000);
         let send_retry_budget = Duration::from_secs(3_600);
-        Arc::make_mut(&mut scene.table.lane.config).mode =
-            DeliveryMode::DirectHold { send_retry_budget };
+        scene
+            .table
+            .configure(|config| config.mode = DeliveryMode::DirectHold { send_retry_budget });
         scene.run(1, |_| {});
         scene.publish("t", 20_000);
         scene.run(seconds + 1, |_| {});
@@ -791,10 +792,9 @@ fn i06_deferred_messages_that_do_not_fit_and_are_refused_again_do_not_block_the_
 #[test]
 fn i34_deferred_messages_that_fit_neither_into_memory_nor_among_the_dead_letters_wait() {
     let mut scene = with_too_many_deferrals(ModelReply::Code(0x87), 100);
-    Arc::make_mut(&mut scene.table.lane.config)
-        .spec
-        .dead_letters
-        .max_entries = 3;
+    scene
+        .table
+        .configure(|config| config.spec.dead_letters.max_entries = 3);
     scene.run(10, |_| {});
     assert_eq!(scene.usage().deferred.entries, 300);
     assert!(scene.table.lane.status(&|| usage(0)).lacks_memory.is_some());

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use bridge_core::{AdaptiveLimit, Answer, Recovery, Unanswered, Verdict};
+use bridge_core::{AdaptiveLimit, Answer, LimitGrowth, Unanswered, Verdict};
 
 use super::PACKET_TOO_LARGE;
 
@@ -15,12 +15,12 @@ const MIN_LIFETIME: Duration = Duration::from_secs(2);
 /// How long a limit holds after 0x95, or after many lost connections.
 const MAX_LIFETIME: Duration = Duration::from_secs(600);
 
-const RECOVERY: Recovery = Recovery {
+const GROWTH: LimitGrowth = LimitGrowth {
     percent: 100,
     increment: 0,
     interval: Duration::ZERO,
-    min_hold: MIN_LIFETIME,
-    max_hold: MAX_LIFETIME,
+    min_cooldown: MIN_LIFETIME,
+    max_cooldown: MAX_LIFETIME,
 };
 
 /// What the answers of a broker show about the largest payload that it accepts. Sizes are bytes.
@@ -50,7 +50,7 @@ impl SizeLimit {
                 self.accepted(size, now);
             }
             Answer::Answered { code, .. } if count > 1 && *code == PACKET_TOO_LARGE => {
-                self.shrink(size).set_hold(MAX_LIFETIME);
+                self.shrink(size).set_cooldown(MAX_LIFETIME);
                 return true;
             }
             Answer::Unanswered(Unanswered::MayHaveBeenSent | Unanswered::TimedOut) if count > 1 => {
@@ -78,13 +78,13 @@ impl SizeLimit {
         // may have a new limit.
         self.largest_accepted /= 2;
         if let Some((_, limit)) = &mut self.assumed {
-            limit.set_hold(MIN_LIFETIME);
+            limit.set_cooldown(MIN_LIFETIME);
         }
     }
 
     fn shrink(&mut self, size: u64) -> &mut AdaptiveLimit {
         self.largest_accepted *= u64::from(self.largest_accepted < size);
-        let new = || (size, AdaptiveLimit::new(u64::MAX, RECOVERY));
+        let new = || (size, AdaptiveLimit::new(u64::MAX, GROWTH));
         let (failed, limit) = self.assumed.get_or_insert_with(new);
         *failed = size;
         limit.reduce(self.largest_accepted.max(size / 2));

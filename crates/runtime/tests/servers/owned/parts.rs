@@ -183,7 +183,10 @@ impl Running {
             retired: false,
             catch_up: CatchUp::default(),
             max_hops: None,
-            envelope: bridge_core::Envelope::default(),
+            envelope: bridge_core::Envelope {
+                order_by: Some(bridge_core::OrderBy::Topic),
+                ..Default::default()
+            },
             response_topics: [].into(),
             steps: Vec::new(),
         };

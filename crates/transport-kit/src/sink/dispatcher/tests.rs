@@ -1,8 +1,6 @@
-use bridge_core::{Dispatch, Message};
+use bridge_core::{Answers, Dispatch, Message, SendResult};
 
 use super::*;
-
-type Receiver = oneshot::Receiver<FencedAnswer>;
 
 const RECALLED: Answer = Answer::Unanswered(Unanswered::Recalled);
 
@@ -30,8 +28,19 @@ fn message(name: &str) -> Outgoing {
     }
 }
 
-fn admit(dispatcher: &mut Dispatcher, name: &str) -> Receiver {
-    dispatcher.admit(message(name), Instant::now()).unwrap()
+fn admit(dispatcher: &mut Dispatcher, name: &str) -> Answers {
+    offer(dispatcher, message(name))
+}
+
+fn offer(dispatcher: &mut Dispatcher, outgoing: Outgoing) -> Answers {
+    let mut answers = Answers::default();
+    let reply = answers.reply(0);
+    dispatcher.admit(Publication { outgoing, reply }, Instant::now());
+    answers
+}
+
+fn result(answers: &mut Answers) -> Option<SendResult> {
+    answers.take().next().map(|(_, result)| result)
 }
 
 /// Begins all calls that are possible, and checks their messages.
@@ -59,9 +68,9 @@ fn i08_no_message_passes_one_that_has_to_be_sent_again_before_the_lane_knows_tha
     let [mut first, mut second, _other] = ["a1", "a2", "b1"].map(|name| admit(dispatcher, name));
     let call = begins(dispatcher, &["a1", "b1"]).remove(0);
     finish(dispatcher, call, &Answer::Unavailable(String::new()));
-    assert_eq!(second.try_recv().unwrap().0, RECALLED);
-    assert_eq!(admit(dispatcher, "a3").try_recv().unwrap().0, RECALLED);
-    drop(first.try_recv().unwrap());
+    assert_eq!(result(&mut second), Some(Ok(RECALLED)));
+    assert_eq!(result(&mut admit(dispatcher, "a3")), Some(Ok(RECALLED)));
+    assert!(result(&mut first).is_some());
     let _again = admit(dispatcher, "a1");
     begins(dispatcher, &["a1"]);
 }
@@ -77,7 +86,7 @@ fn a_batch_does_not_linger_if_its_binding_has_no_room_for_further_messages() {
             linger: Duration::from_secs(3_600),
             ..DEFAULT_BATCH
         });
-        let _answer = dispatcher.admit(outgoing, Instant::now()).unwrap();
+        let _answer = offer(dispatcher, outgoing);
         begins(dispatcher, expected);
     }
 }
@@ -86,7 +95,7 @@ fn a_batch_does_not_linger_if_its_binding_has_no_room_for_further_messages() {
 fn a_key_cannot_fill_the_window_of_its_binding() {
     let dispatcher = &mut open(Batching::Parallel);
     let _waiting = [(); MAX_PER_KEY].map(|()| admit(dispatcher, "a"));
-    let refused = dispatcher.admit(message("a"), Instant::now());
+    let refused = result(&mut admit(dispatcher, "a")).unwrap();
     assert_eq!(refused.unwrap_err(), AdmissionError::KeyBusy);
 }
 
@@ -155,7 +164,7 @@ fn i35_the_calls_of_a_fast_binding_do_not_enlarge_the_batches_of_a_slow_one() {
     for _ in 0..50 {
         let mut fast = message("b1");
         fast.dispatch.as_mut().unwrap().binding.binding = "fast".parse().unwrap();
-        let _answer = dispatcher.admit(fast, Instant::now());
+        let _answer = offer(dispatcher, fast);
         let call = begins(dispatcher, &["b1"]).remove(0);
         finish(dispatcher, call, &Answer::Accepted);
     }
@@ -178,14 +187,14 @@ fn i35_a_key_that_has_spoilt_a_batch_gets_calls_of_its_own_and_few_places() {
     assert!(
         waiting
             .iter_mut()
-            .all(|it| it.try_recv().unwrap().0 == RECALLED)
+            .all(|it| result(it) == Some(Ok(RECALLED)))
     );
 
     let _mixed = ["b1", "a2", "c1", "a3", "a4", "a5"].map(|name| admit(dispatcher, name));
     let call = begins(dispatcher, &["b1c1", "a2"]).remove(1);
     finish(dispatcher, call, &Answer::Accepted);
     begins(dispatcher, &["a3a4"]);
-    let admitted = (0..100).filter(|_| dispatcher.admit(message("a"), Instant::now()).is_ok());
+    let admitted = (0..100).filter(|_| result(&mut admit(dispatcher, "a")).is_none());
     assert_eq!(admitted.count(), 13);
 }
 
@@ -198,7 +207,7 @@ fn i08_with_one_call_for_each_target_a_key_is_at_one_target_at_a_time() {
     let _first = admit(dispatcher, "a1");
     let mut elsewhere = message("a2");
     elsewhere.message.topic = "b".parse().unwrap();
-    let _second = dispatcher.admit(elsewhere, Instant::now());
+    let _second = offer(dispatcher, elsewhere);
     let call = begins(dispatcher, &["a1"]).remove(0);
     finish(dispatcher, call, &Answer::Accepted);
     begins(dispatcher, &["a2"]);

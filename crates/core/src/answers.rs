@@ -1,0 +1,213 @@
+//! Where a [`Sink`](crate::Sink) puts its answers, and where its caller takes them.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Waker};
+
+use crate::{AdmissionError, Answer, Unanswered};
+
+/// What has become of a message: the answer, or the reason why it was not admitted.
+pub type SendResult = Result<Answer, AdmissionError>;
+
+/// The answers for one caller. Several answers cause one wake-up.
+///
+/// ```
+/// use bridge_core::{Answer, Answers};
+///
+/// let mut answers = Answers::default();
+/// let (first, second) = (answers.reply(7), answers.reply(3));
+/// second.send(Ok(Answer::Accepted));
+/// first.send(Ok(Answer::Accepted));
+/// let tags: Vec<_> = answers.take().map(|(tag, _)| tag).collect();
+/// assert_eq!(tags, [7, 3]);
+/// ```
+#[derive(Debug, Default)]
+pub struct Answers {
+    shared: Arc<Mutex<AnswerList>>,
+    replies: u64,
+    /// `take` swaps this with the shared list, to reuse both allocations.
+    spare: Vec<NumberedAnswer>,
+}
+
+/// The right to answer one message. Dropping it unused answers [`Unanswered::Interrupted`].
+#[derive(Debug)]
+pub struct Reply {
+    to: Option<Arc<Mutex<AnswerList>>>,
+    number: u64,
+    tag: usize,
+}
+
+#[derive(Debug, Default)]
+struct AnswerList {
+    ready: Vec<NumberedAnswer>,
+    caller: Option<Waker>,
+    is_abandoned: bool,
+    /// The tasks that wait for `is_abandoned`.
+    watchers: Vec<Waker>,
+}
+
+#[derive(Debug)]
+struct NumberedAnswer {
+    number: u64,
+    tag: usize,
+    result: SendResult,
+    _guard: Option<Arc<()>>,
+}
+
+// === impl Answers ===
+
+impl Answers {
+    /// The reply for the next message. Its answer comes back with `tag`.
+    pub fn reply(&mut self, tag: usize) -> Reply {
+        self.replies += 1;
+        Reply {
+            to: Some(self.shared.clone()),
+            number: self.replies,
+            tag,
+        }
+    }
+
+    /// Ready if an answer is there.
+    pub fn poll_ready(&self, cx: &mut Context<'_>) -> Poll<()> {
+        let mut list = lock(&self.shared);
+        if !list.ready.is_empty() {
+            return Poll::Ready(());
+        }
+        list.caller = Some(cx.waker().clone());
+        Poll::Pending
+    }
+
+    /// The answers that are there, in the order of their [replies](Self::reply). So messages that are
+    /// refused together become dead letters in their order.
+    pub fn take(&mut self) -> impl Iterator<Item = (usize, SendResult)> {
+        std::mem::swap(&mut lock(&self.shared).ready, &mut self.spare);
+        self.spare.sort_unstable_by_key(|answer| answer.number);
+        self.spare.drain(..).map(|it| (it.tag, it.result))
+    }
+
+    /// Frees the room that a burst has left, if that is more than `capacity` answers.
+    pub fn shrink_to(&mut self, capacity: usize) {
+        self.spare.shrink_to(capacity);
+        lock(&self.shared).ready.shrink_to(capacity);
+    }
+
+    /// The first admission error, without removing any answer.
+    pub(crate) fn admission_error(&self) -> Option<AdmissionError> {
+        let list = lock(&self.shared);
+        list.ready.iter().find_map(|it| it.result.clone().err())
+    }
+}
+
+impl Drop for Answers {
+    fn drop(&mut self) {
+        let mut list = lock(&self.shared);
+        list.is_abandoned = true;
+        list.ready.clear();
+        let watchers = std::mem::take(&mut list.watchers);
+        drop(list);
+        watchers.into_iter().for_each(Waker::wake);
+    }
+}
+
+// === impl Reply ===
+
+impl Reply {
+    /// Answers the message.
+    pub fn send(mut self, result: SendResult) {
+        self.push(result, None);
+    }
+
+    /// Like [`Reply::send`]. `guard` is dropped when the caller has taken the answer, or has ended.
+    pub fn send_guarded(mut self, answer: Answer, guard: Option<Arc<()>>) {
+        self.push(Ok(answer), guard);
+    }
+
+    /// Whether the caller does not wait for the answer any more.
+    pub fn is_abandoned(&self) -> bool {
+        self.to.as_ref().is_none_or(|to| lock(to).is_abandoned)
+    }
+
+    /// Ready when the reply [is abandoned](Self::is_abandoned).
+    pub fn poll_abandoned(&self, cx: &mut Context<'_>) -> Poll<()> {
+        let list = self.to.as_deref().map(lock);
+        let Some(mut list) = list.filter(|list| !list.is_abandoned) else {
+            return Poll::Ready(());
+        };
+        if !list.watchers.iter().any(|it| it.will_wake(cx.waker())) {
+            list.watchers.push(cx.waker().clone());
+        }
+        Poll::Pending
+    }
+
+    fn push(&mut self, result: SendResult, guard: Option<Arc<()>>) {
+        let Some(to) = self.to.take() else { return };
+        let mut list = lock(&to);
+        if !list.is_abandoned {
+            list.ready.push(NumberedAnswer {
+                number: self.number,
+                tag: self.tag,
+                result,
+                _guard: guard,
+            });
+        }
+        let caller = list.caller.take();
+        drop(list);
+        caller.into_iter().for_each(Waker::wake);
+    }
+}
+
+impl Drop for Reply {
+    fn drop(&mut self) {
+        if self.to.is_some() {
+            self.push(Ok(Answer::Unanswered(Unanswered::Interrupted)), None);
+        }
+    }
+}
+
+fn lock(list: &Mutex<AnswerList>) -> MutexGuard<'_, AnswerList> {
+    list.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicU32, Ordering};
+    use std::task::Wake;
+
+    use super::*;
+
+    #[derive(Default)]
+    struct WakeCount(AtomicU32);
+
+    impl Wake for WakeCount {
+        fn wake(self: Arc<Self>) {
+            self.0.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    #[test]
+    fn many_answers_wake_the_caller_once_and_a_dropped_reply_is_one_of_them() {
+        let (mut answers, count) = (Answers::default(), Arc::<WakeCount>::default());
+        let waker = Waker::from(count.clone());
+        let [first, second] = [1, 2].map(|tag| answers.reply(tag));
+        assert!((answers.poll_ready(&mut Context::from_waker(&waker))).is_pending());
+        drop(second);
+        first.send(Ok(Answer::Accepted));
+        assert_eq!(count.0.load(Ordering::Relaxed), 1);
+        let interrupted = Answer::Unanswered(Unanswered::Interrupted);
+        let taken: Vec<_> = answers.take().collect();
+        assert_eq!(taken, [(1, Ok(Answer::Accepted)), (2, Ok(interrupted))]);
+    }
+
+    #[test]
+    fn i08_a_guard_lasts_until_the_caller_has_the_answer_or_has_ended() {
+        let (mut answers, guard) = (Answers::default(), Arc::new(()));
+        let [taken, unread, late] = [0; 3].map(|tag| answers.reply(tag));
+        taken.send_guarded(Answer::Accepted, Some(guard.clone()));
+        assert_eq!(Arc::strong_count(&guard), 2);
+        assert_eq!((answers.take().count(), Arc::strong_count(&guard)), (1, 1));
+        unread.send_guarded(Answer::Accepted, Some(guard.clone()));
+        let other = answers.reply(0);
+        drop(answers);
+        late.send_guarded(Answer::Accepted, Some(guard.clone()));
+        assert!(other.is_abandoned() && Arc::strong_count(&guard) == 1);
+    }
+}
