@@ -21,6 +21,9 @@ use crate::session::SessionShare;
 const MAX_HEAD_OF_LINE_WAIT: Duration = Duration::from_secs(3);
 /// If the connection ends within this time after a refusal, the refusal is taken as the reason.
 const AFTER_A_REFUSAL: Duration = Duration::from_secs(2);
+/// The refusals that say nothing about the other messages of a topic: the size, the payload format, the
+/// retain flag and the QoS (MQTT 5 §2.4).
+const MESSAGE_CODES: [u8; 4] = [0x95, 0x99, 0x9A, 0x9B];
 /// The retry of an oversized message waits for a connection of this age, but at most for one more
 /// `deferred.retry_interval`.
 const OVERSIZED_MIN_UPTIME: Duration = Duration::from_secs(10);
@@ -301,7 +304,10 @@ impl Blame for ConnectionBlame {
             }
             detector.reconnected(cx.link.up_since());
         });
-        cause.map(|(key, reason, _)| (key, reason))
+        let (key, reason, _) = cause?;
+        let is_about_message =
+            matches!(reason, Reason::Broker(code) if MESSAGE_CODES.contains(&code.get()));
+        (!is_about_message).then_some((key, reason))
     }
 
     fn is_probing(&self) -> bool {

@@ -317,6 +317,26 @@ fn probes_stay_within_the_connects_that_the_broker_allows() {
 }
 
 #[test]
+fn i02_a_broker_that_refuses_one_message_and_then_closes_gets_the_rest_of_its_topic() {
+    for code in [0x95, 0x99, 0x9A, 0x9B] {
+        let mut scene = LaneScenario::new(20, move |message, _| {
+            if message.size() > 10_000 {
+                ModelReply::CodeAndClose(code)
+            } else {
+                ModelReply::Code(0)
+            }
+        });
+        for number in 0..500 {
+            scene.publish("t", if number % 50 == 7 { 20_000 } else { 10 });
+        }
+        scene.run(10, |_| {});
+        let given_up = scene.usage().dead_letters.entries;
+        assert_eq!((scene.accepted.len(), given_up), (490, 10), "{code:#x}");
+        scene.assert_in_order();
+    }
+}
+
+#[test]
 fn a_message_that_is_too_large_does_not_hold_up_its_topic() {
     let beginnings: [&[usize]; 4] = [
         &[6_000, 20_000],
