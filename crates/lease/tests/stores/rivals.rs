@@ -286,10 +286,13 @@ async fn i18_a_database_that_stops_crashes_or_hangs_never_makes_two_active() {
     let ttl = settings().lease_ttl();
     for round in 0..9 {
         let active = rivals.one_is_active().await;
-        let Role::Active { token } = rivals.keepers[active].role() else {
+        // The outage of the last round may have used up most of the lease.
+        let keeper = &rivals.keepers[active];
+        let (Role::Active { token }, Permission::Granted { until, .. }) =
+            (keeper.role(), keeper.now())
+        else {
             continue;
         };
-        let down = Instant::now();
         match round % 3 {
             0 => server.stop().await,
             1 => server.kill().await,
@@ -309,7 +312,7 @@ async fn i18_a_database_that_stops_crashes_or_hangs_never_makes_two_active() {
         }
         let next = rivals.one_is_active().await;
         let role = rivals.keepers[next].role();
-        if down.elapsed() < Duration::from_millis(200) {
+        if rivals.clock.monotonic() < until {
             assert_eq!(
                 next, active,
                 "the database was back before the lease ran out, but another replica is active"

@@ -250,6 +250,12 @@ async fn ordered_by_can_be_added_and_removed_and_check_says_when_it_is_missing()
                 site.set_routes(routes);
                 site.start_again().await;
             }
+            // The values are fetched after the subscription is replaced, so markers can pass them.
+            wait_for("the fetched values have crossed", TIMEOUT, async || {
+                let at = |side: usize| values_below(site.brokers[side].port(), site.prefixes[side]);
+                (at(PLANT).await == at(CLOUD).await).then_some(())
+            })
+            .await;
             assert_eq!(site.equal_values().await.len(), TOPICS);
             let command = format!("check {}", site.installation.config_path().display());
             let checked = said(&site.installation, &command).await;
