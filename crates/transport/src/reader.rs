@@ -589,6 +589,7 @@ impl ReaderRole<'_> {
         let now = shared.clock.monotonic();
         shared.planner(|planner| {
             planner.connected(broker.endpoint, broker.last_close, now, rand::random());
+            planner.session_began(broker.connack.session_present);
         });
         let mut stale = StaleSubscriptions::new(self.known_filters, broker);
         let inheritance = async {

@@ -69,6 +69,8 @@ pub(super) struct SubscribePlanner {
     served_since: Duration,
     /// No refused filter is requested before this time.
     next_retry: Duration,
+    /// Whether the broker has resumed the session on the latest connection.
+    was_resumed: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -95,6 +97,7 @@ impl SubscribePlanner {
             cost: Duration::ZERO,
             served_since: Duration::ZERO,
             next_retry: Duration::ZERO,
+            was_resumed: false,
         }
     }
 
@@ -173,6 +176,14 @@ impl SubscribePlanner {
             _ => {}
         }
         broker.clone_into(&mut self.broker);
+    }
+
+    /// Records whether the broker has `resumed` the session. If it has just lost it, a filter that was
+    /// refused on a wrong guess has no subscription any more, so it is requested at once (I36).
+    pub(super) fn session_began(&mut self, resumed: bool) {
+        if std::mem::replace(&mut self.was_resumed, resumed) && !resumed {
+            self.retry_now();
+        }
     }
 
     /// When a filter may be requested; `None` if the broker has answered it before.
@@ -320,6 +331,24 @@ mod tests {
             return number;
         }
         panic!("it never ends");
+    }
+
+    #[test]
+    fn i36_a_refused_filter_is_requested_at_once_when_the_broker_has_lost_the_session() {
+        let again = Backoff::try_new(SECOND * 30, SECOND * 600).unwrap();
+        let open = wanted(&["denied".to_owned()]);
+        // A broker that never keeps the session must not cost a connection after each one.
+        for (before, now, is_due) in [
+            (true, false, true),
+            (true, true, false),
+            (false, false, false),
+        ] {
+            let mut planner = SubscribePlanner::new(Protocol::V5, again);
+            planner.session_began(before);
+            connections_until_settled(&mut planner, &open, "denied");
+            planner.session_began(now);
+            assert_eq!(planner.requests(&open, SECOND).len(), usize::from(is_due));
+        }
     }
 
     #[test]
