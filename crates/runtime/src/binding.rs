@@ -192,6 +192,7 @@ pub(crate) fn dispatch(
     let (mut parts, mut destinations) = (Vec::new(), Vec::new());
     for (binding, token) in bindings.iter().zip(tokens) {
         let mut lane = binding.lock();
+        // A run has one reading of the clock, and a worker on another thread may have a later one.
         if now.monotonic >= lane.now() && now != lane.time().now() {
             lane.advance_time(now, || binding.clock.jumps());
         }

@@ -26,7 +26,8 @@ const MAX_WAIT: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_millis(30);
 /// Storing a message takes about this long. The store cannot help a source that waits less.
 const WRITE_COST: Duration = Duration::from_micros(100);
-/// A large message takes longer: 500 MB a second.
+/// A large message takes longer: 500 MB a second. This is a guess. With a faster disk, a source may wait
+/// for a destination that takes more than that.
 const WRITE_NANOS_PER_BYTE: u64 = 2;
 /// For how long messages are written at once. Then the destinations get another chance.
 const WRITE_PERIOD: Duration = Duration::from_secs(2);
