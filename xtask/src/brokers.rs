@@ -1,12 +1,14 @@
-//! Runs the trials of `crates/interop` with the installed brokers, or with a broker of the user.
+//! Runs the trials of `crates/testing/system-tests/src/interop` with the installed brokers, or with a broker of the user.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail, ensure};
-use bridge_interop::{BrokerReport, InstalledBroker, Login, TestedBroker, Trial};
 use bridge_net::keys::{ClientCertificate, Tls, Trust};
 use bridge_net::url::UrlParts;
+use bridge_system_tests::interop::{
+    self, BrokerReport, InstalledBroker, Login, TestedBroker, Trial,
+};
 use bridge_testkit::ProtocolLevel;
 use clap::ValueEnum as _;
 
@@ -153,7 +155,7 @@ async fn try_one(
     broker: &TestedBroker,
 ) -> Result<BrokerReport> {
     println!("trying {}; all trials take about a minute", broker.name);
-    let report = Box::pin(bridge_interop::run(program, broker, &args.trial)).await;
+    let report = Box::pin(interop::run(program, broker, &args.trial)).await;
     let report = report.with_context(|| format!("a plain client cannot use {}", broker.name))?;
     println!("{report}");
     let folder = root().join("target/brokers");

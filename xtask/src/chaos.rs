@@ -1,4 +1,4 @@
-//! Runs the fault test of `crates/chaos`, many plans side by side.
+//! Runs the fault test of `crates/testing/system-tests/src/chaos`, many plans side by side.
 
 use std::fs;
 use std::hash::{BuildHasher as _, RandomState};
@@ -10,7 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
-use bridge_chaos::{ChaosPlan, FaultKind, Judgement, Profile};
+use bridge_system_tests::chaos::{self, ChaosPlan, FaultKind, Judgement, Profile};
 use bridge_testkit::ExceptionCounts;
 use clap::{ValueEnum as _, value_parser};
 use tokio::sync::watch;
@@ -176,7 +176,7 @@ fn play(
             biased;
             result = interruption() => result?,
             _ = others.wait_for(|interrupted| *interrupted) => {}
-            judgement = bridge_chaos::run(program, plan, folder) => return Ok(judgement),
+            judgement = chaos::run(program, plan, folder) => return Ok(judgement),
         }
         interrupted.send_replace(true);
         bail!("interrupted")

@@ -15,7 +15,7 @@ pub(crate) struct SimulateArgs {
     arguments: Vec<String>,
 }
 
-/// Runs the program of `crates/simulation`, which takes the same arguments.
+/// Runs the program of `crates/testing/simulation`, which takes the same arguments.
 pub(crate) fn run(args: &SimulateArgs) -> Result<()> {
     let arguments = args.arguments.join(" ");
     let command = format!("run --release -p bridge-simulation --locked -- {arguments}");

@@ -12,12 +12,11 @@ use crate::step::{Report, TaskStep, root};
 const ALL_TARGETS: &str = "--workspace --all-features --locked --lib --bins --test *";
 /// The packages that the quick tests leave out. Kafka alone takes minutes to build, and the others
 /// are not part of the service.
-const NOT_QUICK: [&str; 6] = [
+const NOT_QUICK: [&str; 5] = [
     "bridge-transport-kafka",
-    "bridge-chaos",
     "bridge-example",
-    "bridge-interop",
     "bridge-simulation",
+    "bridge-system-tests",
     "bridge-testkit",
 ];
 /// The packages that have more unit tests with all features.

@@ -10,7 +10,7 @@ fn main() -> io::Result<()> {
     });
     write("config", samples)?;
     write("open_journal", bridge_queue::hostile::seeds())?;
-    let expressions = include_str!("../../../crates/steps/tests/steps/expressions.txt").lines();
+    let expressions = include_str!("../../../crates/plugins/steps/tests/steps/expressions.txt").lines();
     let payloads = [r#"{"a":[1,2.5,{"b":null}],"b":"x y"}"#, "[3,1e3,\"2\"]", "a,b", "70000"];
     let steps = expressions.flat_map(|jq| payloads.map(|payload| format!("{jq}\n{payload}")));
     write("steps", steps)?;

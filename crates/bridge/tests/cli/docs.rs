@@ -180,11 +180,11 @@ fn events() -> BTreeSet<String> {
         "service",
         "queue",
         "transport",
-        "transport-http",
-        "transport-kafka",
-        "transport-kit",
-        "transport-postgres",
-        "transport-redis",
+        "plugins/transport-http",
+        "plugins/transport-kafka",
+        "plugins/transport-kit",
+        "plugins/transport-postgres",
+        "plugins/transport-redis",
     ]
     .map(|name| root().join("crates").join(name).join("src"))
     .into();
@@ -224,7 +224,9 @@ fn every_event_of_the_log_is_explained() {
 #[test]
 fn every_folder_is_explained_to_contributors() {
     let page = std::fs::read_to_string(root().join("CONTRIBUTING.md")).unwrap();
-    for parent in [root(), root().join("crates")] {
+    let groups =
+        ["plugins", "support", "testing", "tools"].map(|it| root().join("crates").join(it));
+    for parent in [root(), root().join("crates")].into_iter().chain(groups) {
         for entry in std::fs::read_dir(&parent).unwrap() {
             let path = entry.unwrap().path();
             let name = path.file_name().unwrap().to_str().unwrap();
@@ -294,7 +296,7 @@ fn every_test_that_a_page_names_exists() {
         .filter(|name| !rust.contains(&format!("fn {name}(")))
         .filter(|name| {
             !root()
-                .join(format!("crates/chaos/scenarios/{name}.txt"))
+                .join(format!("crates/testing/system-tests/scenarios/{name}.txt"))
                 .exists()
         })
         .collect();

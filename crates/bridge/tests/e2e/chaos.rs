@@ -1,21 +1,24 @@
-//! The scenarios in `crates/chaos/scenarios`, and one short random plan for each profile.
+//! The scenarios in `crates/testing/system-tests/scenarios`, and one short random plan for each profile.
 //! `cargo xtask chaos` searches with new seeds.
 
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use bridge_chaos::{Anomaly, ChaosPlan, FaultKind, Judgement, Profile};
+use bridge_system_tests::chaos::{self, Anomaly, ChaosPlan, FaultKind, Judgement, Profile};
 
 use crate::setup::BRIDGE;
 
-const SCENARIOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../chaos/scenarios");
+const SCENARIOS: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/../testing/system-tests/scenarios"
+);
 
 async fn passes(name: &str, plan: &ChaosPlan) -> Judgement {
     let evidence = Path::new(env!("CARGO_TARGET_TMPDIR"))
         .join("chaos")
         .join(name);
-    let judgement = bridge_chaos::run(Path::new(BRIDGE), plan, &evidence).await;
+    let judgement = chaos::run(Path::new(BRIDGE), plan, &evidence).await;
     println!("{judgement}\n{}", judgement.exceptions);
     assert!(
         judgement.passed(),

@@ -1,9 +1,9 @@
-//! The trials of `crates/interop` with each broker of the book. `cargo xtask brokers --write` writes
+//! The trials of `crates/testing/system-tests/src/interop` with each broker of the book. `cargo xtask brokers --write` writes
 //! its tables.
 
 use std::path::Path;
 
-use bridge_interop::InstalledBroker;
+use bridge_system_tests::interop::{self, InstalledBroker};
 use bridge_testkit::ProtocolLevel;
 
 const BOOK: &str = include_str!("../../../../docs/src/interoperability.md");
@@ -13,9 +13,7 @@ async fn passes_its_trials(broker: InstalledBroker, protocol: ProtocolLevel) {
         Path::new(env!("CARGO_BIN_EXE_mqtt-bridge")),
         broker.start(protocol).await,
     );
-    let report = Box::pin(bridge_interop::run(program, &broker, &[]))
-        .await
-        .unwrap();
+    let report = Box::pin(interop::run(program, &broker, &[])).await.unwrap();
     println!("{report}");
     if let Some((trial, log)) = report.faults().next() {
         panic!("the bridge is at fault in {trial}:\n{log}");

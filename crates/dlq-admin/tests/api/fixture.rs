@@ -18,8 +18,8 @@ use bridge_runtime::{
     StatusReader,
 };
 use bridge_testkit::http::{self, Response};
+use bridge_testkit::memory_broker::{MemoryBroker, MemoryBrokerOptions};
 use bridge_testkit::{MemoryStore, SteadySink, wait_for};
-use bridge_transport_memory::{MemoryBroker, MemoryBrokerOptions};
 use prometheus::Registry;
 use prometheus::proto::MetricFamily;
 use serde_json::Value;

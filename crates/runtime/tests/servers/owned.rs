@@ -15,7 +15,7 @@ use bridge_core::{
     StoredMessage,
 };
 use bridge_runtime::DeliveryMode;
-use bridge_transport_memory::{MemoryBroker, MemoryBrokerOptions};
+use bridge_testkit::memory_broker::{MemoryBroker, MemoryBrokerOptions};
 
 use self::parts::{
     NoDeadLetterStore, PausedClock, Reluctant, Running, Unmarked, asking, message, name, outage,

@@ -14,8 +14,8 @@ use bridge_runtime::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,
     OnExpired, OnFull, QueueBounds, RetainPolicy, RouteSpec, Runtime, RuntimeParts,
 };
+use bridge_testkit::memory_broker::MemorySource;
 use bridge_testkit::{FailingStore, MemoryStore, SteadySink, WriteKind};
-use bridge_transport_memory::MemorySource;
 use prometheus::Registry;
 
 pub(crate) fn name(text: &str) -> Name {

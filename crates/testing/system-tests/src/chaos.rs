@@ -1,0 +1,34 @@
+//! A black-box fault test, in the manner of Jepsen. See `docs/src/testing.md`.
+//!
+//! A [`ChaosPlan`] names a [`Profile`] and its faults. [`run`] starts real servers and the executable,
+//! publishes numbered messages, causes the faults, and records a history. The judge reads only this
+//! history: what publishers had acknowledged, what receivers got, the final retained values, and
+//! what the bridge has told its operator.
+
+mod history;
+mod judge;
+mod plan;
+mod profile;
+mod world;
+
+use std::path::Path;
+
+pub use judge::{Anomaly, Judgement};
+pub use plan::{ChaosPlan, FaultKind, ScenarioError};
+pub use profile::Profile;
+
+/// Runs `plan` with the executable `program`, and judges the result.
+///
+/// The plan, the history and the logs of the bridges are written to the folder `evidence`.
+///
+/// # Panics
+/// If a server is not installed or does not start, or `evidence` cannot be written.
+pub async fn run(program: &Path, plan: &ChaosPlan, evidence: &Path) -> Judgement {
+    let save = |name, text: String| std::fs::write(evidence.join(name), text).unwrap();
+    std::fs::create_dir_all(evidence).unwrap();
+    save("scenario.txt", plan.to_string());
+    let (history, log) = Box::pin(world::play(program, plan)).await;
+    save("history.txt", history.to_string());
+    save("bridge.log", log);
+    judge::judge(plan, &history)
+}

@@ -1,0 +1,482 @@
+//! Judges what became of each message at each receiver.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use bridge_testkit::Exception;
+
+use super::timing::store_hangs_since;
+use super::{Anomaly, Judgement};
+use crate::chaos::history::{
+    DENIED_TOPIC, ExportedLetter, ObservedMessage, PublishRecord, RunHistory, digest, number_in,
+};
+use crate::chaos::plan::{ChaosPlan, FaultKind, TimedFault};
+use crate::chaos::profile::{MessageFlow, Node, Profile, name};
+
+/// Two observations of one event may be this far apart on a busy machine.
+const MARGIN: Duration = Duration::from_secs(2);
+/// After a fault, the bridge may take this long to give up the connection that it has hit.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(25);
+/// The highest latency on a way that no fault touches.
+const HEALTHY_LATENCY: Duration = Duration::from_secs(5);
+/// The default of `receive_maximum`.
+const SOURCE_WINDOW: u64 = 256;
+/// Only the fault `large` makes a payload above this many bytes.
+const LARGE: usize = 1_000;
+
+/// Judges one flow.
+struct FlowJudge<'a> {
+    plan: &'a ChaosPlan,
+    history: &'a RunHistory,
+    flow: MessageFlow,
+    published: &'a [PublishRecord],
+    /// The faults of the nodes that the flow passes.
+    faults: Vec<TimedFault>,
+    /// The numbers in the order of their arrival.
+    arrivals: Vec<(usize, &'a ObservedMessage)>,
+    /// The first arrival of each number.
+    first: BTreeMap<usize, &'a ObservedMessage>,
+}
+
+pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judgement) {
+    let flows = plan.profile.flows().into_iter();
+    let mut flows: Vec<_> = flows
+        .map(|flow| FlowJudge::new(plan, history, flow))
+        .collect();
+    for (node, server) in &history.servers {
+        let mut local = BTreeSet::new();
+        for receipt in &server.receipts {
+            let is_bundle = (plan.profile, *node, &*receipt.topic)
+                == (Profile::Bundles, Node::Cloud, "bundles");
+            if is_bundle || flows.iter_mut().any(|flow| flow.takes(*node, receipt)) {
+                continue;
+            }
+            // A receiver also gets each message of the publisher beside it, once.
+            let sent = number_in(&receipt.payload).and_then(|number| server.published.get(number));
+            let sent =
+                sent.filter(|sent| sent.topic == receipt.topic && sent.payload == receipt.payload);
+            if sent.is_some_and(|sent| local.insert(&sent.payload)) {
+                continue;
+            }
+            let is_replay = |sent| {
+                flows
+                    .iter()
+                    .any(|flow| flow.flow.to == *node && flow.may_replay(sent, receipt))
+            };
+            let example = format!(
+                "{} got {} {:.40} at {:.1?}",
+                name(node),
+                receipt.topic,
+                receipt.payload,
+                receipt.at
+            );
+            if sent.is_some_and(is_replay) {
+                judgement.record(
+                    Anomaly::Doubled,
+                    Some(Exception::DuplicateRetainedReplay),
+                    example,
+                );
+            } else {
+                judgement.record(Anomaly::Misdelivered, None, example);
+            }
+        }
+    }
+    for flow in &flows {
+        flow.check_losses(judgement);
+        flow.check_duplicates(judgement);
+        flow.check_order(judgement);
+        flow.check_retained(judgement);
+        flow.check_deliveries(judgement);
+    }
+    for letter in &history.dead_letters {
+        if !flows.iter().any(|flow| flow.was_refused(letter)) {
+            judgement.record(Anomaly::DeadLettered, None, format_args!("{letter:?}"));
+        }
+    }
+}
+
+impl<'a> FlowJudge<'a> {
+    fn new(plan: &'a ChaosPlan, history: &'a RunHistory, flow: MessageFlow) -> Self {
+        let is_beside = |node| {
+            plan.profile == Profile::FanOut
+                && matches!(node, Node::Cloud | Node::Mirror)
+                && node != flow.to
+        };
+        Self {
+            plan,
+            history,
+            flow,
+            published: &history.servers[&flow.from].published,
+            faults: history
+                .faults
+                .iter()
+                .filter(|fault| !is_beside(fault.node))
+                .copied()
+                .collect(),
+            arrivals: Vec::new(),
+            first: BTreeMap::new(),
+        }
+    }
+
+    /// Takes `receipt` if it is exactly what this flow should bring to `node`.
+    fn takes(&mut self, node: Node, receipt: &'a ObservedMessage) -> bool {
+        let number = number_in(&receipt.payload).filter(|number| {
+            let topic = self.published.get(*number).map(|sent| &*sent.topic);
+            node == self.flow.to
+                && topic.is_some()
+                && topic == receipt.topic.strip_prefix(self.flow.prefix)
+                && self.expected(*number).as_ref() == Some(&receipt.payload)
+        });
+        if let Some(number) = number {
+            self.arrivals.push((number, receipt));
+            self.first.entry(number).or_insert(receipt);
+        }
+        number.is_some()
+    }
+
+    fn check_losses(&self, judgement: &mut Judgement) {
+        let acknowledged = || {
+            self.published
+                .iter()
+                .enumerate()
+                .filter(|(_, sent)| sent.acknowledged)
+        };
+        let reference = self.history.servers[&self.flow.from].reference.as_ref();
+        let missed =
+            acknowledged().filter(|(number, _)| reference.is_some_and(|got| !got.contains(number)));
+        let missed: BTreeSet<_> = missed.map(|(_, sent)| sent.at).collect();
+        let can_overflow = self.plan.stock_source && self.flow.from == Node::Plant;
+        // At a high rate, the whole queue of the source would fit into the usual margin.
+        let margin = MARGIN.min(Duration::from_secs(SOURCE_WINDOW) / self.plan.rate);
+        let margin = if self.has(FaultKind::Kill, self.flow.from) {
+            MARGIN
+        } else {
+            margin
+        };
+        let store_hangs = store_hangs_since(self.history).filter(|_| can_overflow);
+        for (number, sent) in acknowledged() {
+            if self.first.contains_key(&number) || self.expected(number).is_none() {
+                continue;
+            }
+            let was_killed = self.has(FaultKind::Kill, self.flow.from);
+            let is_unavoidable = missed
+                .range(sent.at.saturating_sub(margin)..sent.at + margin)
+                .next()
+                .is_some();
+            // The plain subscriber may just have got what the killed source had not yet sent to the bridge.
+            let was_on_its_way = self.faults.iter().any(|fault| {
+                (fault.kind, fault.node) == (FaultKind::Kill, self.flow.from)
+                    && (fault.start.saturating_sub(MARGIN / 4)..fault.start + MARGIN / 4)
+                        .contains(&sent.at)
+            });
+            let excuse = match () {
+                () if !(can_overflow || was_killed) || reference.is_none() => None,
+                () if is_unavoidable && was_killed || was_on_its_way => {
+                    Some(Exception::SourceLostData)
+                }
+                () if is_unavoidable => Some(Exception::SourceQueueOverflow),
+                () if store_hangs.is_some_and(|since| since <= sent.at) => {
+                    Some(Exception::KnownSilentDatabase)
+                }
+                () => None,
+            };
+            judgement.record(Anomaly::Lost, excuse, self.describe(number));
+        }
+    }
+
+    /// A fault explains copies only of the messages that were on their way during it, and a lost
+    /// connection only one window of them.
+    fn check_duplicates(&self, judgement: &mut Judgement) {
+        let mut budgets: Vec<_> = self
+            .faults
+            .iter()
+            .map(|fault| self.repeats(fault))
+            .collect();
+        let mut previous = BTreeMap::new();
+        let mut explained = BTreeMap::<(usize, usize), u64>::new();
+        for (number, receipt) in &self.arrivals {
+            let sent = &self.published[*number];
+            let Some(before) = previous.insert(number, receipt.at) else {
+                continue;
+            };
+            let mut excuse = self
+                .may_replay(sent, receipt)
+                .then_some(Exception::DuplicateRetainedReplay);
+            for (index, fault) in self.faults.iter().enumerate() {
+                let (exception, left) = &mut budgets[index];
+                let copies = explained.entry((*number, index)).or_default();
+                let was_on_its_way = sent.at <= fault.end + lingers(fault)
+                    && before.is_none_or(|at| self.unrecorded_since(fault) <= at + MARGIN)
+                    && receipt.at.is_none_or(|at| fault.start <= at);
+                if excuse.is_none()
+                    && was_on_its_way
+                    && *left > 0
+                    && *copies < 2 * interruptions(fault)
+                {
+                    (excuse, *left, *copies) = (Some(*exception), *left - 1, *copies + 1);
+                }
+            }
+            let example = format_args!(
+                "{}, and again at {:.1?}",
+                self.describe(*number),
+                receipt.at
+            );
+            judgement.record(Anomaly::Doubled, excuse, example);
+        }
+    }
+
+    /// Why `fault` can make duplicates, and how many.
+    fn repeats(&self, fault: &TimedFault) -> (Exception, u64) {
+        let window = self
+            .plan
+            .profile
+            .window(self.flow.to)
+            .max(self.plan.profile.window(Node::Cloud));
+        let moves_lease = self.plan.profile == Profile::Replicas
+            && (fault.node.is_bridge() || fault.node == Node::Database);
+        match fault.kind {
+            FaultKind::Stop if fault.node.is_bridge() => (Exception::DuplicateAfterStop, u64::MAX),
+            FaultKind::Reload => (Exception::DuplicateAfterStop, window + SOURCE_WINDOW),
+            kind if moves_lease || kind == FaultKind::Kill && fault.node.is_bridge() => {
+                (Exception::DuplicateAfterKill, u64::MAX)
+            }
+            _ if fault.node == self.flow.from => (
+                Exception::DuplicateFromSource,
+                window.max(SOURCE_WINDOW) * interruptions(fault),
+            ),
+            _ => (
+                Exception::DuplicateAfterLostConnection,
+                window * interruptions(fault),
+            ),
+        }
+    }
+
+    /// Since when deliveries may be unknown to the bridge, its store or the source when `fault`
+    /// begins: an earlier fault may have held up the answers, the writes or the acknowledgements.
+    fn unrecorded_since(&self, fault: &TimedFault) -> Duration {
+        let holds_up = |other: &&TimedFault| {
+            let is_open = fault.start <= other.end + lingers(other) + MARGIN;
+            is_open && !matches!(other.kind, FaultKind::Deny | FaultKind::Large)
+        };
+        self.faults
+            .iter()
+            .filter(holds_up)
+            .map(|other| other.start)
+            .fold(fault.start, Duration::min)
+    }
+
+    fn check_order(&self, judgement: &mut Judgement) {
+        let (mut highest, mut highest_by_topic, mut seen) = (0, BTreeMap::new(), BTreeSet::new());
+        let redriven: BTreeSet<_> = self
+            .history
+            .dead_letters
+            .iter()
+            .filter_map(|letter| letter.number)
+            .collect();
+        for (number, receipt) in &self.arrivals {
+            let sent = &self.published[*number];
+            // The source has promised no place to a message that it has not acknowledged.
+            if !seen.insert(number) || !sent.acknowledged {
+                continue;
+            }
+            let of_topic = highest_by_topic.entry(&sent.topic).or_insert(0);
+            let (is_late, is_late_in_topic) = (*number < highest, *number < *of_topic);
+            *of_topic = (*of_topic).max(*number);
+            let may_be_replay = self.may_replay(sent, receipt);
+            if !may_be_replay {
+                highest = highest.max(*number);
+            }
+            let was_cut = self.breaks().any(|fault| {
+                sent.at <= fault.end + ANSWER_TIMEOUT
+                    && receipt.at.is_none_or(|at| fault.start <= at)
+            });
+            let is_suspect = was_cut && (!is_late_in_topic || sent.payload.len() > LARGE);
+            let excuse = match () {
+                () if !is_late && !is_late_in_topic => continue,
+                () if redriven.contains(number) => Some(Exception::OrderRedriven),
+                () if self.is_denied(*number) => Some(Exception::OrderDeferred),
+                () if may_be_replay => Some(Exception::OrderRetainedReplay),
+                () if !self.plan.profile.is_mqtt(self.flow.to) => {
+                    (!is_late_in_topic).then_some(Exception::OrderByKey)
+                }
+                () if self.plan.profile == Profile::Qos2 && sent.retain && !is_late_in_topic => {
+                    Some(Exception::OrderRetainedQos2)
+                }
+                () => is_suspect.then_some(Exception::OrderSuspectedRefusal),
+            };
+            judgement.record(
+                Anomaly::Reordered,
+                excuse,
+                format_args!("{}, after {highest}", self.describe(*number)),
+            );
+        }
+    }
+
+    /// The destination has to retain the newest value that has reached it. A value that never
+    /// arrived is counted as lost.
+    fn check_retained(&self, judgement: &mut Judgement) {
+        let values = self
+            .first
+            .iter()
+            .filter(|(number, _)| self.published[**number].retain);
+        let newest: BTreeMap<_, _> = values
+            .map(|(number, receipt)| (&receipt.topic, *number))
+            .collect();
+        let [source, destination] =
+            [self.flow.from, self.flow.to].map(|node| &self.history.servers[&node].retained);
+        for (topic, number) in newest {
+            let sent = &self.published[number];
+            let retained = destination
+                .get(topic)
+                .and_then(|payload| number_in(payload));
+            let can_be_restored = source.get(&sent.topic) == Some(&sent.payload);
+            if retained != Some(number) {
+                // Nobody restores a value that the source no longer has, or for a route that skips replays.
+                let is_gone = self.has(FaultKind::Kill, self.flow.to)
+                    && (self.flow.skips_replays || !can_be_restored);
+                let excuse = (is_gone || self.was_restore_interrupted(number))
+                    .then_some(Exception::RetainedRestoreInterrupted);
+                let example =
+                    format_args!("{}, but {retained:?} is retained", self.describe(number));
+                judgement.record(Anomaly::WrongRetainedValue, excuse, example);
+            }
+        }
+    }
+
+    /// Whether the destination was killed with this value, and the bridge or its new connection ended afterwards.
+    fn was_restore_interrupted(&self, number: usize) -> bool {
+        let arrived = self.first[&number].at.unwrap_or_default();
+        let kills = self
+            .faults
+            .iter()
+            .filter(|fault| (fault.kind, fault.node) == (FaultKind::Kill, self.flow.to));
+        kills.filter(|kill| arrived <= kill.end).any(|kill| {
+            let later = self
+                .faults
+                .iter()
+                .filter(|fault| kill.end < fault.end && interruptions(fault) > 0);
+            later.into_iter().any(|fault| {
+                fault.node.is_bridge()
+                    || fault.node == self.flow.to && fault.kind != FaultKind::Kill
+            })
+        })
+    }
+
+    /// Each delivery is in the trail, and is prompt if no fault has touched the flow.
+    fn check_deliveries(&self, judgement: &mut Judgement) {
+        let (route, binding) = self.flow.binding;
+        for (number, receipt) in &self.first {
+            let sent = &self.published[*number];
+            if self.faults.is_empty() && receipt.at.is_some_and(|at| at > sent.at + HEALTHY_LATENCY)
+            {
+                judgement.record(Anomaly::Slow, None, self.describe(*number));
+            }
+            let is_recorded = |payload: &str| {
+                self.history
+                    .trail
+                    .contains(&(format!("{route}/{binding}"), digest(payload)))
+            };
+            if is_recorded(&receipt.payload) || is_recorded(&sent.payload) {
+                continue;
+            }
+            let excuse = self.faults.iter().find_map(|fault| match fault.kind {
+                FaultKind::Kill | FaultKind::Stop if fault.node.is_bridge() => {
+                    let since = self.unrecorded_since(fault);
+                    let is_recent = receipt
+                        .at
+                        .is_none_or(|at| since <= at + MARGIN + Duration::from_secs(1));
+                    let is_abrupt = fault.kind == FaultKind::Kill || since < fault.start;
+                    (sent.at <= fault.end && is_recent && is_abrupt)
+                        .then_some(Exception::TrailAfterKill)
+                }
+                FaultKind::DiskFull => {
+                    (sent.at <= fault.end + MARGIN).then_some(Exception::TrailOnFullDisk)
+                }
+                _ => None,
+            });
+            judgement.record(Anomaly::NotInTrail, excuse, self.describe(*number));
+        }
+    }
+
+    fn was_refused(&self, letter: &ExportedLetter) -> bool {
+        (&*letter.route, &*letter.binding) == self.flow.binding
+            && letter.reason == "not_authorized"
+            && letter.number.is_some_and(|number| self.is_denied(number))
+    }
+
+    /// Whether the ACL of the destination may have denied this message, or an older one of its topic.
+    fn is_denied(&self, number: usize) -> bool {
+        self.has(FaultKind::Deny, self.flow.to)
+            && self
+                .published
+                .get(number)
+                .is_some_and(|sent| sent.topic == DENIED_TOPIC)
+    }
+
+    /// Whether the bridge may have asked for the retained values before `receipt`: a broker had lost
+    /// its data.
+    fn may_replay(&self, sent: &PublishRecord, receipt: &ObservedMessage) -> bool {
+        let causes_replay = |fault: &TimedFault| {
+            fault.kind == FaultKind::Kill
+                && self.plan.profile.is_mqtt(fault.node)
+                && receipt.at.is_none_or(|at| fault.start <= at)
+        };
+        sent.retain && !self.flow.skips_replays && self.faults.iter().any(causes_replay)
+    }
+
+    /// The faults that can break a connection to an MQTT destination of this flow.
+    fn breaks(&self) -> impl Iterator<Item = &TimedFault> {
+        let is_destination = |node| node != self.flow.from && self.plan.profile.is_mqtt(node);
+        let faults = self.faults.iter();
+        faults.filter(move |fault| is_destination(fault.node) && interruptions(fault) > 0)
+    }
+
+    fn has(&self, kind: FaultKind, node: Node) -> bool {
+        self.faults
+            .iter()
+            .any(|fault| (fault.kind, fault.node) == (kind, node))
+    }
+
+    fn expected(&self, number: usize) -> Option<String> {
+        self.plan
+            .profile
+            .expected(number, &self.published[number].payload)
+    }
+
+    fn describe(&self, number: usize) -> String {
+        let (sent, (route, binding)) = (&self.published[number], self.flow.binding);
+        let arrived = self.first.get(&number).and_then(|receipt| receipt.at);
+        let arrived = arrived
+            .map(|at| format!(", arrived at {at:.1?}"))
+            .unwrap_or_default();
+        format!(
+            "{route}/{binding}: message {number} on {}, published at {:.1?}{arrived}",
+            sent.topic, sent.at
+        )
+    }
+}
+
+/// How often `fault` can end a connection.
+fn interruptions(fault: &TimedFault) -> u64 {
+    match fault.kind {
+        FaultKind::Flap => {
+            1 + u64::try_from(fault.length().as_millis()).unwrap() / u64::from(fault.amount)
+        }
+        // A client gives up a connection after 7 s at the earliest.
+        FaultKind::Halt => 1 + fault.length().as_secs() / 7,
+        FaultKind::Kill
+        | FaultKind::Stop
+        | FaultKind::Cut
+        | FaultKind::HalfOpen
+        | FaultKind::Reload => 1,
+        FaultKind::Narrow | FaultKind::Large | FaultKind::Deny | FaultKind::DiskFull => 0,
+    }
+}
+
+/// For how long `fault` has effects after its end.
+const fn lingers(fault: &TimedFault) -> Duration {
+    match fault.kind {
+        FaultKind::HalfOpen | FaultKind::Reload => ANSWER_TIMEOUT,
+        _ => MARGIN,
+    }
+}

@@ -1,0 +1,124 @@
+//! Judges how soon the bridge reports a fault, and how soon it recovers.
+
+use std::time::Duration;
+
+use bridge_testkit::Exception;
+
+use super::{Anomaly, Judgement};
+use crate::chaos::history::RunHistory;
+use crate::chaos::plan::{ChaosPlan, FaultKind, TimedFault};
+use crate::chaos::profile::{Node, Profile};
+
+/// The time to catch up after the last fault. It includes 22 s to give up a silent destination, or
+/// 20 s for a takeover.
+const RECOVERY: Duration = Duration::from_secs(45);
+/// The longest back-off: the default of `reconnect.max`, with its jitter.
+const BACKOFF: Duration = Duration::from_secs(75);
+/// How long a large message or a fetch from Kafka may keep a silent connection open.
+const SILENT_CONNECTION: Duration = Duration::from_secs(180);
+/// How long the store waits for the database, and a margin.
+const STORE_TIMEOUT: Duration = Duration::from_secs(35);
+/// The time to report an outage: 7 s to notice a silent source, and the 5 s of I32.
+const REPORT: Duration = Duration::from_secs(12);
+/// These conditions tell of earlier events, and do not report an outage.
+const PAST_EVENTS: [&str; 6] = [
+    "client_id_taken",
+    "dead_letters",
+    "messages_deferred",
+    "messages_dropped",
+    "source_loss",
+    "trail_incomplete",
+];
+
+/// The latest time at which any exception allows the bridge to recover.
+pub(crate) fn recovery_deadline(plan: &ChaosPlan, history: &RunHistory) -> Duration {
+    let delays = delays(plan, history).map(|(until, _)| until);
+    delays.fold(history.end_of_faults(), Duration::max) + RECOVERY
+}
+
+/// When a connection to the database fell silent, if the store still failed long after its last fault.
+pub(super) fn store_hangs_since(history: &RunHistory) -> Option<Duration> {
+    let faults = history.faults.iter().filter(|it| it.node == Node::Database);
+    let late = faults.clone().map(|fault| fault.end).max()? + STORE_TIMEOUT;
+    history.waits("store_failing").find(|(at, _)| *at > late)?;
+    let silent = faults.filter(|fault| fault.kind == FaultKind::HalfOpen);
+    silent.map(|fault| fault.start).min()
+}
+
+pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judgement) {
+    let store_hangs = store_hangs_since(history).map(|_| Exception::KnownSilentDatabase);
+    if let Some(recovered) = history.recovered {
+        let took = recovered.saturating_sub(history.end_of_faults());
+        judgement.recovery = Some(took);
+        if took > RECOVERY {
+            let excuse = delays(plan, history).find(|(until, _)| recovered <= *until + RECOVERY);
+            let excuse = excuse.map(|(_, exception)| exception).or(store_hangs);
+            judgement.record(
+                Anomaly::Slow,
+                excuse,
+                format_args!("the recovery took {took:.1?}"),
+            );
+        }
+    } else {
+        judgement.record(
+            Anomaly::Slow,
+            store_hangs,
+            "the receivers have not caught up after the faults",
+        );
+    }
+
+    let outages = history
+        .faults
+        .iter()
+        .filter(|fault| fault.kind.is_outage() && !fault.node.is_bridge());
+    for outage in outages {
+        // With two bridges, one report is enough. So each of them has to be running.
+        let (from, until) = (
+            outage.start + REPORT,
+            outage.start + REPORT + Duration::from_secs(3),
+        );
+        let away = |fault: &TimedFault| {
+            (fault.node.is_bridge() || fault.node == Node::Database && fault != outage)
+                && fault.start < until
+                && outage.start < fault.end + REPORT
+        };
+        let statuses = history
+            .statuses
+            .iter()
+            .filter(|status| (from..outage.end).contains(&status.at));
+        let is_silent = statuses
+            .flat_map(|status| &status.conditions)
+            .all(|(kind, _)| PAST_EVENTS.contains(&kind.as_str()));
+        if until < outage.end && is_silent && !history.faults.iter().any(away) {
+            judgement.record(
+                Anomaly::Unreported,
+                None,
+                format_args!("no condition for `{outage}`"),
+            );
+        }
+    }
+}
+
+/// Until when each exception may delay the recovery.
+fn delays(plan: &ChaosPlan, history: &RunHistory) -> impl Iterator<Item = (Duration, Exception)> {
+    let is_slow_to_notice = plan.profile == Profile::Kafka
+        || history
+            .faults
+            .iter()
+            .any(|fault| fault.kind == FaultKind::Large);
+    let silent = history
+        .faults
+        .iter()
+        .filter(move |fault| fault.kind == FaultKind::HalfOpen && is_slow_to_notice);
+    let latest = history.end_of_faults() + BACKOFF;
+    let until = move |(_, until): (Duration, Duration)| until.min(latest);
+    (history
+        .waits("destination_down")
+        .map(move |wait| (until(wait), Exception::DelayBackoff)))
+    .chain(silent.map(|fault| {
+        (
+            fault.start + SILENT_CONNECTION,
+            Exception::DelaySilentConnection,
+        )
+    }))
+}

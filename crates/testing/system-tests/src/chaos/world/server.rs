@@ -1,0 +1,303 @@
+//! A real server, the lines to it, and their faults.
+
+use bridge_testkit::systems::{Nginx, RedisServer, SystemUnderTest as _, Tansu};
+use bridge_testkit::{CutMode, Mosquitto, Postgres, Proxy, RawClient};
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+
+use super::clients::{self, HistoryWriter, SourceClient};
+use crate::chaos::history::{DENIED_TOPIC, ObservedMessage};
+use crate::chaos::plan::{ChaosPlan, FaultKind, TimedFault};
+use crate::chaos::profile::{Node, Profile};
+
+const ALLOW_ALL: &str = "topic readwrite #\ntopic read $SYS/#\n";
+
+/// A server with its clients. Publisher and receiver are beside it, and meet no fault of a line.
+pub(super) struct ServerNode {
+    node: Node,
+    program: ServerProgram,
+    /// The line of the bridge, and then that of the plain subscriber. Both have the same faults.
+    lines: Vec<Proxy>,
+    /// How many faults keep the lines from accepting connections.
+    outages: u32,
+    subscribers: JoinSet<()>,
+    publisher: JoinSet<()>,
+    sizes: Option<mpsc::Sender<usize>>,
+    plain_subscriber_absent: watch::Sender<bool>,
+}
+
+enum ServerProgram {
+    Mosquitto(Box<Mosquitto>),
+    Nginx(Box<Nginx>),
+    Tansu(Box<Tansu>),
+    Redis(Box<RedisServer>),
+    Postgres(Box<Postgres>),
+}
+
+impl ServerNode {
+    pub(super) async fn start(node: Node, plan: &ChaosPlan) -> Self {
+        let (program, line) = ServerProgram::start(node, plan).await;
+        let mut lines = vec![line];
+        if let ServerProgram::Mosquitto(broker) = &program {
+            lines.push(Proxy::start(broker.port()).await);
+        }
+        for line in lines.iter().filter(|_| node == Node::Cloud) {
+            line.delay(plan.latency / 2);
+        }
+        Self {
+            node,
+            program,
+            lines,
+            outages: 0,
+            subscribers: JoinSet::new(),
+            publisher: JoinSet::new(),
+            sizes: None,
+            plain_subscriber_absent: watch::Sender::new(false),
+        }
+    }
+
+    /// The port for the bridge.
+    pub(super) fn port(&self) -> u16 {
+        self.lines[0].port()
+    }
+
+    pub(super) async fn start_receiver(&mut self, history: &HistoryWriter) {
+        if let ServerProgram::Mosquitto(broker) = &self.program {
+            self.subscribers
+                .spawn(clients::receiver(self.node, broker.port(), history.clone()).await);
+        }
+    }
+
+    /// `http_source` is the port at which the bridge takes requests.
+    pub(super) async fn start_publisher(
+        &mut self,
+        plan: &ChaosPlan,
+        http_source: u16,
+        history: &HistoryWriter,
+    ) {
+        let client = match &self.program {
+            ServerProgram::Mosquitto(broker) => {
+                let source = (self.lines[1].port(), plan.profile.qos());
+                let absent = self.plain_subscriber_absent.subscribe();
+                let subscriber =
+                    clients::plain_subscriber(self.node, source, history.clone(), absent);
+                self.subscribers.spawn(subscriber.await);
+                SourceClient::Mqtt(broker.port(), None)
+            }
+            ServerProgram::Nginx(_) => SourceClient::Http(http_source),
+            ServerProgram::Tansu(kafka) => SourceClient::Kafka(kafka.producer("commands")),
+            ServerProgram::Redis(redis) => SourceClient::Redis(redis.port()),
+            ServerProgram::Postgres(_) => unreachable!("PostgreSQL is no source"),
+        };
+        let (sender, sizes) = mpsc::channel(plan.faults.len() + 1);
+        self.sizes = Some(sender);
+        self.publisher
+            .spawn(client.publish(self.node, plan.clone(), history.clone(), sizes));
+    }
+
+    pub(super) async fn stop_publisher(&mut self) {
+        self.sizes = None;
+        std::mem::take(&mut self.publisher).join_all().await;
+    }
+
+    pub(super) fn set_plain_subscriber_absent(&self, absent: bool) {
+        self.plain_subscriber_absent
+            .send_if_modified(|was| std::mem::replace(was, absent) != absent);
+    }
+
+    pub(super) fn cut(&self, how: CutMode) {
+        self.lines.iter().for_each(|line| line.cut(how));
+    }
+
+    pub(super) async fn begin(&mut self, fault: &TimedFault) {
+        match fault.kind {
+            FaultKind::Kill | FaultKind::Stop => {
+                // What the server acknowledges from now on may never reach the receiver. The judge
+                // would blame the bridge for that, so these answers get lost too.
+                self.lines.iter().for_each(Proxy::stall_answers);
+                self.program.end(fault.kind).await;
+                self.close_lines().await;
+                self.lines.iter().for_each(Proxy::resume);
+            }
+            FaultKind::Halt => self.program.set_halted(true),
+            FaultKind::Cut => self.close_lines().await,
+            FaultKind::HalfOpen => self.cut(CutMode::HalfOpen),
+            FaultKind::Narrow => self.set_bandwidth(Some(fault.amount * 1_000)),
+            FaultKind::Large => {
+                let sizes = self.sizes.as_ref().expect("a publisher");
+                sizes.try_send(fault.amount as usize * 1_000).unwrap();
+            }
+            FaultKind::Deny => {
+                let denied = format!("topic deny {DENIED_TOPIC}\ntopic deny +/{DENIED_TOPIC}\n");
+                self.set_acl(&(denied + ALLOW_ALL)).await;
+            }
+            FaultKind::Flap | FaultKind::Reload | FaultKind::DiskFull => {}
+        }
+    }
+
+    pub(super) async fn end(&mut self, fault: &TimedFault, history: &HistoryWriter) {
+        match fault.kind {
+            FaultKind::Kill | FaultKind::Stop => {
+                self.program.restart().await;
+                self.start_receiver(history).await;
+                self.open_lines().await;
+            }
+            FaultKind::Halt => self.program.set_halted(false),
+            FaultKind::Cut => self.open_lines().await,
+            FaultKind::Narrow => self.set_bandwidth(None),
+            FaultKind::Deny => self.set_acl(ALLOW_ALL).await,
+            _ => {}
+        }
+    }
+
+    /// Records what the server holds now: its retained values, or all its messages.
+    pub(super) async fn read(&self, history: &HistoryWriter) {
+        let receipt = |topic: &str, payload: &str| ObservedMessage {
+            at: None,
+            topic: topic.to_owned(),
+            payload: payload.to_owned(),
+        };
+        let messages = match &self.program {
+            ServerProgram::Mosquitto(broker) => {
+                let values = clients::retained_values(broker.port()).await;
+                history.lock().server(self.node).retained = values;
+                return;
+            }
+            ServerProgram::Postgres(database) => {
+                let rows = database
+                    .sql("SELECT address, payload FROM readings ORDER BY n")
+                    .await;
+                let rows = rows.lines().filter_map(|row| row.split_once('|'));
+                let receipts = rows.map(|(topic, payload)| receipt(topic, payload));
+                history.lock().server(self.node).receipts = receipts.collect();
+                return;
+            }
+            ServerProgram::Nginx(nginx) => nginx.arrivals_at("readings").await,
+            ServerProgram::Tansu(kafka) => kafka.arrivals_at("readings").await,
+            ServerProgram::Redis(redis) => redis.arrivals_at("readings").await,
+        };
+        let receipts = messages.iter().map(|message| {
+            receipt(
+                message.headers.get("address").map_or("", String::as_str),
+                &message.payload,
+            )
+        });
+        history.lock().server(self.node).receipts = receipts.collect();
+    }
+
+    async fn close_lines(&mut self) {
+        self.outages += 1;
+        for line in &mut self.lines {
+            line.refuse().await;
+        }
+        self.cut(CutMode::Reset);
+    }
+
+    async fn open_lines(&mut self) {
+        self.outages -= 1;
+        for line in self.lines.iter_mut().filter(|_| self.outages == 0) {
+            line.accept().await;
+        }
+    }
+
+    fn set_bandwidth(&self, bits_per_second: Option<u32>) {
+        self.lines
+            .iter()
+            .for_each(|line| line.bandwidth(bits_per_second));
+    }
+
+    async fn set_acl(&self, acl: &str) {
+        if let ServerProgram::Mosquitto(broker) = &self.program {
+            broker.reload(acl).await;
+        }
+    }
+}
+
+impl ServerProgram {
+    /// Returns the server, and a line to it.
+    async fn start(node: Node, plan: &ChaosPlan) -> (Self, Proxy) {
+        let (port, program) = match plan.profile {
+            profile if profile.is_mqtt(node) => {
+                // Debian's configuration has persistence.
+                let mut broker = Mosquitto::builder().stock().persistence(true);
+                if plan
+                    .faults
+                    .iter()
+                    .any(|fault| (fault.kind, fault.node) == (FaultKind::Deny, node))
+                {
+                    broker = broker.acl(ALLOW_ALL);
+                }
+                if node != Node::Plant || !plan.stock_source {
+                    broker = broker.max_queued_messages(1_000_000);
+                }
+                let broker = broker.start().await;
+                (broker.port(), Self::Mosquitto(Box::new(broker)))
+            }
+            Profile::Http => {
+                let nginx = Nginx::start().await;
+                (nginx.port(), Self::Nginx(Box::new(nginx)))
+            }
+            Profile::Redis => {
+                let redis = RedisServer::start().await;
+                (redis.port(), Self::Redis(Box::new(redis)))
+            }
+            Profile::Kafka => {
+                let (kafka, line) = Tansu::in_memory_behind_proxy().await;
+                kafka.create("readings", 1).await;
+                kafka.create("commands", 1).await;
+                return (Self::Tansu(Box::new(kafka)), line);
+            }
+            _ => {
+                let mut database = Postgres::start().await;
+                database.require_no_password().await;
+                let table = "SET ROLE bridge; \
+                    CREATE TABLE readings (n bigserial, id uuid UNIQUE, address text, payload text)";
+                database.sql(table).await;
+                (database.port(), Self::Postgres(Box::new(database)))
+            }
+        };
+        (program, Proxy::start(port).await)
+    }
+
+    async fn end(&mut self, how: FaultKind) {
+        match self {
+            Self::Mosquitto(broker) => {
+                // After this round trip, the broker has passed on what it had acknowledged before.
+                RawClient::connect(broker.port(), "barrier").await.unwrap();
+                if how == FaultKind::Kill {
+                    broker.kill().await;
+                    broker.delete_saved_data();
+                } else {
+                    broker.stop().await;
+                }
+            }
+            Self::Postgres(database) if how == FaultKind::Stop => database.stop().await,
+            Self::Postgres(database) => database.kill().await,
+            Self::Nginx(nginx) => nginx.kill().await,
+            Self::Tansu(kafka) => kafka.kill().await,
+            Self::Redis(redis) => redis.kill().await,
+        }
+    }
+
+    async fn restart(&mut self) {
+        match self {
+            Self::Mosquitto(broker) => broker.restart().await,
+            Self::Postgres(database) => database.restart().await,
+            Self::Nginx(nginx) => nginx.restart().await,
+            Self::Tansu(kafka) => kafka.restart().await,
+            Self::Redis(redis) => redis.restart().await,
+        }
+    }
+
+    fn set_halted(&self, halted: bool) {
+        match self {
+            Self::Mosquitto(broker) if halted => broker.pause(),
+            Self::Mosquitto(broker) => broker.resume(),
+            Self::Postgres(database) if halted => database.pause(),
+            Self::Postgres(database) => database.resume(),
+            Self::Nginx(nginx) => nginx.set_halted(halted),
+            Self::Tansu(kafka) => kafka.set_halted(halted),
+            Self::Redis(redis) => redis.set_halted(halted),
+        }
+    }
+}

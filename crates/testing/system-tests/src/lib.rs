@@ -1,0 +1,14 @@
+//! Tests of the executable between real servers, judged from outside: [`chaos`] causes faults, and
+//! [`interop`] tries a broker.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    clippy::missing_panics_doc,
+    reason = "test code should fail loudly"
+)]
+
+pub mod chaos;
+pub mod interop;

@@ -1,0 +1,121 @@
+//! Tools for the tests of the workspace. They are never part of the service.
+//!
+//! - **Brokers:** [`Mosquitto`] is a real broker that a test can stop, kill, pause and give a new
+//!   ACL. [`ScriptedBroker`] answers byte for byte as the test says. [`Rabbitmq`], [`Nats`],
+//!   [`Ejabberd`], [`ActiveMq`] and [`Aedes`] are other real brokers.
+//! - **Other servers:** [`Postgres`] is a real database, and [`Prometheus`] evaluates alert rules.
+//!   [`ApiServer`] is the API server of Kubernetes.
+//!   [`systems`] has nginx, Redis and a Kafka broker, for the tests in [`mod@transport_conformance`].
+//! - **Connections:** [`Proxy`] breaks the connection to a broker. [`TlsFront`], [`WebSocketFront`]
+//!   and [`TunnelProxy`] add other ways to reach it. An [`CertificateAuthority`] creates the certificates during
+//!   the test.
+//! - **Client:** [`RawClient`] is an MQTT client on the same small [`codec`]. So no test checks a
+//!   client library with itself.
+//! - **The bridge:** [`BridgeProcess`] runs the program under test in its own [`Installation`], and
+//!   a [`Browser`](browser::Browser) opens its page.
+//! - **Stores and sinks:** [`store_conformance`] has the tests that every implementation of the
+//!   store contract has to pass. [`MemoryStore`] is a simple store; [`FailingStore`] and
+//!   [`SteadySink`] are for tests of the runtime.
+//!
+//! Apart from the stores and sinks, this crate shares no code with the bridge and uses no MQTT
+//! library. If something goes wrong here, the test fails with a message that says what and where:
+//! the helpers panic, and the client returns [`std::io::Error`]. Everything stops on drop.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    clippy::missing_panics_doc,
+    reason = "test code should fail loudly"
+)]
+
+pub mod browser;
+pub mod codec;
+pub mod http;
+pub mod memory_broker;
+pub mod store_conformance;
+pub mod systems;
+pub mod transport_conformance;
+
+mod acceptor;
+mod activemq;
+mod aedes;
+mod api_server;
+mod certificates;
+mod client;
+mod collector;
+mod ejabberd;
+mod exceptions;
+mod failing_store;
+mod feeder;
+mod frames;
+mod http_head;
+mod http_proxy;
+mod installation;
+mod ledger;
+mod memory;
+mod memory_store;
+mod mosquitto;
+mod nats;
+mod numbered;
+mod permit;
+mod port;
+mod postgres;
+mod process;
+mod program;
+mod prometheus;
+mod proxy;
+mod rabbitmq;
+mod rng;
+mod scripted;
+mod signal;
+mod socket;
+mod steady_sink;
+mod terminal;
+mod tls_front;
+mod wait;
+mod websocket_front;
+
+pub use acceptor::Acceptor;
+pub use activemq::ActiveMq;
+pub use aedes::{AEDES_VERSION, Aedes, aedes_folder};
+pub use api_server::{ApiServer, KUBERNETES_PACKAGES, helm, kubernetes_folder};
+pub use certificates::{CertificateAuthority, CertifiedKeyFiles};
+pub use client::{ClientOptions, PublishReport, RawClient};
+pub use codec::{
+    ProtocolLevel, RawAck, RawAckKind, RawConnAck, RawConnect, RawDisconnect, RawPacket,
+    RawProperty, RawPublish, RawSubAck, RawSubscribe, RawUnsubscribe,
+};
+pub use collector::MessageCollector;
+pub use ejabberd::Ejabberd;
+pub use exceptions::{Exception, ExceptionCounts};
+pub use failing_store::{FailingStore, WriteKind};
+pub use feeder::{FeedLoad, Feeder};
+pub use http_head::RequestHead;
+pub use http_proxy::TunnelProxy;
+pub use installation::{Installation, TestConfig};
+pub use ledger::BindingLedger;
+pub use memory::resident_kib;
+pub use memory_store::MemoryStore;
+pub use mosquitto::{Mosquitto, MosquittoBuilder, require_mosquitto};
+pub use nats::Nats;
+pub use numbered::{ArrivalCounts, number_of, numbered, trickle};
+pub use permit::ScriptedPermit;
+pub use port::PortLease;
+pub use postgres::{PgBouncer, Postgres, postgres_folder};
+pub use process::{BridgeProcess, BridgeProcessBuilder, MetricSample, ScrapedMetrics};
+pub use program::{CONDA_BROKERS, conda_brokers_folder, find_program};
+pub use prometheus::{Prometheus, promtool};
+pub use proxy::{CutMode, Proxy};
+pub use rabbitmq::Rabbitmq;
+pub use rng::SeededRng;
+pub use scripted::{
+    Behaviour, BrokerConnection, EnforcedLimits, LimitedBroker, PublishReply, ReceivedPublish,
+    ScriptedBroker,
+};
+pub use steady_sink::SteadySink;
+pub use terminal::open_terminal;
+pub use tls_front::{Handshake, TlsFront, TlsFrontBuilder};
+pub use wait::{wait_for, wait_until};
+pub use websocket_front::{WebSocketFront, WebSocketFrontBuilder};
