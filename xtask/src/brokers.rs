@@ -103,7 +103,7 @@ pub(crate) fn run(args: &BrokersArgs) -> Result<()> {
                }
     })?;
     if args.write {
-        let page = bridge_interop::update_book(&fs::read_to_string(root().join(PAGE))?, &reports);
+        let page = interop::update_book(&fs::read_to_string(root().join(PAGE))?, &reports);
         fs::write(
             root().join(PAGE),
             page.with_context(|| format!("{PAGE} has no place for the tables"))?,

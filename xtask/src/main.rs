@@ -15,6 +15,8 @@ mod setup;
 mod simulate;
 mod spec;
 mod step;
+#[cfg(test)]
+mod structure;
 mod test;
 mod transports;
 

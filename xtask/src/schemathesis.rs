@@ -6,16 +6,13 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use bridge_testkit::http;
-use bridge_testkit::{Installation, Mosquitto, PortLease, RawClient, RawPublish, wait_for};
+use bridge_testkit::{Installation, Mosquitto, PortLease, RawClient, RawPublish, http, wait_for};
 use serde_json::Value;
 
 use crate::setup;
+use crate::setup::{SCHEMATHESIS, schemathesis_folder};
 use crate::step::{root, shown};
 
-/// A version that supports `OpenAPI` 3.1. It is fixed, because other versions may check other
-/// things.
-pub(crate) const PACKAGES: &[&str] = &["schemathesis==4.32.5"];
 /// The admin token of the bridge under test.
 const TOKEN: &str = "schemathesis-0123456789";
 /// For how many seconds schemathesis sends requests.
@@ -24,19 +21,14 @@ const SECONDS: &str = "45";
 const DEADLINE: Duration = Duration::from_secs(300);
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The folder of schemathesis.
-pub(crate) fn folder() -> PathBuf {
-    root().join("target/schemathesis")
-}
-
 /// The path of the program. It may not be installed yet.
 fn program() -> PathBuf {
-    folder().join("bin/schemathesis")
+    schemathesis_folder().join("bin/schemathesis")
 }
 
 /// Builds the bridge, starts it between brokers, produces some dead letters, and runs schemathesis.
 pub(crate) fn run() -> Result<()> {
-    setup::python_packages(&folder(), PACKAGES)?;
+    setup::python_packages(&schemathesis_folder(), SCHEMATHESIS)?;
     let bridge = crate::test::program(None)?;
     let runtime = tokio::runtime::Runtime::new().context("cannot start threads")?;
     runtime.block_on(try_out(&bridge))
@@ -102,7 +94,7 @@ async fn try_out(program_of_bridge: &Path) -> Result<()> {
     let mut command = Command::new(program());
     command
         // schemathesis writes a cache into its working directory.
-        .current_dir(folder())
+        .current_dir(schemathesis_folder())
         .arg("run")
         .arg(root().join("spec/openapi.yaml"))
         .args(["--url", &format!("http://127.0.0.1:{port}")])

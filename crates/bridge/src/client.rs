@@ -6,6 +6,7 @@ mod admin;
 mod error;
 mod http;
 mod lines;
+pub(crate) mod listener_url;
 pub(crate) mod local;
 pub(crate) mod remote;
 mod token;

@@ -10,10 +10,7 @@ mod args;
 mod client;
 mod commands;
 mod exit;
-mod identities;
-mod listener_url;
 mod logging;
-mod new_config;
 mod output;
 mod registry;
 #[cfg(feature = "otlp")]

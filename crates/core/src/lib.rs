@@ -16,12 +16,10 @@
 //! ```
 
 mod adaptive_limit;
-mod answers;
 mod backoff;
 pub mod bundle;
 mod clock;
 pub mod codec;
-mod dead_letter_selector;
 pub mod escape;
 mod id;
 mod json;
@@ -47,11 +45,9 @@ mod user_properties;
 mod verdict;
 
 pub use adaptive_limit::{AdaptiveLimit, LimitGrowth};
-pub use answers::{Answers, Reply, SendResult};
 pub use backoff::{Backoff, InvalidBackoff};
 pub use bytes::Bytes;
 pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};
-pub use dead_letter_selector::DeadLetterSelector;
 pub use id::{
     BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, QueueId, Seq,
 };
@@ -65,6 +61,7 @@ pub use receipt::{AckRun, Acknowledge, AcknowledgeMany, Receipt};
 pub use replicas::{ClusterState, PeerPage, PeerQueues, PeerReplica, Replicas};
 pub use retained::{RetainedError, RetainedReplay, RetainedRequest};
 pub use seq_map::SeqMap;
+pub use sink::answers::{Answers, Reply, SendResult};
 pub use sink::{
     AdmissionError, Answer, AnswerFuture, BatchLimits, ConnectionLimits, Dispatch, Envelope,
     LinkState, LocalRefusal, OrderBy, Outgoing, Publication, Sink, Unanswered,
@@ -77,6 +74,7 @@ pub use state::{MemoryState, StateStore};
 pub use step::{
     InvalidStep, Payload, Remembered, Step, StepError, StepId, StepInput, StepOutput, StepState,
 };
+pub use store::selector::DeadLetterSelector;
 pub use store::{
     BoxFuture, DeadLetterInfo, DeferInfo, Durability, Move, MoveResult, Placement, PutTarget,
     Quantity, ReadFrom, ReadLimit, RedriveOrigin, Store, StoreError, StoreFuture, StoreRoom,

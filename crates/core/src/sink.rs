@@ -1,6 +1,8 @@
 //! The contract of a destination: send a run of messages, and learn what became of each. A *run* is
 //! several messages that are handed over in one call.
 
+pub(crate) mod answers;
+
 use std::fmt;
 use std::future::poll_fn;
 use std::time::Duration;

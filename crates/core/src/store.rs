@@ -1,5 +1,7 @@
 //! The contract of a store, which keeps the messages of each binding.
 
+pub(crate) mod selector;
+
 use std::fmt;
 use std::future::Future;
 use std::ops::AddAssign;

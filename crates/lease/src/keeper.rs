@@ -13,42 +13,11 @@ use tokio_util::sync::CancellationToken;
 
 use self::log::KeeperLog;
 use crate::state::{LeaseRequest, LeaseResponse, LeaseState};
-use crate::store::{
-    AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseStore, LeaseStoreError, RenewError,
-};
-use crate::{LeaseOwner, LeaseSettings};
+use crate::store::{AcquireError, LeaseClaim, LeaseStore, LeaseStoreError, RenewError};
+use crate::{LeaseOwner, LeaseSettings, LeaseStats, Role};
 
 /// The longest time for giving the lease back, however long `step_down_grace` is.
 const MAX_RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The role of a replica.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Role {
-    /// The replica holds the lease and may connect its exclusive sessions.
-    Active {
-        /// The number of its term.
-        token: FencingToken,
-    },
-    /// The replica waits for the lease.
-    Standby {
-        /// The replica that holds the lease, if known.
-        holder: Option<CurrentHolder>,
-    },
-}
-
-/// Counters of a keeper since its start.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct LeaseStats {
-    /// How many times the lease was acquired.
-    pub acquired: u64,
-    /// How many times the lease was lost: not renewed in time, or taken by another replica. A
-    /// release does not count as a loss.
-    pub lost: u64,
-    /// Renewals that failed, for whatever reason.
-    pub renew_failures: u64,
-    /// Requests that the store did not answer, or answered with an error of its own.
-    pub store_errors: u64,
-}
 
 #[derive(Debug, Clone, PartialEq)]
 struct KeeperStatus {

@@ -45,13 +45,14 @@ mod state;
 mod store;
 
 pub use file::FileLease;
-pub use keeper::{LeaseKeeper, LeaseStats, Role};
+pub use keeper::LeaseKeeper;
 #[cfg(feature = "kubernetes")]
 pub use kubernetes::KubernetesLease;
 pub use owner::{InvalidOwner, LeaseOwner};
 pub use postgres::PostgresLease;
 pub use section::{LeaseConfig, LeaseLocation, LeaseSection, LeaseTimes};
 pub use settings::{InvalidLeaseSettings, LeaseSettings};
+pub use state::{LeaseStats, Role};
 pub use store::{
     AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseStore, LeaseStoreError, RenewError,
 };

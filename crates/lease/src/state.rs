@@ -11,6 +11,35 @@
 //! This module does no I/O and has no clock: the caller passes in the time and the answers, and
 //! sends the requests.
 
+/// The role of a replica.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Role {
+    /// The replica holds the lease and may connect its exclusive sessions.
+    Active {
+        /// The number of its term.
+        token: FencingToken,
+    },
+    /// The replica waits for the lease.
+    Standby {
+        /// The replica that holds the lease, if known.
+        holder: Option<CurrentHolder>,
+    },
+}
+
+/// Counters of a keeper since its start.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct LeaseStats {
+    /// How many times the lease was acquired.
+    pub acquired: u64,
+    /// How many times the lease was lost: not renewed in time, or taken by another replica. A
+    /// release does not count as a loss.
+    pub lost: u64,
+    /// Renewals that failed, for whatever reason.
+    pub renew_failures: u64,
+    /// Requests that the store did not answer, or answered with an error of its own.
+    pub store_errors: u64,
+}
+
 #[cfg(test)]
 mod tests;
 
@@ -18,8 +47,8 @@ use std::time::Duration;
 
 use bridge_core::Permission;
 
+use crate::LeaseSettings;
 use crate::store::{AcquireError, CurrentHolder, FencingToken, LeaseStoreError, RenewError};
-use crate::{LeaseSettings, LeaseStats, Role};
 
 /// A request to the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -17,12 +17,13 @@ use crate::format::record::SeqRange;
 use crate::index::dead_letters::{DeadLetterCause, DeadLetterIndex};
 use crate::index::entry::{EntryLocation, FrameLocation, IndexEntry, QueuedEntry, RefusedEntry};
 use crate::index::segments::SegmentTable;
-use crate::space::SpaceLedger;
+use crate::index::space::SpaceLedger;
 
 pub(crate) mod dead_letters;
 pub(crate) mod effect;
 pub(crate) mod entry;
 pub(crate) mod segments;
+pub(crate) mod space;
 
 /// The number of a binding in the index. It is valid while the journal is open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]

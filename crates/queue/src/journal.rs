@@ -16,16 +16,16 @@ use futures_channel::oneshot;
 use crate::disk::lock::{self, FolderLock};
 use crate::disk::{FileSystem, FolderLayout, OnSync, RealFileSystem};
 use crate::index::segments::SegmentState;
+use crate::index::space::JournalBudget;
 use crate::index::{EntryView, SlotId};
+use crate::open::open;
 use crate::open::report::RecoveryReport;
-use crate::open::{io_error, open};
-use crate::options::{JournalOptions, OpenError};
+use crate::options::{JournalOptions, OpenError, io_error};
 use crate::read::{JournalReader, ReadJob, ReadSelection, ReaderJob};
 use crate::shared::{
     DelayedPuts, JournalShared, JournalState, JournalStats, MoveKind, PutRequest, PutSlot,
     Responder, WriteRequest,
 };
-use crate::space::JournalBudget;
 use crate::write::JournalWriter;
 use crate::write::pipeline::WritePipeline;
 

@@ -45,9 +45,7 @@ mod journal;
 mod open;
 mod options;
 mod read;
-mod retained;
 mod shared;
-mod space;
 mod state;
 #[cfg(any(test, fuzzing, feature = "simulation"))]
 mod testing;
@@ -55,6 +53,7 @@ mod write;
 
 pub use disk::OnSync;
 pub use disk::lock::LockHolder;
+pub use index::space::JournalBudget;
 pub use inspect::snapshot::JournalSnapshot;
 pub use inspect::store::ReadOnlyStore;
 pub use inspect::{
@@ -66,7 +65,6 @@ pub use open::salvage::DamagedRecord;
 pub use open::{LockedFolder, lock_folder};
 pub use options::{JournalOptions, OpenError};
 pub use shared::JournalStats;
-pub use space::JournalBudget;
 pub use state::StateFolder;
 #[cfg(any(test, fuzzing))]
 pub use testing::hostile;

@@ -1,12 +1,13 @@
 //! Opens a journal: reads its folder, repairs and reports damage, and continues the last segment.
 
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
 use crate::disk::lock::FolderLock;
 use crate::disk::{FileSystem, FolderLayout, RealFileSystem};
+use crate::options::io_error;
 use crate::shared::JournalShared;
+use crate::write::RecoveredJournal;
 use crate::write::active::ActiveSegment;
 use crate::{JournalOptions, OpenError, RecoveryReport};
 
@@ -14,16 +15,6 @@ pub(crate) mod repair;
 pub(crate) mod report;
 pub(crate) mod salvage;
 pub(crate) mod scan;
-
-/// A journal that was read, and the place where writing continues.
-#[derive(Debug)]
-pub(crate) struct RecoveredJournal {
-    pub(crate) shared: Arc<JournalShared>,
-    /// The last segment, if more may be written to it.
-    pub(crate) active: Option<ActiveSegment>,
-    /// The number of the next record.
-    pub(crate) next_seq: u64,
-}
 
 /// Locks `folder` for a bridge that keeps its queue elsewhere. Creates the folder if it does not
 /// exist.
@@ -80,12 +71,4 @@ pub(crate) fn open(
         next_seq: found.next_seq,
     };
     Ok((opened, lock, report))
-}
-
-pub(crate) fn io_error(action: &'static str, place: &Path, source: io::Error) -> OpenError {
-    OpenError::Io {
-        action,
-        place: place.to_owned(),
-        source,
-    }
 }

@@ -1,7 +1,7 @@
 //! The options for opening a journal, and the errors.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The limits of a journal. The defaults suit both a small edge device and a server.
@@ -117,4 +117,12 @@ pub enum OpenError {
         #[source]
         source: io::Error,
     },
+}
+
+pub(crate) fn io_error(action: &'static str, place: &Path, source: io::Error) -> OpenError {
+    OpenError::Io {
+        action,
+        place: place.to_owned(),
+        source,
+    }
 }

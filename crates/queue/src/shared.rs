@@ -1,6 +1,8 @@
 //! The state that the callers, the writer and the reader of a journal share: the index and the
 //! pending requests.
 
+pub(crate) mod retained;
+
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::{Wake, Waker};
@@ -16,7 +18,7 @@ use futures_channel::oneshot;
 use crate::disk::{FileSystem, FolderLayout};
 use crate::index::{JournalIndex, SlotId};
 use crate::options::JournalOptions;
-use crate::retained::RetainedTimes;
+use crate::shared::retained::RetainedTimes;
 
 /// The pause before settles are written again after a failure.
 const SETTLE_RETRY_DELAY: Duration = Duration::from_secs(1);

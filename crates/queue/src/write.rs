@@ -12,12 +12,11 @@ use bridge_core::{Clock as _, StoreError, SystemClock};
 use tracing::error;
 
 use crate::disk::reserve::SpaceReserve;
-use crate::open::RecoveredJournal;
+use crate::index::space::JournalBudget;
 use crate::options::JournalOptions;
 use crate::read::fetch::FrameFetcher;
-use crate::retained::RetainedFile;
+use crate::shared::retained::RetainedFile;
 use crate::shared::{DelayedPuts, JournalShared, Settles, WriteRequest};
-use crate::space::JournalBudget;
 use crate::write::active::{ActiveSegment, AppendResult};
 use crate::write::background::BackgroundWork;
 use crate::write::batch::WriteBatch;
@@ -74,6 +73,16 @@ pub(crate) struct JournalWriter {
     pub(crate) now: Duration,
     /// Buffers for the next batches.
     buffers: Vec<Vec<u8>>,
+}
+
+/// A journal that was read, and the place where writing continues.
+#[derive(Debug)]
+pub(crate) struct RecoveredJournal {
+    pub(crate) shared: Arc<JournalShared>,
+    /// The last segment, if more may be written to it.
+    pub(crate) active: Option<ActiveSegment>,
+    /// The number of the next record.
+    pub(crate) next_seq: u64,
 }
 
 impl JournalWriter {

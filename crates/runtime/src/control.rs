@@ -49,11 +49,10 @@ pub use self::list::{ListCursor, ListPage, MatchCount};
 use self::moves::MoveTracker;
 pub use self::offline::OfflineRuntime;
 pub use self::outcome::{EntryOutcome, EntryResult, RedriveVerdict};
+use crate::delivery::queues::{BindingQueues, NewestValues};
 use crate::memory::RuntimeMemory;
-use crate::metrics::RuntimeMetrics;
-use crate::queues::BindingQueues;
-use crate::retirement::NewestValues;
-use crate::tap::Taps;
+use crate::telemetry::metrics::RuntimeMetrics;
+use crate::telemetry::tap::{Taps, TooManyTaps};
 use crate::topology::SharedTopology;
 use crate::{QueueRecorder, StatusReader, TapFilter, TapReceiver};
 
@@ -349,7 +348,7 @@ impl Control {
     /// Returns [`ControlError::Stopping`] if the bridge is stopping, or
     /// [`ControlError::TooManyTaps`] if no further tap may be opened.
     pub fn tap(&self, filter: TapFilter, most: u32) -> Result<TapReceiver, ControlError> {
-        self.running()?.taps.open(filter, most)
+        Ok(self.running()?.taps.open(filter, most)?)
     }
 
     /// Shows every message that a binding is done with, without its payload. At most `waiting` of them wait for the
@@ -360,7 +359,7 @@ impl Control {
     /// Returns [`ControlError::Stopping`] if the bridge is stopping, or
     /// [`ControlError::TooManyTaps`] if no further tap may be opened.
     pub fn tap_outcomes(&self, waiting: usize) -> Result<TapReceiver, ControlError> {
-        self.running()?.taps.tap_outcomes(waiting)
+        Ok(self.running()?.taps.tap_outcomes(waiting)?)
     }
 
     /// The trail, which also records what operators do. After a stop, this is one that is off.
@@ -383,5 +382,11 @@ impl Control {
         shared
             .filter(|shared| !shared.stopping.is_cancelled())
             .ok_or(ControlError::Stopping)
+    }
+}
+
+impl From<TooManyTaps> for ControlError {
+    fn from(TooManyTaps(limit): TooManyTaps) -> Self {
+        Self::TooManyTaps(limit)
     }
 }

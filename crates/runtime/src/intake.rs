@@ -5,7 +5,6 @@ mod bundles;
 mod retained_order;
 mod route_table;
 mod steps;
-mod unrouted;
 
 use std::collections::VecDeque;
 use std::pin::{Pin, pin};
@@ -28,15 +27,15 @@ use self::bundles::OpenBundle;
 use self::retained_order::RetainedOrder;
 use self::route_table::RouteTable;
 use self::steps::StepDebt;
-pub(crate) use self::unrouted::UnroutedMessages;
 use crate::RouteSpec;
-use crate::ages::ClockReading;
-use crate::binding::{self, RunningBinding};
+use crate::delivery::binding;
+use crate::delivery::binding::RunningBinding;
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
-use crate::metrics::SourceMetrics;
+use crate::settlement::window::WindowTracker;
 use crate::settlement::{self, SettlementToken, Urgency};
+use crate::telemetry::ages::ClockReading;
+use crate::telemetry::metrics::SourceMetrics;
 use crate::topology::Topology;
-use crate::window::WindowTracker;
 
 /// The memory for the unsettled messages of one session has this many parts. Their size changes with
 /// the number of sessions.

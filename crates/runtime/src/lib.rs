@@ -10,39 +10,20 @@
 //!                        └─► settled ─► acknowledged
 //! ```
 
-mod ages;
-mod binding;
-mod condition;
 mod control;
-mod covered_outage;
+mod delivery;
 mod intake;
-mod lane;
-mod mapping;
 mod memory;
-mod metrics;
-mod order;
-mod poison;
-mod policy;
-mod queues;
-mod refusal_log;
-mod refusals;
-mod response_topic;
-mod restore;
-mod retirement;
+mod reconcile;
+mod route;
 mod runtime;
-mod session;
-mod settings;
 mod settlement;
-mod spec;
 mod status;
 mod steps;
-mod tap;
+mod telemetry;
 mod topology;
-mod window;
-mod worker;
 
 pub use bridge_trail::{GapCause, MessageOutcome, PayloadDigest, Trail, TrailGap, TrailQuery};
-pub use condition::{Condition, ConditionType, Severity, Symptom};
 pub use control::{
     Control, ControlError, DeadLetter, DeadLetterExport, DeadLetterFilter, DeadLetterImport,
     DeadLetterSummary, EntryId, EntryOutcome, EntryResult, Exported, FindCursor, FoundMessage,
@@ -51,21 +32,21 @@ pub use control::{
     MessageFilter, MessageLocation, MessageState, OfflineRuntime, RedriveOptions, RedriveVerdict,
     Selection,
 };
-pub use covered_outage::{ArrivalRate, covered_outage};
+pub use delivery::queues::{QueueNames, QueueRecord, QueueRecorder, any_is_newer, merge_pages};
 pub use intake::subscriptions_of;
 pub use memory::IndexLimits;
-pub use queues::{QueueNames, QueueRecord, QueueRecorder, any_is_newer, merge_pages};
-pub use response_topic::ResponseTopic;
-pub use retirement::{DrainStage, Retirements};
-pub use runtime::{
-    Annotate, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport,
-};
-pub use settings::{BindingSection, RouteDirection, RouteSection, SourceSection};
-pub use spec::{
+pub use reconcile::retirement::Retirements;
+pub use route::covered_outage::{ArrivalRate, covered_outage};
+pub use route::response_topic::ResponseTopic;
+pub use route::settings::{BindingSection, RouteDirection, RouteSection, SourceSection};
+pub use route::spec::{
     BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec, DeliveryMode,
     OnDeadLettersFull, OnExpired, OnFull, Qos0Policy, QueueBounds, ReplayPolicy, RetainPolicy,
-    RouteSpec,
+    RouteSpec, StepSpec,
 };
+pub use runtime::{Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport};
 pub use status::{BindingStatus, Budgets, RuntimeStatus, ServiceFacts, StatusReader};
-pub use steps::{StepCounts, StepRun, StepSpec, StepTrial};
-pub use tap::{TapEventKind, TapFilter, TapReceiver, TapRecord};
+pub use steps::{StepCounts, StepRun, StepTrial};
+pub use telemetry::condition::{Condition, ConditionType, Severity, Symptom};
+pub use telemetry::tap::{Annotate, TapEventKind, TapFilter, TapReceiver, TapRecord};
+pub use topology::DrainStage;

@@ -7,10 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{
-    Backoff, BindingKey, Clock, MemoryBudget, Name, Sink, Source, Store, StoreError, StoredMessage,
-    UserProperties,
-};
+use bridge_core::{Backoff, Clock, MemoryBudget, Name, Sink, Source, Store, StoreError};
 use bridge_trail::Trail;
 use futures_util::future::join_all;
 use prometheus::Registry;
@@ -21,12 +18,12 @@ use tracing::{error, info, warn};
 
 use self::sources::IntakeHandle;
 use crate::control::ControlShared;
+use crate::delivery::queues::BindingQueues;
+use crate::delivery::session::SinkSession;
 use crate::intake::IntakeStop;
-use crate::metrics::RuntimeMetrics;
-use crate::queues::BindingQueues;
-use crate::session::SinkSession;
+use crate::telemetry::metrics::RuntimeMetrics;
 use crate::topology::SharedTopology;
-use crate::{Control, Retirements, RouteSpec, StatusReader};
+use crate::{Annotate, Control, Retirements, RouteSpec, StatusReader};
 
 /// How long a stop waits until the store has written everything to disk.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
@@ -61,9 +58,6 @@ pub struct RuntimeParts {
     /// The budget of which the sources, the bindings and the index of the store get their shares.
     pub memory: MemoryBudget,
 }
-
-/// Changes the user properties with which a message is sent to a binding. The stored message stays as it is.
-pub type Annotate = fn(&StoredMessage, &BindingKey, &mut UserProperties);
 
 /// Why a runtime does not start.
 #[derive(Debug, thiserror::Error)]

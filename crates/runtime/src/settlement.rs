@@ -1,5 +1,7 @@
 //! Acknowledging a message to its source after all its bindings have settled it.
 
+pub(crate) mod window;
+
 use std::fmt;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -7,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bridge_core::{AckRun, Acknowledge, Receipt};
 use tokio::sync::OwnedSemaphorePermit;
 
-use crate::window::WindowSlot;
+use crate::settlement::window::WindowSlot;
 
 /// A message that waits until its bindings have settled it (I07).
 #[derive(Debug)]

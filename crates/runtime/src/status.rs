@@ -1,5 +1,9 @@
 //! The status of running routes: the state of each session and binding, and the conditions.
 
+pub(crate) mod diagnosis;
+mod retired;
+pub(crate) mod trend;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -12,17 +16,16 @@ use bridge_core::{
 use bridge_trail::Trail;
 use tracing::{error, info, warn};
 
-use crate::ages::ClockReading;
-use crate::condition::diagnosis::{self, BindingFacts, SourceFacts};
-use crate::condition::{
-    BindingTrend, Condition, ConditionChange, ConditionList, Severity, StallWatch, Symptom,
-};
-use crate::covered_outage::covered_outage;
+use crate::StepCounts;
+use crate::delivery::queues::BindingQueues;
 use crate::intake::UNSETTLED_PARTS;
-use crate::metrics::RuntimeMetrics;
-use crate::queues::BindingQueues;
+use crate::route::covered_outage::covered_outage;
+use crate::status::diagnosis::{BindingFacts, SourceFacts};
+use crate::status::trend::{BindingTrend, StallWatch};
+use crate::telemetry::ages::ClockReading;
+use crate::telemetry::condition::{Condition, ConditionChange, ConditionList, Severity, Symptom};
+use crate::telemetry::metrics::RuntimeMetrics;
 use crate::topology::{SharedTopology, Topology};
-use crate::{StepCounts, retirement};
 
 /// Reads the status of running routes. It may be kept while they change and stop.
 #[derive(Clone)]
@@ -167,9 +170,9 @@ impl StatusReader {
             ));
             status.orphans.insert(name, usage);
         }
-        symptoms.extend(retirement::check(&topology, &service, &mut status));
+        symptoms.extend(retired::check(&topology, &service, &mut status));
         symptoms.extend(topology.unrouted.symptoms());
-        symptoms.extend(crate::restore::unrecognised_replays(&topology));
+        symptoms.extend(crate::reconcile::restore::unrecognised_replays(&topology));
         symptoms.push(diagnosis::trail(self.trail.problem(), self.trail.lost()));
         let of_service = service.symptoms.into_iter();
         let of_service =

@@ -4,7 +4,6 @@
 mod state;
 
 use std::cell::Cell;
-use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -16,7 +15,7 @@ use bridge_core::{
 };
 
 pub(crate) use self::state::{PendingMessage, StateAccess, StepMemory};
-use crate::{BindingSpec, RouteSpec};
+use crate::{BindingSpec, RouteSpec, StepSpec};
 
 /// The steps have not run on a stored message that has this header: it is the original of a failure,
 /// or a test message. The binding runs them when the message has its turn.
@@ -29,17 +28,6 @@ const MAX_MESSAGES: usize = 1_000;
 const MAX_BYTES: u64 = 16 << 20;
 /// A task that has run steps for this long lets other tasks run.
 pub(crate) const TIME_SLICE: Duration = Duration::from_millis(2);
-
-/// One step of the configuration.
-#[derive(Clone)]
-pub struct StepSpec {
-    /// Its name in metrics and in the trail.
-    pub id: StepId,
-    /// Its settings. Two steps with the same id and the same settings are equal.
-    pub settings: serde_json::Value,
-    /// The step.
-    pub step: Arc<dyn Step>,
-}
 
 /// What the steps have made of one message so far.
 #[derive(Debug, Clone)]
@@ -96,23 +84,6 @@ pub(crate) struct StepPass<'a> {
     pub(crate) unchanged: StepRun,
     /// The results of the steps of each route, by its generation.
     routes: Vec<(u64, StepRun)>,
-}
-
-// === impl StepSpec ===
-
-impl PartialEq for StepSpec {
-    fn eq(&self, other: &Self) -> bool {
-        self.id == other.id && self.settings == other.settings
-    }
-}
-
-impl Eq for StepSpec {}
-
-impl fmt::Debug for StepSpec {
-    /// Only the id, because the settings may contain the value of a variable.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.id.fmt(f)
-    }
 }
 
 // === impl StepRun ===

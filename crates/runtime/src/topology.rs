@@ -1,15 +1,14 @@
 //! The running routes and sessions of the latest configuration, and a binding for each destination.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use bridge_core::{BindingKey, Name, Sink, Source};
 use tokio::sync::Semaphore;
 
-use crate::binding::RunningBinding;
-use crate::intake::UnroutedMessages;
-use crate::queues::SharedNames;
-use crate::retirement::{NewestValues, RetirementProgress};
+use crate::delivery::binding::RunningBinding;
+use crate::delivery::queues::{NewestValues, SharedNames};
+use crate::telemetry::unrouted::UnroutedMessages;
 use crate::{BindingSpec, RouteSpec};
 
 /// The routes, sessions and bindings at one moment.
@@ -27,6 +26,28 @@ pub(crate) struct Topology {
     /// The retained values that routes with `moved_from` have got from their new sessions.
     pub(crate) moved_values: Arc<NewestValues>,
     pub(crate) unrouted: Arc<UnroutedMessages>,
+}
+
+/// How far a session is with the routes that only take its backlog.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub enum DrainStage {
+    /// It keeps its subscriptions until the new sessions have theirs.
+    #[default]
+    Subscribed,
+    /// It unsubscribes, and delivers its backlog.
+    Draining,
+    /// The new sessions fetch the retained values.
+    Fetching,
+    /// Nothing is left to do.
+    Drained,
+}
+
+/// The progress since the last change of the routes.
+#[derive(Debug, Default)]
+pub(crate) struct RetirementProgress {
+    pub(crate) stages: Mutex<BTreeMap<Name, DrainStage>>,
+    /// The queues of the retired bindings after which the retained values have been fetched.
+    pub(crate) fetched: Mutex<BTreeSet<BindingKey>>,
 }
 
 impl Topology {
@@ -79,5 +100,16 @@ impl SharedTopology {
 
     pub(crate) fn set(&self, topology: Topology) {
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(topology);
+    }
+}
+
+impl RetirementProgress {
+    pub(crate) fn stage(&self, session: &Name) -> DrainStage {
+        self.stages
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .get(session)
+            .copied()
+            .unwrap_or_default()
     }
 }

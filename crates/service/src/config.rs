@@ -29,8 +29,7 @@ use serde::Deserialize;
 use self::limits::LimitSettings;
 use self::sessions::{SessionTable, TransportSchemas};
 use self::steps::{StepKind, TestSection};
-use self::store::{JournalSettings, SharedQueue, StoreConfig};
-use crate::storage::StoreProvider;
+use self::store::{JournalSettings, SharedQueue, StoreConfig, StoreKind};
 
 /// A checked configuration.
 #[derive(Debug, Clone)]
@@ -267,7 +266,7 @@ pub(crate) fn lease_owner(section: &Cursor<'_>) -> Option<String> {
 /// The fields of the whole file.
 pub(crate) fn schema(
     transports: &[&'static dyn TransportProvider],
-    stores: &[Arc<dyn StoreProvider>],
+    stores: &[StoreKind],
     steps: &[StepKind],
 ) -> Schema {
     let step = steps::schema(steps);
@@ -297,7 +296,7 @@ pub(crate) fn schema(
 pub(crate) fn read(
     root: &Cursor<'_>,
     transports: &[&'static dyn TransportProvider],
-    stores: &[Arc<dyn StoreProvider>],
+    stores: &[StoreKind],
     steps: &[StepKind],
 ) -> Option<Config> {
     let fields: RootSection = root.parse()?;

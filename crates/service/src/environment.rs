@@ -10,8 +10,8 @@ use bridge_runtime::{Annotate, Control};
 use tokio::runtime::Handle;
 
 use crate::config::LogLevel;
-use crate::config_file::ConfigFile;
 use crate::registry::Registry;
+use crate::reload::config_file::ConfigFile;
 
 /// What a program gives to the service. The default is enough to run a bridge.
 #[derive(Debug, Clone, Default)]

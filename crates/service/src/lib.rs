@@ -9,28 +9,17 @@
 #![doc = include_str!("../examples/embed.rs")]
 //! ```
 
-mod checkpoints;
-mod client_ids;
-mod clock;
+mod cluster;
 mod config;
-mod config_file;
-mod difference;
-mod drain;
 mod environment;
 mod error;
-mod lease;
-mod listener;
-mod metrics;
 mod observer;
-mod plan;
-mod polled;
 mod registry;
-mod run;
+mod reload;
 mod service;
 mod sessions;
 mod storage;
-mod symptoms;
-mod value_recorder;
+mod telemetry;
 
 pub use bridge_config::References;
 pub use bridge_dlq_admin::{ReloadError, ReloadPlan};
@@ -43,23 +32,22 @@ pub use bridge_transport_kit::{Identity, Mode, Suffix};
 pub use bridge_transport_postgres::PostgresTransport;
 #[cfg(feature = "redis")]
 pub use bridge_transport_redis::Redis;
-pub use clock::TrackedClock;
 pub use config::limits::LimitSettings;
 pub use config::store::{JournalSettings, SharedQueue, StoreConfig, StoreSettings};
 pub use config::{Config, LogLevel, ReloadSettings};
-pub use config_file::{ConfigFile, log_warnings};
 pub use environment::{Environment, Log, TraceExporter};
 pub use error::ServiceError;
-pub use metrics::Samples;
 pub use observer::{Observer, describe};
-pub use plan::{StoredQueues, plan};
 pub use registry::Registry;
+pub use reload::config_file::{ConfigFile, log_warnings};
+pub use reload::plan::{StoredQueues, plan};
 pub use service::Service;
 pub use sessions::session_use;
+pub use sessions::value_recorder::{RecordValuesError, record_values};
+pub use storage::clock::TrackedClock;
 pub use storage::disk::DiskBudget;
 pub use storage::journal::journal_options;
 pub use storage::postgres::{shared_messages, shared_state, shared_trail};
 pub use storage::shared::{Replica, SharedDatabase};
-pub use storage::state_of;
-pub use storage::{OpenStore, StoreChange, StoreContext, StoreProvider, TRAIL};
-pub use value_recorder::{RecordValuesError, record_values};
+pub use storage::{OpenStore, StoreChange, StoreContext, StoreProvider, TRAIL, state_of};
+pub use telemetry::metrics::Samples;

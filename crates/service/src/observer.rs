@@ -1,5 +1,7 @@
 //! The state of a service for the admin API, the monitor, and the program that runs it.
 
+pub(crate) mod symptoms;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,18 +18,17 @@ use bridge_runtime::{
 use bridge_transport_kit::{SessionReader, SessionStats, SessionWriter};
 use prometheus::proto::MetricFamily;
 
-use crate::client_ids::ClientIdRecorder;
+use crate::cluster::lease::Lease;
 use crate::config::Config;
-use crate::config_file::{ConfigFile, Reloaded};
-use crate::difference::ConfigDiff;
 use crate::environment::{Environment, Log};
-use crate::lease::Lease;
-use crate::metrics::{Samples, process};
-use crate::plan::{StoredQueues, plan_with};
-use crate::polled::Polled;
+use crate::reload::config_file::{ConfigFile, Reloaded};
+use crate::reload::difference::ConfigDiff;
+use crate::reload::plan::{StoredQueues, plan_with};
+use crate::sessions::client_ids::ClientIdRecorder;
 use crate::sessions::{Sessions, has_one_connection, roles};
 use crate::storage::OpenStore;
-use crate::symptoms;
+use crate::telemetry::metrics::{Samples, process};
+use crate::telemetry::polled::Polled;
 
 /// Reads the status and the metrics of a service.
 pub struct Observer {

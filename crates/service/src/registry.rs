@@ -12,11 +12,12 @@ use bridge_core::{InvalidStep, Step};
 use bridge_transport_kit::TransportProvider;
 
 use crate::config::steps::{self, StepKind};
+use crate::config::store::StoreKind;
 use crate::config::{self, Config};
 use crate::error::ServiceError;
-use crate::storage::StoreProvider;
 use crate::storage::journal::JournalProvider;
 use crate::storage::postgres::PostgresProvider;
+use crate::storage::{StoreProvider, kind_of};
 
 /// The transports that this build has. The last one reports URLs whose scheme is unknown.
 const TRANSPORTS: &[&dyn TransportProvider] = &[
@@ -82,7 +83,7 @@ impl Registry {
 
     /// The JSON Schema (draft 2020-12) of the file, for editors.
     pub fn json_schema(&self) -> serde_json::Value {
-        config::schema(&self.transports, &self.stores, &self.steps).publish("bridge")
+        config::schema(&self.transports, &self.store_kinds(), &self.steps).publish("bridge")
     }
 
     /// Reads and checks the file at `path`.
@@ -167,7 +168,7 @@ impl Registry {
         let folder = path.parent().unwrap_or(Path::new(""));
         let (mut config, report) = match source {
             Ok(source) => bridge_config::validate(source, folder, host, |root| {
-                let config = config::read(root, &self.transports, &self.stores, &self.steps);
+                let config = config::read(root, &self.transports, &self.store_kinds(), &self.steps);
                 let tested = config.as_ref().filter(|_| runs_tests);
                 steps::read_tests(root, tested.map(|config| &config.routes[..]));
                 config
@@ -178,6 +179,10 @@ impl Registry {
             config.references = report.references().clone();
         }
         (config, report)
+    }
+
+    fn store_kinds(&self) -> Vec<StoreKind> {
+        self.stores.iter().cloned().map(kind_of).collect()
     }
 
     /// The store that a configuration names.

@@ -1,6 +1,10 @@
 //! Puts the bridge together: the store, the sessions, the routes and the listeners of one
 //! configuration.
 
+pub(crate) mod checkpoints;
+pub(crate) mod listener;
+pub(crate) mod run;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,17 +23,17 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-use crate::checkpoints::CheckpointTask;
-use crate::clock::{ClockRecorder, TrackedClock};
+use crate::cluster::lease::{Lease, term, term_changed};
 use crate::config::Config;
-use crate::difference::ConfigDiff;
-use crate::drain::SourceDrain;
 use crate::environment::Environment;
 use crate::error::ServiceError;
-use crate::lease::{Lease, term, term_changed};
-use crate::listener::ListenerTask;
 use crate::observer::Observer;
+use crate::reload::difference::ConfigDiff;
+use crate::service::checkpoints::CheckpointTask;
+use crate::service::listener::ListenerTask;
 use crate::sessions::Sessions;
+use crate::sessions::drain::SourceDrain;
+use crate::storage::clock::{ClockRecorder, TrackedClock};
 use crate::storage::{OpenStore, StoreChange, StoreContext, TRAIL};
 
 /// The shortest and the longest delay before the next try, for a message that was refused for now

@@ -1,6 +1,10 @@
 //! Starts and closes the connections of a configuration. A reload keeps the connections whose
 //! settings have not changed.
 
+pub(crate) mod client_ids;
+pub(crate) mod drain;
+pub(crate) mod value_recorder;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,6 @@
 //! Where messages wait, and the contract between the service and a store.
 
+pub(crate) mod clock;
 pub(crate) mod disk;
 pub(crate) mod journal;
 pub(crate) mod postgres;
@@ -18,9 +19,9 @@ use bridge_runtime::{QueueNames, ServiceFacts};
 use bridge_trail::{Trail, TrailStorage};
 
 use crate::config::Config;
-use crate::config::store::StoreSettings;
+use crate::config::store::{StoreKind, StoreSettings};
 use crate::error::ServiceError;
-use crate::metrics::Samples;
+use crate::telemetry::metrics::Samples;
 
 /// The folder of the trail in the data folder.
 pub const TRAIL: &str = "trail";
@@ -184,4 +185,13 @@ pub enum StoreChange {
 pub fn state_of(config: &Config) -> Arc<dyn StateStore> {
     let folder = || Arc::new(StateFolder::of_data_dir(&config.data_dir)) as _;
     postgres::shared_state(config).unwrap_or_else(folder)
+}
+
+/// The part of a store that reads its section of the file.
+pub(crate) fn kind_of(store: Arc<dyn StoreProvider>) -> StoreKind {
+    StoreKind {
+        name: store.name(),
+        schema: store.schema(),
+        read: Arc::new(move |section| store.read(section)),
+    }
 }

@@ -9,7 +9,7 @@ use bridge_transport_kit::{
 };
 use futures_util::future::join_all;
 
-use crate::probe::probe;
+use crate::check::probe;
 use crate::settings::broker_key;
 use crate::{MqttReader, MqttWriter, ReaderTuning, SessionConfig, SessionKind, WriterIdentity};
 

@@ -10,12 +10,16 @@
 //!   Stream ◄─ bytes ─ OutputBuffer ◄─ Client ◄── SharedClient ◄── publishers, acknowledgements
 //! ```
 
+pub(crate) mod close_cause;
+pub(crate) mod connector;
 mod disconnect;
 mod disconnect_reason;
+pub(crate) mod failover;
 mod pacer;
 mod rate_limiter;
 mod reading;
 mod shared_client;
+pub(crate) mod status;
 
 use std::future::poll_fn;
 use std::io::{self, IoSlice};
@@ -35,11 +39,11 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, Sleep, sleep, timeout};
 use tracing::warn;
 
+use crate::connection::close_cause::CloseFacts;
+use crate::connection::connector::BrokerConnector;
+use crate::connection::status::StatusPublisher;
+use crate::dial::gate::ConnectionPermit;
 use crate::dial::{BrokerStream, SocketHandle};
-use crate::session::close_cause::{AFTER_QOS0, CloseFacts};
-use crate::session::connector::BrokerConnector;
-use crate::session::gate::ConnectionPermit;
-use crate::session::status::StatusPublisher;
 use crate::stats::{ConnectedGuard, Counters};
 use crate::{Oversized, SessionConfig};
 
@@ -175,6 +179,9 @@ struct ConnectionHistory {
     /// That acknowledgement is still the last packet of the broker.
     has_unconfirmed_ack: bool,
 }
+
+/// A close within this time after a QoS 0 message may be its refusal.
+pub(crate) const AFTER_QOS0: Duration = Duration::from_millis(500);
 
 impl<R: MessageHandler> MqttConnection<R> {
     /// Opens the socket, sends the CONNECT, and waits for the CONNACK.

@@ -3,6 +3,8 @@
 //! The connection that uses the stream only sees MQTT bytes, whatever the layers below are.
 
 mod fault;
+pub(crate) mod gate;
+pub(crate) mod keys;
 mod socket;
 mod stream;
 mod websocket;
@@ -12,8 +14,8 @@ use std::time::Duration;
 
 use bridge_net::dial::{self, Deadline, DialError, DialTimings, Resolver};
 
-use crate::keys::Keys;
-use crate::session::gate::ConnectionPermit;
+use crate::dial::gate::ConnectionPermit;
+use crate::dial::keys::Keys;
 use crate::stats::Counters;
 use crate::{BrokerAddress, Endpoint, Network};
 

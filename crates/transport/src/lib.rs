@@ -49,20 +49,18 @@
 //! ```
 
 mod adapter;
+mod check;
 mod config;
 mod connection;
 mod dial;
-mod keys;
 mod link;
-mod ordering;
-mod probe;
-mod reader;
-mod retained_echoes;
+mod publish;
+mod receive;
+mod retained;
 mod role;
 mod session;
 mod settings;
 mod stats;
-mod writer;
 
 pub use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 pub use bridge_transport_kit::{BrokerLimits, DesiredSubscriptions, SessionState, SessionStats};
@@ -72,6 +70,6 @@ pub use config::{
     RetainUnavailable, Secret, SessionConfig, SessionKind, SessionLimits, StatusTopic, Tls,
     TlsVersion, Trust, WebSocket,
 };
-pub use reader::{DowngradedSubscription, MqttReader, ReaderTuning, RefusedSubscription};
+pub use publish::{MqttWriter, WriterIdentity};
+pub use receive::{DowngradedSubscription, MqttReader, ReaderTuning, RefusedSubscription};
 pub use settings::Mqtt;
-pub use writer::{MqttWriter, WriterIdentity};

@@ -9,13 +9,8 @@
 //! A [`SessionRole`] says what the connection is used for. The role of a reader contains that of a
 //! writer, so one connection can carry both directions.
 
-pub(crate) mod close_cause;
-pub(crate) mod connector;
-mod failover;
-pub(crate) mod gate;
 pub(crate) mod lifecycle;
 pub(crate) mod reconnect;
-pub(crate) mod status;
 pub(crate) mod task;
 
 use std::future::pending;
@@ -29,15 +24,16 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use self::close_cause::{CloseCause, CloseFacts, CloseHistory};
-use self::connector::{BrokerConnector, ReconnectCause};
-use self::gate::PermitGate;
 use self::lifecycle::SessionLifecycle;
 use self::reconnect::LASTING_AFTER;
+use crate::connection::close_cause::{CloseCause, CloseFacts, CloseHistory};
+use crate::connection::connector::{BrokerConnector, ReconnectCause};
+use crate::connection::status::StatusPublisher;
 use crate::connection::{
     ConnAckInfo, ConnectOptions, DisconnectReason, MessageHandler, MqttConnection, SharedClient,
     WITH_WILL,
 };
+use crate::dial::gate::PermitGate;
 use crate::stats::Counters;
 use crate::{Endpoint, SessionConfig};
 
@@ -309,7 +305,7 @@ impl MqttSession {
                         ReconnectCause::Keys => CloseReason::Reconnect,
                         ReconnectCause::FailBack => CloseReason::Closing,
                     },
-                    () = status::StatusPublisher::will_due(status) => CloseReason::Reconnect,
+                    () = StatusPublisher::will_due(status) => CloseReason::Reconnect,
                 };
                 side.before_reconnect(&connack).await;
                 renewal

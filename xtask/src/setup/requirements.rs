@@ -1,7 +1,7 @@
 //! What the tests and the checks need beside Rust.
 
 use std::net::TcpListener;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use bridge_testkit::systems::{KAFKA_PACKAGES, kafka_folder};
@@ -10,8 +10,7 @@ use bridge_testkit::{
 };
 
 use super::{Origin, Requirement, has_packages, tools};
-use crate::schemathesis;
-use crate::step::output;
+use crate::step::{output, root};
 
 /// For building all crates.
 pub(crate) const BUILD: &[Requirement] = &[
@@ -255,8 +254,8 @@ pub(crate) const CHECKS: &[Requirement] = &[
     Requirement {
         name: "schemathesis",
         why: "it tests the admin API against its description",
-        origin: Origin::Pip(schemathesis::folder, schemathesis::PACKAGES),
-        is_met: || has_packages(&schemathesis::folder(), schemathesis::PACKAGES),
+        origin: Origin::Pip(schemathesis_folder, SCHEMATHESIS),
+        is_met: || has_packages(&schemathesis_folder(), SCHEMATHESIS),
         only_for: None,
     },
     Requirement {
@@ -289,4 +288,13 @@ fn has(program: &str) -> bool {
 fn succeeds(line: &str) -> bool {
     let mut words = line.split(' ');
     output(Command::new(words.next().unwrap_or_default()).args(words)).is_ok()
+}
+
+/// A version that supports `OpenAPI` 3.1. It is fixed, because other versions may check other
+/// things.
+pub(crate) const SCHEMATHESIS: &[&str] = &["schemathesis==4.32.5"];
+
+/// The folder of schemathesis.
+pub(crate) fn schemathesis_folder() -> PathBuf {
+    root().join("target/schemathesis")
 }

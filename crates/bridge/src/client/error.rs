@@ -1,15 +1,14 @@
 //! Why a bridge could not be asked or refused the request, and what the user can do about it.
 
-use std::fmt;
-use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
+use std::{fmt, io};
 
 use serde::Deserialize;
 
 use super::token::TokenSource;
-use crate::listener_url::ListenerUrl;
+use crate::client::listener_url::ListenerUrl;
 
 /// The bridge or the data folder that a client asks.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -22,8 +22,8 @@ use tokio::time::timeout;
 
 use super::error::{ClientError, ProblemResponse, Target};
 use super::token::AdminToken;
+use crate::client::listener_url::ListenerUrl;
 use crate::exit::FAILED as EXIT_SOME_NOT;
-use crate::listener_url::ListenerUrl;
 
 /// How long it may take to connect and to set up TLS.
 const CONNECT: Duration = Duration::from_secs(10);

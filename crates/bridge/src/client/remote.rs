@@ -13,8 +13,8 @@ use super::admin::{AdminClient, block_on};
 use super::http::{ApiConnection, tls};
 use super::token::{AdminToken, TOKEN, TokenSource};
 use crate::args::ConnectionArgs;
+use crate::client::listener_url::ListenerUrl;
 use crate::exit::UsageError;
-use crate::listener_url::ListenerUrl;
 
 const URL: &str = "BRIDGE_ADMIN_URL";
 /// The largest token file that is read, in bytes. A longer token does not fit into an HTTP header.

@@ -11,10 +11,9 @@ use clap::Args;
 
 use self::connect::ConnectArgs;
 use crate::args::ConfigFileArgs;
-use crate::exit;
-use crate::identities;
-use crate::output;
+use crate::commands::identities;
 use crate::registry::registry;
+use crate::{exit, output};
 
 /// The arguments of `mqtt-bridge check`.
 #[derive(Debug, Args)]

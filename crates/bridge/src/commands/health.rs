@@ -13,7 +13,7 @@ use clap::{Args, ValueEnum};
 
 use self::exchange::ProbeResponse;
 use crate::args::{ConfigArgs, parse_timeout};
-use crate::listener_url::ListenerUrl;
+use crate::client::listener_url::ListenerUrl;
 use crate::output;
 
 /// The arguments of `mqtt-bridge health`.

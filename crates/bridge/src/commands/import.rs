@@ -10,8 +10,8 @@ use bridge_config::{ConfigErrors, Host as _, SystemHost, Warning};
 use bridge_import::{ConfFiles, ImportSettings, NoteKind, SecretPlace, Translation, translate};
 use clap::Args;
 
+use crate::commands::new_config::NewConfigArgs;
 use crate::exit;
-use crate::new_config::NewConfigArgs;
 use crate::output::{self, escape};
 
 /// The largest file of Mosquitto that is read. Its own sample has 40 KiB.

@@ -7,7 +7,7 @@ use bridge_config::{ConfigErrors, Host as _, SystemHost};
 use bridge_import::{FirstSettings, first_configuration};
 use clap::Args;
 
-use crate::new_config::NewConfigArgs;
+use crate::commands::new_config::NewConfigArgs;
 use crate::output;
 
 /// The arguments of `mqtt-bridge init`.

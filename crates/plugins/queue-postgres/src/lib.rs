@@ -20,8 +20,6 @@ mod newest;
 mod sql;
 mod state;
 mod store;
-mod watch;
-mod writer;
 
 pub use database::*;
 pub use newest::TopicDigest;

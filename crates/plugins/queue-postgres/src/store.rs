@@ -1,5 +1,8 @@
 //! The store as the runtime uses it.
 
+pub(crate) mod outage;
+pub(crate) mod writer;
+
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,8 +21,8 @@ use tokio::sync::{Notify, Semaphore, watch};
 use crate::database::{OpenedQueues, QueueDatabase, QueueOwner, TransactionError};
 use crate::newest::TopicDigest;
 use crate::state::{QueueState, StoreRequest, waiting_in};
-use crate::watch::{DatabaseOutage, watch};
-use crate::writer::BatchWriter;
+use crate::store::outage::{DatabaseOutage, watch};
+use crate::store::writer::BatchWriter;
 
 /// The largest message that the store accepts.
 const MAX_MESSAGE_BYTES: u64 = 256 << 20;

@@ -23,9 +23,9 @@ use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::warn;
 
+use crate::headers::is_of_the_message;
 use crate::idempotency::{KeyedRequest, KnownKeys};
 use crate::login::Authorization;
-use crate::request::is_of_the_message;
 use crate::settings::HttpSettings;
 use crate::signature::{HmacKey, SignatureError, SignatureSettings};
 

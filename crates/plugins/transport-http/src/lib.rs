@@ -14,10 +14,12 @@
 mod body;
 mod connection;
 mod endpoint;
+mod headers;
 mod idempotency;
 mod key_log;
 mod listener;
 mod login;
+mod renewal;
 mod request;
 mod response;
 mod secrets;
@@ -95,7 +97,7 @@ impl Transport for Http {
         {
             if !name
                 .parse()
-                .is_ok_and(|name| request::is_of_the_message(&name))
+                .is_ok_and(|name| crate::headers::is_of_the_message(&name))
             {
                 let problem = format!("a message cannot have the header `{name}`");
                 return section.key(field).error(

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::Name;
 use bridge_net::dial::DialTarget;
 use bridge_net::url::HttpUrl;
 use bridge_transport_kit::LinkFault;
@@ -16,13 +15,11 @@ use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
-use tracing::warn;
 
 use crate::connection::PooledConnection;
+use crate::renewal::{READ_AGAIN, log_failed_renewal};
 use crate::settings::{ClientAuthentication, HttpSettings, OAuth2Settings};
 
-/// After this time, files with secrets are read again.
-pub(crate) const READ_AGAIN: Duration = Duration::from_secs(10);
 /// For how many seconds a token is used at most, also if its server names no lifetime.
 const LONGEST_LIFETIME: u64 = 3_600;
 /// How long requests wait for a renewal while the old value is still valid.
@@ -114,15 +111,6 @@ impl Credential {
             expires_at: lifetime.map(|lifetime| now + lifetime),
         })
     }
-}
-
-pub(crate) fn log_failed_renewal(session: &Name, fault: &LinkFault) {
-    warn!(
-        event = "credential_renewal_failed",
-        %session,
-        reason = %fault,
-        "cannot renew a token, a password or a signing key; retrying, and using the old one while it is valid"
-    );
 }
 
 /// The value of the header, and the lifetime of a token by OAuth 2.

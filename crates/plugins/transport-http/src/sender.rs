@@ -11,7 +11,8 @@ use jiff::Timestamp;
 use tokio::time::Instant;
 
 use crate::connection::PooledConnection;
-use crate::login::{Authorization, READ_AGAIN};
+use crate::login::Authorization;
+use crate::renewal::READ_AGAIN;
 use crate::settings::HttpSettings;
 use crate::signature::HmacKey;
 use crate::{body, request, response, secrets};

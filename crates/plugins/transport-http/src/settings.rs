@@ -13,7 +13,7 @@ use hyper::header::{HeaderName, HeaderValue};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::request;
+use crate::headers;
 use crate::signature::SignatureSettings;
 
 pub(crate) type HttpSettings = bridge_transport_kit::SessionSettings<HttpOptions>;
@@ -253,7 +253,7 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
     }
     for (name, value) in &*options.headers {
         let usable = HeaderName::try_from(name)
-            .is_ok_and(|name| !request::is_of_the_connection(&name))
+            .is_ok_and(|name| !headers::is_of_the_connection(&name))
             && HeaderValue::try_from(value.expose()).is_ok();
         rule(
             !usable,

@@ -19,8 +19,8 @@ use subtle::ConstantTimeEq as _;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use crate::login::{READ_AGAIN, log_failed_renewal};
-use crate::request::is_of_the_message;
+use crate::headers::is_of_the_message;
+use crate::renewal::{READ_AGAIN, log_failed_renewal};
 
 /// By how many seconds a signed time may differ from the clock of this machine.
 const TOLERANCE: u64 = 300;

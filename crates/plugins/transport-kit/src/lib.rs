@@ -18,16 +18,12 @@
 pub mod headers;
 
 mod batch_parts;
-mod batch_session;
-mod health;
 mod identity;
-mod inbox;
 mod probe;
 mod provider;
 mod reconnect_delay;
 mod sections;
 mod session;
-mod settings;
 mod sink;
 mod source;
 mod stats;
@@ -35,12 +31,10 @@ mod subscriptions;
 mod transport;
 
 pub use batch_parts::BatchParts;
-pub use batch_session::BatchSession;
 pub use bridge_net::dial::MaybeTlsStream;
 pub use bridge_net::settings::LoginSettings;
 pub use bridge_net::{Activity, Address, MonitoredStream, keys};
 pub use identity::{Identity, Mode, Suffix};
-pub use inbox::{SettleState, SourceInbox};
 pub use probe::{BrokerLimits, ProbeFinding, ProbeOptions, ProbeReport, TableReport};
 pub use provider::{
     BindingTarget, BridgeContext, ConfiguredSession, EchoCause, NoLocal, ReverseRoute,
@@ -53,11 +47,13 @@ pub use sections::{
 pub use session::{
     Roles, Session, SessionInfo, SessionReader, SessionState, SessionUse, SessionWriter, Side,
 };
-pub use settings::{SessionSettings, Url};
 pub use sink::BatchSink;
+pub use sink::session::BatchSession;
 pub use source::ReceiverSource;
 pub use stats::{SessionBytes, SessionStats};
 pub use subscriptions::{DesiredSubscriptions, SkippedBy};
+pub use transport::inbox::{SettleState, SourceInbox};
+pub use transport::settings::{SessionSettings, Url};
 pub use transport::{
     BatchSlot, Batching, Description, LinkFault, Receiver, RefusedFilters, Sender, Transport,
     UrlScheme,

@@ -2,6 +2,7 @@
 
 mod dispatcher;
 mod limits;
+pub(crate) mod session;
 mod suspects;
 
 use std::future::poll_fn;
@@ -21,14 +22,13 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use self::dispatcher::{Dispatcher, OpenBatch};
-use crate::health::{Health, without_panic};
+use crate::transport::WINDOW;
+use crate::transport::health::{Health, without_panic};
 use crate::{
     BatchSession, LinkFault, ReconnectDelay, Sender, SessionSettings, SessionStats, SessionWriter,
     Transport,
 };
 
-/// The default number of messages in one batch, and in flight for one binding.
-pub(crate) const WINDOW: u16 = 1_000;
 /// How long a close waits for answers.
 const CLOSING: Duration = Duration::from_secs(2);
 

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::health::{Health, without_panic};
+use crate::transport::health::{Health, without_panic};
 use crate::{
     Receiver, ReconnectDelay, SessionReader, SessionSettings, SessionStats, SourceInbox, Transport,
 };

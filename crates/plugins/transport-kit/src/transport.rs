@@ -1,5 +1,9 @@
 //! What a transport implements.
 
+pub(crate) mod health;
+pub(crate) mod inbox;
+pub(crate) mod settings;
+
 use std::fmt;
 use std::num::NonZeroU16;
 use std::sync::Arc;
@@ -137,6 +141,9 @@ pub enum Batching {
     Parallel,
 }
 
+/// The default number of messages in one batch, and in flight for one binding.
+pub(crate) const WINDOW: u16 = 1_000;
+
 impl Batching {
     /// The default `max_in_flight` of a binding without `batch`.
     pub fn default_window(self) -> NonZeroU16 {
@@ -144,7 +151,7 @@ impl Batching {
             Self::Pipelined { calls, .. } => calls.clamp(1, 4),
             Self::Ordered | Self::Parallel => 1,
         };
-        NonZeroU16::MIN.saturating_add(batches * crate::sink::WINDOW - 1)
+        NonZeroU16::MIN.saturating_add(batches * WINDOW - 1)
     }
 }
 

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use bridge_transport_kit::{Activity, Address, LinkFault, LoginSettings};
 use bytes::Bytes;
-use redis::{Cmd, FromRedisValue, ServerError, Value, cmd};
+use redis::{Cmd, FromRedisValue, Value, cmd};
 
 use crate::RedisSettings;
-use crate::resp::{self, packed};
+use crate::resp::{self, packed, words};
 use crate::socket::RedisSocket;
 
 /// Why a check fails for a node of a cluster. A run still uses it, for the keys that it has.
@@ -113,11 +113,6 @@ pub(crate) fn database(settings: &RedisSettings) -> Option<u32> {
         "" => Some(0),
         number => number.parse().ok(),
     }
-}
-
-/// An error as the server has sent it.
-pub(crate) fn words(error: &ServerError) -> String {
-    format!("{} {}", error.code(), error.details().unwrap_or_default())
 }
 
 pub(crate) fn unexpected() -> LinkFault {

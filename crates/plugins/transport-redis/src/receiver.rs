@@ -18,10 +18,10 @@ use tokio::time::{Instant, timeout};
 use tracing::{error, warn};
 
 use crate::RedisSettings;
-use crate::connection::{CLUSTER_NODE, RedisConnection, unexpected, words};
+use crate::connection::{CLUSTER_NODE, RedisConnection, unexpected};
 use crate::entry::StreamEntry;
 use crate::gaps::{GapDetector, InfoReply, field, is_only_reader};
-use crate::resp::packed;
+use crate::resp::{packed, words};
 
 /// The longest wait for new entries or for room. Acknowledgements wait as long.
 const WAIT: Duration = Duration::from_millis(50);

@@ -5,7 +5,7 @@
 use std::io;
 
 use bytes::{Buf as _, Bytes, BytesMut};
-use redis::{Cmd, Value};
+use redis::{Cmd, ServerError, Value};
 use tokio_util::codec::Decoder;
 
 /// The most bytes in an error, a status or a number.
@@ -131,6 +131,11 @@ fn first_token(bytes: &[u8]) -> io::Result<Option<(Token, usize)>> {
 /// The error for a reply that is not valid. It omits the reply, which may contain a payload.
 pub(crate) fn invalid() -> io::Error {
     io::Error::other("the server has sent an answer that Redis does not send")
+}
+
+/// An error as the server has sent it.
+pub(crate) fn words(error: &ServerError) -> String {
+    format!("{} {}", error.code(), error.details().unwrap_or_default())
 }
 
 #[cfg(test)]

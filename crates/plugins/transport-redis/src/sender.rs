@@ -15,8 +15,8 @@ use bytes::{Bytes, BytesMut};
 use redis::{Cmd, Value, cmd};
 use tokio::sync::oneshot;
 
-use crate::connection::{CLUSTER_NODE, RedisConnection, unexpected, words};
-use crate::resp::packed;
+use crate::connection::{CLUSTER_NODE, RedisConnection, unexpected};
+use crate::resp::{packed, words};
 use crate::{RedisSettings, entry};
 
 /// The time between two pings, which find a lost connection while no message is sent.

@@ -11,8 +11,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::codec::FramedRead;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::connection::words;
-use crate::resp::{self, ReplyDecoder};
+use crate::resp::{self, ReplyDecoder, words};
 
 /// The size of the buffer in each direction.
 const BUFFER_BYTES: usize = 64 << 10;

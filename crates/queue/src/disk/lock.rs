@@ -13,7 +13,7 @@ use crate::OpenError;
 use crate::disk::{
     FILE_MODE, FileSystem, LockGuard, OpenMode, RealFileSystem, is_full, open_plain,
 };
-use crate::open::io_error;
+use crate::options::io_error;
 
 /// How many times a start tries to get the lock, with a pause in between: a process that only
 /// checks who holds the folder also locks it for an instant. This counts attempts and not time, so

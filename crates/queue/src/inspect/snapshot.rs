@@ -1,10 +1,9 @@
 //! Reads a journal without opening it. Nothing is locked, changed or repaired, so this works while
 //! a bridge runs, and in a read-only folder.
 
-use std::fmt;
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::{fmt, io};
 
 use bridge_core::{
     BindingKey, DeadLetterSelector, Placement, ReadFrom, ReadLimit, Seq, StoreUsage, StoredEntry,
@@ -20,9 +19,9 @@ use crate::index::{SlotId, seq_after};
 use crate::inspect::{
     BindingInfo, CorruptEntry, Inspection, QuarantineFile, SegmentInfo, Verification, ViewInfo,
 };
-use crate::open::io_error;
 use crate::open::report::RecoveryReport;
 use crate::open::scan::{RecoveryScan, scan};
+use crate::options::io_error;
 use crate::read::fetch::{
     FetchError, FrameAddress, FrameFetcher, reason_in, received_in, unreadable,
 };

@@ -14,9 +14,9 @@ use crate::disk::head::HeadFile;
 use crate::disk::{DiskFile, FileSystem, FolderLayout, OpenMode, is_full};
 use crate::format::frame::{self, RecordKind};
 use crate::format::segment::{self, Salt};
-use crate::open::io_error;
 use crate::open::report::{Damage, DamageKind, RecoveryReport};
 use crate::open::scan::{RecoveryScan, RepairAction, ScanFinding, UncommittedTail};
+use crate::options::io_error;
 
 /// Repairs the folder and returns a report.
 pub(crate) fn repair(

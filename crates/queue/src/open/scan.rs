@@ -14,11 +14,12 @@ use crate::format::segment::{FRAMES_AT, Salt};
 use crate::index::JournalIndex;
 use crate::index::effect::effects;
 use crate::index::entry::FrameLocation;
-use crate::open::io_error;
 use crate::open::report::{Damage, DamageKind};
 use crate::open::salvage::salvage;
+use crate::options::io_error;
 use crate::read::walk::{WalkItem, walk};
 use crate::read::window::SegmentBuffer;
+use crate::write::active::SegmentTail;
 
 mod files;
 use files::{SegmentFile, cancel_renames, open_all};
@@ -46,14 +47,6 @@ pub(crate) struct RecoveryScan {
     pub(crate) renames: Vec<(PathBuf, PathBuf)>,
     /// The head of the journal.
     pub(crate) head: Option<HeadFile>,
-}
-
-/// The end of the last segment.
-#[derive(Debug, Clone)]
-pub(crate) struct SegmentTail {
-    pub(crate) first_seq: u64,
-    pub(crate) salt: Salt,
-    pub(crate) len: u64,
 }
 
 /// The last batch of the last segment, unless the head says that it is durable. All earlier batches

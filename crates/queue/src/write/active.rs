@@ -11,7 +11,6 @@ use crate::disk::{DiskFile, FileSystem, FolderLayout, OpenMode, is_full};
 use crate::format::frame::{self, RecordKind};
 use crate::format::record::encode_seqs;
 use crate::format::segment::{Salt, SegmentHeader};
-use crate::open::scan::SegmentTail;
 
 /// The result of an append.
 #[derive(Debug)]
@@ -50,6 +49,14 @@ pub(crate) struct PreparedSegment {
     /// The list of the older segments in it.
     older: Vec<u64>,
     len: u64,
+}
+
+/// The end of the last segment.
+#[derive(Debug, Clone)]
+pub(crate) struct SegmentTail {
+    pub(crate) first_seq: u64,
+    pub(crate) salt: Salt,
+    pub(crate) len: u64,
 }
 
 impl PreparedSegment {

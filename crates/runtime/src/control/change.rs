@@ -15,7 +15,7 @@ use super::{
     Control, ControlError, ControlShared, DeadLetterFilter, EntryId, EntryOutcome, EntryResult,
     JobKind, RedriveVerdict,
 };
-use crate::lane::WatchReceiver;
+use crate::delivery::lane::WatchReceiver;
 
 /// How many entries one call may select. A job takes any number.
 pub const MAX_PER_CALL: usize = 10_000;

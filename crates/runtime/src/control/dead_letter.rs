@@ -9,7 +9,8 @@ use bridge_core::{
     StoredEntry, StoredMessage, Timestamp, Topic,
 };
 
-use crate::{BindingSpec, mapping};
+use crate::BindingSpec;
+use crate::route::mapping;
 
 /// The id of one entry of the store: a message at one binding. It stays the same while the message
 /// waits in the queue, is deferred, and is a dead letter.

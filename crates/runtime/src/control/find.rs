@@ -281,7 +281,7 @@ impl ControlShared {
     /// The topic of a message at the destination, if the configuration has the binding.
     pub(super) fn sent_to(&self, binding: &BindingKey, stored: &StoredMessage) -> Option<Topic> {
         let config = self.topology.current().bindings.get(binding)?.config();
-        crate::mapping::topic(stored, &binding.route, &config.spec)
+        crate::route::mapping::topic(stored, &binding.route, &config.spec)
     }
 
     /// The key of a message, if the configuration has the route and gives it a `trail_key`.

@@ -9,8 +9,8 @@ use tokio::sync::{OwnedMutexGuard, Semaphore};
 use super::inject::tokens;
 use super::recent::RecentMap;
 use super::{Control, ControlError, ControlShared, EntryId, EntryOutcome, MAX_PER_CALL};
-use crate::binding::InjectError;
-use crate::lane::{WatchReceiver, WatchResult};
+use crate::delivery::binding::InjectError;
+use crate::delivery::lane::{WatchReceiver, WatchResult};
 
 /// How many imports, and how many bytes of them, the store handles at a time. Later ones follow
 /// when earlier ones are on disk.

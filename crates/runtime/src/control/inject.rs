@@ -8,10 +8,11 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio::time::Instant;
 
 use super::{Control, ControlError, ControlShared, RedriveVerdict};
-use crate::binding::{self, InjectError, RunningBinding};
+use crate::delivery::binding;
+use crate::delivery::binding::{InjectError, RunningBinding};
+use crate::delivery::lane::WatchReceiver;
 use crate::intake::in_one_order;
-use crate::lane::WatchReceiver;
-use crate::mapping;
+use crate::route::mapping;
 use crate::settlement::{self, SettlementToken};
 use crate::steps;
 

@@ -14,7 +14,7 @@ use futures_util::future::{self, FutureExt, join_all};
 
 use super::recent::RecentMap;
 use super::{ControlShared, EntryId, EntryOutcome};
-use crate::binding::RunningBinding;
+use crate::delivery::binding::RunningBinding;
 
 /// What to do with a dead letter.
 #[derive(Debug, Clone, Copy)]

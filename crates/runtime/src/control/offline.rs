@@ -15,13 +15,14 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::ControlShared;
-use crate::binding::RunningBinding;
-use crate::lane::LaneConfig;
-use crate::metrics::RuntimeMetrics;
-use crate::session::SinkSession;
-use crate::tap::Taps;
+use crate::delivery::binding::RunningBinding;
+use crate::delivery::lane::LaneConfig;
+use crate::delivery::session::SinkSession;
+use crate::delivery::worker;
+use crate::telemetry::metrics::RuntimeMetrics;
+use crate::telemetry::tap::Taps;
 use crate::topology::{SharedTopology, Topology};
-use crate::{Control, RouteSpec, worker};
+use crate::{Control, RouteSpec};
 
 /// The bindings of a configuration over its store, without connections. Dead letters are read,
 /// redriven and deleted by the same code and within the same bounds as in a running bridge.

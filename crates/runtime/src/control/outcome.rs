@@ -3,7 +3,7 @@
 use bridge_core::{BindingKey, MessageId, Reason, Seq, StoreError};
 
 use super::EntryId;
-use crate::lane::WatchResult;
+use crate::delivery::lane::WatchResult;
 
 /// The result of one entry of a redrive, a delete or a job.
 #[derive(Debug, Clone, PartialEq, Eq)]

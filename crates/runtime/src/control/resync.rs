@@ -3,7 +3,7 @@
 use bridge_core::{Name, RetainedRequest};
 
 use super::{Control, ControlError};
-use crate::restore::{fetch, filters_of};
+use crate::reconcile::restore::{fetch, filters_of};
 
 impl Control {
     /// Asks the source of a route for its retained values, and gives them to the bindings of this

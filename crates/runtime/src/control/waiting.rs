@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::{
     Control, ControlError, ControlShared, EntryId, EntryOutcome, FoundMessage, RedriveVerdict,
 };
-use crate::lane::WatchResult;
+use crate::delivery::lane::WatchResult;
 
 /// How long to wait until the store has a dead letter.
 const STORE_TIMEOUT: Duration = Duration::from_secs(10);

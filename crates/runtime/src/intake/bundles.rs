@@ -13,8 +13,8 @@ use tokio::sync::OwnedSemaphorePermit;
 use super::Intake;
 use super::route_table::RouteTable;
 use super::steps::StepDebt;
-use crate::binding::RunningBinding;
-use crate::mapping::INVALID_BUNDLE;
+use crate::delivery::binding::RunningBinding;
+use crate::route::mapping::INVALID_BUNDLE;
 use crate::settlement::{self, SettlementToken, Urgency};
 
 /// A bundle whose messages are being given to their bindings, one at a time as memory allows. Its source is

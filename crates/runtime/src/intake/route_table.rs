@@ -6,9 +6,10 @@ use std::sync::Arc;
 use bridge_core::{BindingKey, Delivery, FilterTrie, Name, RetainedReplay, Topic};
 use bridge_trail::TrailKey;
 
-use super::{UnroutedMessages, in_one_order};
-use crate::binding::RunningBinding;
-use crate::retirement::NewestValues;
+use super::in_one_order;
+use crate::delivery::binding::RunningBinding;
+use crate::delivery::queues::NewestValues;
+use crate::telemetry::unrouted::UnroutedMessages;
 use crate::topology::Topology;
 use crate::{ReplayPolicy, RetainPolicy, RouteSpec};
 

@@ -9,11 +9,12 @@ use bridge_trail::Trail;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{Intake, UNSETTLED_PARTS};
-use crate::ages::ClockReading;
-use crate::binding::{self, RunningBinding};
+use crate::delivery::binding;
+use crate::delivery::binding::RunningBinding;
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
 use crate::settlement::{self, SettlementToken, Urgency};
 use crate::steps::{self, BindingSteps, PendingMessage, StepPass, StepRun, TIME_SLICE};
+use crate::telemetry::ages::ClockReading;
 
 /// What the intake has to make up for before its next message, because steps have run, or a bundle
 /// was opened.

@@ -12,12 +12,14 @@ use tokio::sync::Notify;
 use tokio_util::sync::DropGuard;
 
 use super::{Runtime, RuntimeStartError};
-use crate::binding::RunningBinding;
-use crate::lane::LaneConfig;
-use crate::restore::Restorer;
+use crate::RouteSpec;
+use crate::delivery::binding::RunningBinding;
+use crate::delivery::lane::LaneConfig;
+use crate::delivery::worker;
+use crate::reconcile::restore::Restorer;
+use crate::reconcile::retirement;
 use crate::steps::{BindingSteps, RouteSteps};
 use crate::topology::Topology;
-use crate::{RouteSpec, retirement, worker};
 
 /// The source sessions.
 type Sources = BTreeMap<Name, Arc<dyn Source>>;

@@ -11,17 +11,23 @@ use bridge_postgres::PostgresSettings;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::storage::StoreProvider;
-
 /// The name of the store of a configuration without `store`.
 pub(crate) const JOURNAL: &str = "journal";
+
+/// Reads the section of one kind of store. Each [`StoreProvider`](crate::StoreProvider) gives one.
+#[derive(Clone)]
+pub(crate) struct StoreKind {
+    pub(crate) name: &'static str,
+    pub(crate) schema: Schema,
+    pub(crate) read: Arc<dyn Fn(&Cursor<'_>) -> Option<StoreSettings>>,
+}
 
 /// The store that a configuration names. The default is the journal.
 #[derive(Debug, Clone, PartialEq)]
 pub struct StoreConfig {
-    /// The [name](StoreProvider::name) of the store.
+    /// The [name](crate::StoreProvider::name) of the store.
     pub name: &'static str,
-    /// What the store has [read](StoreProvider::read) from the file.
+    /// What the store has [read](crate::StoreProvider::read) from the file.
     pub settings: StoreSettings,
 }
 
@@ -90,19 +96,19 @@ impl fmt::Debug for StoreSettings {
 }
 
 /// The possible fields of `store`. Of two stores with one name, the first one is used.
-pub(super) fn schema(stores: &[Arc<dyn StoreProvider>]) -> Schema {
+pub(super) fn schema(stores: &[StoreKind]) -> Schema {
     Schema::of_named(
         stores
             .iter()
             .rev()
-            .map(|store| (store.name(), store.schema())),
+            .map(|store| (store.name, store.schema.clone())),
     )
 }
 
 /// Reads `store`. `journal` is the section of this name at the top level.
 pub(super) fn read(
     root: &Cursor<'_>,
-    stores: &[Arc<dyn StoreProvider>],
+    stores: &[StoreKind],
     journal: JournalSettings,
 ) -> Option<(StoreConfig, JournalSettings)> {
     let section = root.at("store");
@@ -117,8 +123,8 @@ pub(super) fn read(
         let remedy = format!("choose one of {}", listed(&names));
         return section.reject("this section needs the name of exactly one store", &remedy);
     };
-    let store = stores.iter().find(|store| store.name() == name)?;
-    let settings = store.read(&section.at(name))?;
+    let store = stores.iter().find(|store| store.name == name)?;
+    let settings = (store.read)(&section.at(name))?;
     if settings.get::<SharedQueue>().is_some() {
         let why = format!(
             "with `store.{name}`, the leases and the waiting messages are in that database"
@@ -143,7 +149,7 @@ pub(super) fn read(
         Some(journal) if name == JOURNAL => (StoreConfig::default(), *journal),
         _ => (
             StoreConfig {
-                name: store.name(),
+                name: store.name,
                 settings,
             },
             journal,

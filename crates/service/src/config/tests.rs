@@ -311,7 +311,9 @@ fn all_fields() -> Vec<(String, String, Value)> {
     }
     let (mut all, stores) = (
         Vec::new(),
-        [Arc::new(crate::storage::postgres::PostgresProvider) as _],
+        [crate::storage::kind_of(Arc::new(
+            crate::storage::postgres::PostgresProvider,
+        ))],
     );
     walk(
         "",

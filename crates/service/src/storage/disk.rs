@@ -15,8 +15,8 @@ use bytesize::ByteSize;
 
 use super::TRAIL;
 use crate::config::Config;
-use crate::metrics::Samples;
-use crate::polled::Polled;
+use crate::telemetry::metrics::Samples;
+use crate::telemetry::polled::Polled;
 
 /// Shorter than the time between two checks of the conditions, each of which asks for the result.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

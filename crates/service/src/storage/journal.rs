@@ -17,8 +17,8 @@ use super::{OpenStore, StoreContext, StoreProvider};
 use crate::config::Config;
 use crate::config::store::{JOURNAL, JournalSettings, StoreSettings};
 use crate::error::ServiceError;
-use crate::metrics::{Metric, Samples};
-use crate::polled::Polled;
+use crate::telemetry::metrics::{Metric, Samples};
+use crate::telemetry::polled::Polled;
 
 /// The store of a configuration that names no other one.
 #[derive(Debug)]

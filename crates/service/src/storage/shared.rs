@@ -39,8 +39,8 @@ use super::{OpenStore, StoreChange, StoreContext};
 use crate::config::Config;
 use crate::config::store::SharedQueue;
 use crate::error::ServiceError;
-use crate::metrics::Samples;
-use crate::polled::Polled;
+use crate::telemetry::metrics::Samples;
+use crate::telemetry::polled::Polled;
 
 /// How long a stop waits for the database.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);

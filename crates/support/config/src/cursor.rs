@@ -14,10 +14,10 @@ use crate::env::{Host, substitute};
 use crate::file::ReadFileError;
 use crate::parse_error::ParseError;
 use crate::references::References;
+use crate::report::source::SourceFile;
 use crate::report::{Diagnostic, DiagnosticLevel, Report};
 use crate::schema::Schema;
 use crate::secrets;
-use crate::source::SourceFile;
 use crate::yaml::{self, MapEntry, Node, Value};
 
 /// Further errors or warnings are not noted, so that a file of garbage is refused quickly.

@@ -137,7 +137,7 @@ sessions:
     /// The line and the message of the error that is reported when `line` is indented by `spaces`.
     fn said(line: &str, spaces: usize) -> Option<(usize, String)> {
         let text = GOOD.replacen(line, &format!("{}{}", " ".repeat(spaces), line.trim()), 1);
-        let source = crate::source::SourceFile::new("x".to_owned(), text);
+        let source = crate::report::source::SourceFile::new("x".to_owned(), text);
         let (at, problem) = crate::yaml::parse(&source).err()?;
         Some((source.place(at.start).line, problem.to_string()))
     }
@@ -158,7 +158,7 @@ sessions:
     #[test]
     fn a_line_with_a_tab_is_named_and_not_the_one_before() {
         let text = "a:\n  b: 1\n\tc: 1\n";
-        let source = crate::source::SourceFile::new("x".to_owned(), text.to_owned());
+        let source = crate::report::source::SourceFile::new("x".to_owned(), text.to_owned());
         let (at, problem) = crate::yaml::parse(&source).err().unwrap();
         assert_eq!(
             (source.place(at.start).line, problem),
@@ -188,7 +188,7 @@ sessions:
     #[test]
     fn a_value_that_begins_like_a_map_is_to_be_put_in_quotes() {
         let at = |line: &str| GOOD.replacen("client_id: plant-7", line, 1);
-        let source = |text| crate::source::SourceFile::new("x".to_owned(), text);
+        let source = |text| crate::report::source::SourceFile::new("x".to_owned(), text);
         let parsed = crate::yaml::parse(&source(at("client_id: {topic}/x")));
         let (span, problem) = parsed.err().unwrap();
         assert_eq!(problem, ParseError::NeedsQuotes("{topic}/x".to_owned()));

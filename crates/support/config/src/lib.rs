@@ -44,7 +44,6 @@ mod report;
 mod scalar;
 mod schema;
 mod secrets;
-mod source;
 mod suggest;
 mod walk;
 mod yaml;
@@ -58,10 +57,10 @@ pub use machine::{RestrictedHost, SystemHost};
 pub use memory::MachineMemory;
 pub use nonce::{Nonce, NonceSeed};
 pub use references::References;
+pub use report::source::SourceFile;
 pub use report::{ColorMode, ConfigErrors, Diagnostic, DiagnosticLevel, Report, Warning};
 pub use schema::{Schema, Settings};
 pub use secrets::is_credential_header;
-pub use source::SourceFile;
 pub use suggest::{did_you_mean, listed};
 
 /// Parses `source`, and lets `read` take the settings from its root. Relative paths begin at

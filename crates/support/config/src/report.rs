@@ -1,5 +1,7 @@
 //! Shows each problem with the line of the file, a mark under its position, and a way to solve it.
 
+pub(crate) mod source;
+
 use std::fmt::{self, Write as _};
 use std::ops::Range;
 
@@ -9,7 +11,7 @@ use serde_json::{Map, Value, json};
 
 use super::parse_error::ParseError;
 use super::references::References;
-use super::source::{LineColumn, SourceFile};
+use crate::report::source::{LineColumn, SourceFile};
 
 /// A longer line is cut around the mark.
 const WIDTH: usize = 170;

@@ -11,7 +11,7 @@ use granit_parser::{Event, Options, Parser, ScalarStyle, Span, StrInput};
 
 use super::indentation;
 use super::parse_error::ParseError;
-use super::source::SourceFile;
+use crate::report::source::SourceFile;
 
 /// The largest number of nodes, with all aliases replaced.
 const MAX_NODES: usize = 100_000;

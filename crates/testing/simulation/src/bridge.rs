@@ -34,14 +34,14 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::clock::{ProcessClock, SimClock};
 use crate::database::{DatabaseLine, SimDatabase};
 use crate::disk::{self, FreeSpace};
-use crate::lease::{LeaseLine, PAIR, SimLeases};
+use crate::network::lease::{LeaseLine, PAIR, SimLeases};
+use crate::network::state::StateLine;
 use crate::network::{SimNetwork, Uplink};
 use crate::plan::{BACK, Binding, Layout, Plan, ROUTES, SOURCE, set_steps};
 use crate::server::SimServer;
-use crate::state::StateLine;
 use crate::storage::{SimJournal, SimStore};
+use crate::surroundings::Surroundings;
 use crate::trace::Trace;
-use crate::world::Surroundings;
 pub use changes::ReloadAnswer;
 
 /// The id of the bridge.

@@ -24,8 +24,8 @@ use tokio::sync::oneshot;
 use tokio::time::sleep;
 
 use self::tables::Tables;
+use crate::network::state::{StateHost, StateLine};
 use crate::network::{Reach, Uplink};
-use crate::state::{StateHost, StateLine};
 use crate::trace::Trace;
 
 /// How long a process waits for a database that does not answer.

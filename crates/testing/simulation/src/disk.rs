@@ -13,7 +13,7 @@ use bridge_queue::simulation::{JournalDriver, NextWake};
 use bridge_testkit::SeededRng;
 use tokio::time::{Instant, Sleep, sleep_until};
 
-use crate::state::StateHost;
+use crate::network::state::StateHost;
 
 /// Whether a disk is full.
 #[derive(Debug, Default)]

@@ -31,7 +31,7 @@ use tokio::time::Instant;
 use crate::bridge::Bridge;
 use crate::broker::{Arrival, BrokerRefusal, LossCause, number_of};
 use crate::plan::{Binding, Plan, SOURCE, Trouble};
-use crate::world::Surroundings;
+use crate::surroundings::Surroundings;
 pub use changes::judge_changes;
 use history::MessageHistory;
 pub use pair::judge_pair;

@@ -33,14 +33,13 @@ pub mod clock;
 pub mod database;
 pub mod disk;
 pub mod judge;
-pub mod lease;
 pub mod machine;
 pub mod network;
 pub mod operator;
 pub mod plan;
 pub mod server;
-pub mod state;
 pub mod storage;
+mod surroundings;
 pub mod trace;
 pub mod world;
 

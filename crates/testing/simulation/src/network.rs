@@ -1,19 +1,20 @@
 //! The simulated network: the hosts, whether they can be reached, and the connections to them.
 
+pub mod lease;
 mod line;
+pub mod state;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use std::{fmt, io};
 
 use bridge_core::BoxFuture;
 use bridge_testkit::SeededRng;
 use bridge_transport::{BrokerAddress, Dialer, Duplex};
 use tokio::time::{Instant, sleep};
 
-use crate::lease::SimLeases;
+use crate::network::lease::SimLeases;
 use crate::trace::Trace;
 pub use line::End;
 use line::Line;

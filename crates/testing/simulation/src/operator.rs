@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_runtime::{Condition, ConditionType};
-use tokio::time::Instant;
+use futures_util::future::select_all;
+use tokio::time::{Instant, timeout_at};
 
 use crate::bridge::{Bridge, ReloadAnswer, key};
 use crate::plan::{
     Activation, Edit, Layout, LayoutBinding, LayoutRoute, LayoutSession, Plan, Rollout, SOURCE,
 };
 use crate::trace::Trace;
-use crate::world::attend;
 
 /// How often the operator looks at the conditions after the faults.
 const INTERVAL: Duration = Duration::from_secs(15);
@@ -314,4 +314,12 @@ fn clean_up(layout: &mut Layout, bridges: &[Bridge]) -> bool {
 fn names(condition: &Condition, word: &str) -> bool {
     let mut words = condition.summary.split(|c: char| !c.is_alphanumeric());
     words.any(|one| one == word)
+}
+
+/// Waits until `end`, while the bridges follow their stores.
+pub(crate) async fn attend(bridges: &mut [Bridge], end: Instant) {
+    let following = bridges
+        .iter_mut()
+        .map(|bridge| Box::pin(bridge.follow_store()));
+    drop(timeout_at(end, select_all(following)).await);
 }

@@ -12,7 +12,7 @@ use bridge_service::{
 use tokio::task::{AbortHandle, JoinHandle};
 
 use crate::database::DatabaseLine;
-use crate::lease::LeaseLine;
+use crate::network::lease::LeaseLine;
 
 /// The store of one process.
 #[derive(Debug)]

@@ -1,27 +1,20 @@
 //! Runs one world from its start to the judgement.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_runtime::JobKind;
 use bridge_testkit::ExceptionCounts;
 use bridge_testkit::codec::RawPublish;
-use futures_util::future::select_all;
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::Instant;
 
 use crate::bridge::{Bridge, OTHER_FILTER};
-use crate::broker::{Policy, Quota, SimBroker};
-use crate::clock::SimClock;
-use crate::database::SimDatabase;
+use crate::broker::{Policy, Quota};
 use crate::judge::{self, Finding, Times};
-use crate::lease::SimLeases;
 use crate::machine;
-use crate::network::{Direction, Reach, SimNetwork};
-use crate::operator::Operator;
-use crate::plan::{Bottleneck, DESTINATIONS, Fault, Plan, SOURCE, Trouble};
-use crate::server::SimServer;
-use crate::trace::Trace;
+use crate::network::{Direction, Reach};
+use crate::operator::{Operator, attend};
+use crate::plan::{Bottleneck, Fault, Plan, SOURCE, Trouble};
+use crate::surroundings::Surroundings;
 
 /// How long a world stays quiet before it is judged.
 const QUIET: Duration = Duration::from_secs(1800);
@@ -54,25 +47,6 @@ pub fn run(plan: &Plan, shown: bool) -> std::io::Result<WorldOutcome> {
         .start_paused(true)
         .build()?;
     Ok(runtime.block_on(live(plan, shown)))
-}
-
-/// Everything around the bridge.
-#[derive(Debug)]
-pub struct Surroundings {
-    /// The events.
-    pub trace: Arc<Trace>,
-    /// The network.
-    pub network: Arc<SimNetwork>,
-    /// The clocks.
-    pub clock: Arc<SimClock>,
-    /// The brokers by their hosts.
-    pub brokers: BTreeMap<&'static str, Arc<SimBroker>>,
-    /// The server that takes batches, if the plan has one.
-    pub server: Option<Arc<SimServer>>,
-    /// The leases.
-    pub leases: Arc<SimLeases>,
-    /// The database with the queue, if the plan has one.
-    pub database: Arc<SimDatabase>,
 }
 
 async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
@@ -140,88 +114,7 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     }
 }
 
-/// Waits until `end`, while the bridges follow their stores.
-pub(crate) async fn attend(bridges: &mut [Bridge], end: Instant) {
-    let following = bridges
-        .iter_mut()
-        .map(|bridge| Box::pin(bridge.follow_store()));
-    drop(timeout_at(end, select_all(following)).await);
-}
-
-/// The session that reads from the source, or the session that several bindings to a destination
-/// share.
-fn session_to(host: &str) -> String {
-    if host == SOURCE {
-        "from-source".to_owned()
-    } else {
-        format!("to-{host}")
-    }
-}
-
 impl Surroundings {
-    fn new(plan: &Plan, shown: bool) -> Self {
-        let trace = Arc::new(Trace::new(shown));
-        let network = Arc::new(SimNetwork::new(Arc::clone(&trace), plan.seed));
-        let hosts = [SOURCE].into_iter().chain(DESTINATIONS);
-        let brokers = hosts.map(|host| {
-            let mut policy = Policy::default();
-            if host == SOURCE {
-                policy.queue_limit = plan.source_limit;
-                if let Some(setup) = &plan.changes {
-                    policy.overlap = setup.overlap;
-                }
-            } else {
-                policy.max_packet_size = plan.max_packet_size;
-            }
-            let broker = SimBroker::new(host, Arc::clone(&trace), policy);
-            network.add(host, broker.clone(), plan.link(host));
-            (host, broker)
-        });
-        Self {
-            brokers: brokers.collect(),
-            server: (plan.server)
-                .map(|setup| Arc::new(SimServer::new(setup, trace.clone(), plan.seed))),
-            clock: Arc::default(),
-            leases: Arc::default(),
-            database: Arc::new(SimDatabase::new(
-                Arc::clone(&trace),
-                plan.seed,
-                plan.longest_sync,
-            )),
-            network,
-            trace,
-        }
-    }
-
-    fn note(&self, what: std::fmt::Arguments<'_>) {
-        self.trace.note("world", what);
-    }
-
-    /// Publishes every message at the source when it is due.
-    async fn publish(&self, plan: &Plan, start: Instant) {
-        for (at, publish) in &plan.messages {
-            sleep_until(start + *at).await;
-            self.publish_one(publish);
-        }
-    }
-
-    /// Publishes every message of the way back when it is due.
-    async fn publish_back(&self, plan: &Plan, start: Instant) {
-        let Some(back) = &plan.way_back else { return };
-        for (at, publish) in &back.messages {
-            sleep_until(start + *at).await;
-            self.trace.note("publisher", format_args!("{publish:?}"));
-            self.brokers[back.host].publish(publish);
-        }
-    }
-
-    fn publish_one(&self, publish: &RawPublish) {
-        self.trace.note("publisher", format_args!("{publish:?}"));
-        if let Some(source) = self.brokers.get(SOURCE) {
-            source.publish(publish);
-        }
-    }
-
     /// Starts and ends every fault when it is due. Samples the metrics at the last message, and
     /// before a fault ends.
     async fn disturb(
@@ -374,5 +267,15 @@ impl Surroundings {
             | Trouble::Redrive
             | Trouble::Delete => {}
         }
+    }
+}
+
+/// The session that reads from the source, or the session that several bindings to a destination
+/// share.
+fn session_to(host: &str) -> String {
+    if host == SOURCE {
+        "from-source".to_owned()
+    } else {
+        format!("to-{host}")
     }
 }

@@ -8,6 +8,7 @@ mod redis;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::time::Duration;
 
 pub use self::http::{HttpApp, Nginx};
 pub use self::influxdb::InfluxDb;
@@ -86,3 +87,6 @@ pub trait SystemUnderTest {
     /// Makes messages available for the bridge, each with the header `unit: K`.
     async fn feed(&mut self, numbers: Range<u64>);
 }
+
+/// How long a test waits for anything.
+pub const TIMEOUT: Duration = Duration::from_secs(90);

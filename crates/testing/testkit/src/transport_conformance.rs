@@ -6,18 +6,15 @@
 pub mod destination;
 pub mod source;
 
-use std::time::Duration;
-
 use serde_json::Value;
 
 use crate::systems::ServerMessage;
+pub use crate::systems::TIMEOUT;
 use crate::{
     BindingLedger, BridgeProcess, Installation, Mosquitto, PortLease, RawClient, RawPublish, http,
     wait_for,
 };
 
-/// How long a test waits for anything.
-pub const TIMEOUT: Duration = Duration::from_secs(90);
 const TOKEN: &str = "conformance-0123456789";
 /// After how many bytes a connection is cut: inside lengths, headers, payloads and answers.
 const CUTS: [usize; 12] = [0, 1, 3, 17, 60, 131, 190, 223, 301, 420, 777, 1_500];

@@ -8,7 +8,7 @@ use bridge_mqtt::{ConnAck, Disconnect, ProtocolViolation};
 use bridge_net::dial::is_closed;
 
 use crate::dial::EndpointError;
-use crate::keys::KeyError;
+use crate::dial::keys::KeyError;
 
 /// A reason code with the reason string of the broker, if it sent one.
 pub(crate) type BrokerReason = (ReasonCode, Option<String>);

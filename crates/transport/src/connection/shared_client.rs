@@ -15,7 +15,7 @@ use tokio::time::timeout;
 
 use super::rate_limiter::RateLimiter;
 use crate::SessionConfig;
-use crate::retained_echoes::{RetainedDigest, RetainedEchoes};
+use crate::retained::echoes::{RetainedDigest, RetainedEchoes};
 use crate::stats::Counters;
 
 /// One client of a broker, over all of its connections.

@@ -1,13 +1,12 @@
 //! The socket below every connection: TCP, Unix, or a stream that an embedding program opened.
 
-use std::fmt;
-use std::io;
 use std::os::fd::{AsFd, OwnedFd};
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
+use std::{fmt, io};
 
 use rustix::net::sockopt::set_socket_linger;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
@@ -16,7 +15,7 @@ use tokio::time::timeout;
 
 use super::EndpointFault;
 use crate::Duplex;
-use crate::session::gate::ConnectionPermit;
+use crate::dial::gate::ConnectionPermit;
 use crate::stats::Counters;
 
 /// A connected socket that counts the bytes that arrive. TLS and WebSocket show nothing of a record

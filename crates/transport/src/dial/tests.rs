@@ -13,8 +13,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
 use super::*;
-use crate::keys::KeySources;
-use crate::session::gate::PermitGate;
+use crate::dial::gate::PermitGate;
+use crate::dial::keys::KeySources;
 use crate::{
     Address, ClientCertificate, Network, Password, Secret, Tls, TlsVersion, Trust, WebSocket,
 };

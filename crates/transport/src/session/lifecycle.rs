@@ -12,9 +12,9 @@ use bridge_core::{Clock, Outage};
 use bridge_mqtt::ConnAck;
 use tracing::{debug, error, info, warn};
 
-use super::close_cause::{CloseCause, CloseFacts};
-use super::reconnect::{LostConnection, ReconnectPolicy, STABLE_AFTER};
-use super::status::StatusPublisher;
+use super::reconnect::{LostConnection, ReconnectPolicy};
+use crate::connection::close_cause::{CloseCause, CloseFacts, STABLE_AFTER};
+use crate::connection::status::StatusPublisher;
 use crate::connection::{ConnAckInfo, DisconnectReason};
 use crate::role::ConnectionRole;
 use crate::stats::Counters;

@@ -1,6 +1,6 @@
 //! Decides when to reconnect: the pure part of reconnecting, and of I17.
 //!
-//! | [cause](super::close_cause) | delay |
+//! | [cause](crate::connection::close_cause) | delay |
 //! |---|---|
 //! | the line broke | a moment for the first two closes, then the back-off |
 //! | a refusal | a moment; the back-off if the broker accepts nothing on three connections |
@@ -14,10 +14,8 @@ use std::time::Duration;
 
 use bridge_core::Backoff;
 
-use super::close_cause::{CloseCause, SUSPICIOUS_CLOSES};
+use crate::connection::close_cause::{CloseCause, STABLE_AFTER, SUSPICIOUS_CLOSES};
 
-/// After this time, a connection shows that no other client wants the same client id.
-pub(crate) const STABLE_AFTER: Duration = Duration::from_secs(30);
 /// After this time, a connection resets the back-off even if it carried no message. So a broker
 /// that accepts connections and closes them soon does not get requests too often.
 pub(crate) const LASTING_AFTER: Duration = Duration::from_secs(10);

@@ -9,7 +9,7 @@ use bridge_net::http::{HttpConnection, HttpError, read_body};
 use bytes::Bytes;
 use hyper::{Request, header};
 
-use crate::listener_url::ListenerUrl;
+use crate::client::listener_url::ListenerUrl;
 
 /// The largest answer that is read. Even with thousands of blocked bindings, a monitor sends less.
 const MAX_BYTES: usize = 256 << 10;

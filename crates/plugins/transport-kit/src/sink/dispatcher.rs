@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use super::WINDOW;
 use super::limits::{CallLimits, CallStart};
 use super::suspects::{CLEARED_AFTER, SuspectKeys};
-use crate::health::shorten;
+use crate::transport::health::shorten;
 use crate::{BatchSlot, Batching};
 
 /// The batches of a binding without the setting `batch`.

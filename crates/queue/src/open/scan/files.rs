@@ -10,8 +10,8 @@ use crate::disk::head::HeadFile;
 use crate::disk::{FileSystem, FolderLayout, OpenMode};
 use crate::format::frame;
 use crate::format::segment::{self, FRAMES_AT, HeaderError, SegmentHeader};
-use crate::open::io_error;
 use crate::open::report::{Damage, DamageKind};
+use crate::options::io_error;
 
 /// A segment file with a readable header.
 #[derive(Debug)]

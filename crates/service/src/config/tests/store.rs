@@ -1,7 +1,7 @@
 //! A store is chosen by its name.
 
 use super::*;
-use crate::difference::ConfigDiff;
+use crate::reload::difference::ConfigDiff;
 
 fn with(section: &str) -> String {
     format!("{}{section}\n", sample("minimal.yaml"))

@@ -15,7 +15,7 @@ use crate::bridge::{Bridge, ReloadAnswer};
 use crate::broker::{Arrival, Record, Transfer, number_of};
 use crate::operator::Operator;
 use crate::plan::{DESTINATIONS, Layout, LayoutQueue, LayoutRoute, Plan, SOURCE, TOPICS, Trouble};
-use crate::world::Surroundings;
+use crate::surroundings::Surroundings;
 
 /// How many messages a change or a fault may repeat at a receiver, in addition to those in flight.
 const REPEATS: usize = 20;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{Finding, Judge, Places, Times, conditions, excuse_for_drops, few, places};
 use crate::bridge::{Bridge, SPARE};
 use crate::plan::{Plan, SOURCE, Trouble};
-use crate::world::Surroundings;
+use crate::surroundings::Surroundings;
 
 /// Checks an exclusive pair: only one replica is active at a time, no message is lost, and one of
 /// the replicas works at the end.

@@ -9,7 +9,7 @@ use super::{Finding, Times, excuse_for_duplicates, few, places};
 use crate::bridge::Bridge;
 use crate::broker::number_of;
 use crate::plan::{Plan, ServerFault, Trouble};
-use crate::world::Surroundings;
+use crate::surroundings::Surroundings;
 
 /// How late a message may be if the bridge keeps up.
 const KEEPS_UP: Duration = Duration::from_secs(2);

@@ -9,7 +9,7 @@ use super::{Finding, Places, excuse_for_drops, few, places};
 use crate::bridge::Bridge;
 use crate::broker::number_of;
 use crate::plan::{BINDINGS, Binding, FILTERED, PARTS, Plan, SOURCE, Trouble};
-use crate::world::Surroundings;
+use crate::surroundings::Surroundings;
 
 /// Messages of one topic that follow each other and have the same value.
 struct ValueRun {

@@ -8,7 +8,7 @@ use super::{Finding, SOON, Times, excuse_for_drops, excuse_for_source_loss, few,
 use crate::bridge::Bridge;
 use crate::broker::number_of;
 use crate::plan::{BACK, Plan, SOURCE, Trouble};
-use crate::world::Surroundings;
+use crate::surroundings::Surroundings;
 
 /// Every message of the way back that its broker has not lost arrives, in order, and soon. Refusals
 /// and full queues of the other direction do not hold it up.

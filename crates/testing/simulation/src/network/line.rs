@@ -13,7 +13,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep_until};
 
 use super::{Direction, Link};
-use crate::lease::SimLeases;
+use crate::network::lease::SimLeases;
 
 /// How many bytes can be on their way or unread before the writer has to wait.
 const ROOM: usize = 64 * 1024;

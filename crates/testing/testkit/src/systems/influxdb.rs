@@ -3,8 +3,8 @@
 use serde_json::Value;
 use tempfile::TempDir;
 
+use super::TIMEOUT;
 use crate::program::{Server, installed};
-use crate::transport_conformance::TIMEOUT;
 use crate::{PortLease, http};
 
 /// A running `InfluxDB` with the database `test`. It is killed on drop.

@@ -8,9 +8,8 @@ use serde_json::Value;
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use super::{ServerMessage, SystemUnderTest, SystemWithLogin};
+use super::{ServerMessage, SystemUnderTest, SystemWithLogin, TIMEOUT};
 use crate::program::{Server, installed, run_client};
-use crate::transport_conformance::TIMEOUT;
 use crate::{PortLease, Proxy, RawPublish, wait_for};
 
 /// A running Redis with an append-only file. It is killed on drop.

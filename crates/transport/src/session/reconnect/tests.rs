@@ -5,7 +5,7 @@ use bridge_core::ReasonCode;
 use super::CloseCause::*;
 use super::*;
 use crate::connection::DisconnectReason;
-use crate::session::close_cause::{CloseFacts, CloseHistory};
+use crate::connection::close_cause::{CloseFacts, CloseHistory};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MILLISECOND: Duration = Duration::from_millis(1);

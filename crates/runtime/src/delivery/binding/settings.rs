@@ -1,0 +1,123 @@
+//! Changing the settings of a binding, or removing it, while its worker runs.
+
+use std::sync::{Arc, MutexGuard, PoisonError};
+
+use bridge_core::Sink;
+use tracing::info;
+
+use super::{RunningBinding, SinkSlots};
+use crate::delivery::lane::LaneConfig;
+use crate::delivery::session::SessionShare;
+
+impl RunningBinding {
+    /// Locks the sink slots. Where both locks are needed, the lane is locked first.
+    fn outlets(&self) -> MutexGuard<'_, SinkSlots> {
+        let outlets = self.sink_slots.lock();
+        outlets.unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The current destination; `None` when the worker of the binding has ended.
+    pub(crate) fn sink(&self) -> Option<Arc<dyn Sink>> {
+        self.outlets().now.clone()
+    }
+
+    /// Whether the worker of the binding has ended.
+    pub(crate) fn has_ended(&self) -> bool {
+        self.outlets().now.is_none()
+    }
+
+    /// Marks the binding as ended: its worker is gone.
+    pub(crate) fn end(&self) {
+        let mut outlets = self.outlets();
+        (outlets.now, outlets.next) = (None, None);
+        self.ended.cancel();
+    }
+
+    /// Applies new settings, at once or as soon as no message is being sent. Returns `false` if the
+    /// worker of a removed binding has already ended.
+    pub(crate) fn apply_settings(
+        &self,
+        config: &Arc<LaneConfig>,
+        sink: Arc<dyn Sink>,
+        share: SessionShare,
+    ) -> bool {
+        let mut lane = self.lane();
+        let mut outlets = self.outlets();
+        let Some(now) = &outlets.now else {
+            return false;
+        };
+        let same = outlets.next.is_none()
+            && Arc::ptr_eq(now, &sink)
+            && lane.config().key == config.key
+            && lane.config().spec.topic == config.spec.topic
+            && lane.config().spec.bundling() == config.spec.bundling()
+            && lane.config().spec.envelope.order_by == config.spec.envelope.order_by;
+        let was_removed = lane.lifecycle().mark_configured();
+        outlets.has_new_metrics |= was_removed || self.key() != config.key;
+        *self.key.write().unwrap_or_else(PoisonError::into_inner) = config.key.clone();
+        (self.steps.write().unwrap_or_else(PoisonError::into_inner)).clone_from(&config.steps);
+        if same && !was_removed {
+            lane.reconfigure(config.clone());
+        } else {
+            lane.lifecycle().set_restarting(true);
+            outlets.next = Some((config.clone(), share, sink));
+        }
+        drop((outlets, lane));
+        self.wake.notify_one();
+        true
+    }
+
+    /// Lets the binding read its queue again from the beginning.
+    pub(crate) fn read_again(&self) {
+        let mut lane = self.lane();
+        let mut outlets = self.outlets();
+        // New settings that wait to take effect do this too.
+        if let (Some(sink), None) = (outlets.now.clone(), &outlets.next) {
+            let share = lane.session().join(self.wake.clone());
+            lane.lifecycle().set_restarting(true);
+            outlets.next = Some((lane.config().clone(), share, sink));
+        }
+        drop((outlets, lane));
+        self.wake.notify_one();
+    }
+
+    /// The binding was removed from the configuration, so nothing more arrives. It stores its
+    /// messages, and ends.
+    pub(crate) fn remove(&self) {
+        let mut lane = self.lane();
+        let usage = self.usage();
+        lane.lifecycle().mark_removed();
+        drop(lane);
+        info!(
+            event = "binding_removed",
+            binding = %self.key(),
+            queued = usage.queue.entries,
+            deferred = usage.deferred.entries,
+            "the binding was removed from the configuration"
+        );
+        self.wake.notify_one();
+    }
+
+    /// Lets the next settings take effect. Returns `false` if there are none, or if the bridge
+    /// stops: then the worker ends.
+    pub(crate) fn start_next_settings(&self, stopping: bool) -> bool {
+        let mut lane = self.lane();
+        let mut outlets = self.outlets();
+        if let Some((config, share, sink)) = outlets.next.take().filter(|_| !stopping) {
+            let usage = self.usage();
+            lane.restart(config.clone(), share, &usage);
+            if std::mem::take(&mut outlets.has_new_metrics) {
+                // The ledger of the new name begins with all messages that have not ended (I24).
+                config.metrics.set_carried_over(&usage);
+                let in_memory = i64::try_from(lane.in_memory().count());
+                config
+                    .metrics
+                    .add_carried_over(in_memory.unwrap_or_default());
+            }
+            outlets.now = Some(sink);
+            return true;
+        }
+        outlets.now = None;
+        false
+    }
+}

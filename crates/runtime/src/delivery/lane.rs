@@ -1,0 +1,460 @@
+//! A lane: the messages of one binding that have not settled, in order.
+//!
+//! A message has two states that are independent of each other. Its source is acknowledged at
+//! `stored` or at `done`, whichever comes first. So the queue is a write-behind buffer (I31):
+//!
+//! ```text
+//!   storage    in memory ──► being written ──► stored
+//!   delivery   waiting, or parked with its key ◄──► in flight ──► done
+//! ```
+//!
+//! [`Lane::next`] computes the next step anew each time and returns it as a value, and the
+//! [worker](crate::delivery::worker) carries it out. So a missed event cannot leave a message waiting.
+//!
+//! The lane keeps the messages and their [order](crate::delivery::order), and carries out what its
+//! [policies](crate::delivery::policy) decide. For the design see
+//! `docs/adr/0023-the-queue-is-a-write-behind-buffer.md`.
+
+mod buffering;
+mod config;
+mod lifecycle;
+mod offering;
+mod operator;
+mod prefetcher;
+mod reading;
+pub(crate) mod refusal_log;
+mod reporter;
+mod status;
+mod steps;
+mod store_writer;
+mod storing;
+mod timer;
+mod verdict;
+mod watch;
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{
+    ClockJumps, DeadLetterInfo, DeferInfo, LinkState, Outgoing, Placement, ReadLimit, Reason, Seq,
+    StoreUsage, StoredMessage, Timestamp, Topic, View,
+};
+use bridge_trail::DropPolicy;
+
+pub(crate) use self::config::LaneConfig;
+use self::lifecycle::LaneLifecycle;
+use self::prefetcher::Prefetcher;
+pub(crate) use self::reporter::LanePhase;
+use self::reporter::Reporter;
+pub(crate) use self::status::LaneStatus;
+use self::store_writer::StoreWriter;
+pub(crate) use self::watch::{WatchReceiver, WatchResult};
+use crate::delivery::order::{
+    DeferralId, Deferrals, DeliveryState, EntryGroup, EntryHandle, EntryOrigin, HeadStatus,
+    KeyClass, LaneEntries, LaneEntry, Scheduler, StorageState,
+};
+use crate::delivery::policy::{
+    Blame, BlameContext, ConnectionBlame, KeyMemory, LinkTracker, MessageMemory, PolicySettings,
+    Reconnected, RequestBlame, SendWindow, WritePolicy,
+};
+use crate::delivery::session::{SessionShare, SinkSession};
+use crate::settlement::SettlementToken;
+use crate::telemetry::ages::{AgeTracker, ClockReading};
+
+/// Returns what the binding has in the store now.
+pub(crate) type UsageFn<'a> = &'a dyn Fn() -> StoreUsage;
+
+/// A step that the worker carries out for a lane.
+#[derive(Debug)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "a box would cost an allocation for each message"
+)]
+pub(crate) enum LaneEffect {
+    /// Offer a message to the destination. The answer goes to [`Lane::answered`].
+    Offer(EntryHandle, Outgoing),
+    /// Put a message into the store. The answer goes to [`Lane::stored`].
+    Put(EntryHandle, Arc<StoredMessage>, Placement),
+    /// Move a stored message to the dead letters. The answer goes to [`Lane::stored`].
+    DeadLetter(EntryHandle, Seq, DeadLetterInfo),
+    /// Defer a stored message, or update its deferral. The answer goes to [`Lane::deferral_saved`].
+    Defer(DeferralId, DeferInfo),
+    /// Let the store accept puts again after a failed one.
+    Resume,
+    /// Remove entries from the store. `retained` says whether one was sent as a retained message.
+    Settle { done: Vec<Seq>, retained: bool },
+    /// The binding has settled its part of the message.
+    Acknowledge(SettlementToken),
+    /// The destination has retained, under this topic, the message that was received at this time.
+    /// Without a token, the message was stored.
+    Retained((Topic, Timestamp), Option<SettlementToken>),
+    /// Leave the message with the source, which delivers it again.
+    Leave(SettlementToken),
+    /// Read from the store. The answer goes to [`Lane::read`].
+    Read(View, Option<Seq>, ReadLimit),
+    /// Steps have run, which takes time. The worker may have to let other tasks run.
+    StepsRan,
+}
+
+/// The messages of one binding that have not settled.
+pub(crate) struct Lane {
+    config: Arc<LaneConfig>,
+    session: Arc<SinkSession>,
+    time: AgeTracker,
+    lifecycle: LaneLifecycle,
+    link: LinkTracker,
+    // The messages and their order.
+    entries: LaneEntries,
+    scheduler: Scheduler,
+    deferrals: Deferrals,
+    head: HeadStatus,
+    // The policies.
+    settings: PolicySettings,
+    blame: Box<dyn Blame>,
+    window: SendWindow,
+    writes: WritePolicy,
+    memory: MessageMemory,
+    keys: KeyMemory,
+    // The work that is begun.
+    prefetcher: Prefetcher,
+    writer: StoreWriter,
+    reporter: Reporter,
+    effects: VecDeque<LaneEffect>,
+}
+
+impl fmt::Debug for Lane {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Lane({})", self.config.key)
+    }
+}
+
+impl Lane {
+    pub(crate) fn new(
+        config: Arc<LaneConfig>,
+        session: SessionShare,
+        time: AgeTracker,
+        usage: &StoreUsage,
+    ) -> Self {
+        Self {
+            time,
+            lifecycle: LaneLifecycle::default(),
+            link: LinkTracker::new(),
+            memory: MessageMemory::new(&config.memory, session.session()),
+            keys: KeyMemory::new(&config.memory),
+            session: session.session().clone(),
+            settings: config.policy_settings(),
+            blame: blame_for(&config, session),
+            writes: WritePolicy::default(),
+            entries: LaneEntries::default(),
+            scheduler: Scheduler::default(),
+            deferrals: Deferrals::default(),
+            window: SendWindow::default(),
+            head: HeadStatus::default(),
+            prefetcher: Prefetcher::new(usage),
+            writer: StoreWriter::default(),
+            reporter: Reporter::new(config.clone()),
+            effects: VecDeque::new(),
+            config,
+        }
+    }
+
+    pub(crate) const fn config(&self) -> &Arc<LaneConfig> {
+        &self.config
+    }
+
+    pub(crate) const fn time(&self) -> &AgeTracker {
+        &self.time
+    }
+
+    pub(crate) const fn entries(&self) -> &LaneEntries {
+        &self.entries
+    }
+
+    pub(crate) const fn lifecycle(&mut self) -> &mut LaneLifecycle {
+        &mut self.lifecycle
+    }
+
+    /// The next step; `None` if there is nothing to do before the next event or before
+    /// [`Lane::wakes_at`]. Nothing is offered unless `offers` is true.
+    pub(crate) fn next(&mut self, offers: bool, usage: UsageFn<'_>) -> Option<LaneEffect> {
+        if self.effects.is_empty() {
+            self.memory.forget_wanted();
+            self.review_excess(usage);
+            self.leave_held_messages();
+            self.offer_next(offers, usage);
+        }
+        // The usage of the store is right only after the earlier effects.
+        if self.effects.is_empty() {
+            self.write_next(usage);
+        }
+        if self.effects.is_empty() {
+            self.settle_retained();
+        }
+        self.effects.pop_front().or_else(|| {
+            self.trim();
+            let read = self.next_read();
+            self.release_memory();
+            read
+        })
+    }
+
+    // === events ===
+
+    /// Updates the time. `jumps` is for [`AgeTracker::inherit`], if the wall clock has jumped.
+    pub(crate) fn advance_time(&mut self, now: ClockReading, jumps: impl FnOnce() -> ClockJumps) {
+        self.scheduler.expire(now.monotonic);
+        if self.time.advance(now) {
+            self.time.inherit(jumps());
+        }
+    }
+
+    /// Adds a message that has arrived. Returns whether the caller has to put it into the queue at
+    /// once, in one record with other bindings. The answer to that put goes to [`Lane::stored`].
+    pub(crate) fn arrive(
+        &mut self,
+        message: &Arc<StoredMessage>,
+        mut token: SettlementToken,
+        usage: UsageFn<'_>,
+    ) -> (EntryHandle, bool) {
+        self.reporter.arrived(&self.time, message.message.size());
+        let number = self.entries.next_number();
+        if token.source_waits() {
+            self.writes.write_through(number);
+        }
+        if !self.settings.mode.stores_waiting {
+            // Other bindings cannot end this wait by writing their messages.
+            token.release_window();
+        }
+        let mut entry = self.new_entry(message.clone(), StorageState::Memory(number));
+        (entry.origin, entry.token) = (EntryOrigin::Source, Some(token));
+        if self.link.get() == LinkState::Down && self.config.spec.drops_in_outage(message) {
+            let handle = self.entries.insert(entry);
+            self.drop_message(handle, DropPolicy::Qos0);
+            return (handle, false);
+        }
+        entry.live_first = self.passes_the_queue(message);
+        let is_due = self.is_write_due(&entry);
+        if let Some(token) = entry.token.as_mut().filter(|_| is_due) {
+            // The source waits for the store now, so other bindings cannot help it by writing.
+            token.release_window();
+        }
+        let writes = is_due
+            && !self.entries.has(EntryGroup::Unwritten)
+            && self.writer.is_ready(self.now())
+            && self.queue_has_room(entry.size(), usage);
+        if writes {
+            entry.begin_write();
+            self.writer.requested();
+        }
+        (self.entries.insert(entry), writes)
+    }
+
+    /// Adds a message that has arrived, and gives it up.
+    pub(crate) fn arrive_failed(
+        &mut self,
+        message: &Arc<StoredMessage>,
+        mut token: SettlementToken,
+        reason: Reason,
+        why: String,
+    ) {
+        self.reporter.arrived(&self.time, message.message.size());
+        token.release_window();
+        let number = self.entries.next_number();
+        let mut entry = self.new_entry(message.clone(), StorageState::Memory(number));
+        (entry.origin, entry.token) = (EntryOrigin::Source, Some(token));
+        let handle = self.entries.insert(entry);
+        self.give_up(handle, reason, Some(why));
+    }
+
+    /// Updates the state of the link.
+    pub(crate) fn set_link(&mut self, link: LinkState) {
+        if link == self.link.get() {
+            return;
+        }
+        let now = self.now();
+        self.head
+            .set_failed(self.has_queue() || self.entries.has(EntryGroup::Arrived));
+        let (was_up, reconnected) = (self.link.get().is_up(), self.link.changed(link, now));
+        if reconnected == Some(Reconnected::AfterOutage) {
+            self.scheduler.retry_all_by(KeyClass::Safe, Duration::ZERO);
+        }
+        let cause = self.with_blame(|blame, cx| blame.link_changed(was_up, reconnected, cx));
+        if let Some((key, reason)) = cause.filter(|(key, _)| !self.scheduler.closes(key)) {
+            self.refuse_key(&key, reason, true);
+        }
+        if reconnected.is_some() {
+            self.window.resume();
+            self.head.retry_now();
+        }
+    }
+
+    // === new settings, and the end ===
+
+    /// Applies new settings that keep the topics and the destination.
+    pub(crate) fn reconfigure(&mut self, config: Arc<LaneConfig>) {
+        let before = std::mem::replace(&mut self.config, config);
+        self.reporter.reconfigure(self.config.clone());
+        self.settings = self.config.policy_settings();
+        if before.spec.deferral != self.config.spec.deferral {
+            for class in [KeyClass::Safe, KeyClass::Closing, KeyClass::Oversized] {
+                self.scheduler.retry_all_by(class, self.next_retry());
+            }
+        }
+    }
+
+    pub(crate) const fn session(&self) -> &Arc<SinkSession> {
+        &self.session
+    }
+
+    /// Starts again with new settings, after [`Lane::has_ended`]. Messages in the store are read
+    /// again, and messages that are only in memory stay.
+    pub(crate) fn restart(
+        &mut self,
+        config: Arc<LaneConfig>,
+        session: SessionShare,
+        usage: &StoreUsage,
+    ) {
+        (self.scheduler, self.deferrals, self.window, self.head) = Default::default();
+        (self.link, self.session) = (LinkTracker::new(), session.session().clone());
+        self.memory = MessageMemory::new(&config.memory, &self.session);
+        self.keys = KeyMemory::new(&config.memory);
+        self.blame = blame_for(&config, session);
+        self.prefetcher = Prefetcher::new(usage);
+        self.lifecycle.set_restarting(false);
+        self.reconfigure(config);
+        self.entries.retain(|entry| {
+            entry.topic = self.config.destination_topic(&entry.message);
+            entry.order_key = self.config.order_key(&entry.message);
+            (entry.retain, entry.failures, entry.live_first) = Default::default();
+            if let DeliveryState::Retained = entry.delivery {
+                // It is sent again after the older value, and so counts as delivered twice (I24).
+                self.config.metrics.add_carried_over(1);
+            }
+            if let DeliveryState::Parked | DeliveryState::Retained = entry.delivery {
+                entry.delivery = DeliveryState::Waiting;
+            }
+            entry.seq().is_none()
+        });
+    }
+
+    /// Whether the work on the lane has ended: every message has settled or is left with its
+    /// source. Before a restart, it is enough that no answer is missing.
+    pub(crate) fn has_ended(&self) -> bool {
+        let awaits_answers = self.stop_deadline().is_none_or(|at| self.now() < at);
+        if (awaits_answers && self.entries.has(EntryGroup::InFlight)) || !self.writer.is_idle() {
+            return false;
+        }
+        let reads = self.prefetcher.is_reading();
+        if self.lifecycle.is_restarting() {
+            // A deferral that is not saved yet is forgotten. Its message is read from the queue again.
+            return !reads;
+        }
+        self.entries.are_all_stored()
+            && if self.lifecycle.is_removed() {
+                !reads
+            } else {
+                self.lifecycle.is_stopping() && !(awaits_answers && self.reads_at_stop())
+            }
+    }
+
+    /// Whether queued or deferred messages are still to be sent.
+    pub(crate) fn has_stored_messages(&self) -> bool {
+        self.has_queue()
+            || self.deferrals.quantity().entries > 0
+            || !self.prefetcher.knows_deferrals()
+    }
+
+    // === what the steps share ===
+
+    pub(crate) fn now(&self) -> Duration {
+        self.time.now().monotonic
+    }
+
+    fn with_blame<T>(
+        &mut self,
+        call: impl FnOnce(&mut dyn Blame, &mut BlameContext<'_>) -> T,
+    ) -> T {
+        let mut cx = BlameContext {
+            settings: &self.settings,
+            time: &self.time,
+            link: &self.link,
+            queue_waits: self.prefetcher.excess().is_some(),
+            scheduler: &mut self.scheduler,
+            window: &mut self.window,
+        };
+        call(&mut *self.blame, &mut cx)
+    }
+
+    /// When a key that is refused now is retried.
+    fn next_retry(&self) -> Duration {
+        self.now()
+            .saturating_add(self.config.spec.deferral.retry_interval)
+    }
+
+    fn new_entry(&self, message: Arc<StoredMessage>, storage: StorageState) -> LaneEntry {
+        let topic = self.config.destination_topic(&message);
+        LaneEntry {
+            order_key: self.config.order_key(&message),
+            ..LaneEntry::new(message, topic, storage, self.now())
+        }
+    }
+
+    /// A message has to wait. If it is stored, it is a message of the queue from now on.
+    fn join_queue(&mut self, handle: EntryHandle) {
+        if let Some(entry) = self
+            .entries
+            .get(handle)
+            .filter(|entry| entry.seq().is_some() && entry.is_new())
+        {
+            self.reporter.queued(entry, &self.time);
+            self.entries
+                .update(handle, |entry| entry.origin = EntryOrigin::Queue);
+        }
+    }
+
+    /// Whether messages of the queue wait, or are in flight on the replay path.
+    fn has_queue(&self) -> bool {
+        let is_queued = |group| {
+            let first = self.entries.first(group);
+            first.is_some_and(|(_, entry)| entry.origin == EntryOrigin::Queue)
+        };
+        self.prefetcher.is_behind()
+            || self.scheduler.oldest_stored().is_some()
+            || self.scheduler.next_refill().is_some()
+            || [
+                EntryGroup::Prefetched,
+                EntryGroup::LiveFirst,
+                EntryGroup::InFlight,
+            ]
+            .into_iter()
+            .any(is_queued)
+    }
+
+    /// When a stop does not wait for answers any more. An offer may be old although its request is
+    /// new, if the message has waited in the sink for its key or for its bundle.
+    fn stop_deadline(&self) -> Option<Duration> {
+        let waits_in_sink = || self.config.orders_by_key() || self.config.spec.bundling().is_some();
+        let oldest = self.entries.oldest_offer().filter(|_| !waits_in_sink());
+        self.lifecycle.stop_deadline(oldest)
+    }
+
+    /// Whether the destination can take messages now, apart from the window.
+    fn can_send(&self) -> bool {
+        self.link.get().is_up()
+            && self.lifecycle.paused().is_none()
+            && self.window.retry_at() <= self.now()
+    }
+}
+
+fn blame_for(config: &LaneConfig, session: SessionShare) -> Box<dyn Blame> {
+    if config.orders_by_key() {
+        Box::new(RequestBlame::default())
+    } else {
+        Box::new(ConnectionBlame::new(session))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,193 @@
+//! The settings of a lane.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{
+    Backoff, BindingKey, ConnectionLimits, Dispatch, LinkState, Message, Outgoing, Seq,
+    StoredMessage, Timestamp, Topic,
+};
+use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
+
+use crate::delivery::order::{EntryOrigin, LaneEntry};
+use crate::delivery::policy::PolicySettings;
+use crate::memory::RuntimeMemory;
+use crate::route::mapping;
+use crate::route::mapping::MappingError;
+use crate::steps::BindingSteps;
+use crate::telemetry::ages::AgeTracker;
+use crate::telemetry::metrics::BindingMetrics;
+use crate::telemetry::tap::{TapEventKind, TapRecord, Taps};
+use crate::{Annotate, BindingSpec, DeliveryMode};
+
+/// Room for the annotations, and for the parts of a packet that [`Message::size`] leaves out. A
+/// message with less room below the largest packet that the broker accepts is sent without
+/// annotations.
+const ANNOTATION_HEADROOM: u64 = 1_024;
+
+/// The settings, metrics and back-off of a lane.
+#[derive(Debug, Clone)]
+pub(crate) struct LaneConfig {
+    pub(crate) key: BindingKey,
+    pub(crate) spec: BindingSpec,
+    pub(crate) mode: DeliveryMode,
+    /// `None` if the route has no steps at all, or is not known.
+    pub(crate) steps: Option<BindingSteps>,
+    pub(crate) metrics: BindingMetrics,
+    /// The delays between retries.
+    pub(crate) backoff: Backoff,
+    /// Whether the source redelivers messages that are not acknowledged.
+    pub(crate) redelivers: bool,
+    /// The random numbers for the delays.
+    pub(crate) random: fn() -> u32,
+    /// Records what became of each message.
+    pub(crate) trail: Trail,
+    /// The open taps, which show messages as they pass.
+    pub(crate) taps: Taps,
+    /// Changes the user properties of each message that is sent.
+    pub(crate) annotate: Option<Annotate>,
+    pub(crate) memory: Arc<RuntimeMemory>,
+}
+
+impl LaneConfig {
+    /// The topic of a message at the destination, if it is valid.
+    pub(super) fn destination_topic(&self, message: &StoredMessage) -> Option<Topic> {
+        mapping::topic(message, &self.key.route, &self.spec)
+    }
+
+    /// Whether the destination keeps only the order of each key, and not that of all messages.
+    pub(super) const fn orders_by_key(&self) -> bool {
+        self.spec.envelope.order_by.is_some()
+    }
+
+    /// The result of `order_by`, if the binding has it.
+    pub(super) fn order_key(&self, message: &StoredMessage) -> Option<Topic> {
+        mapping::order_key(message, &self.key.route, &self.spec)
+    }
+
+    /// The key of a message: see [`LaneEntry::key`].
+    pub(super) fn key_of(&self, message: &StoredMessage) -> Topic {
+        self.order_key(message)
+            .unwrap_or_else(|| self.sent_to(message))
+    }
+
+    /// The topic of a message at the destination, or else its own.
+    fn sent_to(&self, message: &StoredMessage) -> Topic {
+        self.destination_topic(message)
+            .unwrap_or_else(|| message.message.topic.clone())
+    }
+
+    pub(super) fn policy_settings(&self) -> PolicySettings {
+        PolicySettings {
+            mode: self.mode.into(),
+            max_attempts: self.spec.max_attempts.get(),
+            retry_window: self.spec.deferral.window,
+            retry_interval: self.spec.deferral.retry_interval,
+            fixed_address: self.spec.envelope.fixed_address,
+            backoff: self.backoff,
+            random: self.random,
+        }
+    }
+
+    /// Whether a message that came at `arrived` has waited longer than `queue.max_age`.
+    pub(super) fn exceeds_max_age(&self, arrived: Timestamp, time: &AgeTracker) -> bool {
+        (self.spec.queue.max_age).is_some_and(|most| time.age(arrived) > most)
+    }
+
+    /// Converts a message for the destination.
+    pub(super) fn outgoing(
+        &self,
+        entry: &LaneEntry,
+        limits: &ConnectionLimits,
+        time: &AgeTracker,
+    ) -> Result<Outgoing, MappingError> {
+        let stored = &entry.message;
+        // For a deferred message, its window decides how long it may wait.
+        if entry.origin != EntryOrigin::Deferred
+            && self.exceeds_max_age(stored.id.created_at(), time)
+        {
+            return Err(MappingError::Expired);
+        }
+        let now = stored.received.after(time.age(stored.received));
+        let (route, topic) = (&self.key.route, entry.topic.clone());
+        mapping::outgoing(stored, topic, route, &self.spec, limits, now)
+    }
+
+    /// Adds the annotations to a message that is about to be sent, if its packet has room for them.
+    pub(super) fn annotate(&self, stored: &StoredMessage, message: &mut Message, link: LinkState) {
+        if let (Some(annotate), LinkState::Up { limits, .. }) = (self.annotate, link)
+            && (limits.maximum_packet_size)
+                .is_none_or(|most| message.size() + ANNOTATION_HEADROOM <= most.into())
+        {
+            annotate(stored, &self.key, &mut message.properties.user_properties);
+        }
+    }
+
+    /// How the sink sends a message with this key.
+    pub(super) fn dispatch(&self, key: Topic, message: &Message, is_retry: bool) -> Dispatch {
+        let (envelope, sent) = (&self.spec.envelope, &message.properties.user_properties);
+        let headers = envelope.headers.iter().filter(|_| envelope.batch.is_some());
+        let value = |(name, _): &(String, _)| sent.get(name).unwrap_or_default().to_owned();
+        Dispatch {
+            binding: self.key.clone(),
+            key,
+            batch: envelope.batch,
+            headers: headers.map(value).collect(),
+            is_retry,
+            fills_window: false,
+        }
+    }
+
+    /// Shows a message to the open taps. `queued` is the time that it waited in the queue.
+    pub(crate) fn show(
+        &self,
+        stored: &Arc<StoredMessage>,
+        at: Timestamp,
+        (took, queued): (Duration, Option<Duration>),
+        event: TapEventKind,
+    ) {
+        self.taps.show(&TapRecord {
+            at,
+            stored: stored.clone(),
+            binding: self.key.clone(),
+            sent_to: self.sent_to(stored),
+            size: stored.message.payload.len() as u64,
+            took,
+            queued,
+            event,
+            left_out: 0,
+        });
+    }
+
+    /// Records what became of a message, when, and how long the binding had it. `sent_to` is the
+    /// topic at the destination, if the message was offered.
+    pub(crate) fn record(
+        &self,
+        stored: &StoredMessage,
+        sent_to: Option<Topic>,
+        (outcome, entry, ended): (MessageOutcome, Option<Seq>, Timestamp),
+        took: Duration,
+    ) {
+        self.trail.record(&stored.message, || {
+            let message_path = MessagePath {
+                binding: Some(self.key.clone()),
+                session: stored.session.clone(),
+                topic: stored.message.topic.clone(),
+                sent_to: Some(sent_to.unwrap_or_else(|| self.sent_to(stored))),
+            };
+            TrailRecord {
+                id: stored.id,
+                cause: stored.cause.map(|cause| cause.id),
+                message_path,
+                ended,
+                took,
+                outcome,
+                entry,
+                size: stored.message.payload.len() as u64,
+                // The trail sets these two.
+                digest: PayloadDigest::default(),
+                key: None,
+            }
+        });
+    }
+}

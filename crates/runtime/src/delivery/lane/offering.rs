@@ -1,0 +1,482 @@
+//! Decides which message is offered next, and offers it.
+//!
+//! Keys that have waited and are due go first, then the queue, then messages that are only in memory.
+//! A probe goes in between when the [policy](crate::delivery::policy::Blame::diagnostic_offers) allows it.
+
+use std::time::Duration;
+
+use bridge_core::{
+    DeliveryPath, LinkState, Message, Outgoing, QoS, Reason, Seq, StoredMessage, Timestamp, Topic,
+};
+use bridge_trail::DropPolicy;
+
+use super::prefetcher::{PARKED_PAGE, READ_AHEAD, is_below};
+use super::verdict::TOO_LARGE;
+use super::{Lane, LaneEffect, UsageFn};
+use crate::delivery::order::{
+    DeliveryState, EntryGroup, EntryHandle, EntryOrigin, KeyClass, KeyGate, LaneEntry, Offer,
+    OfferKind, Scheduled,
+};
+use crate::delivery::policy::{DiagnosticContext, OfferAttempt};
+use crate::route::mapping::MappingError;
+use crate::{CatchUpOrder, steps};
+
+/// Nothing is offered while this many refused messages wait for the store.
+const MAX_UNSAVED: u64 = 1_024;
+/// A message that has waited longer than this is part of a backlog. The rate of `catch_up` applies
+/// to it, and a stop leaves it in the queue.
+const BACKLOG_AGE: Duration = Duration::from_secs(5);
+/// So many keys may always wait after a fault. Beyond that, a new key is offered only if there is
+/// memory to park it, because with `order_by: ""` each message is a key (I34).
+const GUARANTEED_KEYS: usize = 100;
+
+/// The message whose turn it is.
+enum Candidate {
+    InOrder(EntryHandle),
+    Parked(Scheduled),
+}
+
+impl Lane {
+    /// Offers the next message, if there is one. Messages before it may be parked, deferred or
+    /// dropped instead.
+    pub(super) fn offer_next(&mut self, offers: bool, usage: UsageFn<'_>) {
+        if !self.with_blame(|blame, cx| blame.may_choose(cx)) {
+            return;
+        }
+        loop {
+            let (handle, scheduled) = match offers.then(|| self.choose()).flatten() {
+                Some(Candidate::InOrder(handle)) => (Some(handle), None),
+                Some(Candidate::Parked(next)) => (self.load(&next.key, next.position), Some(next)),
+                None => (None, None),
+            };
+            let entry = handle.and_then(|handle| self.entries.get(handle));
+            let needs = entry.map(|entry| (entry.size(), self.memory_use()));
+            let has_memory = needs.is_none_or(|(size, used)| self.memory.reserve_offer(size, used));
+            let scheduled = scheduled.filter(|_| has_memory);
+            let is_probe = scheduled.as_ref().is_some_and(|next| next.kind.is_probe());
+            self.blame.chosen(is_probe, self.now());
+            let Some((handle, entry)) = handle.zip(entry).filter(|_| has_memory) else {
+                return;
+            };
+            if entry.seq().is_some() && steps::is_pending(&entry.message.message) {
+                return self.run_steps(handle, usage);
+            }
+            if let Some(outgoing) = self.map(handle)
+                && !self.hold_back(handle, &outgoing.message, scheduled.as_ref())
+            {
+                return self.offer(handle, outgoing, scheduled);
+            }
+        }
+    }
+
+    // === choosing changes nothing ===
+
+    fn choose(&self) -> Option<Candidate> {
+        if !self.may_offer() {
+            return None;
+        }
+        if self.blame.prefers_queue(self.now())
+            && let Some(next) = self.next_in_order()
+        {
+            return Some(Candidate::InOrder(next));
+        }
+        if let Some(next) = self.next_parked() {
+            match self.parked_message(next.position) {
+                Some(message)
+                    if !self.is_paced(message)
+                        || self.deferrals.contains(&next.key, next.position) =>
+                {
+                    return Some(Candidate::Parked(next));
+                }
+                // The payload is being read.
+                None if !next.kind.is_probe() => return None,
+                _ => {}
+            }
+        }
+        let waits = self.entries.has(EntryGroup::Retrying) && !self.config.orders_by_key();
+        let next = self.next_in_order().filter(|_| !waits);
+        next.map(Candidate::InOrder)
+    }
+
+    fn may_offer(&self) -> bool {
+        let in_flight = self.entries.quantity(EntryGroup::InFlight);
+        let unsaved = [EntryGroup::GivenUp, EntryGroup::DeadLetterMove]
+            .map(|group| self.entries.quantity(group).entries);
+        let max = self.config.spec.max_in_flight;
+        self.can_send()
+            && self.window.has_room(in_flight, self.entries.oldest_offer(), max, self.now())
+            && !self.lifecycle.is_restarting()
+            && !(self.config.orders_by_key() && self.recalls_at_stop())
+            && !self.is_restoring()
+            && unsaved.iter().sum::<u64>() + self.deferrals.pending() < MAX_UNSAVED
+            // Unanswered messages of an earlier connection have to be offered first.
+            && (in_flight.entries == 0 || self.link.is_unchanged())
+    }
+
+    /// Whether a further message could be offered before any answer, after [`Lane::next`] has returned
+    /// `None`.
+    pub(crate) fn could_offer_more(&self) -> bool {
+        self.may_offer()
+            && self.blame.has_room()
+            && !self.lifecycle.is_stopping()
+            // The queue counts as blocked until its first message has an answer (I12).
+            && !self.head.has_failed()
+            && self.next_in_order().is_none()
+            // A parked message may wait for an answer to the bundle.
+            && !self.entries.has(EntryGroup::Parked)
+            && self.scheduler.oldest_stored().is_none()
+    }
+
+    /// The oldest waiting message, if it may be sent now.
+    fn next_in_order(&self) -> Option<EntryHandle> {
+        let groups = [
+            EntryGroup::LiveFirst,
+            EntryGroup::Prefetched,
+            EntryGroup::Arrived,
+        ];
+        let (handle, entry) = groups
+            .into_iter()
+            .find_map(|group| self.entries.first(group))?;
+        let may_go = match entry.seq() {
+            _ if self.lifecycle.is_removed() || !self.prefetcher.knows_deferrals() => false,
+            Some(_) if self.lifecycle.is_stopping() => self.sends_at_stop(&entry.message),
+            Some(_) => !self.is_paced(&entry.message),
+            None => self.settings.mode.sends_unstored(),
+        };
+        let would_park = || {
+            self.scheduler.gate(entry.key()).is_some()
+                || self.needs_probe(entry.key(), &entry.message)
+                || (self.config.orders_by_key() && self.scheduler.key_count() >= GUARANTEED_KEYS)
+        };
+        let is_next = entry.live_first || self.prefetcher.reaches(entry.seq());
+        (may_go && is_next && (self.can_park() || !would_park())).then_some(handle)
+    }
+
+    /// A stop still sends new messages, which were written only so that the source could go on.
+    fn sends_at_stop(&self, message: &StoredMessage) -> bool {
+        self.is_in_grace() && !self.is_late(message)
+    }
+
+    /// Whether a stop has to read more of the queue, because it may have new messages.
+    pub(super) fn reads_at_stop(&self) -> bool {
+        let next = self.entries.first(EntryGroup::Prefetched);
+        self.is_in_grace()
+            && self.can_send()
+            && self.prefetcher.is_behind()
+            && next.is_none_or(|(_, entry)| self.sends_at_stop(&entry.message))
+    }
+
+    /// Whether the sink has to give back the messages that it has not sent yet.
+    pub(crate) fn take_recall(&mut self) -> bool {
+        let is_held = self.window.take_recall();
+        self.entries.has(EntryGroup::InFlight)
+            && (is_held
+                || self.lifecycle.paused().is_some()
+                || self.lifecycle.is_restarting()
+                || self.recalls_at_stop())
+    }
+
+    /// Whether the oldest message in flight is one that a stop leaves in the queue. The lane offers
+    /// nothing meanwhile, because each new offer would be recalled too.
+    fn recalls_at_stop(&self) -> bool {
+        self.lifecycle.is_stopping()
+            && (self.entries.first(EntryGroup::InFlight))
+                .is_some_and(|(_, it)| it.seq().is_some() && !self.sends_at_stop(&it.message))
+    }
+
+    fn is_in_grace(&self) -> bool {
+        self.settings.mode.sends_at_stop()
+            && !self.lifecycle.is_removed()
+            && self.lifecycle.is_in_grace(self.now())
+    }
+
+    /// The parked message that is due.
+    pub(super) fn next_parked(&self) -> Option<Scheduled> {
+        if self.scheduler.is_empty() || self.lifecycle.is_stopping() {
+            return None;
+        }
+        let is_due = |next: &Scheduled| next.at <= self.now();
+        let safe = self.scheduler.first(KeyClass::Safe).filter(is_due);
+        match self.diagnostic_offers().into_iter().find(is_due) {
+            // A bypass has a deadline.
+            Some(offer) if offer.kind == OfferKind::Bypass => Some(offer),
+            offer => safe.or(offer),
+        }
+    }
+
+    /// See [`Blame::diagnostic_offers`](crate::delivery::policy::Blame::diagnostic_offers).
+    pub(super) fn diagnostic_offers(&self) -> Vec<Scheduled> {
+        if self.scheduler.is_empty() {
+            return Vec::new();
+        }
+        let others_wait = |class| {
+            // The unread part of the queue may have messages that show whether the connection works.
+            let unread = class != KeyClass::Untried
+                && self.prefetcher.is_behind()
+                && self.prefetcher.knows_deferrals()
+                && self.can_park();
+            unread || self.next_in_order().is_some()
+        };
+        self.blame.diagnostic_offers(&DiagnosticContext {
+            settings: &self.settings,
+            now: self.now(),
+            link: &self.link,
+            entries: &self.entries,
+            scheduler: &self.scheduler,
+            others_wait: &others_wait,
+        })
+    }
+
+    fn needs_probe(&self, key: &Topic, stored: &StoredMessage) -> bool {
+        // A message of QoS 0 has no answer, so a probe would show nothing.
+        self.config.spec.qos_of(&stored.message) != QoS::AtMostOnce
+            && self.blame.needs_probe(key, stored.message.size())
+    }
+
+    /// Whether a message of the queue has to wait because of the rate of `catch_up`.
+    fn is_paced(&self, message: &StoredMessage) -> bool {
+        self.now() < self.window.paced_until() && self.is_late(message)
+    }
+
+    fn is_late(&self, message: &StoredMessage) -> bool {
+        self.time.age(message.id.created_at()) > BACKLOG_AGE
+    }
+
+    /// Whether a message that arrives is sent before the queue. A retained one is not, because the
+    /// newest value of a topic has to arrive last.
+    pub(super) fn passes_the_queue(&self, stored: &StoredMessage) -> bool {
+        let spec = &self.config.spec;
+        spec.catch_up.order == CatchUpOrder::LiveFirst
+            && self.settings.mode.sends_unstored()
+            && self.can_send()
+            && (self.prefetcher.is_behind() || self.entries.has(EntryGroup::Prefetched))
+            && !spec.retain.apply(&stored.message)
+            && is_below(
+                self.entries.quantity(EntryGroup::LiveFirst),
+                self.page(READ_AHEAD),
+            )
+    }
+
+    // === offering ===
+
+    /// Converts a message for the destination. If that is impossible, the message ends.
+    fn map(&mut self, handle: EntryHandle) -> Option<Outgoing> {
+        let (entry, LinkState::Up { limits, .. }) = (self.entries.get(handle)?, self.link.get())
+        else {
+            return None;
+        };
+        let stored = &entry.message;
+        if self.config.spec.drops_in_outage(stored) && self.link.had_outage_after(entry.since) {
+            self.drop_message(handle, DropPolicy::Qos0);
+            return None;
+        }
+        match self.config.outgoing(entry, &limits, &self.time) {
+            Ok(outgoing) => return Some(outgoing),
+            Err(MappingError::Expired) => self.expire(handle),
+            Err(MappingError::Refused(reason)) => self.give_up(handle, reason, None),
+            Err(MappingError::Template(reason, why)) => self.give_up(handle, reason, Some(why)),
+        }
+        None
+    }
+
+    /// Parks, defers or gives up a message whose key has to wait. Returns whether it has done that.
+    fn hold_back(
+        &mut self,
+        handle: EntryHandle,
+        message: &Message,
+        scheduled: Option<&Scheduled>,
+    ) -> bool {
+        let Some(entry) = self.entries.get(handle) else {
+            return true;
+        };
+        if scheduled.is_some_and(|next| next.class == KeyClass::Oversized) {
+            match self.scheduler.oversized.given_up() {
+                Some((_, at)) if !self.was_overdue(entry, at) => {
+                    self.scheduler.oversized.retry_at(self.next_retry());
+                    self.park(handle);
+                }
+                Some((size, _)) if entry.size() >= size => {
+                    self.give_up(
+                        handle,
+                        Reason::SuspectedTooLarge,
+                        Some(TOO_LARGE.to_owned()),
+                    );
+                }
+                _ => return false,
+            }
+            return true;
+        }
+        let (key, live) = (&entry.key().clone(), entry.seq().is_none());
+        let gate = self.scheduler.gate(key);
+        let passes_deferred = live && !self.config.orders_by_key();
+        let is_behind_others = scheduled.is_none() && self.scheduler.holds(key, passes_deferred);
+        // A live message that passes deferred ones must not change their gate.
+        let may_probe = scheduled.map_or(gate.is_none(), |next| !next.kind.is_probe());
+        match (self.scheduler.refusal(key), gate) {
+            _ if is_behind_others && self.scheduler.spilled(key).is_some() => self.park(handle),
+            (Some(refusal), _) if entry.origin == EntryOrigin::Queue => {
+                self.defer_behind(handle, refusal.reason);
+            }
+            (Some(refusal), _)
+                if live
+                    && refusal.closes
+                    && !self.settings.mode.defers_unstored(refusal.is_guess()) =>
+            {
+                self.give_up_unsent(handle, refusal.reason);
+            }
+            _ if is_behind_others => self.park(handle),
+            (Some(refusal), Some(KeyGate::GiveUp(at))) if self.was_overdue(entry, at) => {
+                self.give_up_unsent(handle, refusal.reason);
+            }
+            (_, Some(KeyGate::GiveUp(_))) => {
+                self.park_behind(handle, key, KeyGate::Until(self.next_retry()));
+            }
+            _ if may_probe && self.needs_probe(key, &entry.message) => {
+                self.park_behind(handle, key, KeyGate::Untried);
+            }
+            _ => match self.entries.competing_value(entry, message) {
+                Some(other) => self.park_behind(handle, key, KeyGate::Answer(other)),
+                None => return false,
+            },
+        }
+        true
+    }
+
+    fn park_behind(&mut self, handle: EntryHandle, key: &Topic, gate: KeyGate) {
+        self.park(handle);
+        self.scheduler.set_gate(key, gate);
+    }
+
+    /// Lets a message wait with its key. Only a few stored messages stay in memory meanwhile.
+    pub(super) fn park(&mut self, handle: EntryHandle) {
+        let Some(entry) = self.entries.get(handle) else {
+            return;
+        };
+        let key = entry.key();
+        let stays = if let Some((seq, deferral)) = self.deferrals.of(entry) {
+            self.scheduler
+                .park_deferred(key, seq, deferral.info.reason, true);
+            self.deferrals.set_failures(key, seq, entry.failures);
+            false
+        } else if let Some(seq) = entry.seq().filter(|seq| self.may_spill(entry, *seq))
+            && self.scheduler.spill(key, seq, self.max_parked_per_key())
+        {
+            false
+        } else {
+            self.scheduler.park(key, entry.position(), entry.size());
+            let parked = self.entries.quantity(EntryGroup::Parked);
+            let has_room = is_below(parked, self.page(PARKED_PAGE));
+            match entry.seq().zip(entry.failures) {
+                Some((seq, failures))
+                    if !(has_room || entry.retain.offered || self.blame.needs_entry(handle)) =>
+                {
+                    self.scheduler.keep_failures(seq, failures);
+                    false
+                }
+                _ => has_room || !entry.is_evictable(),
+            }
+        };
+        if stays {
+            self.entries.set_delivery(handle, DeliveryState::Parked);
+        } else {
+            self.entries.remove(handle);
+        }
+    }
+
+    /// Whether a message may be kept only as a part of its key's range. The lane must have seen all
+    /// older messages. MQTT bindings never spill, because a retained value has to find the older ones.
+    fn may_spill(&self, entry: &LaneEntry, seq: Seq) -> bool {
+        let next = self.entries.first(EntryGroup::Prefetched);
+        self.config.orders_by_key()
+            && entry.is_evictable()
+            && self.prefetcher.reaches(Some(seq))
+            && self.writer.reserved().entries == 0
+            && next.is_none_or(|(_, next)| next.seq() >= Some(seq))
+    }
+
+    /// Offers a message, unless the policy lets it wait.
+    fn offer(&mut self, handle: EntryHandle, mut outgoing: Outgoing, scheduled: Option<Scheduled>) {
+        let (now, message) = (self.now(), &mut outgoing.message);
+        let Some(entry) = self.entries.get(handle).filter(|_| self.blame.admit(now)) else {
+            return;
+        };
+        let path = entry
+            .seq()
+            .map_or(DeliveryPath::Live, |_| DeliveryPath::Replay);
+        let offer = Offer {
+            was_parked: scheduled.is_some(),
+            // A bundle has no QoS 2 exchange that a later message could pass.
+            exactly_once: message.qos == QoS::ExactlyOnce && self.config.spec.bundling().is_none(),
+            ..Offer::new(now, path, OfferKind::Pipelined, self.window.round())
+        };
+        let (mut attempt, mut overtaken) = (OfferAttempt::new(handle, entry, offer), false);
+        attempt.evidence = None;
+        if let Some(mut next) = scheduled {
+            if next.kind == OfferKind::Retry && self.was_overdue(entry, now) {
+                // This is its last attempt, so the next message need not wait for the answer.
+                next.kind = OfferKind::Pipelined;
+            }
+            attempt.offer.kind = next.kind;
+            attempt.failures =
+                (attempt.failures).or(self.scheduler.take_inherited_failures(&next.key));
+            attempt.evidence =
+                self.scheduler
+                    .offered(&next, handle, now, self.settings.retry_interval);
+            overtaken = self.scheduler.remove(&next.key, next.position)
+                || (self.deferrals.of(entry)).is_some_and(|(_, deferral)| deferral.info.overtaken)
+                // Only an oversized message does not wait for the answer to a newer value.
+                || (next.kind == OfferKind::Oversized
+                    && self.entries.competing_value(entry, message).is_some());
+        }
+        if let Some(rate) = self.config.spec.catch_up.rate
+            && entry.origin == EntryOrigin::Queue
+            && self.is_late(&entry.message)
+        {
+            self.window.pace(rate, now);
+        }
+        (self.config).annotate(&entry.message, message, self.link.get());
+        outgoing.dispatch = entry.order_key.clone().map(|key| {
+            let is_retry = attempt.offer.kind != OfferKind::Pipelined;
+            let mut dispatch = self.config.dispatch(key, message, is_retry);
+            let in_flight = self.entries.quantity(EntryGroup::InFlight).entries;
+            dispatch.fills_window = dispatch.batch.is_some()
+                && (in_flight + 1 >= self.config.spec.max_in_flight.get().into()
+                    || self.memory.is_filled_by(attempt.size, self.memory_use()));
+            dispatch
+        });
+        self.window.offered(now);
+        self.link.offered();
+        self.with_blame(|blame, cx| blame.offered(&mut attempt, cx));
+        self.entries.update(handle, |entry| {
+            entry.delivery = DeliveryState::InFlight(attempt.offer);
+            (entry.failures, entry.evidence) = (attempt.failures, attempt.evidence);
+            entry.retain.offered |= message.retain;
+            entry.retain.overtaken |= overtaken;
+            message.retain &= !entry.retain.overtaken;
+        });
+        self.effects.push_back(LaneEffect::Offer(handle, outgoing));
+    }
+
+    /// Whether the destination has a newer retained value than this message, which is about to be
+    /// offered: another replica has sent one, or this message was redriven. Then it has to be sent
+    /// without its retain flag. `in_store` asks the store, and `at_session` the other bindings.
+    pub(crate) fn is_overtaken(
+        &mut self,
+        handle: EntryHandle,
+        in_store: impl FnOnce(&Topic, &StoredMessage) -> bool,
+        at_session: impl FnOnce(Timestamp) -> bool,
+    ) -> bool {
+        // A message that has just come is the newest, whatever the clocks of the replicas say.
+        let stored = self.entries.get(handle).filter(|it| it.seq().is_some());
+        let has_newer = stored.is_some_and(|entry| {
+            in_store(entry.key(), &entry.message)
+                // The store learns of a retained value only when it settles.
+                || (entry.message.cause.is_some() && self.entries.has_newer_value(entry))
+        });
+        let overtaken = self.entries.update(handle, |entry| {
+            entry.retain.overtaken |= has_newer || at_session(entry.message.received);
+            entry.retain.overtaken
+        });
+        overtaken == Some(true)
+    }
+}

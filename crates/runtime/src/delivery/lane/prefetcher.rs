@@ -1,0 +1,283 @@
+//! What a lane has read from the store.
+//!
+//! The queue is read once, in order, a little ahead of the offers. The payload of a parked message is
+//! read again when the message is due.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{Quantity, ReadLimit, Seq, StoreUsage, StoredEntry, StoredMessage, Topic, View};
+
+use crate::delivery::order::Deferrals;
+
+/// How many messages of the queue are kept in memory ahead of the offers, and are read at once. The
+/// share of the lane limits their bytes.
+pub(super) const READ_AHEAD: usize = 512;
+/// The same for parked messages.
+pub(super) const PARKED_PAGE: usize = 256;
+
+/// The purpose of a read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum ReadPurpose {
+    /// The deferred messages of earlier runs.
+    Deferrals,
+    /// The next part of the queue.
+    Queue,
+    /// The payload of this parked message, and of the entries after it.
+    Parked(View, Topic, Seq),
+    /// The next messages of a [spilled](crate::delivery::order::Scheduler::spill) key, which has this range.
+    Spilled(Topic, RangeInclusive<Seq>),
+}
+
+/// The progress of reading.
+#[derive(Debug)]
+pub(super) struct Prefetcher {
+    queue: ReadCursor,
+    deferred: ReadCursor,
+    /// Set while the other deferred messages of an earlier run have no room in memory.
+    excess: Option<DeferredExcess>,
+    running: Option<RunningRead>,
+    /// After a failure, no read begins before this monotonic time.
+    retry_at: Duration,
+    /// The latest page that was read for a parked message.
+    cache: BTreeMap<Seq, Arc<StoredMessage>>,
+    cache_bytes: u64,
+}
+
+/// The lane offers the deferred messages in memory to make room for the unread ones. This says what
+/// happens to a message that is refused again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum DeferredExcess {
+    /// The message stays deferred until its window is over.
+    Waits,
+    /// The message becomes a dead letter at once.
+    Overflows,
+}
+
+#[derive(Debug)]
+struct ReadCursor {
+    /// The lane knows all entries up to this one.
+    read_to: Option<Seq>,
+    unread: Unread,
+}
+
+/// Which entries after the cursor the lane may not know.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Unread {
+    None,
+    UpTo(Seq),
+    /// All entries of an earlier run.
+    All,
+}
+
+#[derive(Debug)]
+struct RunningRead {
+    purpose: ReadPurpose,
+    /// The result may lack entries that were stored meanwhile.
+    grown: bool,
+    /// The cursor of the queue has moved back, so the result does not follow it any more.
+    rewound: bool,
+    /// The result may still contain these entries.
+    removed: BTreeSet<Seq>,
+}
+
+/// Whether `quantity` has not reached either part of `limit`.
+pub(super) const fn is_below(quantity: Quantity, limit: ReadLimit) -> bool {
+    quantity.entries < limit.entries as u64 && quantity.bytes < limit.bytes
+}
+
+/// Half of a page. The next read begins below this.
+pub(super) const fn low_water(page: ReadLimit) -> ReadLimit {
+    ReadLimit {
+        entries: page.entries / 2,
+        bytes: page.bytes / 2,
+    }
+}
+
+impl ReadPurpose {
+    /// The read of a parked message, which may be deferred.
+    pub(super) fn parked(key: Topic, seq: Seq, deferrals: &Deferrals) -> Self {
+        let view = (deferrals.get(&key, seq)).map_or(View::Queue, |_| View::Deferred);
+        Self::Parked(view, key, seq)
+    }
+}
+
+impl Prefetcher {
+    pub(super) fn new(usage: &StoreUsage) -> Self {
+        let cursor = |stored: Quantity| ReadCursor {
+            read_to: None,
+            unread: if stored.entries > 0 {
+                Unread::All
+            } else {
+                Unread::None
+            },
+        };
+        Self {
+            queue: cursor(usage.queue),
+            deferred: cursor(usage.deferred),
+            excess: None,
+            running: None,
+            retry_at: Duration::ZERO,
+            cache: BTreeMap::new(),
+            cache_bytes: 0,
+        }
+    }
+
+    /// Whether all deferred messages are known. Before that, no other message may be offered.
+    pub(super) fn knows_deferrals(&self) -> bool {
+        self.deferred.unread == Unread::None
+    }
+
+    pub(super) const fn excess(&self) -> Option<DeferredExcess> {
+        self.excess
+    }
+
+    pub(super) const fn set_excess(&mut self, excess: Option<DeferredExcess>) {
+        self.excess = excess;
+    }
+
+    /// The lane has no room for this deferred message, so a later read has to return it again.
+    pub(super) fn not_restored(&mut self, seq: Seq) {
+        (self.deferred.read_to, self.deferred.unread) = (before(seq), Unread::All);
+        self.excess = Some(DeferredExcess::Waits);
+    }
+
+    /// Whether the queue may have entries that the lane does not know.
+    pub(super) fn is_behind(&self) -> bool {
+        self.queue.unread != Unread::None
+    }
+
+    /// Whether no further read of the queue returns this entry.
+    pub(super) fn has_read(&self, seq: Seq) -> bool {
+        Some(seq) <= self.queue.read_to
+    }
+
+    /// Whether the lane knows all older entries of the queue. `None` is a message that is not stored.
+    pub(super) fn reaches(&self, seq: Option<Seq>) -> bool {
+        !self.is_behind() || seq.is_some_and(|seq| self.has_read(seq))
+    }
+
+    pub(super) const fn is_reading(&self) -> bool {
+        self.running.is_some()
+    }
+
+    pub(super) fn may_read(&self, now: Duration) -> bool {
+        self.running.is_none() && self.retry_at <= now
+    }
+
+    pub(super) const fn retry_at(&self) -> Duration {
+        self.retry_at
+    }
+
+    /// The queue has a new entry. Unless the lane keeps it `in_memory`, a later read returns it.
+    pub(super) fn appended(&mut self, seq: Seq, in_memory: bool) {
+        if self.has_read(seq) {
+            return;
+        }
+        let queue = &mut self.queue;
+        match (queue.unread, in_memory) {
+            (Unread::None, true) => queue.read_to = Some(seq),
+            (Unread::UpTo(_), true) => {}
+            (Unread::UpTo(last), false) => queue.unread = Unread::UpTo(last.max(seq)),
+            (Unread::None | Unread::All, _) => queue.unread = Unread::UpTo(seq),
+        }
+        if let Some(running) = &mut self.running {
+            running.grown |= !in_memory;
+        }
+    }
+
+    /// The lane has removed an entry of the queue from memory, so a later read has to return it.
+    pub(super) fn evicted(&mut self, seq: Seq) {
+        let (rewinds, queue) = (self.has_read(seq), &mut self.queue);
+        let last = queue.read_to.map_or(seq, |read_to| read_to.max(seq));
+        queue.unread = match queue.unread {
+            Unread::None => Unread::UpTo(last),
+            Unread::UpTo(end) => Unread::UpTo(end.max(last)),
+            Unread::All => Unread::All,
+        };
+        queue.read_to = queue.read_to.min(before(seq));
+        if let Some(running) = &mut self.running {
+            (running.grown, running.rewound) = (true, running.rewound || rewinds);
+        }
+    }
+
+    /// An entry has left the queue or the deferred messages.
+    pub(super) fn removed(&mut self, seq: Seq) {
+        if let Some(running) = &mut self.running {
+            running.removed.insert(seq);
+        }
+    }
+
+    /// Begins a read. Returns the view, the entry after which it begins, and the most entries.
+    pub(super) fn begin(&mut self, purpose: ReadPurpose) -> (View, Option<Seq>, usize) {
+        let request = match &purpose {
+            ReadPurpose::Deferrals => (View::Deferred, self.deferred.read_to, PARKED_PAGE),
+            ReadPurpose::Queue => (View::Queue, self.queue.read_to, READ_AHEAD),
+            ReadPurpose::Parked(view, _, seq) => (*view, before(*seq), PARKED_PAGE),
+            ReadPurpose::Spilled(_, range) => (View::Queue, before(*range.start()), READ_AHEAD),
+        };
+        self.running = Some(RunningRead {
+            purpose,
+            grown: false,
+            rewound: false,
+            removed: BTreeSet::new(),
+        });
+        request
+    }
+
+    pub(super) fn failed(&mut self, retry_at: Duration) {
+        (self.running, self.retry_at) = (None, retry_at);
+    }
+
+    /// Ends the read, and removes the entries from `page` that have left meanwhile.
+    pub(super) fn finish(&mut self, page: &mut Vec<StoredEntry>) -> Option<ReadPurpose> {
+        let running = self.running.take()?;
+        let last = page.last().map(|entry| entry.seq);
+        page.retain(|entry| !running.removed.contains(&entry.seq));
+        match running.purpose {
+            ReadPurpose::Deferrals => self.deferred.advance(last),
+            ReadPurpose::Queue if running.rewound => page.clear(),
+            ReadPurpose::Queue if last.is_none() && running.grown => {}
+            ReadPurpose::Queue => self.queue.advance(last),
+            ReadPurpose::Spilled(..) => {}
+            ReadPurpose::Parked(..) => {
+                let readable = |entry: &StoredEntry| Some((entry.seq, entry.message.clone().ok()?));
+                self.cache = page.iter().filter_map(readable).collect();
+                self.cache_bytes = page.iter().map(StoredEntry::size).sum();
+            }
+        }
+        Some(running.purpose)
+    }
+
+    pub(super) fn cached(&self, seq: Seq) -> Option<&Arc<StoredMessage>> {
+        self.cache.get(&seq)
+    }
+
+    pub(super) fn clear_cache(&mut self) {
+        self.cache.clear();
+        self.cache_bytes = 0;
+    }
+
+    pub(super) fn cache_size(&self) -> Quantity {
+        Quantity {
+            entries: self.cache.len() as u64,
+            bytes: self.cache_bytes,
+        }
+    }
+}
+
+fn before(seq: Seq) -> Option<Seq> {
+    seq.get().checked_sub(1).map(Seq::new)
+}
+
+impl ReadCursor {
+    /// A page has ended with the entry `last`, or was empty.
+    fn advance(&mut self, last: Option<Seq>) {
+        self.read_to = self.read_to.max(last);
+        if last.is_none() || matches!(self.unread, Unread::UpTo(end) if Some(end) <= last) {
+            self.unread = Unread::None;
+        }
+    }
+}

@@ -1,0 +1,637 @@
+//! Tells the counters, the log, the trail, the taps and waiting callers what happens in a lane.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{
+    DeadLetterInfo, MessageId, Reason, Seq, StepId, StoreError, StoredMessage, Timestamp,
+};
+use bridge_trail::{DropPolicy, MessageOutcome};
+use prometheus::IntCounter;
+use tracing::{debug, error, info, warn};
+
+use super::config::LaneConfig;
+use super::watch::{WatchResult, Watchers};
+use crate::delivery::lane::refusal_log::RefusalLog;
+use crate::delivery::order::{DeliveryState, EntryOrigin, FaultKind, LaneEntry};
+use crate::delivery::policy::DestinationFault;
+use crate::delivery::refusals::Refusals;
+use crate::steps::{StepCounts, StepRun};
+use crate::telemetry::ages::AgeTracker;
+use crate::telemetry::tap::TapEventKind;
+
+/// A fault of an address is logged again only after this time without one.
+const UNAVAILABLE_CALM: Duration = Duration::from_secs(120);
+
+/// What a binding currently does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LanePhase {
+    /// There is no connection. New messages are queued.
+    LinkDown,
+    /// The destination accepts no messages for now. New messages are queued.
+    Overloaded,
+    /// The binding sends messages from the queue.
+    Replaying,
+    /// The queue is empty. New messages are sent as soon as they arrive.
+    Live,
+    /// The binding stops sending, and waits for the answers to messages that it has sent.
+    Recalling,
+    /// The first message of the queue was refused for now, and waits for its retry.
+    Blocked,
+    /// An operator has paused the binding. New messages are queued.
+    Paused,
+}
+
+impl LanePhase {
+    /// The name of the phase in the API and in logs.
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            Self::LinkDown => "link_down",
+            Self::Overloaded => "overloaded",
+            Self::Replaying => "replaying",
+            Self::Live => "live",
+            Self::Recalling => "recalling",
+            Self::Blocked => "blocked",
+            Self::Paused => "paused",
+        }
+    }
+
+    /// Whether messages of the queue are being sent.
+    pub(crate) const fn sends(self) -> bool {
+        matches!(self, Self::Replaying | Self::Live)
+    }
+}
+
+/// What has happened in a lane since the start, as far as the conditions need to know it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct LaneActivity {
+    /// How many messages have come from the source, and when the latest one did.
+    pub(crate) arrivals: u64,
+    pub(crate) arrived_bytes: u64,
+    pub(crate) last_arrival: Option<Timestamp>,
+    /// How many messages the steps have dropped before their arrival.
+    pub(crate) filtered: u64,
+    /// How many messages were delivered, deferred or given up.
+    pub(crate) verdicts: u64,
+    /// The messages that were deferred or given up since the latest delivered one.
+    pub(crate) refusals: Option<Refusals>,
+    pub(crate) last_deferral: Option<Reason>,
+    pub(crate) last_dead_letter: Option<Reason>,
+    /// The policy of the latest dropped message, with the monotonic time.
+    pub(crate) last_drop: Option<(DropPolicy, Duration)>,
+    /// How many requests the store has answered.
+    pub(crate) store_answers: u64,
+    /// Why the latest write and the latest read have failed, until one succeeds.
+    pub(crate) write_failure: Option<StoreError>,
+    pub(crate) read_failure: Option<StoreError>,
+    /// The latest write that found the disk full, with the monotonic time.
+    pub(crate) disk_full: Option<(StoreError, Duration)>,
+    /// When the oldest message arrived that was left with the source since the latest delivery.
+    pub(crate) left_since: Option<Duration>,
+    /// Why a waiting message was skipped.
+    pub(crate) unreadable: Option<StoreError>,
+}
+
+/// Reports for one lane, and remembers what the log has said.
+#[derive(Debug)]
+pub(super) struct Reporter {
+    config: Arc<LaneConfig>,
+    watchers: Watchers,
+    refusal_log: RefusalLog,
+    phase: LanePhase,
+    /// Whether messages have had to wait since the log has said that the binding is live.
+    has_waited: bool,
+    activity: LaneActivity,
+    /// Set while the dead letters are full: how many of the waiting ones were counted.
+    overflow: Option<u64>,
+    /// The latest fault of an address, with the monotonic time.
+    unavailable: Option<(Reason, Duration)>,
+    /// The counters of each step: dropped, added and failed.
+    steps: Vec<(StepId, [IntCounter; 3])>,
+}
+
+/// Logs a warning about a message, once for each topic and reason (I26).
+macro_rules! warn_once {
+    ($self:ident, $entry:ident, $reason:expr, $time:ident, event = $event:literal, $($rest:tt)+) => {
+        let topic = &$entry.message.message.topic;
+        if let Some(unnamed) = $self.refusal_log.refused(topic, $reason, $time.now().monotonic) {
+            warn!(
+                event = $event,
+                binding = %$self.config.key,
+                %topic,
+                reason = %$reason,
+                unnamed = (unnamed > 0).then_some(unnamed),
+                $($rest)+
+            );
+        }
+    };
+}
+
+impl Reporter {
+    pub(super) fn new(config: Arc<LaneConfig>) -> Self {
+        Self {
+            refusal_log: RefusalLog::new(config.memory.keys.guaranteed()),
+            steps: step_counters(&config),
+            config,
+            watchers: Watchers::default(),
+            phase: LanePhase::LinkDown,
+            has_waited: true,
+            activity: LaneActivity::default(),
+            overflow: None,
+            unavailable: None,
+        }
+    }
+
+    pub(super) fn reconfigure(&mut self, config: Arc<LaneConfig>) {
+        // The new settings may have removed the cause.
+        self.activity
+            .refusals
+            .take_if(|_| self.config.spec != config.spec);
+        self.steps = step_counters(&config);
+        self.config = config;
+    }
+
+    pub(super) const fn watchers(&mut self) -> &mut Watchers {
+        &mut self.watchers
+    }
+
+    pub(super) const fn activity(&self) -> &LaneActivity {
+        &self.activity
+    }
+
+    // === messages ===
+
+    pub(super) fn arrived(&mut self, time: &AgeTracker, bytes: u64) {
+        self.config.metrics.received.inc();
+        self.activity.arrivals += 1;
+        self.activity.arrived_bytes += bytes;
+        self.activity.last_arrival = Some(time.now().wall);
+    }
+
+    fn refused(&mut self, reason: Reason, reason_string: Option<&str>, time: &AgeTracker) {
+        let (now, earlier) = (time.now().wall, self.activity.refusals.as_ref());
+        // A message that is deferred behind a refused one has no words of its own.
+        let same = earlier.filter(|earlier| earlier.reason == reason);
+        let words = reason_string.or_else(|| same?.reason_string.as_deref());
+        let refusals = Refusals::with_refusal(earlier, reason, words.map(str::to_owned), now, now);
+        self.activity.refusals = Some(refusals);
+    }
+
+    pub(super) fn queued(&self, entry: &LaneEntry, time: &AgeTracker) {
+        if entry.origin == EntryOrigin::Source {
+            self.config.metrics.queued.inc();
+        }
+        self.show(entry, TapEventKind::Queued, time);
+    }
+
+    pub(super) fn delivered(
+        &mut self,
+        entry: &LaneEntry,
+        outcome: MessageOutcome,
+        time: &AgeTracker,
+    ) {
+        self.activity.verdicts += 1;
+        (self.activity.refusals, self.activity.left_since) = (None, None);
+        let metrics = &self.config.metrics;
+        metrics.delivered(
+            time.age(entry.message.id.created_at()),
+            durations(entry, time).1,
+        );
+        match entry.origin {
+            EntryOrigin::Source => metrics.published.inc(),
+            EntryOrigin::Operator | EntryOrigin::Queue => metrics.replayed.inc(),
+            EntryOrigin::Deferred => metrics.deferred_recovered.inc(),
+        }
+        self.record(entry, (outcome, None, time.now().wall), time);
+        self.watchers
+            .notify(entry.message.id, WatchResult::Delivered);
+        self.refusal_log
+            .accepted(&entry.message.message.topic, time.now().monotonic);
+    }
+
+    pub(super) fn dropped(&mut self, entry: &LaneEntry, policy: DropPolicy, time: &AgeTracker) {
+        if !matches!(policy, DropPolicy::Step(_)) {
+            self.activity.last_drop = Some((policy, time.now().monotonic));
+        }
+        if entry.origin == EntryOrigin::Source && entry.is_unsent() {
+            self.config.metrics.dropped_live(policy);
+        } else {
+            self.config.metrics.dropped_queued(policy);
+        }
+        if policy == DropPolicy::DeadLettersFull {
+            self.overflow = self.overflow.map(|counted| counted.saturating_sub(1));
+        } else if policy == DropPolicy::Expired {
+            warn_once!(
+                self, entry, Reason::Expired, time,
+                event = "expired",
+                message_id = %entry.message.id,
+                "a message has expired and is dropped; `on_expired: dead_letter` keeps such \
+                 messages; further ones of this topic are only counted"
+            );
+        }
+        self.record(
+            entry,
+            (MessageOutcome::Dropped(policy), None, time.now().wall),
+            time,
+        );
+        self.watchers
+            .notify(entry.message.id, WatchResult::Dropped(policy));
+    }
+
+    /// Counts and records what the steps have done with a message that has arrived.
+    pub(super) fn steps_ran(
+        &mut self,
+        original: &Arc<StoredMessage>,
+        run: &StepRun,
+        new_id: &dyn Fn() -> MessageId,
+        time: &AgeTracker,
+    ) {
+        self.passed_steps(run, time);
+        self.step_drops(original, run, run.payloads.is_empty(), new_id, time);
+    }
+
+    /// The first record has the id of the original if `keeps_id`.
+    pub(super) fn step_drops(
+        &self,
+        original: &Arc<StoredMessage>,
+        run: &StepRun,
+        mut keeps_id: bool,
+        new_id: &dyn Fn() -> MessageId,
+        time: &AgeTracker,
+    ) {
+        self.count_steps(&run.counts);
+        for step in run.drops() {
+            let mut dropped = original.clone();
+            if !std::mem::take(&mut keeps_id) {
+                Arc::make_mut(&mut dropped).id = new_id();
+            }
+            self.dropped_by_step(&dropped, step, time);
+        }
+    }
+
+    /// A message from the source has been through the steps.
+    fn passed_steps(&mut self, run: &StepRun, time: &AgeTracker) {
+        if run.payloads.is_empty() && run.failure.is_none() {
+            // The route is not silent, and its steps do not fail on all messages.
+            self.activity.filtered += 1;
+            self.activity.last_arrival = Some(time.now().wall);
+            (self.activity.refusals).take_if(|refusals| refusals.reason == Reason::StepFailed);
+        }
+    }
+
+    fn count_steps(&self, all: &[StepCounts]) {
+        for counts in all {
+            let add = |[dropped, added, failed]: &[IntCounter; 3]| {
+                dropped.inc_by(counts.dropped);
+                added.inc_by(counts.added);
+                failed.inc_by(counts.failed);
+            };
+            match self.steps.iter().find(|(step, _)| *step == counts.step) {
+                Some((_, counters)) => add(counters),
+                // The lane still waits for the settings that have this step.
+                None => add(&self.config.metrics.step(counts.step)),
+            }
+        }
+    }
+
+    pub(super) fn step_counts(&self) -> Vec<StepCounts> {
+        let counts = |(step, [dropped, added, failed]): &(StepId, [IntCounter; 3])| StepCounts {
+            step: *step,
+            dropped: dropped.get(),
+            added: added.get(),
+            failed: failed.get(),
+        };
+        self.steps.iter().map(counts).collect()
+    }
+
+    fn dropped_by_step(&self, message: &Arc<StoredMessage>, step: StepId, time: &AgeTracker) {
+        let (outcome, now) = (
+            MessageOutcome::Dropped(DropPolicy::Step(step)),
+            time.now().wall,
+        );
+        if self.config.taps.are_open() {
+            let event = TapEventKind::Ended(outcome);
+            self.config
+                .show(message, now, (Duration::ZERO, None), event);
+        }
+        self.config
+            .record(message, None, (outcome, None, now), Duration::ZERO);
+    }
+
+    /// A message that came at the monotonic time `since` is left with its source.
+    pub(super) fn left(&mut self, since: Duration) {
+        self.config.metrics.left.inc();
+        self.activity.left_since.get_or_insert(since);
+    }
+
+    /// A message is retried after a fault.
+    pub(super) fn retrying(
+        &mut self,
+        entry: &LaneEntry,
+        fault: &DestinationFault,
+        time: &AgeTracker,
+    ) {
+        let (reason, words) = (fault.reason, fault.words.as_deref());
+        match (fault.kind, reason) {
+            (FaultKind::Failure, _) => self.attempt_failed(entry, reason, words, time),
+            (_, Reason::Broker(_)) => self.refused_for_now(entry, reason, time),
+            _ => self.address_unavailable(entry, reason, words, time),
+        }
+    }
+
+    fn attempt_failed(
+        &mut self,
+        entry: &LaneEntry,
+        reason: Reason,
+        detail: Option<&str>,
+        time: &AgeTracker,
+    ) {
+        warn_once!(
+            self,
+            entry,
+            reason,
+            time,
+            event = "attempt_failed",
+            reason_string = detail,
+            max_attempts = self.config.spec.max_attempts,
+            "the destination has failed on a message; retrying, and later messages of its key wait"
+        );
+    }
+
+    fn refused_for_now(&mut self, entry: &LaneEntry, reason: Reason, time: &AgeTracker) {
+        warn_once!(
+            self,
+            entry,
+            reason,
+            time,
+            event = "refused_for_now",
+            "the broker refuses a message for now; retrying"
+        );
+    }
+
+    /// The destination does not take a message for now, which is not the fault of the message.
+    fn address_unavailable(
+        &mut self,
+        entry: &LaneEntry,
+        reason: Reason,
+        words: Option<&str>,
+        time: &AgeTracker,
+    ) {
+        // Such a fault often affects all topics, so it is logged for the binding.
+        let now = time.now().monotonic;
+        let before = self.unavailable.replace((reason, now));
+        if before.is_none_or(|(known, at)| known != reason || now >= at + UNAVAILABLE_CALM) {
+            warn!(
+                event = "address_unavailable",
+                binding = %self.config.key,
+                topic = %entry.message.message.topic,
+                %reason,
+                reason_string = words,
+                "the destination does not take messages of this binding for now; they wait, and \
+                 spend no attempt"
+            );
+        }
+    }
+
+    /// A message was refused, and is about to be deferred.
+    pub(super) fn deferring(
+        &mut self,
+        entry: &LaneEntry,
+        reason: Reason,
+        reason_string: Option<&str>,
+        time: &AgeTracker,
+    ) {
+        self.refused(reason, reason_string, time);
+        warn_once!(
+            self, entry, reason, time,
+            event = "deferred",
+            reason_string = reason_string,
+            message_id = %entry.message.id,
+            window = ?self.config.spec.deferral.window,
+            "a message was refused; the bridge retries it until its window is over, and later \
+             messages of its topic wait behind it; further refusals of this topic with the same \
+             reason are only counted"
+        );
+    }
+
+    /// A message is about to be deferred behind older ones of its key, without an offer.
+    pub(super) fn deferring_behind(&mut self, reason: Reason, time: &AgeTracker) {
+        self.refused(reason, None, time);
+    }
+
+    /// The store has moved a message to the deferred ones.
+    pub(super) fn deferred(
+        &mut self,
+        message: &Arc<StoredMessage>,
+        reason: Reason,
+        time: &AgeTracker,
+    ) {
+        self.config.metrics.deferred.inc();
+        self.activity.verdicts += 1;
+        self.activity.last_deferral = Some(reason);
+        if self.config.taps.are_open() {
+            let age = time.age(message.id.created_at());
+            self.config.show(
+                message,
+                time.now().wall,
+                (age, Some(age)),
+                TapEventKind::Deferred(reason),
+            );
+        }
+        self.watchers.deferred(message.id);
+    }
+
+    /// A message is about to become a dead letter.
+    pub(super) fn given_up(&mut self, entry: &LaneEntry, info: &DeadLetterInfo, time: &AgeTracker) {
+        if entry.origin == EntryOrigin::Source {
+            self.config.metrics.refused.inc();
+        }
+        self.activity.verdicts += 1;
+        self.activity.last_dead_letter = Some(info.reason);
+        if !matches!(info.reason, Reason::GivenUpByOperator | Reason::Expired) {
+            self.refused(info.reason, info.reason_string.as_deref(), time);
+        }
+        if info.reason == Reason::GivenUpByOperator {
+            return info!(
+                event = "given_up",
+                binding = %self.config.key,
+                topic = %entry.message.message.topic,
+                message_id = %entry.message.id,
+                "an operator has given up a waiting message; it is now a dead letter"
+            );
+        }
+        warn_once!(
+            self, entry, info.reason, time,
+            event = "refused",
+            reason_string = info.reason_string,
+            message_id = %entry.message.id,
+            "a message cannot be delivered and is kept as a dead letter; further messages of this \
+             topic with the same reason are only counted"
+        );
+    }
+
+    /// The store has written the dead letter `seq`; `None` if another call had removed the message.
+    pub(super) fn dead_lettered(&mut self, entry: &LaneEntry, seq: Option<Seq>, time: &AgeTracker) {
+        let (Some(seq), DeliveryState::GivenUp { info, .. }) = (seq, &entry.delivery) else {
+            return self.watchers.forget(entry.message.id);
+        };
+        if entry.origin != EntryOrigin::Operator {
+            self.config.metrics.dead_lettered(info.reason);
+        }
+        self.record(
+            entry,
+            (
+                MessageOutcome::DeadLetter(info.reason),
+                Some(seq),
+                info.last_refusal,
+            ),
+            time,
+        );
+        self.watchers
+            .notify(entry.message.id, WatchResult::Dead(seq, info.reason));
+    }
+
+    fn record(
+        &self,
+        entry: &LaneEntry,
+        end: (MessageOutcome, Option<Seq>, Timestamp),
+        time: &AgeTracker,
+    ) {
+        self.show(entry, TapEventKind::Ended(end.0), time);
+        let (took, _) = durations(entry, time);
+        self.config
+            .record(&entry.message, entry.topic.clone(), end, took);
+    }
+
+    fn show(&self, entry: &LaneEntry, event: TapEventKind, time: &AgeTracker) {
+        if self.config.taps.are_open() {
+            self.config.show(
+                &entry.message,
+                time.now().wall,
+                durations(entry, time),
+                event,
+            );
+        }
+    }
+
+    // === the store ===
+
+    pub(super) const fn are_dead_letters_full(&self) -> bool {
+        self.overflow.is_some()
+    }
+
+    /// There is no room for these dead letters. Each is counted once.
+    pub(super) fn dead_letters_full(&mut self, waiting: u64) {
+        let policy = self.config.spec.dead_letters.on_full;
+        let counted = self.overflow.replace(waiting);
+        for _ in counted.unwrap_or(0)..waiting {
+            self.config.metrics.dead_letter_overflow(policy);
+        }
+    }
+
+    pub(super) fn dead_letter_fits(&mut self) {
+        self.overflow = self
+            .overflow
+            .filter(|counted| *counted > 1)
+            .map(|counted| counted - 1);
+    }
+
+    /// The store has answered a write. `has_failed` says whether other writes have still to succeed.
+    pub(super) fn write_answered(
+        &mut self,
+        failure: Option<&StoreError>,
+        has_failed: bool,
+        now: Duration,
+    ) {
+        if let Some(full @ StoreError::Full { .. }) = failure {
+            self.activity.disk_full = Some((full.clone(), now));
+        }
+        self.activity.store_answers += 1;
+        self.config
+            .metrics
+            .store_failures
+            .inc_by(failure.is_some().into());
+        match failure {
+            Some(StoreError::Behind) => {}
+            None if has_failed => {}
+            _ => self.activity.write_failure = failure.cloned(),
+        }
+    }
+
+    pub(super) fn store_refused(&self, failure: &StoreError) {
+        error!(
+            event = "store_refused",
+            binding = %self.config.key,
+            error = %failure,
+            "the store can never hold this message, so it is dropped"
+        );
+    }
+
+    pub(super) const fn flush_answered(&mut self) {
+        self.activity.store_answers += 1;
+    }
+
+    pub(super) fn read_answered(&mut self, failure: Option<&StoreError>) {
+        self.activity.store_answers += 1;
+        self.activity.read_failure = failure.cloned();
+    }
+
+    pub(super) fn unreadable(&mut self, seq: Seq, failure: &StoreError) {
+        self.activity.unreadable = Some(failure.clone());
+        error!(
+            event = "unreadable",
+            binding = %self.config.key,
+            seq = seq.get(),
+            error = %failure,
+            "cannot read a waiting message; it stays in the store, and the others are sent"
+        );
+    }
+
+    // === the binding ===
+
+    /// Messages wait in the queue although the binding sends.
+    pub(super) const fn slow(&mut self) {
+        (self.phase, self.has_waited) = (LanePhase::Replaying, true);
+    }
+
+    pub(super) fn phase(&mut self, phase: LanePhase) {
+        if std::mem::replace(&mut self.phase, phase) == phase {
+            return;
+        }
+        self.has_waited |= matches!(
+            phase,
+            LanePhase::LinkDown | LanePhase::Blocked | LanePhase::Paused
+        );
+        if phase == LanePhase::Live && std::mem::take(&mut self.has_waited) {
+            info!(
+                event = "binding_live",
+                binding = %self.config.key,
+                "new messages are sent as soon as they arrive"
+            );
+        } else {
+            debug!(event = "binding_state", binding = %self.config.key, state = phase.as_str());
+        }
+    }
+}
+
+/// Creates the counters of all steps, so that a rate has a first value.
+fn step_counters(config: &LaneConfig) -> Vec<(StepId, [IntCounter; 3])> {
+    let routes = config.steps.iter().map(|steps| &steps.route.spec);
+    let steps = routes.flat_map(|route| route.steps_of(&config.spec));
+    (steps.map(|step| (step.id, config.metrics.step(step.id)))).collect()
+}
+
+/// How long the binding has had a message, and how long the message waited in the queue before its
+/// latest offer, if it waited there.
+pub(super) fn durations(entry: &LaneEntry, time: &AgeTracker) -> (Duration, Option<Duration>) {
+    let now = time.now().monotonic;
+    if entry.is_new() {
+        return (now.saturating_sub(entry.since), None);
+    }
+    // The message may have arrived before this process started.
+    let age = time.age(entry.message.id.created_at());
+    let in_flight = entry
+        .offer()
+        .map_or(Duration::ZERO, |offer| now.saturating_sub(offer.at));
+    (age, Some(age.saturating_sub(in_flight)))
+}

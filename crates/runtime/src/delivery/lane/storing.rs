@@ -1,0 +1,531 @@
+//! Decides what is written to the store and when, and processes the answers of the store.
+//!
+//! Messages that cannot be stored stay in memory, and their source is not acknowledged (I20).
+
+use std::time::Duration;
+
+use bridge_core::{LinkState, Placement, Quantity, Seq, StoreError, StoreUsage};
+use bridge_trail::DropPolicy;
+
+use super::prefetcher::{READ_AHEAD, ReadPurpose, is_below, low_water};
+use super::{Lane, LaneEffect, UsageFn};
+use crate::delivery::order::{
+    DeferralChange, DeferralId, DeliveryState, EntryGroup, EntryHandle, EntryOrigin, LaneEntry,
+    SendOrder, StorageState,
+};
+use crate::delivery::policy::{StoreBounds, WriteContext, memory_of};
+use crate::settlement::SettlementToken;
+use crate::{OnDeadLettersFull, OnFull};
+
+/// How often a lane looks for expired messages while its destination is not connected.
+pub(super) const EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
+
+impl Lane {
+    /// Makes the next request to the store, or drops a message for which it has no room.
+    pub(super) fn write_next(&mut self, usage: UsageFn<'_>) {
+        if !self.writer.is_ready(self.now()) {
+            return;
+        }
+        let request = self
+            .write_dead_letter(usage)
+            .or_else(|| {
+                self.deferrals
+                    .begin_save()
+                    .map(|(id, info)| LaneEffect::Defer(id, info))
+            })
+            .or_else(|| {
+                self.effects
+                    .is_empty()
+                    .then(|| self.write_to_queue(usage))?
+            });
+        if let Some(request) = request {
+            self.writer.requested();
+            self.effects.push_back(request);
+        } else if self.effects.is_empty() {
+            if (self.writer.failures_end_at()).is_some_and(|at| at <= self.now()) {
+                self.end_write_failures();
+            }
+            self.expire_in_outage(usage);
+        }
+    }
+
+    /// Forgets the failed writes, because the lane has nothing to retry. Their condition ends.
+    fn end_write_failures(&mut self) {
+        self.writer.end_failures();
+        self.reporter.write_answered(None, false, self.now());
+    }
+
+    // === when a message is written ===
+
+    /// When the oldest unwritten message is written, on the monotonic clock.
+    pub(super) fn write_at(&self, entry: &LaneEntry) -> Option<Duration> {
+        let (lifecycle, can_send) = (&self.lifecycle, self.can_send());
+        if lifecycle.is_restarting() && !self.entries.has(EntryGroup::InFlight) {
+            // New settings take effect as soon as the store has answered.
+            return None;
+        }
+        if lifecycle.is_removed() || entry.origin == EntryOrigin::Operator {
+            return Some(Duration::ZERO);
+        }
+        if memory_of(self.entries.quantity(EntryGroup::Done)) > self.memory.limit(can_send) / 2 {
+            // The store is slower than the destination, and the source does not limit the delivered
+            // messages any more.
+            return None;
+        }
+        let cx = WriteContext {
+            mode: &self.settings.mode,
+            entries: &self.entries,
+            scheduler: &self.scheduler,
+            deferrals: &self.deferrals,
+            is_halted: !can_send || (lifecycle.is_stopping() && self.has_queue()),
+        };
+        self.writes.due_at(entry, &cx)
+    }
+
+    /// Lets the lane store the messages that it has only in memory, without waiting for their delivery.
+    pub(crate) fn write_arrivals(&mut self) {
+        let number = self.entries.next_number();
+        self.writes.write_through(number);
+    }
+
+    pub(super) fn is_write_due(&self, entry: &LaneEntry) -> bool {
+        self.write_at(entry).is_some_and(|at| at <= self.now())
+    }
+
+    /// Whether a late sync would delay more than acknowledgements: a message that has to be stored
+    /// before it is sent, or one that waits until a stored message can make room for it.
+    pub(crate) fn waits_for_sync(&self) -> bool {
+        let unwritten = self.entries.first(EntryGroup::Unwritten);
+        (!self.settings.mode.sends_unstored() && self.can_send())
+            || unwritten.is_some_and(|(_, entry)| self.is_write_due(entry) && !self.has_queue())
+    }
+
+    /// Writes messages in the order of their arrival, whether they wait or are in flight.
+    fn write_to_queue(&mut self, usage: UsageFn<'_>) -> Option<LaneEffect> {
+        let (handle, entry) = self
+            .entries
+            .first(EntryGroup::Unwritten)
+            .filter(|(_, entry)| self.is_write_due(entry))?;
+        if !self.queue_has_room(entry.size(), usage) {
+            self.make_room(handle, usage);
+            return None;
+        }
+        let message = entry.message.clone();
+        self.entries.update(handle, LaneEntry::begin_write);
+        Some(LaneEffect::Put(handle, message, Placement::Queue))
+    }
+
+    // === the bounds of the queue ===
+
+    /// The room behind the running redrives, and behind the dead letters that are not stored yet.
+    pub(crate) fn bounds(&self, usage: StoreUsage) -> StoreBounds<'_> {
+        let mut given_up_first = self.entries.quantity(EntryGroup::GivenUp);
+        given_up_first += self.entries.quantity(EntryGroup::DeadLetterMove);
+        StoreBounds {
+            queue: &self.config.spec.queue,
+            dead_letters: &self.config.spec.dead_letters,
+            usage,
+            queued_first: self.writer.reserved(),
+            given_up_first,
+        }
+    }
+
+    pub(super) fn queue_has_room(&self, size: u64, usage: UsageFn<'_>) -> bool {
+        self.lifecycle.is_removed() || self.bounds(usage()).fit_queue(Quantity::default(), size)
+    }
+
+    /// Takes one step to remove the oldest message of the queue: if it has expired, or else if `drops`.
+    /// Returns whether there is such a step.
+    fn remove_oldest(&mut self, drops: bool, usage: UsageFn<'_>) -> bool {
+        let oldest = self.load_oldest_waiting();
+        let is_expired = |handle| {
+            self.entries.get(handle).is_some_and(|entry| {
+                let (stored, time) = (&entry.message, &self.time);
+                self.config.exceeds_max_age(stored.id.created_at(), time)
+                    || time.has_expired(stored.received, stored.message.properties.message_expiry)
+            })
+        };
+        match oldest {
+            // The message has not expired, and was evicted since. Each call would read it again.
+            Err(_) if !drops && self.now() < self.writer.next_expiry_check() => return false,
+            Err(purpose) => {
+                let read = self.begin_read(purpose);
+                self.effects.extend(read);
+            }
+            // The dead letter of an expired message makes room only when it is written.
+            Ok(Some(oldest)) if is_expired(oldest) => {
+                self.expire(oldest);
+                let request = self
+                    .write_dead_letter(usage)
+                    .inspect(|_| self.writer.requested());
+                self.effects.extend(request);
+            }
+            Ok(Some(oldest)) if drops => self.drop_message(oldest, DropPolicy::Oldest),
+            Ok(_) => {
+                self.writer.check_expiry_at(self.now() + EXPIRY_INTERVAL);
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Expired messages leave a store with a budget without waiting for their destination, because
+    /// other bindings may need the space.
+    fn expire_in_outage(&mut self, usage: UsageFn<'_>) {
+        if !self.expires_in_outage() {
+            return;
+        }
+        let stored = usage();
+        if stored.room.is_some()
+            && stored
+                .oldest
+                .is_some_and(|at| self.config.exceeds_max_age(at, &self.time))
+        {
+            self.remove_oldest(false, usage);
+        }
+    }
+
+    pub(super) fn expires_in_outage(&self) -> bool {
+        self.config.spec.queue.max_age.is_some()
+            && self.link.get() == LinkState::Down
+            && !(self.lifecycle.is_stopping() || self.lifecycle.is_restarting())
+            && !self.entries.has(EntryGroup::GivenUp)
+    }
+
+    /// Takes one step to make room for the message `new`, as the settings say.
+    fn make_room(&mut self, new: EntryHandle, usage: UsageFn<'_>) {
+        let (on_full, stored) = (self.config.spec.queue.on_full, usage());
+        let drops = on_full == OnFull::DropOldest;
+        let may_have_expired = stored.oldest.is_some_and(|at| self.config.exceeds_max_age(at, &self.time))
+            // Only the message itself knows its expiry interval.
+            || (stored.room.is_some() && !self.entries.has(EntryGroup::GivenUp));
+        if (drops || may_have_expired) && self.remove_oldest(drops, usage) {
+            return;
+        }
+        let is_idle = !self.entries.has(EntryGroup::InFlight) && self.writer.is_idle();
+        if on_full == OnFull::DropNewest && self.entries.get(new).is_some_and(LaneEntry::is_unsent)
+        {
+            self.drop_message(new, DropPolicy::Newest);
+        } else if self.lifecycle.is_stopping() && is_idle {
+            // Nothing makes room any more. Later messages are left too, or they would overtake.
+            self.leave_unsent(|_| true);
+        }
+    }
+
+    /// The oldest message of the queue that is not in flight, or the read that is needed to get it.
+    fn load_oldest_waiting(&mut self) -> Result<Option<EntryHandle>, ReadPurpose> {
+        if let Some(refill) = self.next_refill() {
+            return Err(refill);
+        }
+        let next = self.entries.first(EntryGroup::Prefetched);
+        let next_seq = next.and_then(|(_, entry)| entry.seq());
+        match self.scheduler.oldest_stored() {
+            Some((seq, key)) if next_seq.is_none_or(|next| seq < next) => {
+                let key = key.clone();
+                let loaded = self.load(&key, SendOrder::Stored(seq));
+                loaded
+                    .map(Some)
+                    .ok_or_else(|| ReadPurpose::parked(key, seq, &self.deferrals))
+            }
+            _ if !self.prefetcher.reaches(next_seq) => Err(ReadPurpose::Queue),
+            _ => Ok(next.map(|(handle, _)| handle)),
+        }
+    }
+
+    // === dead letters ===
+
+    /// Writes dead letters in their order, as long as there is room for them.
+    fn write_dead_letter(&mut self, usage: UsageFn<'_>) -> Option<LaneEffect> {
+        let (handle, entry) = self.entries.first(EntryGroup::GivenUp)?;
+        let (bounds, waiting) = (
+            self.config.spec.dead_letters,
+            self.entries.quantity(EntryGroup::GivenUp).entries,
+        );
+        let moving = self.entries.quantity(EntryGroup::DeadLetterMove);
+        let (size, mut stored) = (entry.size(), usage());
+        if self.writer.keeps_its_space(moving, size, &stored)
+            && entry.seq().is_some()
+            && let Some(room) = &mut stored.room
+        {
+            room.dead_letters.bytes = u64::MAX;
+        }
+        let room = StoreBounds {
+            given_up_first: moving,
+            ..self.bounds(stored)
+        };
+        if self.lifecycle.is_removed() || room.fit_dead_letters(Quantity::default(), size) {
+            self.reporter.dead_letter_fits();
+            return self.entries.update(handle, |entry| {
+                let DeliveryState::GivenUp { info, requested } = &mut entry.delivery else {
+                    return None;
+                };
+                *requested = true;
+                let info = (**info).clone();
+                Some(match entry.seq() {
+                    Some(seq) => LaneEffect::DeadLetter(handle, seq, info),
+                    None => {
+                        LaneEffect::Put(handle, entry.message.clone(), Placement::DeadLetter(info))
+                    }
+                })
+            })?;
+        }
+        // The store may already have counted the dead letters that it is moving.
+        if self.entries.has(EntryGroup::DeadLetterMove) {
+            return None;
+        }
+        self.reporter.dead_letters_full(waiting);
+        if bounds.on_full == OnDeadLettersFull::DiscardNewest {
+            self.drop_message(handle, DropPolicy::DeadLettersFull);
+        } else if self.lifecycle.is_stopping() {
+            // Nobody makes room during a stop.
+            let in_memory = self
+                .entries
+                .of(EntryGroup::GivenUp)
+                .filter(|(_, entry)| entry.seq().is_none());
+            for handle in in_memory.map(|(handle, _)| handle).collect::<Vec<_>>() {
+                self.leave(handle);
+            }
+        }
+        None
+    }
+
+    // === answers ===
+
+    /// Processes the answer to an [`LaneEffect::Put`] or an [`LaneEffect::DeadLetter`]: the number
+    /// of the entry, or `None` if the entry was not there any more.
+    pub(crate) fn stored(
+        &mut self,
+        handle: EntryHandle,
+        result: &Result<Option<Seq>, StoreError>,
+        usage: UsageFn<'_>,
+    ) {
+        let Some(entry) = self.entries.get(handle) else {
+            return;
+        };
+        let queues = matches!(entry.storage, StorageState::Writing(_));
+        if !queues
+            && !matches!(
+                entry.delivery,
+                DeliveryState::GivenUp {
+                    requested: true,
+                    ..
+                }
+            )
+        {
+            return;
+        }
+        let failure = result.as_ref().err();
+        let permanent = failure.filter(|failure| entry.seq().is_none() && !failure.is_transient());
+        self.store_answered(failure.filter(|_| permanent.is_none()));
+        match *result {
+            Ok(Some(seq)) if queues => self.queued(handle, seq, usage),
+            Ok(seq) => {
+                if let Some(entry) = self.entries.remove(handle) {
+                    entry.seq().inspect(|seq| self.prefetcher.removed(*seq));
+                    self.reporter.dead_lettered(&entry, seq, &self.time);
+                    self.effects
+                        .extend(entry.token.map(LaneEffect::Acknowledge));
+                }
+            }
+            Err(_) => self.not_stored(handle, permanent),
+        }
+    }
+
+    /// Processes the answer to an [`LaneEffect::Defer`].
+    pub(crate) fn deferral_saved(&mut self, id: &DeferralId, result: &Result<(), StoreError>) {
+        self.store_answered(result.as_ref().err());
+        if result.is_err() {
+            return self.deferrals.not_saved(id);
+        }
+        let (key, seq) = id;
+        let reason = self
+            .deferrals
+            .get(key, *seq)
+            .map(|deferral| deferral.info.reason);
+        match (self.deferrals.saved(id), reason) {
+            (Some(DeferralChange::New(message)), Some(reason)) => {
+                self.scheduler.park_deferred(key, *seq, reason, true);
+                self.reporter.deferred(&message, reason, &self.time);
+            }
+            (Some(DeferralChange::Refused(message)), Some(_)) => {
+                self.reporter.watchers().deferred(message.id);
+            }
+            _ => {}
+        }
+    }
+
+    /// The acknowledgement of a retained message waits until the store has flushed.
+    pub(crate) fn flush_began(&mut self) {
+        self.writer.flush_began(self.now());
+    }
+
+    pub(crate) fn flush_ended(&mut self) {
+        self.writer.flush_ended(self.now());
+        self.reporter.flush_answered();
+    }
+
+    fn store_answered(&mut self, failure: Option<&StoreError>) {
+        if self
+            .writer
+            .answered(failure.is_some(), self.now(), |n| self.settings.delay(n))
+        {
+            self.effects.push_back(LaneEffect::Resume);
+        }
+        self.reporter
+            .write_answered(failure, self.writer.has_failed(), self.now());
+    }
+
+    /// A message is in the queue now. Its delivery state does not change.
+    fn queued(&mut self, handle: EntryHandle, seq: Seq, usage: UsageFn<'_>) {
+        self.end_original(handle);
+        let page = self.page(READ_AHEAD);
+        let has_room = if self.prefetcher.is_behind() {
+            // The end of a short queue stays in memory. Otherwise the reads would never reach it.
+            self.prefetcher.has_read(seq) || is_below(usage().queue, low_water(page))
+        } else {
+            self.prefetcher.has_read(seq)
+                || is_below(self.entries.quantity(EntryGroup::Prefetched), page)
+        };
+        let before = self.entries.update(handle, |entry| {
+            let before = entry.position();
+            entry.storage = StorageState::Stored(seq);
+            self.effects
+                .extend(entry.token.take().map(LaneEffect::Acknowledge));
+            before
+        });
+        if self.entries.get(handle).is_some_and(LaneEntry::is_unsent) {
+            self.join_queue(handle);
+        }
+        let Some((before, entry)) = before.zip(self.entries.get(handle)) else {
+            return;
+        };
+        // A running redrive may have a lower number, so the queue has to be read.
+        let mut in_memory = self.writer.reserved().entries == 0;
+        match entry.delivery {
+            DeliveryState::Waiting if !has_room && entry.is_evictable() && !entry.live_first => {
+                self.entries.remove(handle);
+                in_memory = false;
+            }
+            DeliveryState::Parked => {
+                self.scheduler.moved(entry.key(), before, entry.position());
+                self.park(handle);
+            }
+            DeliveryState::Done => self.settle(handle),
+            _ => {}
+        }
+        self.prefetcher.appended(seq, in_memory);
+    }
+
+    /// A request has failed. `permanent` is set if the store can never hold the message.
+    fn not_stored(&mut self, handle: EntryHandle, permanent: Option<&StoreError>) {
+        self.entries.update(handle, |entry| {
+            if let StorageState::Writing(number) = entry.storage {
+                entry.storage = StorageState::Memory(number);
+            }
+            match &mut entry.delivery {
+                DeliveryState::GivenUp { requested, .. } => *requested = false,
+                DeliveryState::InFlight(offer) => offer.unstorable = permanent.is_some(),
+                _ => {}
+            }
+        });
+        match (
+            self.entries.get(handle).map(|entry| &entry.delivery),
+            permanent,
+        ) {
+            (Some(DeliveryState::Done), _) | (Some(DeliveryState::Retained), Some(_)) => {
+                self.settle(handle);
+            }
+            (Some(DeliveryState::InFlight(_)), _) | (_, None) => {}
+            (_, Some(failure)) => {
+                self.reporter.store_refused(failure);
+                self.drop_message(handle, DropPolicy::TooLarge);
+            }
+        }
+    }
+
+    // === left with the source ===
+
+    /// Another replica may have received the messages that have arrived so far. Those that are not
+    /// stored are left with the source, as soon as they are not in flight.
+    pub(crate) fn supersede_arrivals(&mut self) {
+        let last = self.entries.next_number();
+        self.writer.supersede(last);
+    }
+
+    fn leave_superseded(&mut self) {
+        let Some(last) = self.writer.superseded() else {
+            return;
+        };
+        let is_superseded = |entry: &LaneEntry| {
+            entry.origin == EntryOrigin::Source
+                && entry.seq().is_none()
+                && entry.position() <= SendOrder::Memory(last)
+        };
+        let unwritten = self.entries.of(EntryGroup::Unwritten);
+        let idle = unwritten.filter(|(_, entry)| entry.is_unsent());
+        let idle = idle.chain(self.entries.of(EntryGroup::GivenUp));
+        let idle = idle.filter_map(|(handle, entry)| is_superseded(entry).then_some(handle));
+        for handle in idle.collect::<Vec<_>>() {
+            let token = self.leave(handle);
+            self.effects.extend(token.map(LaneEffect::Leave));
+        }
+        if !self.entries.all().any(is_superseded) && self.writer.is_idle() {
+            self.writer.end_superseded();
+            self.end_write_failures();
+        }
+    }
+
+    /// Leaves messages with their source if a reload has ended the source, or if they have
+    /// waited as long as the delivery mode allows.
+    pub(super) fn leave_held_messages(&mut self) {
+        self.leave_superseded();
+        let source_ended = |entry: &LaneEntry| {
+            entry
+                .token
+                .as_ref()
+                .is_some_and(SettlementToken::is_left_behind)
+        };
+        if self
+            .entries
+            .first(EntryGroup::Unwritten)
+            .is_some_and(|(_, entry)| source_ended(entry))
+        {
+            self.leave_unsent(source_ended);
+        }
+        let mode = self.settings.mode;
+        if mode.leave_after.is_none() {
+            return;
+        }
+        let is_stuck = !self.can_send() || self.head.is_blocked(self.now());
+        let stops = self.lifecycle.is_stopping() && !self.lifecycle.is_removed();
+        let cannot_go = !self.link.get().is_up() || self.lifecycle.paused().is_some();
+        if stops && (cannot_go || self.has_queue() || self.entries.has(EntryGroup::Parked)) {
+            // The source is about to be closed. It keeps every message that is not acknowledged.
+            self.leave_unsent(|_| true);
+        }
+        // The source would not deliver a message to a removed binding again.
+        if !is_stuck || !self.config.redelivers || self.lifecycle.is_removed() {
+            return;
+        }
+        let by_key = self.config.orders_by_key();
+        for handle in mode.overdue(&self.entries, &self.scheduler, by_key, self.now()) {
+            let token = self.leave(handle);
+            self.effects.extend(token.map(LaneEffect::Leave));
+        }
+    }
+
+    /// Leaves the messages that are only in memory and wait for an offer, up to the first that stays.
+    fn leave_unsent(&mut self, is_left: impl Fn(&LaneEntry) -> bool) {
+        while let Some((handle, _)) = self.entries.first_unsent().filter(|(_, it)| is_left(it)) {
+            self.leave(handle);
+        }
+    }
+
+    /// Removes a message that is only in memory, without settling it.
+    fn leave(&mut self, handle: EntryHandle) -> Option<SettlementToken> {
+        self.withdraw(handle);
+        let entry = self.entries.remove(handle)?;
+        self.reporter.left(entry.since);
+        entry.token
+    }
+}

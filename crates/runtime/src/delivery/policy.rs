@@ -1,0 +1,41 @@
+//! The decisions of a [lane](crate::delivery::lane), each in a part that is tested without one.
+//!
+//! | question | policy |
+//! |---|---|
+//! | who is to blame for an answer without a verdict | [`Blame`] |
+//! | how many messages may be in flight | [`SendWindow`] |
+//! | what the delivery mode allows | [`ModePolicy`] |
+//! | when a message is written | [`WritePolicy`] |
+//! | whether the store has room | [`StoreBounds`] |
+//! | whether the memory has room | [`MessageMemory`], [`KeyMemory`] |
+//!
+//! For the design see `docs/adr/0058-policies-stand-beside-the-lane.md`.
+
+mod blame;
+mod bounds;
+mod breaker;
+mod connection;
+#[cfg(test)]
+mod fixture;
+mod link;
+mod memory;
+mod mode;
+mod request;
+mod settings;
+mod window;
+mod write;
+
+use self::blame::KeyBackOff;
+pub(crate) use self::blame::{
+    Blame, BlameContext, BlameDecision, DestinationFault, DiagnosticContext, OfferAttempt,
+};
+pub(crate) use self::bounds::StoreBounds;
+pub(crate) use self::breaker::BindingHold;
+pub(crate) use self::connection::ConnectionBlame;
+pub(crate) use self::link::{LinkTracker, Reconnected};
+pub(crate) use self::memory::{KeyMemory, MemoryUse, MessageMemory, memory_of};
+use self::mode::ModePolicy;
+pub(crate) use self::request::RequestBlame;
+pub(crate) use self::settings::PolicySettings;
+pub(crate) use self::window::SendWindow;
+pub(crate) use self::write::{WriteContext, WritePolicy};

@@ -1,0 +1,302 @@
+//! The store as bindings and operators see it: a queue has the name of its binding, and includes the
+//! queues that were reassigned to it. Nothing is copied (decision 52).
+
+mod names;
+mod newest;
+mod record;
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::{Arc, PoisonError, RwLock};
+
+use bridge_core::{
+    BindingKey, DeadLetterSelector, Durability, Move, MoveResult, PutTarget, QueueId, ReadFrom,
+    ReadLimit, Seq, Store, StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic,
+    View,
+};
+use futures_util::future::{join_all, try_join_all};
+
+pub use self::names::QueueNames;
+pub(crate) use self::newest::NewestValues;
+pub use self::record::{QueueRecord, QueueRecorder};
+use crate::memory::RuntimeMemory;
+
+/// The current [`QueueNames`], shared by all readers.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct SharedNames(Arc<RwLock<Arc<QueueNames>>>);
+
+/// A store as the bindings see it.
+#[derive(Debug)]
+pub(crate) struct BindingQueues {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) names: SharedNames,
+    /// The retained values that were offered to each session while a binding is retired.
+    pub(crate) offered: NewestValues,
+    pub(crate) memory: Arc<RuntimeMemory>,
+}
+
+impl SharedNames {
+    pub(crate) fn current(&self) -> Arc<QueueNames> {
+        self.0
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
+    /// Returns the names before the change.
+    pub(crate) fn replace(&self, names: Arc<QueueNames>) -> Arc<QueueNames> {
+        let mut current = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        std::mem::replace(&mut *current, names)
+    }
+}
+
+/// Merges pages of entries that were read in the same direction. The result ends with the page that
+/// ends first, because the queue of that page may have further entries before those of the other pages.
+pub fn merge_pages(pages: Vec<Vec<StoredEntry>>, from: ReadFrom) -> Vec<StoredEntry> {
+    let position = |entry: &StoredEntry| match from {
+        ReadFrom::After(_) => entry.seq.get(),
+        ReadFrom::Before(_) => u64::MAX - entry.seq.get(),
+    };
+    let end = pages
+        .iter()
+        .filter_map(|page| page.last().map(position))
+        .min();
+    let entries = pages.into_iter().flatten();
+    let mut all: Vec<_> = entries
+        .filter(|entry| Some(position(entry)) <= end)
+        .collect();
+    all.sort_unstable_by_key(position);
+    // One record may have stored a message under several of the names.
+    all.dedup_by_key(|entry| entry.seq);
+    all
+}
+
+// === impl BindingQueues ===
+
+impl BindingQueues {
+    /// The key of the queue with this name. An orphaned queue also has the id of its binding as a
+    /// name, if no other queue has.
+    pub(crate) fn queue_key(&self, name: &BindingKey) -> BindingKey {
+        self.resolve(&self.names.current(), name).into_owned()
+    }
+
+    fn resolve<'a>(&self, names: &'a QueueNames, name: &'a BindingKey) -> Cow<'a, BindingKey> {
+        if let Some(queue) = names.queue(name) {
+            return Cow::Borrowed(queue);
+        }
+        let mut stored = self.store.bindings();
+        stored.retain(|key| key.route == name.route && QueueId::binding_of(key) == *name);
+        <[_; 1]>::try_from(stored).map_or(Cow::Borrowed(name), |[only]| Cow::Owned(only))
+    }
+
+    /// The name under which operators see the messages that are stored under this key.
+    pub(crate) fn name_of(&self, stored: &BindingKey) -> BindingKey {
+        let names = self.names.current();
+        names.owner(stored).cloned().unwrap_or_else(|| {
+            let queue = names.whole(stored);
+            let short = QueueId::binding_of(queue);
+            let is_unique = *self.resolve(&names, &short) == *queue;
+            if is_unique { short } else { queue.clone() }
+        })
+    }
+
+    /// Notes a retained value that is offered for `queue`. Returns whether it has to lose its flag: the
+    /// queue is retired, and another binding has sent a newer value to the same session.
+    pub(crate) fn offer_value(
+        &self,
+        queue: &BindingKey,
+        topic: &Topic,
+        received: Timestamp,
+    ) -> bool {
+        let names = self.names.current();
+        let place = || (QueueId::of(queue).map(|id| id.session), topic);
+        if names.retired.contains(queue) {
+            return self.offered.get(place()) >= Some(received);
+        }
+        if !names.retired.is_empty() {
+            self.offered.insert(place(), received);
+        }
+        false
+    }
+
+    fn any(&self, binding: &BindingKey, test: impl FnMut(&BindingKey) -> bool) -> bool {
+        let names = self.names.current();
+        names.parts(&self.resolve(&names, binding)).iter().any(test)
+    }
+
+    fn each<T>(&self, binding: &BindingKey, call: impl FnMut(&BindingKey) -> T) -> Vec<T> {
+        let names = self.names.current();
+        names
+            .parts(&self.resolve(&names, binding))
+            .iter()
+            .map(call)
+            .collect()
+    }
+
+    fn read_merged(
+        &self,
+        binding: &BindingKey,
+        (from, limit): (ReadFrom, ReadLimit),
+        read: impl FnMut(&BindingKey) -> StoreFuture<Vec<StoredEntry>>,
+    ) -> StoreFuture<Vec<StoredEntry>> {
+        match <[_; 1]>::try_from(self.each(binding, read)) {
+            Ok([page]) => page,
+            Err(pages) => Box::pin(async move {
+                let mut all = merge_pages(try_join_all(pages).await?, from);
+                all.truncate(limit.entries.max(1));
+                Ok(all)
+            }),
+        }
+    }
+}
+
+impl Store for BindingQueues {
+    fn durability(&self) -> Durability {
+        self.store.durability()
+    }
+
+    fn put(&self, message: Arc<StoredMessage>, mut to: Vec<PutTarget>) -> StoreFuture<Seq> {
+        let names = self.names.current();
+        for PutTarget { binding, .. } in &mut to {
+            *binding = self.resolve(&names, binding).into_owned();
+        }
+        self.store.put(message, to)
+    }
+
+    fn resume(&self, binding: &BindingKey) {
+        self.each(binding, |name| self.store.resume(name));
+    }
+
+    fn settle(&self, binding: &BindingKey, done: &[Seq]) {
+        self.each(binding, |name| self.store.settle(name, done));
+    }
+
+    /// Only the queue that has the entry finds it.
+    fn apply(&self, mut change: Move) -> StoreFuture<MoveResult> {
+        let moves = self.each(&binding_of(&mut change).clone(), |name| {
+            *binding_of(&mut change) = name.clone();
+            self.store.apply(change.clone())
+        });
+        Box::pin(async move {
+            let results = join_all(moves).await.into_iter();
+            let best = results.min_by_key(|result| match result {
+                Ok(MoveResult::Done { .. }) => 0,
+                Err(_) => 1,
+                Ok(MoveResult::NotFound) => 2,
+            });
+            best.unwrap_or(Ok(MoveResult::NotFound))
+        })
+    }
+
+    fn read(
+        &self,
+        binding: &BindingKey,
+        view: View,
+        after: Option<Seq>,
+        limit: ReadLimit,
+    ) -> StoreFuture<Vec<StoredEntry>> {
+        let read = |name: &BindingKey| self.store.read(name, view, after, limit);
+        self.read_merged(binding, (ReadFrom::After(after), limit), read)
+    }
+
+    fn read_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+        from: ReadFrom,
+        limit: ReadLimit,
+    ) -> StoreFuture<Vec<StoredEntry>> {
+        let read = |name: &BindingKey| self.store.read_dead_letters(name, which, from, limit);
+        self.read_merged(binding, (from, limit), read)
+    }
+
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64> {
+        let counts = self.each(binding, |name| self.store.count_dead_letters(name, which));
+        Box::pin(async { Ok(try_join_all(counts).await?.into_iter().sum()) })
+    }
+
+    fn usage(&self, binding: &BindingKey) -> StoreUsage {
+        let mut all = StoreUsage::default();
+        self.each(binding, |name| all += self.store.usage(name));
+        let total = self.store.indexed_entries();
+        self.memory.index().restrict(&mut all, total);
+        all
+    }
+
+    fn has_dead_letters(&self, binding: &BindingKey) -> bool {
+        self.any(binding, |name| self.store.has_dead_letters(name))
+    }
+
+    fn bindings(&self) -> Vec<BindingKey> {
+        let stored = self.store.bindings();
+        let names: BTreeSet<_> = stored.iter().map(|key| self.name_of(key)).collect();
+        names.into_iter().collect()
+    }
+
+    fn may_send(&self, binding: &BindingKey) -> bool {
+        !self.any(binding, |name| !self.store.may_send(name))
+    }
+
+    fn sends(&self, binding: &BindingKey) -> bool {
+        !self.any(binding, |name| !self.store.sends(name))
+    }
+
+    /// A dead letter under any of the names may be redriven later.
+    fn retained(
+        &self,
+        binding: &BindingKey,
+        topic: &Topic,
+        received: Timestamp,
+    ) -> Option<StoreFuture<()>> {
+        let noted = self.each(binding, |name| self.store.retained(name, topic, received));
+        let noted: Vec<_> = noted.into_iter().flatten().collect();
+        (!noted.is_empty()).then(|| Box::pin(async { try_join_all(noted).await.map(drop) }) as _)
+    }
+
+    fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
+        let names = self.names.current();
+        let queue = self.resolve(&names, binding);
+        let waits = |name: &BindingKey| self.store.usage(name).waiting() > 0;
+        // A store may compare only redriven messages, because the others leave in their order. The
+        // messages of a queue that was moved here come late in the same way.
+        let may_be_late = names.parts(&queue).iter().skip(1).any(waits);
+        let late = may_be_late.then(|| message.clone().redriven(message.id));
+        let message = late.as_ref().unwrap_or(message);
+        self.any(binding, |name| self.store.has_newer(name, topic, message))
+    }
+
+    fn look_up_newer(
+        &self,
+        binding: &BindingKey,
+        topic: &Topic,
+        message: &StoredMessage,
+    ) -> Option<StoreFuture<bool>> {
+        let lookups = self.each(binding, |name| {
+            self.store.look_up_newer(name, topic, message)
+        });
+        any_is_newer(lookups.into_iter().flatten())
+    }
+
+    fn flush(&self) -> StoreFuture<()> {
+        self.store.flush()
+    }
+}
+
+const fn binding_of(change: &mut Move) -> &mut BindingKey {
+    let (Move::Defer { binding, .. }
+    | Move::DeadLetter { binding, .. }
+    | Move::Redrive { binding, .. }
+    | Move::Delete { binding, .. }) = change;
+    binding
+}
+
+/// Combines several results of [`Store::look_up_newer`].
+pub fn any_is_newer(lookups: impl Iterator<Item = StoreFuture<bool>>) -> Option<StoreFuture<bool>> {
+    let lookups: Vec<_> = lookups.collect();
+    let any = |lookups| async { Ok(try_join_all(lookups).await?.contains(&true)) };
+    (!lookups.is_empty()).then(|| Box::pin(any(lookups)) as _)
+}

@@ -1,0 +1,33 @@
+//! Remembers which retained values are the newest while a route moves or a binding is retired.
+
+use std::collections::HashMap;
+use std::hash::{BuildHasher as _, Hash};
+use std::sync::{Mutex, PoisonError};
+
+use bridge_core::Timestamp;
+
+/// For how many topics the newest value is known: about 2 MiB. The fetch corrects the others.
+const MAX_TOPICS: usize = 100_000;
+
+/// When the newest retained value of each topic at each place was received, by a hash of both.
+#[derive(Debug, Default)]
+pub(crate) struct NewestValues(Mutex<HashMap<u64, Timestamp>>);
+
+impl NewestValues {
+    pub(crate) fn insert(&self, place: impl Hash, received: Timestamp) {
+        let mut values = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let key = values.hasher().hash_one(place);
+        if values.len() < MAX_TOPICS {
+            values.insert(key, received);
+        }
+    }
+
+    pub(crate) fn get(&self, place: impl Hash) -> Option<Timestamp> {
+        let values = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        values.get(&values.hasher().hash_one(place)).copied()
+    }
+
+    pub(crate) fn clear(&self) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = HashMap::new();
+    }
+}

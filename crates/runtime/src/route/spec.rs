@@ -1,0 +1,467 @@
+//! The checked settings of a route. All doubtful values of the configuration have been rejected
+//! before.
+
+use std::fmt;
+use std::num::{NonZeroU8, NonZeroU16, NonZeroU32};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_config::types::{duration, rate, size};
+use bridge_core::{
+    BatchLimits, BindingKey, Envelope, Message, Name, QoS, Quantity, Step, StepId, StoredMessage,
+    Subscription, Template, Topic, TopicFilter, bundle,
+};
+use bridge_trail::TrailKey;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::route::response_topic::ResponseTopic;
+
+/// One route: what it reads from its source, and where it sends it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RouteSpec {
+    /// The route's name.
+    pub name: Name,
+    /// The session that the route reads from.
+    pub source: Name,
+    /// The session that the route has read from before. It only delivers its backlog.
+    pub moved_from: Option<Name>,
+    /// The route has no subscription any more, and only takes the backlog of its source.
+    pub retired: bool,
+    /// The subscriptions. A message that matches several of them is taken once.
+    pub subscriptions: Vec<Subscription>,
+    /// Topics that the route does not take, although a subscription matches.
+    pub except: Vec<TopicFilter>,
+    /// If there are any, the subscriptions deliver bundles. The route takes those messages from them that
+    /// match one of these filters, and none of `except`.
+    pub unpack: Vec<TopicFilter>,
+    /// What happens to the retained values that the source sends after a subscription.
+    pub retained_replays: ReplayPolicy,
+    /// For both directions of a two-way route: the session whose broker orders the retained messages.
+    pub ordered_by: Option<Name>,
+    /// When the source is acknowledged.
+    pub mode: DeliveryMode,
+    /// The route is silent, which is a condition, if it receives nothing for this long.
+    pub expect_every: Option<Duration>,
+    /// Where its messages have the key by which the trail finds them.
+    pub trail_key: Option<TrailKey>,
+    /// What is done to each message, before the steps of the bindings.
+    pub steps: Vec<StepSpec>,
+    /// The destinations; at least one.
+    pub bindings: Vec<BindingSpec>,
+}
+
+/// One step of the configuration.
+#[derive(Clone)]
+pub struct StepSpec {
+    /// Its name in metrics and in the trail.
+    pub id: StepId,
+    /// Its settings. Two steps with the same id and the same settings are equal.
+    pub settings: serde_json::Value,
+    /// The step.
+    pub step: Arc<dyn Step>,
+}
+
+impl RouteSpec {
+    /// The keys of its bindings, in their order.
+    pub fn keys(&self) -> impl Iterator<Item = BindingKey> {
+        let bindings = self.bindings.iter();
+        bindings.map(|binding| BindingKey::new(self.name.clone(), binding.name.clone()))
+    }
+
+    /// The sessions from which the route gets messages.
+    pub fn sources(&self) -> impl Iterator<Item = &Name> {
+        [&self.source].into_iter().chain(&self.moved_from)
+    }
+
+    /// Whether the route subscribes with this session.
+    pub fn subscribes_at(&self, session: &Name) -> bool {
+        !self.retired && self.source == *session
+    }
+
+    /// Whether the route takes only the backlog of this session.
+    pub fn drains(&self, session: &Name) -> bool {
+        self.sources().any(|source| source == session) && !self.subscribes_at(session)
+    }
+
+    /// Whether `binding` gets the messages that the route takes.
+    pub fn feeds(&self, binding: &BindingSpec) -> bool {
+        !binding.retired || self.bindings.iter().all(|other| other.retired)
+    }
+
+    /// Whether one of its subscriptions has a topic in common with `filter`.
+    pub fn overlaps(&self, filter: &TopicFilter) -> bool {
+        self.subscriptions
+            .iter()
+            .any(|asked| asked.filter.overlaps(filter))
+    }
+
+    /// The steps that a message for `binding` of this route goes through, in their order.
+    pub fn steps_of<'a>(&'a self, binding: &'a BindingSpec) -> impl Iterator<Item = &'a StepSpec> {
+        self.steps.iter().chain(&binding.steps)
+    }
+
+    /// Whether the route or one of its bindings has a step.
+    pub fn has_steps(&self) -> bool {
+        (self.bindings.iter()).any(|binding| self.steps_of(binding).next().is_some())
+    }
+
+    /// The response topics that `binding` of this route carries, for requests that go the other way.
+    pub fn response_topics(&self, binding: &BindingSpec) -> impl Iterator<Item = ResponseTopic> {
+        self.filters().flat_map(|filter| {
+            let names = (&self.source, &self.name);
+            ResponseTopic::of(names, (filter, &self.except), &binding.topic)
+        })
+    }
+
+    /// The filters of the messages that its steps and bindings get.
+    pub fn filters(&self) -> impl Iterator<Item = &TopicFilter> {
+        let subscribed = self.subscriptions.iter().filter(|_| self.unpack.is_empty());
+        subscribed.map(|asked| &asked.filter).chain(&self.unpack)
+    }
+
+    /// Whether its steps and bindings get messages of this topic.
+    pub fn matches(&self, topic: &Topic) -> bool {
+        let matches = |filter: &TopicFilter| filter.matches(topic);
+        self.filters().any(matches) && !self.except.iter().any(matches)
+    }
+}
+
+/// What a route does with the retained values that its source sends after a subscription.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ReplayPolicy {
+    /// They are forwarded like other messages.
+    #[default]
+    Forward,
+    /// Like `forward`, and the bridge asks for them with each connection. So it also learns of values
+    /// with QoS 0 that were published while it was not connected.
+    Always,
+    /// They are left out. Retained messages that are published later are forwarded.
+    Skip,
+}
+
+/// One destination of a route.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BindingSpec {
+    /// The binding's name within its route.
+    pub name: Name,
+    /// The key of its queue in the store: see [`QueueId::key`](bridge_core::QueueId::key).
+    pub queue_key: BindingKey,
+    /// The binding takes nothing new, and only delivers its queue.
+    pub retired: bool,
+    /// The session that the binding publishes to.
+    pub sink: Name,
+    /// What is done to each message, after the steps of the route.
+    pub steps: Vec<StepSpec>,
+    /// The template for the topic at the destination.
+    pub topic: Template,
+    /// The QoS to publish with; `None` keeps the message's own.
+    pub qos: Option<QoS>,
+    /// How the binding sets the retain flag.
+    pub retain: RetainPolicy,
+    /// How many messages of this binding may be unanswered at a time. The window of the session is
+    /// a limit too. With 1, messages keep their order even if a connection is lost.
+    pub max_in_flight: NonZeroU16,
+    /// How many messages may wait.
+    pub queue: QueueBounds,
+    /// How messages are deferred if the broker refuses them because of its access rules.
+    pub deferral: DeferralSpec,
+    /// How many dead letters are kept.
+    pub dead_letters: DeadLetterBounds,
+    /// How often a message may fail without a verdict before it is given up (I19). MQTT brokers
+    /// always give a verdict, but other destinations may fail without one.
+    pub max_attempts: NonZeroU32,
+    /// What happens to a message whose expiry interval ends while it waits.
+    pub on_expired: OnExpired,
+    /// How waiting messages are sent after an outage.
+    pub catch_up: CatchUp,
+    /// How often a message may pass bindings with this limit. With `None`, the messages carry no
+    /// count.
+    pub max_hops: Option<NonZeroU8>,
+    /// What the binding adds to each message.
+    pub envelope: Envelope,
+    /// The response topics that a route carries back from the destination to the source. The first
+    /// one that fits is used.
+    pub response_topics: Arc<[ResponseTopic]>,
+}
+
+impl BindingSpec {
+    /// If the binding sends bundles: their topic, which has no placeholders, and their limits.
+    pub fn bundling(&self) -> Option<(&Template, BatchLimits)> {
+        let limits = self.envelope.batch?;
+        Some((self.envelope.parameter(bundle::TOPIC_PARAMETER)?, limits))
+    }
+
+    /// The QoS to publish `message` with. A retained message needs an acknowledgement: if it were lost,
+    /// the destination would keep an old value (I08). A bundle has its own acknowledgement.
+    pub(crate) fn qos_of(&self, message: &Message) -> QoS {
+        match self.qos {
+            Some(qos) => qos,
+            None if self.retain.apply(message) && self.bundling().is_none() => {
+                message.qos.max(QoS::AtLeastOnce)
+            }
+            None => message.qos,
+        }
+    }
+
+    /// Whether `queue.qos0` drops this message in an outage. A retained message stays, or the
+    /// destination would keep an old value (I08). A redriven message stays too (I21).
+    pub fn drops_in_outage(&self, stored: &StoredMessage) -> bool {
+        let message = &stored.message;
+        self.queue.qos0 == Qos0Policy::Drop
+            && message.qos == QoS::AtMostOnce
+            && !(message.retain || self.retain.apply(message))
+            && stored.cause.is_none()
+    }
+
+    /// The template for the topics that the destination sees.
+    pub fn published_topic(&self) -> &Template {
+        self.bundling().map_or(&self.topic, |(topic, _)| topic)
+    }
+}
+
+/// How waiting messages are sent after an outage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+pub struct CatchUp {
+    /// How many messages per second are sent of those that have waited for more than a few seconds;
+    /// no limit if left out.
+    #[schemars(transform = rate("1/s", "1000000/s"))]
+    pub rate: Option<NonZeroU32>,
+    /// Which messages go first while the queue is long.
+    #[schemars(extend("default" = "oldest_first"))]
+    pub order: CatchUpOrder,
+}
+
+/// Which messages are sent first while the queue is long.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum CatchUpOrder {
+    /// New messages are sent after the waiting ones.
+    #[default]
+    OldestFirst,
+    /// New messages are sent at once, and waiting ones in between. A new retained message waits
+    /// behind the queue, because the newest value of a topic has to arrive last.
+    LiveFirst,
+}
+
+/// When the source of a route is acknowledged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DeliveryMode {
+    /// When each binding has delivered the message or stored it on disk.
+    StoreAndForward,
+    /// When each binding has stored it on disk. Every message goes through the queue.
+    Outbox,
+    /// When each binding has delivered it. Messages are never queued.
+    DirectHold {
+        /// How long a message is held before it is left with the source.
+        send_retry_budget: Duration,
+    },
+}
+
+/// How a binding sets the retain flag.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum RetainPolicy {
+    /// As the message arrived.
+    #[default]
+    Keep,
+    /// Always set.
+    Always,
+    /// Never set.
+    Never,
+}
+
+impl RetainPolicy {
+    /// The flag to publish `message` with.
+    pub const fn apply(self, message: &Message) -> bool {
+        match self {
+            Self::Keep => message.retain,
+            Self::Always => true,
+            Self::Never => false,
+        }
+    }
+}
+
+/// How many messages may wait in a binding's queue, and what happens if it is full (I13).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+pub struct QueueBounds {
+    /// How many messages may wait.
+    #[schemars(range(min = 1, max = 1_000_000_000), extend("default" = 1_000_000))]
+    pub max_entries: u64,
+    /// How many bytes may wait.
+    #[schemars(transform = size("1 KiB", "1024 GiB"), extend("default" = "1 GiB"))]
+    pub max_bytes: u64,
+    /// What happens when the queue is full.
+    #[schemars(extend("default" = "backpressure"))]
+    pub on_full: OnFull,
+    /// Messages that have waited longer expire: see `on_expired`; with `store.postgres`, they leave
+    /// the queue only when the destination is connected again, or when a new message needs their room;
+    /// no limit if left out.
+    #[schemars(transform = duration("1s", "365d"))]
+    pub max_age: Option<Duration>,
+    /// What happens to a message that was received with QoS 0 and without the retain flag, if the
+    /// destination is not connected.
+    #[schemars(extend("default" = "keep"))]
+    pub qos0: Qos0Policy,
+}
+
+impl QueueBounds {
+    /// Whether one more message of `size` bytes fits in beside `waiting`. An empty queue accepts
+    /// even a message that is larger than the bound, because otherwise that message could never be
+    /// sent.
+    pub const fn have_room(&self, waiting: &Quantity, size: u64) -> bool {
+        have_room(self.max_entries, self.max_bytes, waiting, size)
+    }
+
+    /// Like [`Self::have_room`], but with half of the bounds left for other messages. An empty
+    /// queue accepts any message.
+    pub(crate) const fn leave_room(&self, waiting: &Quantity, size: u64) -> bool {
+        have_room(self.max_entries / 2, self.max_bytes / 2, waiting, size)
+    }
+}
+
+const fn have_room(max_entries: u64, max_bytes: u64, kept: &Quantity, size: u64) -> bool {
+    let bytes = (kept.on_disk().bytes).saturating_add(Quantity::one(size).on_disk().bytes);
+    kept.entries == 0 || (kept.entries < max_entries && bytes <= max_bytes)
+}
+
+/// How messages are deferred that are refused as not authorized (I10), and how many (I13). If there
+/// is no room, a message becomes a dead letter at once.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DeferralSpec {
+    /// How long a message may be deferred, counted from the first refusal. The first attempt after
+    /// this time is the last one.
+    pub window: Duration,
+    /// The shortest time between two attempts with deferred messages. A new connection allows an
+    /// attempt at once.
+    pub retry_interval: Duration,
+    /// The highest number of messages.
+    pub max_entries: u64,
+    /// The highest number of bytes, by [`Quantity::on_disk`].
+    pub max_bytes: u64,
+}
+
+impl DeferralSpec {
+    /// Whether one more message of `size` bytes fits in beside `deferred`.
+    pub const fn have_room(&self, deferred: &Quantity, size: u64) -> bool {
+        have_room(self.max_entries, self.max_bytes, deferred, size)
+    }
+}
+
+/// How many dead letters a binding keeps, and what happens if there is no room for more (I13).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DeadLetterBounds {
+    /// The highest number of dead letters.
+    pub max_entries: u64,
+    /// The highest number of bytes, by [`Quantity::on_disk`].
+    pub max_bytes: u64,
+    /// What happens if there is no room for more.
+    pub on_full: OnDeadLettersFull,
+}
+
+impl DeadLetterBounds {
+    /// Whether one more dead letter of `size` bytes fits in beside `kept`.
+    pub const fn have_room(&self, kept: &Quantity, size: u64) -> bool {
+        have_room(self.max_entries, self.max_bytes, kept, size)
+    }
+}
+
+/// What happens to a new dead letter if there is no room.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum OnDeadLettersFull {
+    /// The new one is dropped and counted. The first ones are kept, because they usually show the
+    /// cause.
+    #[default]
+    DiscardNewest,
+    /// The new one is held in memory, and its source is not acknowledged, until there is room.
+    Hold,
+}
+
+/// What happens to a new message if the queue is full.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum OnFull {
+    /// Nothing more is received from the source until there is room.
+    #[default]
+    Backpressure,
+    /// The oldest message that is not being sent is dropped and counted.
+    DropOldest,
+    /// The new message is dropped and counted.
+    DropNewest,
+}
+
+/// Whether messages of QoS 0 outlast an outage of the destination.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Qos0Policy {
+    /// It waits like every other message.
+    #[default]
+    Keep,
+    /// It is dropped and counted, also if it already waits when the connection ends.
+    Drop,
+}
+
+/// What happens to a message whose expiry interval ends while it waits (I08).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum OnExpired {
+    /// It is dropped and counted.
+    #[default]
+    Drop,
+    /// It becomes a dead letter with the reason `expired`.
+    DeadLetter,
+}
+
+impl PartialEq for StepSpec {
+    fn eq(&self, other: &Self) -> bool {
+        self.id == other.id && self.settings == other.settings
+    }
+}
+
+impl Eq for StepSpec {}
+
+impl fmt::Debug for StepSpec {
+    /// Only the id, because the settings may contain the value of a variable.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.id.fmt(f)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn i13_a_queue_is_bounded_in_entries_and_bytes() {
+        let bounds = QueueBounds {
+            max_entries: 3,
+            max_bytes: 100
+                + Quantity {
+                    entries: 3,
+                    bytes: 0,
+                }
+                .on_disk()
+                .bytes,
+            on_full: OnFull::Backpressure,
+            max_age: None,
+            qos0: Qos0Policy::Keep,
+        };
+        for (entries, bytes, size, room) in [
+            (0, 0, 10, true),
+            (2, 20, 80, true),
+            (2, 20, 81, false),
+            (3, 30, 1, false),
+            (0, 0, 1_000, true),
+            (1, 1_000, 1, false),
+            (1, u64::MAX, 1, false),
+        ] {
+            let waiting = Quantity { entries, bytes };
+            assert_eq!(
+                bounds.have_room(&waiting, size),
+                room,
+                "{waiting:?} + {size}"
+            );
+        }
+    }
+}

@@ -1,0 +1,7 @@
+//! What the runtime tells people: conditions, metrics and taps.
+
+pub(crate) mod ages;
+pub(crate) mod condition;
+pub(crate) mod metrics;
+pub(crate) mod tap;
+pub(crate) mod unrouted;

@@ -1,0 +1,19 @@
+//! Conditions: the one list of what is wrong now (I32).
+//!
+//! ```text
+//!   bindings, sources ──diagnosis──► symptoms ──┐
+//!                                               ├─ one entry for one cause ─► conditions ─► every view
+//!   store, lease, file, certificates ─► symptoms┘
+//! ```
+//!
+//! For the design see `docs/adr/0028-one-list-of-conditions.md`.
+
+mod condition_type;
+mod list;
+mod symptom;
+
+pub use self::condition_type::{ConditionType, Severity};
+pub use self::list::Condition;
+pub(crate) use self::list::{ConditionChange, ConditionList, RECENT};
+pub(crate) use self::symptom::BINDINGS;
+pub use self::symptom::Symptom;

@@ -1,0 +1,37 @@
+//! Counts the messages that no route takes, for the condition `messages_unrouted`.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
+use bridge_core::{Name, Topic};
+
+use crate::{ConditionType, Symptom};
+
+/// For each source, the number of such messages and the topic of the latest one.
+#[derive(Debug, Default)]
+pub(crate) struct UnroutedMessages(Mutex<BTreeMap<Name, (u64, Topic)>>);
+
+impl UnroutedMessages {
+    pub(crate) fn add(&self, session: &Name, topic: &Topic) {
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let before = all.get(session).map_or(0, |(count, _)| *count);
+        all.insert(session.clone(), (before + 1, topic.clone()));
+    }
+
+    pub(crate) fn symptoms(&self) -> Vec<Symptom> {
+        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let symptoms = all.iter().map(|(session, (count, topic))| {
+            let summary = format!(
+                "messages of source {session} were dropped, because no route takes their topics"
+            );
+            Symptom::new(ConditionType::MessagesUnrouted, summary)
+                .because(format!(
+                    "{count} since the start, the latest on {:.200}",
+                    topic.as_str()
+                ))
+                .of_session(session)
+                .counted(*count)
+        });
+        symptoms.collect()
+    }
+}

@@ -1,0 +1,3 @@
+//! What replicas do together.
+
+pub(crate) mod lease;

@@ -1,0 +1,361 @@
+//! Reads the configuration file again while the bridge runs, and remembers whether the file is in
+//! use.
+//!
+//! This happens when the content of the file changes, on SIGHUP, and by a call of the admin API. A
+//! file is applied as a whole or not at all: a file with an error, or with a change that needs a
+//! restart, changes nothing.
+//!
+//! A file that is written in place may be incomplete, so the watcher lets it wait for `reload.debounce`.
+
+mod creation;
+
+use std::fs;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, SystemTime};
+
+use bridge_config::{ConfigErrors, SourceFile, Warning};
+use bridge_core::{Clock as _, SystemClock, Timestamp};
+use bridge_dlq_admin::ReloadError;
+use bridge_runtime::{ConditionType, Symptom};
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, sleep};
+use tracing::{error, info, warn};
+
+use self::creation::CreationWatch;
+use crate::config::{Config, ReloadSettings};
+use crate::registry::Registry;
+use crate::telemetry::metrics::Samples;
+
+/// How often the bridge checks whether the file has changed.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// When a reload is tried again that the trail could not record. Each attempt is logged.
+const RETRY_INTERVAL: Duration = Duration::from_secs(30);
+/// A refused reload is tried again after this multiple of the time that the last attempt took.
+const RETRY_SPACING: u32 = 10;
+/// How many requests for a reload can wait in the channel. Further callers wait until there is
+/// room.
+const MAX_REQUESTS: usize = 64;
+
+/// The changes that were applied, one line each, or why there are none.
+pub(crate) type Reloaded = Result<Vec<String>, ReloadError>;
+
+/// What the path of the file leads to. A link is followed: Kubernetes replaces the link when a
+/// `ConfigMap` changes.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct FileContent {
+    /// The text, or why it cannot be read.
+    text: Result<SourceFile, ConfigErrors>,
+    /// The number of the inode, and when it was created: file systems use a number again.
+    inode: Option<(u64, Option<SystemTime>)>,
+}
+
+impl FileContent {
+    fn read(path: &Path) -> Self {
+        let inode = fs::metadata(path)
+            .ok()
+            .map(|it| (it.ino(), it.created().ok()));
+        Self {
+            text: SourceFile::read_regular(path),
+            inode,
+        }
+    }
+}
+
+/// The requests for a reload, in their order.
+pub(crate) type Requests = mpsc::Receiver<ReloadCause>;
+
+/// What asks for a reload.
+#[derive(Debug)]
+pub(crate) enum ReloadCause {
+    Signal,
+    ChangedFile(FileContent),
+    /// This content was refused, and the reason may have ended.
+    Retry(FileContent),
+    /// A call of the admin API, which records the reload itself, and waits for the result.
+    Call {
+        force: bool,
+        caller: oneshot::Sender<Reloaded>,
+    },
+}
+
+/// The configuration file of a bridge. Clones are the same file.
+#[derive(Debug, Clone)]
+pub struct ConfigFile {
+    path: PathBuf,
+    registry: Registry,
+    ask: mpsc::Sender<ReloadCause>,
+    requests: Arc<Mutex<Option<Requests>>>,
+    status: Arc<Mutex<ConfigStatus>>,
+    /// The content of the file when it was last read.
+    read: Arc<Mutex<Option<FileContent>>>,
+}
+
+/// Whether the file is in use.
+#[derive(Debug)]
+struct ConfigStatus {
+    /// When the configuration that is in use was read.
+    since: Timestamp,
+    /// Why the current file is not in use, one line for each reason. Empty while it is in use.
+    problems: Vec<String>,
+    /// When to try again, if the file was refused for a reason that is not in the file.
+    retry_at: Option<Instant>,
+    /// The settings of the configuration that is in use.
+    settings: Option<ReloadSettings>,
+    /// When a file that was written in place is applied.
+    waits_until: Option<Timestamp>,
+}
+
+impl ConfigFile {
+    /// The file at `path`, for the transports of `registry`. It is not read yet.
+    pub fn new(path: PathBuf, registry: Registry) -> Self {
+        let (ask, requests) = mpsc::channel(MAX_REQUESTS);
+        let status = ConfigStatus {
+            since: SystemClock::new().wall(),
+            problems: Vec::new(),
+            retry_at: None,
+            settings: None,
+            waits_until: None,
+        };
+        Self {
+            path,
+            registry,
+            ask,
+            requests: Arc::new(Mutex::new(Some(requests))),
+            status: Arc::new(Mutex::new(status)),
+            read: Arc::default(),
+        }
+    }
+
+    /// Reads and checks the file. This blocks.
+    ///
+    /// # Errors
+    /// The file cannot be read, or has errors.
+    pub fn load(&self) -> Result<(Config, Vec<Warning>), ConfigErrors> {
+        self.check(FileContent::read(&self.path))
+    }
+
+    /// Like [`Self::load`]; `None` if the file no longer has the content that the watcher has `seen`.
+    pub(crate) fn load_seen(
+        &self,
+        seen: Option<FileContent>,
+    ) -> Option<Result<(Config, Vec<Warning>), ConfigErrors>> {
+        let content = FileContent::read(&self.path);
+        let is_same = seen.is_none_or(|seen| seen.text == content.text);
+        is_same.then(|| self.check(content))
+    }
+
+    fn check(&self, content: FileContent) -> Result<(Config, Vec<Warning>), ConfigErrors> {
+        *self.content() = Some(content.clone());
+        self.registry.load_for(content.text?, &self.path)
+    }
+
+    pub(crate) const fn registry(&self) -> &Registry {
+        &self.registry
+    }
+
+    /// The requests for a reload; `None` after the first call.
+    pub(crate) fn take_requests(&self) -> Option<Requests> {
+        self.requests
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take()
+    }
+
+    /// The content that was last read is in use, as `config`.
+    pub(crate) fn set_in_use(&self, config: &Config) {
+        self.lock().settings = Some(config.reload.clone());
+    }
+
+    /// A retry was refused too, after a check that `took` so long.
+    pub(crate) fn still_refused(&self, refusals: Vec<String>, took: Duration) {
+        let mut status = self.lock();
+        (status.problems, status.retry_at) =
+            (refusals, Some(Instant::now() + took * RETRY_SPACING));
+    }
+
+    /// Logs and remembers the result of a reload.
+    pub(crate) fn record(&self, reloaded: Reloaded) -> Reloaded {
+        let mut status = self.lock();
+        status.waits_until = None;
+        status.retry_at = matches!(reloaded, Err(ReloadError::Refused(_))).then(Instant::now);
+        match &reloaded {
+            Ok(changes) => {
+                status.problems.clear();
+                if !changes.is_empty() {
+                    status.since = SystemClock::new().wall();
+                }
+                for change in changes {
+                    info!(event = "config_change", "{change}");
+                }
+                info!(
+                    event = "config_reloaded",
+                    changes = changes.len(),
+                    "the configuration file was read again and is now in use"
+                );
+            }
+            Err(why) => {
+                status.problems = why.to_string().lines().map(str::to_owned).collect();
+                for problem in &status.problems {
+                    error!(event = "config_not_applied", "{problem}");
+                }
+                warn!(
+                    event = "config_kept",
+                    "the bridge keeps its current configuration"
+                );
+            }
+        }
+        reloaded
+    }
+
+    /// Refuses the content that was last read, for now. [`ConfigFile::watch`] asks again later.
+    pub(crate) fn refuse(&self, why: String) {
+        drop(self.record(Err(ReloadError::Invalid(vec![why]))));
+        self.lock().retry_at = Some(Instant::now() + RETRY_INTERVAL);
+    }
+
+    pub(crate) fn metrics(&self, samples: &mut Samples) {
+        let status = self.lock();
+        samples.gauge(
+            "bridge_config_last_reload_successful",
+            "1 while the current configuration file is in use; 0 when it has an error, is refused or needs a restart.",
+            &[],
+            status.problems.is_empty().into(),
+        );
+        samples.gauge(
+            "bridge_config_last_reload_success_timestamp_seconds",
+            "When the configuration that is in use was read, in seconds since 1970.",
+            &[],
+            status.since.as_millis() / 1_000,
+        );
+    }
+
+    fn lock(&self) -> MutexGuard<'_, ConfigStatus> {
+        self.status.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// When the configuration that is in use was read.
+    pub(crate) fn applied_at(&self) -> Timestamp {
+        self.lock().since
+    }
+
+    /// Why the file is not in use.
+    pub(crate) fn symptom(&self) -> Option<Symptom> {
+        let status = self.lock();
+        if let Some(until) = status.waits_until {
+            let summary = "the configuration file was written in place, and may be incomplete";
+            let cause = format!("it is applied at {until} if it stays the same");
+            return Some(Symptom::new(ConditionType::ReloadWaiting, summary).because(cause));
+        }
+        let summary = "the changed configuration file is not in use";
+        Some(
+            Symptom::new(ConditionType::ReloadRejected, summary)
+                .because(first_of(&status.problems)?),
+        )
+    }
+
+    /// Checks a text as if it were the content of the configuration file. It can use only the
+    /// variables and the files of `running`, each in the same field.
+    pub(crate) async fn parse(
+        &self,
+        text: Vec<u8>,
+        running: Arc<Config>,
+    ) -> Result<Config, ReloadError> {
+        let (path, registry) = (self.path.clone(), self.registry.clone());
+        let parsing = tokio::task::spawn_blocking(move || {
+            registry.parse_for(text, &path, &running.references)
+        })
+        .await;
+        parsing
+            .unwrap_or_else(|failure| Err(vec![failure.to_string()]))
+            .map_err(ReloadError::Invalid)
+    }
+
+    /// Asks [`Service::run_until`](crate::Service::run_until) for a reload, and does not wait for it.
+    /// The trail records it as caused by a signal.
+    pub fn request_reload(&self) {
+        self.request(ReloadCause::Signal);
+    }
+
+    fn request(&self, cause: ReloadCause) {
+        // If the channel is full, one of the waiting requests will read the file anyway.
+        let _ = self.ask.try_send(cause);
+    }
+
+    /// Asks for a reload and waits for its result.
+    pub(crate) async fn reload(&self, force: bool) -> Reloaded {
+        let (caller, told) = oneshot::channel();
+        let asked = self.ask.send(ReloadCause::Call { force, caller }).await;
+        asked.map_err(|_| ReloadError::Stopping)?;
+        told.await.unwrap_or(Err(ReloadError::Stopping))
+    }
+
+    /// The content of the file when it was last read.
+    fn content(&self) -> MutexGuard<'_, Option<FileContent>> {
+        self.read.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Asks for a reload whenever a watched file has changed. Never ends. The file must be the same
+    /// in two checks in a row, so that a file that is still being written is not read.
+    pub(crate) async fn watch(self) {
+        let mut creations = CreationWatch::new(&self.path);
+        let (mut before, mut due) = (self.content().clone(), Instant::now());
+        loop {
+            sleep(POLL_INTERVAL).await;
+            let (watched, retries) = {
+                let status = self.lock();
+                (
+                    status.settings.clone().filter(|it| it.watch),
+                    status.retry_at.is_some(),
+                )
+            };
+            if watched.is_none() && !retries {
+                continue;
+            }
+            let (path, last_read) = (self.path.clone(), self.content().clone());
+            let now = tokio::task::spawn_blocking(move || FileContent::read(&path));
+            let Ok(now) = now.await else { return };
+            let is_changed = last_read.is_none_or(|it| it.text != now.text);
+            let before = before.replace(now.clone());
+            let has_new_inode =
+                now.inode.is_some() && before.as_ref().is_none_or(|it| it.inode != now.inode);
+            let was_created = creations.as_mut().is_some_and(|it| it.poll(has_new_inode));
+            if before.as_ref() != Some(&now) {
+                let is_in_place =
+                    is_changed && now.inode.is_some() && (was_created || !has_new_inode);
+                let wait = watched.filter(|_| is_in_place).map(|it| it.debounce);
+                due = Instant::now() + wait.unwrap_or_default();
+                self.lock().waits_until = wait.map(|it| SystemClock::new().wall().after(it));
+            } else if !is_changed {
+                let mut status = self.lock();
+                status.waits_until = None;
+                if status
+                    .retry_at
+                    .take_if(|at| *at <= Instant::now())
+                    .is_some()
+                {
+                    self.request(ReloadCause::Retry(now));
+                }
+            } else if watched.is_some() && due <= Instant::now() {
+                self.request(ReloadCause::ChangedFile(now));
+            }
+        }
+    }
+}
+
+/// The first line, and how many more there are.
+fn first_of(lines: &[String]) -> Option<String> {
+    let (first, others) = lines.split_first()?;
+    Some(match others.len() {
+        0 => first.clone(),
+        more => format!("{first} (and {more} more)"),
+    })
+}
+
+/// Logs the warnings about a configuration.
+pub fn log_warnings(warnings: &[Warning]) {
+    for warning in warnings.iter().filter(|w| !w.is_logged_by_session()) {
+        warn!(event = "config_warning", "{warning}");
+    }
+}

@@ -1,0 +1,290 @@
+//! Records the client ids for which brokers keep subscriptions, and reports those that the file no
+//! longer has. The bridge never connects with a client id from this record (I33).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{Clock, Name, Permit, StateStore, StoreError, Timestamp};
+use bridge_runtime::{ConditionType, Symptom};
+use bridge_transport_kit::Roles;
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+use tracing::warn;
+
+use crate::cluster::lease::{term, term_changed};
+use crate::config::Config;
+use crate::sessions::{Sessions, roles};
+
+/// The name of the record in a [`StateStore`].
+const DOCUMENT: &str = "client-ids.json";
+/// How long a call to the store may take, and the time until the next one.
+const INTERVAL: Duration = Duration::from_secs(5);
+/// In a shared record, a replica with another file has this long to say that it uses a client id.
+const CLAIM_TIME: Duration = Duration::from_secs(15);
+
+/// Keeps the record up to date while [`Self::run`] is awaited.
+#[derive(Debug)]
+pub(crate) struct ClientIdRecorder {
+    state: Arc<dyn StateStore>,
+    lease_state: Option<Arc<dyn StateStore>>,
+    permit: Option<Arc<dyn Permit>>,
+    input: watch::Sender<RecorderInput>,
+    symptoms: watch::Sender<Vec<Symptom>>,
+}
+
+#[derive(Debug, Clone)]
+struct RecorderInput {
+    config: Arc<Config>,
+    /// The changes that the record may not have yet: client ids, and whether they have subscriptions.
+    unsaved: Vec<(RecordedClient, bool)>,
+}
+
+/// The session of a source at its broker.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct RecordedClient {
+    bridge: String,
+    /// The id of the session.
+    session: String,
+    client_id: String,
+    base_client_id: String,
+    servers: Vec<String>,
+    /// How long the broker keeps the session; `None` if it is ephemeral.
+    expiry: Option<Duration>,
+    is_exclusive: bool,
+    /// Since when no replica is known to use it, in milliseconds since 1970.
+    unused_since: Option<u64>,
+}
+
+// === impl ClientIdRecorder ===
+
+impl ClientIdRecorder {
+    pub(crate) fn new(config: &Config, sessions: &Sessions) -> Self {
+        Self {
+            state: sessions.state.clone(),
+            lease_state: sessions.lease_state.clone(),
+            permit: sessions.exclusive_permit.clone(),
+            input: watch::Sender::new(RecorderInput {
+                config: Arc::new(config.clone()),
+                unsaved: Vec::new(),
+            }),
+            symptoms: watch::Sender::default(),
+        }
+    }
+
+    pub(crate) fn set_config(&self, config: Arc<Config>) {
+        self.input.send_modify(|input| {
+            // One call to the store may have lasted for as long as the old file was in use.
+            input.unsaved.extend(self.in_use(&input.config));
+            input.config = config;
+        });
+    }
+
+    /// The broker has neither subscriptions nor messages for this session any more.
+    pub(crate) fn forget(&self, session: &Name) {
+        self.input.send_modify(|input| {
+            let client = RecordedClient::of(&input.config, session);
+            input.unsaved.extend(client.map(|client| (client, false)));
+        });
+    }
+
+    /// The sessions that were left behind.
+    pub(crate) fn symptoms(&self) -> Vec<Symptom> {
+        self.symptoms.borrow().clone()
+    }
+
+    /// Never returns.
+    pub(crate) async fn run(self: Arc<Self>, clock: Arc<dyn Clock>) {
+        let (mut changes, mut has_failed) = (self.input.subscribe(), false);
+        loop {
+            // These stay until they are saved, even if the file changes or the lease ends first.
+            self.input.send_if_modified(|input| {
+                let in_use = self.in_use(&input.config);
+                input.unsaved.retain(|it| !in_use.contains(it));
+                input.unsaved.extend(in_use);
+                false
+            });
+            let (input, seen) = (
+                changes.borrow_and_update().clone(),
+                term(self.permit.as_ref()),
+            );
+            let saved = timeout(INTERVAL, self.update(&input, clock.wall())).await;
+            let saved = saved.unwrap_or(Err(StoreError::Unanswered { after: INTERVAL }));
+            match &saved {
+                Ok(()) => {
+                    self.input.send_if_modified(|now| {
+                        now.unsaved.drain(..input.unsaved.len());
+                        false
+                    });
+                }
+                Err(_) if has_failed => {}
+                Err(error) => warn!(
+                    event = "client_ids_not_recorded",
+                    %error,
+                    "cannot read or write {DOCUMENT}; retrying; until then, a session that is left behind may not be reported"
+                ),
+            }
+            has_failed = saved.is_err();
+            let may_change =
+                has_failed || input.config.shared_queue().is_some() || !self.symptoms().is_empty();
+            tokio::select! {
+                biased;
+                _ = changes.changed() => {}
+                () = term_changed(self.permit.as_ref(), seen) => {}
+                () = sleep(INTERVAL), if may_change => {}
+            }
+        }
+    }
+
+    async fn update(&self, input: &RecorderInput, now: Timestamp) -> Result<(), StoreError> {
+        let config = &input.config;
+        let needs_lease_store = term(self.permit.as_ref()).is_some()
+            || input.unsaved.iter().any(|(it, _)| it.is_exclusive);
+        let of_lease = self.lease_state.iter().filter(|_| needs_lease_store);
+        let stores: Vec<_> = of_lease
+            .map(|it| (it, true))
+            .chain([(&self.state, false)])
+            .collect();
+        let (mut symptoms, mut result) = (Vec::new(), Ok(()));
+        for (store, is_of_lease) in stores {
+            let mut left = Vec::new();
+            let update = store.update(DOCUMENT, |text| {
+                let mut all = parse(text);
+                for (client, has_subscriptions) in &input.unsaved {
+                    let belongs_here =
+                        is_of_lease == (client.is_exclusive && self.lease_state.is_some());
+                    if belongs_here || !has_subscriptions {
+                        all.retain(|it| !(it.is_like(client) && it.client_id == client.client_id));
+                        all.extend(has_subscriptions.then(|| client.clone()));
+                    }
+                }
+                left = left_behind(&mut all, config, now);
+                all.sort_by_key(|it| (it.client_id.clone(), it.session.clone()));
+                (
+                    (!all.is_empty()).then(|| serde_json::json!(all).to_string()),
+                    (),
+                )
+            });
+            result = update.await.and(result);
+            symptoms.append(&mut left);
+        }
+        if result.is_ok() || !symptoms.is_empty() {
+            self.symptoms.send_replace(symptoms);
+        }
+        result
+    }
+
+    /// The client ids with which this replica subscribes, and whether their brokers keep this.
+    fn in_use(&self, config: &Config) -> Vec<(RecordedClient, bool)> {
+        let names = config.sessions.keys();
+        let names = names.filter(|name| config.routes.iter().any(|it| it.subscribes_at(name)));
+        let clients = names.filter_map(|name| RecordedClient::of(config, name));
+        let clients = clients.filter(|it| !it.is_exclusive || term(self.permit.as_ref()).is_some());
+        clients
+            .map(|it| (it.clone(), it.expiry.is_some()))
+            .collect()
+    }
+}
+
+// === impl RecordedClient ===
+
+impl RecordedClient {
+    fn of(config: &Config, name: &Name) -> Option<Self> {
+        let (identity, info) = (
+            config.identities.get(name)?,
+            config.sessions.get(name)?.info(Roles::SOURCE),
+        );
+        Some(Self {
+            bridge: config.bridge_id.to_string(),
+            session: config.session_id(name).to_string(),
+            client_id: identity.client_id.clone(),
+            base_client_id: identity.base_client_id.clone(),
+            servers: info.servers,
+            expiry: info.session_expiry,
+            is_exclusive: config.is_exclusive(name),
+            unused_since: None,
+        })
+    }
+
+    /// Whether both are the same but for the suffix. The same session id declares the same broker.
+    fn is_like(&self, other: &Self) -> bool {
+        self.base_client_id == other.base_client_id
+            && (self.session == other.session
+                || self.servers.iter().any(|it| other.servers.contains(it)))
+    }
+}
+
+/// Marks the clients that no source of `config` has, and returns their symptoms. Removes those that
+/// have expired or that the file gives up.
+fn left_behind(all: &mut Vec<RecordedClient>, config: &Config, now: Timestamp) -> Vec<Symptom> {
+    let sessions = config.sessions.keys();
+    let sessions: Vec<_> = sessions
+        .filter_map(|name| Some((RecordedClient::of(config, name)?, roles(config, name))))
+        .collect();
+    let mut symptoms = Vec::new();
+    all.retain_mut(|client| {
+        let uses: Vec<_> = sessions
+            .iter()
+            .filter(|it| it.0.is_like(client))
+            .map(|it| it.1)
+            .collect();
+        if uses.iter().any(|roles| roles.source) {
+            client
+                .unused_since
+                .take_if(|_| config.shared_queue().is_none());
+            return true;
+        }
+        let since = Timestamp::from_millis(*client.unused_since.get_or_insert(now.as_millis()));
+        let RecordedClient {
+            bridge,
+            session,
+            client_id,
+            base_client_id,
+            ..
+        } = &*client;
+        if [client_id, base_client_id]
+            .iter()
+            .any(|id| config.removed.contains(*id))
+            || Some(now.since(since)) > client.expiry
+        {
+            return false;
+        }
+        let cause = if bridge != config.bridge_id.as_str() {
+            format!(
+                "the bridge {bridge} has used it; if that bridge still runs, \
+                 only add the client id to `removed`"
+            )
+        } else if uses.iter().any(|roles| roles.destination) {
+            format!(
+                "session {session} only publishes now, and so discards \
+                 these messages when it connects"
+            )
+        } else {
+            format!("session {session} has used it, and no route reads with it now")
+        };
+        if config.shared_queue().is_none() || now.since(since) >= CLAIM_TIME {
+            let broker = client.servers.join(", ");
+            let summary =
+                format!("the broker {broker} may keep messages for the client id {client_id}");
+            symptoms.push(
+                Symptom::new(ConditionType::SessionLeftBehind, summary)
+                    .because(cause)
+                    .since(since),
+            );
+        }
+        true
+    });
+    symptoms
+}
+
+/// A damaged record counts as an empty one, because the bridge can always start (I34).
+fn parse(text: Option<&str>) -> Vec<RecordedClient> {
+    serde_json::from_str(text.unwrap_or("[]")).unwrap_or_else(|error| {
+        warn!(
+            event = "client_ids_not_recorded",
+            %error,
+            "{DOCUMENT} is damaged, so sessions that were left behind earlier are not reported"
+        );
+        Vec::new()
+    })
+}

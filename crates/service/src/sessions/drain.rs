@@ -1,0 +1,97 @@
+//! Drains a source for the routes that are retired, or have moved to another session (decision 52).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{Name, Permit, SourceState};
+use bridge_runtime::{DrainStage, Retirements, RouteSpec};
+use bridge_transport_kit::{DesiredSubscriptions, SessionReader};
+use tokio::time::sleep;
+use tracing::info;
+
+use crate::cluster::lease::{term, term_changed};
+use crate::config::Config;
+use crate::sessions::{Sessions, wanted};
+
+/// How often the new sessions are asked whether they have subscribed.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The drain of one session, under one configuration.
+pub(crate) struct SourceDrain {
+    session: Name,
+    reader: Arc<dyn SessionReader>,
+    permit: Option<Arc<dyn Permit>>,
+    wanted: DesiredSubscriptions,
+    /// The routes that have moved away, each with its new session.
+    moved: Vec<(RouteSpec, Arc<dyn SessionReader>)>,
+}
+
+impl SourceDrain {
+    /// `None` if no route takes only the backlog of `session`.
+    pub(crate) fn new(config: &Config, sessions: &Sessions, session: &Name) -> Option<Self> {
+        let routes = config.routes.iter().filter(|route| route.drains(session));
+        routes.clone().next()?;
+        let moved = routes.filter(|route| !route.retired);
+        let moved = moved.filter_map(|route| {
+            Some((route.clone(), sessions.readers.get(&route.source)?.clone()))
+        });
+        Some(Self {
+            session: session.clone(),
+            reader: sessions.readers.get(session)?.clone(),
+            permit: sessions.permit(config, session),
+            wanted: wanted(config, session),
+            moved: moved.collect(),
+        })
+    }
+
+    /// Drains the session, and calls `on_empty` if its broker then has no subscription for it. Begins
+    /// again in each term of the lease, because another replica may have subscribed. Never returns.
+    pub(crate) async fn run(self, progress: Retirements, on_empty: impl Fn() + Sync) {
+        loop {
+            let permit = self.permit.as_ref();
+            tokio::select! {
+                biased;
+                () = term_changed(permit, term(permit)) => {}
+                () = self.drain(&progress, &on_empty) => {}
+            }
+        }
+    }
+
+    async fn drain(&self, progress: &Retirements, on_empty: &(impl Fn() + Sync)) {
+        progress.set_stage(&self.session, DrainStage::Subscribed);
+        drop(self.reader.resubscribe(self.wanted.clone()));
+        while !self
+            .moved
+            .iter()
+            .all(|(route, new)| has_subscribed(route, &**new))
+        {
+            sleep(POLL_INTERVAL).await;
+        }
+        progress.set_stage(&self.session, DrainStage::Draining);
+        drop(self.reader.resubscribe(DesiredSubscriptions {
+            keeps_others: false,
+            ..self.wanted.clone()
+        }));
+        self.reader.backlog_settled().await;
+        if self.wanted.subscriptions.is_empty() {
+            on_empty();
+        }
+        progress.set_stage(&self.session, DrainStage::Fetching);
+        progress.fetch_moved_values(&self.session).await;
+        progress.set_stage(&self.session, DrainStage::Drained);
+        info!(
+            event = "source_drained",
+            session = %self.session,
+            "the broker has no more messages for the routes that are retired or have moved"
+        );
+        std::future::pending::<()>().await;
+    }
+}
+
+/// Whether the broker has granted the subscriptions of `route`, even if it refuses others.
+fn has_subscribed(route: &RouteSpec, reader: &dyn SessionReader) -> bool {
+    let refused = reader.refused();
+    reader.is_answered()
+        && (reader.state() == SourceState::Subscribed || !refused.is_empty())
+        && !refused.iter().any(|(filter, _)| route.overlaps(filter))
+}

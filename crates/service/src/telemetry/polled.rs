@@ -1,0 +1,90 @@
+//! A value that is read from a disk without making the caller wait.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::task::{Wake, Waker};
+use std::time::{Duration, Instant};
+use std::{fmt, thread};
+
+/// The latest result of a measurement. A disk that does not respond would stop the caller, so a
+/// thread of its own measures again when the result is old.
+pub(crate) struct Polled<T>(Arc<PollState<T>>);
+
+struct PollState<T> {
+    measure: Box<dyn Fn() -> Option<T> + Send + Sync>,
+    interval: Duration,
+    /// The result, and when to measure again; `None` while a thread measures.
+    latest: Mutex<(T, Option<Instant>)>,
+}
+
+/// Weak, because `measure` may own the journal, which owns this waker.
+struct PollWaker<T>(Weak<PollState<T>>);
+
+impl<T: Clone + Default + Send + 'static> Polled<T> {
+    /// If `measure` returns `None`, the earlier result stays. The first result is the default.
+    pub(crate) fn new(
+        interval: Duration,
+        measure: impl Fn() -> Option<T> + Send + Sync + 'static,
+    ) -> Self {
+        Self(Arc::new(PollState {
+            measure: Box::new(measure),
+            interval,
+            latest: Mutex::new((T::default(), Some(Instant::now()))),
+        }))
+    }
+
+    /// Measures in this thread, which blocks.
+    pub(crate) fn measured(self) -> Self {
+        self.0.refresh();
+        self
+    }
+
+    /// A waker that begins a measurement at once, unless one is running.
+    pub(crate) fn waker(&self) -> Waker {
+        Arc::new(PollWaker(Arc::downgrade(&self.0))).into()
+    }
+
+    pub(crate) fn get(&self) -> T {
+        self.latest(false)
+    }
+
+    fn latest(&self, force: bool) -> T {
+        let (mut latest, now) = (self.0.lock(), Instant::now());
+        if latest.1.take_if(|due| force || *due <= now).is_some() {
+            let state = self.0.clone();
+            let thread = thread::Builder::new().name("poll".to_owned());
+            if thread.spawn(move || state.refresh()).is_err() {
+                latest.1 = Some(now + self.0.interval);
+            }
+        }
+        latest.0.clone()
+    }
+}
+
+impl<T: Clone + Default + Send + 'static> Wake for PollWaker<T> {
+    fn wake(self: Arc<Self>) {
+        if let Some(state) = self.0.upgrade() {
+            Polled(state).latest(true);
+        }
+    }
+}
+
+impl<T> PollState<T> {
+    fn lock(&self) -> MutexGuard<'_, (T, Option<Instant>)> {
+        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn refresh(&self) {
+        let result = (self.measure)();
+        let mut latest = self.lock();
+        if let Some(result) = result {
+            latest.0 = result;
+        }
+        latest.1 = Some(Instant::now() + self.interval);
+    }
+}
+
+impl<T> fmt::Debug for Polled<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Polled").finish_non_exhaustive()
+    }
+}

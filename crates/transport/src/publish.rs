@@ -1,0 +1,400 @@
+//! The side of a session that publishes.
+//!
+//! When a connection ends, each admitted message without an answer gets the answer
+//! [`Unanswered`](bridge_core::Unanswered) at once, and the caller has to send it again. So a
+//! message that ends the connection is not repeated automatically, and no answer is delayed by an
+//! outage. There is one exception: a QoS 2 exchange that has reached its PUBREL is finished on the
+//! next connection, because the broker already has the message. If the caller publishes this
+//! message again, it gets the answer of that exchange.
+
+mod packet;
+mod publish_handle;
+mod state_loss;
+
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bridge_core::{
+    BoxFuture, Clock, LinkState, Outage, Permit, Publication, ReconnectOutcome, Sink,
+};
+use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
+use std::task::Context;
+use tokio::sync::{Notify, OwnedSemaphorePermit};
+use tokio::time::{sleep, timeout};
+
+use crate::connection::{MessageHandler, SharedClient};
+use crate::link::LinkWatch;
+use crate::retained::echoes::RetainedEchoes;
+use crate::retained::ordering::BrokerOrder;
+use crate::role::{ConnectionRole, WriterGuard};
+use crate::session::lifecycle::{SessionLifecycle, log_protocol};
+use crate::session::task::SessionTask;
+use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole};
+use crate::stats::Counters;
+use crate::{Protocol, SessionConfig, SessionKind, SessionStats};
+
+use publish_handle::{PublishHandle, link_down};
+use state_loss::StateLossDetector;
+
+/// How many seconds a broker keeps an ephemeral session that publishes, so that QoS 2 exchanges can be
+/// finished.
+const SESSION_EXPIRY: u32 = 300;
+/// How long a SUBSCRIBE waits for the answers to published messages, and how long messages wait for
+/// its SUBACK.
+const PAUSE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The client id with which a writer connects.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WriterIdentity {
+    /// [`SessionConfig::client_id`]: the session only publishes.
+    ClientId,
+    /// [`SessionConfig::publisher_client_id`], if it is set: a [`MqttReader`](crate::MqttReader)
+    /// uses the other client id.
+    PublisherClientId,
+}
+
+/// The side of a session that publishes.
+///
+/// A writer connects and reconnects by itself. When it is dropped, it stops without a DISCONNECT.
+#[derive(Debug)]
+pub struct MqttWriter {
+    shared: Arc<WriterShared>,
+    task: SessionTask,
+    /// `None` when the writer is closed.
+    open: Mutex<Option<WriterGuard>>,
+}
+
+/// The publishing side of a connection.
+#[derive(Debug)]
+pub(crate) struct WriterShared {
+    pub(crate) role: ConnectionRole,
+    config: Arc<SessionConfig>,
+    counters: Arc<Counters>,
+    line: Arc<SharedClient>,
+    link: LinkWatch,
+    state_loss: Mutex<StateLossDetector>,
+    /// The resumed session has subscriptions of an earlier use, so the next one has to be new.
+    has_subscriptions: AtomicBool,
+    found_subscriptions: Notify,
+    /// Publishes on the current connection; `None` without a connection.
+    publish_handle: Mutex<Option<Arc<PublishHandle>>>,
+    retained_echoes: Arc<Mutex<RetainedEchoes>>,
+    order: Mutex<BrokerOrder>,
+}
+
+impl MqttWriter {
+    /// Starts connecting. Must be called within a tokio runtime.
+    pub fn start(config: SessionConfig, identity: WriterIdentity, clock: Arc<dyn Clock>) -> Self {
+        Self::begin(config, identity, clock, None)
+    }
+
+    /// Like [`MqttWriter::start`], for a session that only connects while `permit` permits it.
+    /// Permit and writer must use the same clock.
+    pub fn start_with_permit(
+        config: SessionConfig,
+        identity: WriterIdentity,
+        clock: Arc<dyn Clock>,
+        permit: Arc<dyn Permit>,
+    ) -> Self {
+        Self::begin(config, identity, clock, Some(permit))
+    }
+
+    fn begin(
+        config: SessionConfig,
+        identity: WriterIdentity,
+        clock: Arc<dyn Clock>,
+        permit: Option<Arc<dyn Permit>>,
+    ) -> Self {
+        let config = Arc::new(config);
+        let counters = Arc::new(Counters::default());
+        let second = config.publisher_client_id.clone();
+        let second = second.filter(|_| identity == WriterIdentity::PublisherClientId);
+        let client_id = second.unwrap_or_else(|| config.client_id.clone());
+        let line = Arc::new(SharedClient::new(&config, Arc::clone(&clock)));
+        let role = ConnectionRole::new(false);
+        let lifecycle = SessionLifecycle::new(
+            Arc::clone(&config),
+            client_id,
+            role.clone(),
+            Arc::clone(&clock),
+            Arc::clone(&counters),
+        );
+        let session = MqttSession::new(
+            Arc::clone(&line),
+            lifecycle,
+            Arc::clone(&clock),
+            Arc::clone(&counters),
+            permit,
+        );
+        let shared = WriterShared::new(config, counters, line, role.clone());
+        let side = WriterRole(Arc::clone(&shared));
+        let task = SessionTask::spawn(shared.config.name.clone(), role, clock, |cancel| {
+            session.run(side, cancel)
+        });
+        Self::attach(shared, task)
+    }
+
+    /// A writer on the connections of `task`.
+    pub(crate) fn attach(shared: Arc<WriterShared>, task: SessionTask) -> Self {
+        log_protocol(&shared.config, &shared.counters.client_id(), "writer");
+        let open = Mutex::new(Some(shared.role.add_writer()));
+        Self { shared, task, open }
+    }
+
+    /// The client id of the connection: the configured one, or the one that the broker assigned if
+    /// none is configured.
+    pub fn client_id(&self) -> String {
+        self.shared.counters.client_id()
+    }
+
+    /// The current values of the counters.
+    pub fn stats(&self) -> SessionStats {
+        self.shared.counters.snapshot()
+    }
+}
+
+// === impl Sink for Writer ===
+
+impl Sink for MqttWriter {
+    fn send(&self, run: Vec<Publication>) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            match self.shared.publish_handle() {
+                Some(publish_handle) => publish_handle.send(&self.shared, run).await,
+                None => link_down(run.into_iter().map(|publication| publication.reply)),
+            }
+        })
+    }
+
+    fn room(&self) -> usize {
+        let publish_handle = self.shared.publish_handle();
+        publish_handle.map_or(0, |it| it.room(&self.shared.line))
+    }
+
+    fn link(&self) -> LinkState {
+        self.shared.link.get()
+    }
+
+    fn outage(&self) -> Option<Outage> {
+        self.shared.counters.outage()
+    }
+
+    fn throttled_by(&self) -> Option<String> {
+        self.shared.line.limiter.throttled_by()
+    }
+
+    fn reconnect_now(&self) -> ReconnectOutcome {
+        self.shared.line.delay.skip()
+    }
+
+    fn state_lost(&self) -> Option<Duration> {
+        let lost = self.shared.state_loss().lost();
+        lost.filter(|_| self.shared.config.restore_retained)
+    }
+
+    fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {
+        Box::pin(self.shared.link.changed(seen))
+    }
+
+    fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            self.task.close().await;
+            *self.open.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        })
+    }
+}
+
+impl WriterShared {
+    pub(crate) fn order(&self) -> MutexGuard<'_, BrokerOrder> {
+        self.order.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The retained values that this connection has published and received.
+    pub(crate) fn retained_echoes(&self) -> MutexGuard<'_, RetainedEchoes> {
+        self.retained_echoes
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn new(
+        config: Arc<SessionConfig>,
+        counters: Arc<Counters>,
+        line: Arc<SharedClient>,
+        role: ConnectionRole,
+    ) -> Arc<Self> {
+        let is_persistent = config.kind != SessionKind::Ephemeral;
+        let brokers = config.brokers.iter().count();
+        Arc::new(Self {
+            order: Mutex::new(BrokerOrder::new(config.client_id.clone())),
+            state_loss: Mutex::new(StateLossDetector::new(is_persistent, brokers, line.now())),
+            has_subscriptions: AtomicBool::new(false),
+            found_subscriptions: Notify::new(),
+            role,
+            config,
+            counters,
+            line,
+            link: LinkWatch::new(LinkState::Down),
+            retained_echoes: Arc::default(),
+            publish_handle: Mutex::default(),
+        })
+    }
+
+    /// Runs `request` while nothing is published, as far as [`PAUSE_TIMEOUT`] allows. So if the broker
+    /// closes the connection, no message is suspected, and no filter is suspected because of a
+    /// message.
+    pub(crate) async fn while_paused<T>(&self, request: impl Future<Output = T>) -> T {
+        let window = self.pause().await;
+        let mut request = pin!(request);
+        if let Ok(answer) = timeout(PAUSE_TIMEOUT, &mut request).await {
+            return answer;
+        }
+        drop(window);
+        request.await
+    }
+
+    /// Waits until the broker has answered all published messages and has kept the connection open.
+    /// Nothing is published while the result exists.
+    async fn pause(&self) -> Option<OwnedSemaphorePermit> {
+        let publish_handle = self.publish_handle().filter(|_| self.role.publishes())?;
+        let paused = async {
+            let window = publish_handle.whole_window().await;
+            self.line.round_trip().await;
+            window
+        };
+        timeout(PAUSE_TIMEOUT, paused).await.ok().flatten()
+    }
+
+    fn state_loss(&self) -> MutexGuard<'_, StateLossDetector> {
+        self.state_loss
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn publish_handle(&self) -> Option<Arc<PublishHandle>> {
+        let publish_handle = self.publish_handle.lock();
+        publish_handle
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
+    fn set(&self, publish_handle: Option<Arc<PublishHandle>>) {
+        let current = self.publish_handle.lock();
+        *current.unwrap_or_else(PoisonError::into_inner) = publish_handle;
+    }
+}
+
+// === the session's side ===
+
+#[derive(Debug)]
+pub(crate) struct WriterRole(pub(crate) Arc<WriterShared>);
+
+impl SessionRole for WriterRole {
+    type Receive = WriterHandler;
+
+    fn session_expiry(&self, follows: bool) -> (u32, bool) {
+        let Self(shared) = self;
+        if let SessionKind::Persistent { expiry } = shared.config.kind {
+            // The session is resumed to learn whether the broker has lost its state.
+            let expiry = u32::try_from(expiry.as_secs()).unwrap_or(u32::MAX);
+            return (expiry, !shared.has_subscriptions.load(Ordering::Relaxed));
+        }
+        match shared.config.protocol {
+            Protocol::V5 => {
+                let unfinished = shared
+                    .line
+                    .with_client(|client, _| client.has_session_state());
+                (SESSION_EXPIRY, follows && unfinished)
+            }
+            // MQTT 3.1.1 has no session expiry, so the broker could keep the session for ever.
+            Protocol::V311 => (0, false),
+        }
+    }
+
+    fn receive(&self) -> WriterHandler {
+        WriterHandler {
+            shared: Arc::clone(&self.0),
+            resumed: false,
+        }
+    }
+
+    async fn work(&self, broker: ConnectedBroker<'_>) -> CloseReason {
+        let Self(shared) = self;
+        if !broker.idle_test.is_zero() {
+            sleep(broker.idle_test).await;
+        }
+        let publish_handle = PublishHandle::new(broker.limits, Arc::clone(broker.window_permits));
+        shared.set(Some(Arc::new(publish_handle)));
+        shared
+            .state_loss()
+            .publishing(broker.endpoint, broker.last_close.is_refusal());
+        shared.link.set(LinkState::Up {
+            epoch: broker.epoch,
+            after_refusal: broker.last_close.is_refusal(),
+            idle_for: broker.idle_test,
+            limits: broker.limits,
+        });
+        while !shared.has_subscriptions.load(Ordering::Relaxed) {
+            shared.found_subscriptions.notified().await;
+        }
+        CloseReason::Reconnect
+    }
+
+    fn retire(&self) {
+        let Self(shared) = self;
+        if let Some(publish_handle) = shared.publish_handle() {
+            publish_handle.close();
+        }
+        shared.link.set(LinkState::Down);
+    }
+
+    async fn settled(&self) {
+        if let Some(publish_handle) = self.0.publish_handle() {
+            publish_handle.answered(&self.0.line).await;
+        }
+    }
+}
+
+/// The receiver of a connection that publishes. It is dropped when the connection has ended.
+pub(crate) struct WriterHandler {
+    shared: Arc<WriterShared>,
+    /// The broker has resumed the session.
+    resumed: bool,
+}
+
+impl MessageHandler for WriterHandler {
+    const READS: bool = false;
+
+    fn connected(&mut self, params: &ConnectionParams) {
+        self.shared.order().forget_payloads();
+        self.resumed = params.connack.session_present;
+        self.shared.state_loss().connected(self.resumed);
+        self.shared
+            .has_subscriptions
+            .store(false, Ordering::Relaxed);
+    }
+
+    fn has_room(&mut self, _: &mut Context<'_>) -> bool {
+        true
+    }
+
+    /// Counts an unexpected message: the session has no subscriptions here.
+    fn message(&mut self, _: Publish, _: Option<AckTicket>) {
+        let shared = &self.shared;
+        shared.counters.odd_packets.add(1);
+        if self.resumed && shared.config.kind != SessionKind::Ephemeral {
+            shared.has_subscriptions.store(true, Ordering::Relaxed);
+            shared.found_subscriptions.notify_one();
+        }
+    }
+}
+
+impl Drop for WriterHandler {
+    /// The link must be down before a publisher learns that its answer will not arrive.
+    fn drop(&mut self) {
+        let shared = &self.shared;
+        shared.state_loss().ended(shared.line.now());
+        shared.set(None);
+        shared.link.set(LinkState::Down);
+    }
+}

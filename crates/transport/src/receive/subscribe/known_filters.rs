@@ -1,0 +1,454 @@
+//! Records which filters the brokers keep for a client id.
+//!
+//! A broker that keeps a session also keeps its subscriptions, including those of an earlier
+//! configuration, and offers no way to list them. So the reader saves each filter before it
+//! subscribes, and removes it when the broker has ended the subscription: the record contains at
+//! least the filters that a broker may have.
+//!
+//! Each filter has an audience: the receivers of its messages, as in
+//! [`DesiredSubscriptions::audiences`](crate::DesiredSubscriptions::audiences).
+//!
+//! The record is one JSON document for each client id: `{ broker: { filter: audience } }`. While the
+//! bridge is stopped, one more entry has the note of [`restart`](super::restart).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::future::pending;
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use std::{fs, io};
+
+use bridge_core::{StateStore, StoreError};
+use bridge_transport_kit::SessionState;
+use tokio::sync::Notify;
+use tokio::time::{sleep, timeout};
+use tracing::warn;
+
+use crate::{SessionConfig, SessionKind};
+
+/// How long a subscription waits for the store.
+const STORE_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long it waits for the store of the other session mode, which rarely has a record.
+const OTHER_STORE_TIMEOUT: Duration = Duration::from_secs(1);
+/// How often a store that has failed is tried again.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// The beginning of the key of the note that a stop leaves.
+const AT_STOP: &str = "at stop";
+
+/// Filters with their audiences.
+pub(in crate::receive) type FilterAudiences = BTreeMap<String, String>;
+type FiltersByBroker = BTreeMap<String, FilterAudiences>;
+
+/// What a write does with the filters that the record already has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Recorded {
+    Replace,
+    Keep,
+}
+
+/// The known filters of one session.
+#[derive(Debug)]
+pub(in crate::receive) struct KnownFilters {
+    config: Arc<SessionConfig>,
+    state: SessionState,
+    /// The name of the document.
+    document: String,
+    cache: Mutex<FilterCache>,
+    /// Wakes [`Self::keep_adding`].
+    changed: Notify,
+}
+
+#[derive(Debug, Default)]
+struct FilterCache {
+    by_broker: FiltersByBroker,
+    /// Nobody else can have changed the record since it was loaded.
+    is_current: bool,
+    /// The brokers whose filters have changed since the last successful write.
+    unsaved: BTreeSet<String>,
+    logged_unread: bool,
+    logged_unsaved: bool,
+}
+
+impl KnownFilters {
+    pub(in crate::receive) fn new(config: Arc<SessionConfig>, state: SessionState) -> Self {
+        let digest = blake3::hash(config.client_id.as_bytes());
+        Self {
+            document: format!("filters-{:.16}", digest.to_hex().as_str()),
+            config,
+            state,
+            cache: Mutex::default(),
+            changed: Notify::new(),
+        }
+    }
+
+    /// The key of the note that a stop leaves, in place of a broker.
+    pub(in crate::receive) fn note_key(&self) -> String {
+        format!("{AT_STOP} {}", self.config.name)
+    }
+
+    /// Another replica may have changed the record.
+    pub(in crate::receive) fn mark_outdated(&self) {
+        self.cache().is_current = false;
+    }
+
+    /// Reads the record, unless it is current. If the store fails, the next call tries again.
+    pub(in crate::receive) async fn load(&self) {
+        if self.cache().is_current {
+            return;
+        }
+        let loaded = self.read(&*self.state.own, STORE_TIMEOUT).await;
+        let is_damaged = |error: &io::Error| error.kind() != io::ErrorKind::Other;
+        // An ephemeral session rarely has a record, and must not wait for the store again.
+        let is_final = self.config.kind == SessionKind::Ephemeral;
+        self.cache().is_current = is_final || loaded.as_ref().err().is_none_or(is_damaged);
+        match loaded {
+            Ok(by_broker) if by_broker.is_empty() => self.adopt().await,
+            Ok(mut by_broker) => {
+                let mut cache = self.cache();
+                // The broker may also have the filters that were requested while the store failed.
+                for broker in &cache.unsaved {
+                    let ours = cache.by_broker.get(broker).cloned().unwrap_or_default();
+                    by_broker.entry(broker.clone()).or_default().extend(ours);
+                }
+                cache.by_broker = by_broker;
+            }
+            Err(error) => self.log_forgotten(&error),
+        }
+    }
+
+    /// Whether the record has been read. If not, a resumed session may have any subscription.
+    pub(in crate::receive) fn is_current(&self) -> bool {
+        self.cache().is_current
+    }
+
+    /// Repeats a read or a write that has failed. Completes only when the record has been read late.
+    pub(in crate::receive) async fn retry(&self) {
+        while !self.is_current() || !self.cache().unsaved.is_empty() {
+            sleep(RETRY_INTERVAL).await;
+            if self.is_current() {
+                self.save_all(FiltersByBroker::new()).await;
+            } else {
+                self.load().await;
+                if self.is_current() {
+                    return;
+                }
+            }
+        }
+        pending::<()>().await;
+    }
+
+    /// Adds unsaved filters to the record while no connection runs [`Self::retry`]. Never completes.
+    ///
+    /// A new connection or another replica may write at the same time. So this removes nothing, and
+    /// the changes still count as unsaved.
+    pub(in crate::receive) async fn keep_adding(&self, is_down: impl Fn() -> bool) {
+        loop {
+            self.changed.notified().await;
+            loop {
+                sleep(RETRY_INTERVAL).await;
+                let (store, unsaved) = (&*self.state.own, self.unsaved());
+                if unsaved.values().all(BTreeMap::is_empty) {
+                    break;
+                }
+                if is_down() && self.write(store, &unsaved, Recorded::Keep).await {
+                    break;
+                }
+            }
+        }
+    }
+
+    fn unsaved(&self) -> FiltersByBroker {
+        let brokers = self.cache().unsaved.clone().into_iter();
+        brokers.map(|key| (key.clone(), self.at(&key))).collect()
+    }
+
+    /// The entries of this session. Another session may have the same client id at other brokers.
+    async fn read(&self, store: &dyn StateStore, limit: Duration) -> io::Result<FiltersByBroker> {
+        let loaded = timeout(limit, store.load(&self.document)).await;
+        let loaded = loaded.unwrap_or(Err(StoreError::Unanswered { after: limit }));
+        let text = loaded.map_err(io::Error::other)?;
+        let mut all: FiltersByBroker = serde_json::from_str(text.as_deref().unwrap_or("{}"))?;
+        let brokers: Vec<_> = self
+            .config
+            .brokers
+            .iter()
+            .map(ToString::to_string)
+            .collect();
+        all.retain(|key, _| brokers.contains(key) || *key == self.note_key());
+        Ok(all)
+    }
+
+    /// Takes over the record from before a change of the session mode, or from an earlier version.
+    async fn adopt(&self) {
+        let mut found = FiltersByBroker::new();
+        if let Some(other) = &self.state.other {
+            // A store that is down is reported by those who rely on it.
+            let read = self.read(&**other, OTHER_STORE_TIMEOUT).await;
+            found = read.unwrap_or_default();
+            if !found.is_empty() && self.save_all(found.clone()).await {
+                let ended = found
+                    .keys()
+                    .map(|key| (key.clone(), FilterAudiences::new()));
+                self.write(&**other, &ended.collect(), Recorded::Replace)
+                    .await;
+            }
+        }
+        let Some(path) = self
+            .config
+            .filters_file
+            .clone()
+            .filter(|_| found.is_empty())
+        else {
+            return;
+        };
+        let (read, client_id) = (path.clone(), self.config.client_id.clone());
+        let reading = tokio::task::spawn_blocking(move || read_old_file(&read, &client_id));
+        match reading.await.map_err(io::Error::other).flatten() {
+            Ok(mut found) => {
+                if let Some(note) = found.remove(AT_STOP) {
+                    found.insert(self.note_key(), note);
+                }
+                if !found.is_empty() && self.save_all(found).await {
+                    // If the file stays, it is only read again when the record is empty.
+                    drop(tokio::task::spawn_blocking(move || fs::remove_file(path)).await);
+                }
+            }
+            Err(error) => self.log_forgotten(&error),
+        }
+    }
+
+    pub(in crate::receive) fn is_empty(&self) -> bool {
+        self.cache().by_broker.values().all(BTreeMap::is_empty)
+    }
+
+    /// The filters that the broker may keep for this client.
+    pub(in crate::receive) fn at(&self, broker: &str) -> FilterAudiences {
+        let cache = self.cache();
+        cache.by_broker.get(broker).cloned().unwrap_or_default()
+    }
+
+    /// Saves the filters that the broker may keep for this client from now on. Returns when they
+    /// are stored.
+    ///
+    /// If the store fails, the filters are kept in memory for [`Self::retry`], and the error is logged
+    /// once: a full disk must not prevent a subscription.
+    pub(in crate::receive) async fn save(&self, broker: &str, filters: FilterAudiences) {
+        self.save_all([(broker.to_owned(), filters)].into()).await;
+    }
+
+    /// No broker keeps a filter any more.
+    pub(in crate::receive) async fn clear(&self) {
+        let mut ended = self.cache().by_broker.clone();
+        ended.values_mut().for_each(BTreeMap::clear);
+        self.save_all(ended).await;
+    }
+
+    /// Returns whether the store has all changes.
+    async fn save_all(&self, changes: FiltersByBroker) -> bool {
+        for (broker, filters) in changes {
+            if self.at(&broker) != filters {
+                let mut cache = self.cache();
+                cache.unsaved.insert(broker.clone());
+                cache.by_broker.insert(broker, filters);
+                self.changed.notify_one();
+            }
+        }
+        let (store, unsaved) = (&*self.state.own, self.unsaved());
+        let is_saved = unsaved.is_empty() || self.write(store, &unsaved, Recorded::Replace).await;
+        if is_saved {
+            self.cache().unsaved.clear();
+        }
+        is_saved
+    }
+
+    async fn write(
+        &self,
+        store: &(dyn StateStore + 'static),
+        changes: &FiltersByBroker,
+        recorded: Recorded,
+    ) -> bool {
+        let is_current = self.cache().is_current;
+        let update = store.update(&self.document, |text| {
+            // A damaged document was reported when it was read.
+            let all = text.and_then(|text| serde_json::from_str(text).ok());
+            let mut all: FiltersByBroker = all.unwrap_or_default();
+            for (broker, filters) in changes {
+                let saved = all.entry(broker.clone()).or_default();
+                if recorded == Recorded::Keep {
+                    let mut both = filters.clone();
+                    both.append(saved);
+                    *saved = both;
+                    continue;
+                }
+                // Filters that could not be read stay, so that a later connection ends them.
+                saved.retain(|_, _| !is_current);
+                saved.extend(filters.clone());
+            }
+            all.retain(|_, filters| !filters.is_empty());
+            let text = (!all.is_empty()).then(|| serde_json::json!(all).to_string());
+            (text, ())
+        });
+        let after = STORE_TIMEOUT;
+        let written = timeout(after, update).await;
+        let written = written.unwrap_or(Err(StoreError::Unanswered { after }));
+        if let Err(error) = &written
+            && !std::mem::replace(&mut self.cache().logged_unsaved, true)
+        {
+            warn!(
+                event = "filters_not_remembered",
+                session = %self.config.name,
+                %error,
+                "cannot save the list of subscribed filters; retrying; if the bridge stops before \
+                 that and starts without one of them, the broker keeps its subscription"
+            );
+        }
+        written.is_ok()
+    }
+
+    fn log_forgotten(&self, error: &io::Error) {
+        if std::mem::replace(&mut self.cache().logged_unread, true) {
+            return;
+        }
+        warn!(
+            event = "filters_forgotten",
+            session = %self.config.name,
+            %error,
+            "cannot read the list of subscribed filters: until it is read, the broker keeps \
+             subscriptions of an earlier configuration"
+        );
+    }
+
+    fn cache(&self) -> MutexGuard<'_, FilterCache> {
+        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn read_old_file(path: &Path, client_id: &str) -> io::Result<FiltersByBroker> {
+    match fs::read(path) {
+        Ok(bytes) => decode_old_file(&bytes, client_id)
+            .ok_or_else(|| io::Error::other(format!("{} is damaged", path.display()))),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(FiltersByBroker::new()),
+        Err(error) => Err(error),
+    }
+}
+
+/// The format of earlier versions. The first one had no audiences.
+///
+/// ```text
+///   magic \0 { client id \0 broker \0 { filter \0 audience \0 } \0 } end \0
+/// ```
+fn decode_old_file(bytes: &[u8], client_id: &str) -> Option<FiltersByBroker> {
+    let text = std::str::from_utf8(bytes).ok()?.strip_suffix("\0end\0")?;
+    let mut texts = text.split('\0');
+    let has_audiences = match texts.next()? {
+        "bridge-filters-2" => true,
+        "bridge-filters-1" => false,
+        _ => return None,
+    };
+    let mut by_broker = FiltersByBroker::new();
+    while let Some(owner) = texts.next() {
+        let (broker, mut filters) = (texts.next()?, FilterAudiences::new());
+        while let Some(filter) = Some(texts.next()?).filter(|filter| !filter.is_empty()) {
+            let audience = if has_audiences { texts.next()? } else { "" };
+            filters.insert(filter.to_owned(), audience.to_owned());
+        }
+        if owner == client_id {
+            by_broker.insert(broker.to_owned(), filters);
+        }
+    }
+    Some(by_broker)
+}
+
+#[cfg(test)]
+mod tests {
+    use bridge_core::Name;
+
+    use super::*;
+    use crate::{Address, Brokers, Endpoint};
+
+    const OLD_FILE: &[u8] =
+        b"bridge-filters-2\0r\0mqtt://a:1\0x\0of x\0\0q\0mqtt://a:1\0y\0\0\0end\0";
+    const A: &str = "mqtt://a:1";
+
+    fn filters(filters: &[&str]) -> FilterAudiences {
+        let filters = filters.iter();
+        filters
+            .map(|&filter| (filter.to_owned(), format!("of {filter}")))
+            .collect()
+    }
+
+    fn config(name: &str, host: &str) -> SessionConfig {
+        let brokers = Brokers::one(Endpoint::tcp(Address {
+            host: host.to_owned(),
+            port: 1,
+        }));
+        SessionConfig::new(Name::parse(name).unwrap(), brokers, "r")
+    }
+
+    async fn loaded(config: SessionConfig, state: &SessionState) -> KnownFilters {
+        let known = KnownFilters::new(Arc::new(config), state.clone());
+        known.load().await;
+        known
+    }
+
+    #[tokio::test]
+    async fn the_record_belongs_to_client_id_and_broker_and_not_to_the_name() {
+        let state = SessionState::default();
+        let (a, b) = (config("a", "a"), config("b", "b"));
+        let (a, b) = (loaded(a, &state).await, loaded(b, &state).await);
+        a.save(A, filters(&["b\n/c", "a/#"])).await;
+        b.save("mqtt://b:1", filters(&["x"])).await;
+        b.clear().await;
+        let renamed = loaded(config("renamed", "a"), &state).await;
+        assert_eq!(renamed.at(A), filters(&["a/#", "b\n/c"]));
+        assert!(loaded(config("b", "b"), &state).await.is_empty());
+    }
+
+    #[tokio::test]
+    async fn the_record_follows_a_session_that_becomes_exclusive() {
+        let before = SessionState::default();
+        let known = loaded(config("a", "a"), &before).await;
+        known.save(A, filters(&["x"])).await;
+        let after = SessionState {
+            other: Some(before.own.clone()),
+            ..SessionState::default()
+        };
+        assert_eq!(
+            loaded(config("a", "a"), &after).await.at(A),
+            filters(&["x"])
+        );
+        assert!(loaded(config("a", "a"), &before).await.is_empty());
+    }
+
+    #[tokio::test]
+    async fn the_file_of_an_earlier_version_is_read_once() {
+        let folder = tempfile::tempdir().unwrap();
+        let (path, state) = (folder.path().join("a.filters"), SessionState::default());
+        fs::write(&path, OLD_FILE).unwrap();
+        let mut config = config("a", "a");
+        config.filters_file = Some(path.clone());
+        for _ in 0..2 {
+            assert_eq!(loaded(config.clone(), &state).await.at(A), filters(&["x"]));
+            assert!(!path.exists());
+        }
+        let first = decode_old_file(b"bridge-filters-1\0r\0a\0x\0y\0\0end\0", "r").unwrap();
+        assert_eq!(first["a"].keys().collect::<Vec<_>>(), ["x", "y"]);
+    }
+
+    #[tokio::test]
+    async fn i25_a_damaged_record_is_ignored_and_replaced() {
+        for length in 0..OLD_FILE.len() {
+            assert_eq!(decode_old_file(&OLD_FILE[..length], "r"), None, "{length}");
+        }
+        let state = SessionState::default();
+        let document = loaded(config("a", "a"), &state).await.document;
+        let damaged = state.own.replace(&document, None, Some("garbage"));
+        assert!(damaged.await.unwrap());
+        let known = loaded(config("a", "a"), &state).await;
+        known.save(A, filters(&["x"])).await;
+        assert_eq!(
+            loaded(config("a", "a"), &state).await.at(A),
+            filters(&["x"])
+        );
+    }
+}

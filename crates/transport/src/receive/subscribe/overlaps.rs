@@ -1,0 +1,317 @@
+//! Takes one copy of a message that matches several subscriptions (decision 33).
+//!
+//! A broker may send such a message once for each subscription, or once in all. Each copy has the
+//! identifiers of the subscriptions for which it is sent (MQTT 5 §3.3.4). Overlapping subscriptions
+//! have a fixed order, and a copy is redundant if an earlier subscription gets the message too.
+//!
+//! A persistent session may hold messages from the time of another configuration. So an identifier
+//! is a checksum of the filter and of the earlier filters that the broker had granted at that time.
+//! It always means the same, and a copy with an unknown identifier, or with none, is taken.
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::num::NonZeroU32;
+
+use bridge_core::{FilterTrie, Subscription, Topic, TopicFilter};
+
+use crate::receive::values::fetched::FIRST_FETCH_IDENTIFIER;
+
+/// The largest subscription identifier, MQTT 5 §3.8.2.1.2.
+const MAX_IDENTIFIER: u32 = 268_435_455;
+
+/// The overlapping subscriptions of a session, and their identifiers.
+#[derive(Debug, Default)]
+pub(in crate::receive) struct Overlaps {
+    /// The wanted subscriptions that overlap, in their order, each with the earlier ones that make
+    /// its copies redundant.
+    ranked: Vec<(Subscription, Vec<TopicFilter>)>,
+    /// For each identifier, the earlier filters. Old identifiers stay, for messages that wait.
+    earlier: HashMap<u32, Vec<TopicFilter>>,
+    /// Whether the broker of this connection supports identifiers.
+    available: bool,
+    /// The filters that were reported, because the broker does not support identifiers.
+    unidentified: String,
+    /// The wanted subscriptions that the broker has granted on this connection.
+    granted: HashMap<TopicFilter, (Subscription, Option<NonZeroU32>)>,
+}
+
+impl Overlaps {
+    /// A connection begins.
+    pub(in crate::receive) fn connected(&mut self, identifiers_available: bool) {
+        self.available = identifiers_available;
+        self.granted.clear();
+    }
+
+    /// Sets the subscriptions that the session should have. The broker may still have the `stale`
+    /// filters.
+    pub(in crate::receive) fn set_wanted(
+        &mut self,
+        wanted: &[Subscription],
+        stale: &[TopicFilter],
+    ) {
+        self.granted.retain(|_, (known, _)| wanted.contains(known));
+        let mut sorted: Vec<_> = wanted.iter().collect();
+        // The copy with the highest QoS is taken. Replicas have to agree on the order.
+        sorted.sort_by_key(|asked| {
+            let is_shared = asked.filter.share_group().is_some();
+            (Reverse(asked.qos), is_shared, asked.no_local, &asked.filter)
+        });
+        let places: FilterTrie<usize> = sorted.iter().map(|asked| &asked.filter).zip(0..).collect();
+        let overlap = |a: &Subscription, b: &Subscription| a != b && a.filter.overlaps(&b.filter);
+        let overlaps = |asked: &&Subscription| {
+            // The identifier of a stale subscription may refer to this one, which then has to be
+            // named in a common copy.
+            if self.available && stale.iter().any(|old| old.overlaps(&asked.filter)) {
+                true
+            } else {
+                let mut others = places.overlapping(&asked.filter).into_iter();
+                others.any(|place| sorted.get(place).is_some_and(|other| overlap(asked, other)))
+            }
+        };
+        let overlapping: Vec<_> = sorted.iter().copied().filter(overlaps).collect();
+        self.ranked.clear();
+        for (rank, &asked) in overlapping.iter().enumerate() {
+            let earlier = overlapping.iter().take(rank);
+            let earlier = earlier.filter(|first| overlap(first, asked) && replaces(first, asked));
+            let earlier: Vec<_> = earlier.map(|first| first.filter.clone()).collect();
+            // Messages that have waited at the broker arrive before the reader has subscribed.
+            self.register(&asked.filter, earlier.clone());
+            self.ranked.push((asked.clone(), earlier));
+        }
+    }
+
+    /// The filters that overlap, if the broker cannot tell their copies apart and the last call has
+    /// not returned the same ones.
+    pub(in crate::receive) fn newly_unidentified(&mut self) -> Option<&str> {
+        let ranked = self.ranked.iter().filter(|_| !self.available);
+        let filters: Vec<_> = ranked.map(|(asked, _)| asked.filter.as_str()).collect();
+        let before = std::mem::replace(&mut self.unidentified, filters.join(", "));
+        (!filters.is_empty() && before != self.unidentified).then_some(&self.unidentified)
+    }
+
+    /// The place of a subscription in the order in which to subscribe; `None` if it needs no
+    /// identifier.
+    pub(in crate::receive) fn rank(&self, subscription: &Subscription) -> Option<usize> {
+        let mut ranked = self.ranked.iter();
+        let rank = ranked.position(|(asked, _)| asked == subscription);
+        rank.filter(|_| self.available)
+    }
+
+    /// The identifier with which to subscribe now.
+    pub(in crate::receive) fn identifier(
+        &mut self,
+        subscription: &Subscription,
+    ) -> Option<NonZeroU32> {
+        let (_, earlier) = self.ranked.get(self.rank(subscription)?)?;
+        // A broker that sends one copy in all has to name the earlier subscription in it.
+        let is_granted = |filter: &&TopicFilter| {
+            let granted = self.granted.get(*filter);
+            granted.is_some_and(|(_, identifier)| identifier.is_some())
+        };
+        let earlier = earlier.iter().filter(is_granted).cloned().collect();
+        Some(self.register(&subscription.filter, earlier))
+    }
+
+    fn register(&mut self, filter: &TopicFilter, earlier: Vec<TopicFilter>) -> NonZeroU32 {
+        let filters = std::iter::once(filter).chain(&earlier);
+        let text: Vec<_> = filters.map(TopicFilter::as_str).collect();
+        let checksum = crc32c::crc32c(text.join("\0").as_bytes());
+        // The first identifier and the last ones are reserved.
+        let offset = (checksum % MAX_IDENTIFIER).clamp(1, FIRST_FETCH_IDENTIFIER - 2);
+        let identifier = NonZeroU32::MIN.saturating_add(offset);
+        // If two checksums are equal, only what holds for both is used.
+        self.earlier
+            .entry(identifier.get())
+            .and_modify(|known| known.retain(|filter| earlier.contains(filter)))
+            .or_insert(earlier);
+        identifier
+    }
+
+    /// Records the answer of the broker to a subscription.
+    pub(in crate::receive) fn answered(
+        &mut self,
+        subscription: &Subscription,
+        identifier: Option<NonZeroU32>,
+        is_granted: bool,
+    ) {
+        let filter = subscription.filter.clone();
+        if is_granted {
+            self.granted
+                .insert(filter, (subscription.clone(), identifier));
+        } else {
+            self.granted.remove(&filter);
+        }
+    }
+
+    /// The first granted subscription that needs another identifier, because the subscriptions
+    /// before it have changed.
+    pub(in crate::receive) fn outdated(&mut self) -> Option<Subscription> {
+        let mut granted: Vec<_> = self.granted.values().cloned().collect();
+        granted.sort_by_cached_key(|(asked, _)| (self.rank(asked), asked.filter.clone()));
+        let mut granted = granted.into_iter();
+        let outdated = granted.find(|(asked, sent)| self.identifier(asked) != *sent);
+        outdated.map(|(asked, _)| asked)
+    }
+
+    /// Whether the broker sends another copy of this message, which the reader takes.
+    pub(in crate::receive) fn is_redundant(&self, topic: &Topic, identifiers: &[u32]) -> bool {
+        let has_earlier = |identifier| {
+            let mut earlier = self.earlier.get(identifier).into_iter().flatten();
+            earlier.any(|filter| filter.matches(topic))
+        };
+        !identifiers.is_empty() && identifiers.iter().all(has_earlier)
+    }
+}
+
+/// Whether `first` gets each message that matches both subscriptions and that `second` gets.
+fn replaces(first: &Subscription, second: &Subscription) -> bool {
+    let group = first.filter.share_group();
+    (second.no_local || !first.no_local)
+        && (group.is_none() || group == second.filter.share_group())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use bridge_core::QoS;
+    use rand::rngs::StdRng;
+    use rand::{RngExt as _, SeedableRng as _};
+
+    use super::*;
+
+    const FILTERS: [&str; 4] = ["a/+/+", "+/b/+", "+/+/c", "+/+/d"];
+    const TOPICS: [&str; 5] = ["a/b/c", "a/b/d", "a/x/c", "x/b/c", "a/x/x"];
+
+    /// The QoS and the identifiers of each copy of a message.
+    type Copies = Vec<(QoS, Vec<u32>)>;
+
+    /// The subscriptions that a broker keeps, and the copies of each message that it has sent.
+    #[derive(Default)]
+    struct Broker {
+        subscriptions: BTreeMap<TopicFilter, (QoS, Option<NonZeroU32>)>,
+        sent: Vec<(Topic, Copies)>,
+    }
+
+    impl Broker {
+        /// Sends each topic in both ways: once for each subscription, and once in all.
+        fn publish(&mut self) {
+            for topic in TOPICS.map(|topic| Topic::parse(topic).unwrap()) {
+                let matching = self.subscriptions.iter().filter(|(f, _)| f.matches(&topic));
+                let each: Vec<(QoS, Vec<u32>)> = matching
+                    .map(|(_, (qos, id))| (*qos, id.iter().map(|id| id.get()).collect()))
+                    .collect();
+                if let Some(qos) = each.iter().map(|(qos, _)| *qos).max() {
+                    let all = each.iter().flat_map(|(_, ids)| ids.clone()).collect();
+                    self.sent.push((topic.clone(), vec![(qos, all)]));
+                    self.sent.push((topic, each));
+                }
+            }
+        }
+
+        fn subscribe(&mut self, overlaps: &mut Overlaps, asked: &Subscription, grants: bool) {
+            let identifier = overlaps.identifier(asked);
+            if grants {
+                let subscription = (asked.qos, identifier);
+                self.subscriptions
+                    .insert(asked.filter.clone(), subscription);
+            }
+            overlaps.answered(asked, identifier, grants);
+            self.publish();
+        }
+
+        fn refresh(&mut self, overlaps: &mut Overlaps) {
+            while let Some(asked) = overlaps.outdated() {
+                self.subscribe(overlaps, &asked, true);
+            }
+        }
+    }
+
+    fn taken(overlaps: &Overlaps, (topic, copies): &(Topic, Vec<(QoS, Vec<u32>)>)) -> Vec<QoS> {
+        let copies = copies.iter();
+        let taken = copies.filter(|(_, ids)| !overlaps.is_redundant(topic, ids));
+        taken.map(|(qos, _)| *qos).collect()
+    }
+
+    #[test]
+    fn no_change_of_subscriptions_loses_a_message_and_afterwards_one_copy_is_taken() {
+        for seed in 0..500 {
+            let mut random = StdRng::seed_from_u64(seed);
+            let (mut broker, mut overlaps) = (Broker::default(), Overlaps::default());
+            overlaps.connected(true);
+            for _ in 0..6 {
+                let wanted: Vec<_> = FILTERS
+                    .iter()
+                    .filter_map(|filter| {
+                        Some(Subscription {
+                            filter: TopicFilter::parse(filter).unwrap(),
+                            qos: QoS::from_u8(random.random_range(0..4))?,
+                            no_local: false,
+                        })
+                    })
+                    .collect();
+                if random.random() {
+                    // A restart.
+                    overlaps = Overlaps::default();
+                    overlaps.connected(true);
+                }
+                let is_wanted = |filter: &TopicFilter| wanted.iter().any(|w| w.filter == *filter);
+                let stale = broker
+                    .subscriptions
+                    .keys()
+                    .filter(|filter| !is_wanted(filter));
+                overlaps.set_wanted(&wanted, &stale.cloned().collect::<Vec<_>>());
+                broker.refresh(&mut overlaps);
+                let mut open = wanted.clone();
+                open.retain(|asked| !overlaps.granted.contains_key(&asked.filter));
+                open.sort_by_key(|asked| overlaps.rank(asked));
+                for asked in &open {
+                    let is_known = broker.subscriptions.contains_key(&asked.filter);
+                    broker.subscribe(&mut overlaps, asked, is_known || random.random_bool(0.8));
+                }
+                broker.refresh(&mut overlaps);
+                broker.subscriptions.retain(|filter, _| is_wanted(filter));
+                for message in &broker.sent {
+                    let lost = taken(&overlaps, message).is_empty();
+                    assert!(!lost, "seed {seed}: {message:?} is lost");
+                }
+                let before = broker.sent.len();
+                broker.publish();
+                for message in &broker.sent[before..] {
+                    let highest = message.1.iter().map(|(qos, _)| *qos).max().unwrap();
+                    assert_eq!(taken(&overlaps, message), [highest], "seed {seed}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_subscription_that_may_miss_a_message_makes_no_copy_redundant() {
+        let topic = Topic::parse("a/b").unwrap();
+        for (first, no_local, second, redundant) in [
+            ("a/+", false, "+/b", true),
+            ("a/+", true, "+/b", false),
+            ("a/b", false, "$share/g/a/b", true),
+            ("$share/g/a/+", false, "+/b", false),
+            ("$share/g/a/+", false, "$share/g/+/b", true),
+            ("$share/g/a/+", false, "$share/h/+/b", false),
+        ] {
+            let wanted = [
+                (first, QoS::ExactlyOnce, no_local),
+                (second, QoS::AtLeastOnce, false),
+            ];
+            let wanted = wanted.map(|(filter, qos, no_local)| Subscription {
+                filter: TopicFilter::parse(filter).unwrap(),
+                qos,
+                no_local,
+            });
+            let mut overlaps = Overlaps::default();
+            overlaps.connected(true);
+            overlaps.set_wanted(&wanted, &[]);
+            let identifier = overlaps.identifier(&wanted[0]);
+            overlaps.answered(&wanted[0], identifier, true);
+            let copy = [overlaps.identifier(&wanted[1]).unwrap().get()];
+            assert_eq!(overlaps.is_redundant(&topic, &copy), redundant, "{first}");
+        }
+    }
+}

@@ -1,0 +1,7 @@
+//! Gets the retained values of a source, and tells them from live messages.
+
+pub(crate) mod contested;
+pub(crate) mod fetched;
+pub(crate) mod fetching;
+pub(crate) mod known_values;
+pub(crate) mod replays;

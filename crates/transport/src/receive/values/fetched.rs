@@ -1,0 +1,178 @@
+//! Decides which values of a fetch are forwarded: the pure part of decision 54.
+//!
+//! Fetched values have QoS 0, so they can overtake a backlog. An older message of that backlog then
+//! replaces the value, and the newest one may be missing there. So such a fetch is repeated behind
+//! the backlog, for the topics that live messages have changed.
+
+use std::collections::{BTreeSet, HashMap};
+use std::num::NonZeroU32;
+use std::time::Duration;
+
+use bridge_core::{FilterTrie, Message, QoS, RetainedReplay, Subscription, TopicFilter};
+
+use super::replays::{END_AFTER, MAX_TOPICS, Receivers};
+use crate::retained::echoes::digest_of;
+
+/// The identifier of a live subscription that needs no other one. A broker may send one copy for
+/// several subscriptions, and this copy must not look like that of a fetch.
+pub(in crate::receive) const LIVE_IDENTIFIER: NonZeroU32 = NonZeroU32::MIN;
+/// The last 256 identifiers are for fetches.
+pub(in crate::receive) const FIRST_FETCH_IDENTIFIER: u32 = 268_435_200;
+
+/// The values of some subscriptions, for some bindings. Topics and payloads are digests.
+#[derive(Debug, Default)]
+pub(in crate::receive) struct Fetch {
+    pub(in crate::receive) subscriptions: Vec<Subscription>,
+    pub(in crate::receive) receivers: Receivers,
+    /// The topics on which a value that has crossed a two-way route before is left out.
+    pub(in crate::receive) skips_known: FilterTrie<()>,
+    /// Messages may have waited at the broker when it sent the values.
+    pub(in crate::receive) passed_backlog: bool,
+    /// How many values have arrived.
+    pub(in crate::receive) values: u64,
+    /// When the fetch ended. Some brokers still send values afterwards.
+    pub(in crate::receive) ended: Option<Duration>,
+    places: FilterTrie<usize>,
+    /// The indexes of the subscriptions that have got a value.
+    found: BTreeSet<usize>,
+    fetched: HashMap<u64, u64>,
+    live: HashMap<u64, u64>,
+    /// A value was left out, because a different live one had arrived first.
+    was_beaten: bool,
+    /// In a repetition, the live values to check.
+    doubtful: Option<HashMap<u64, u64>>,
+}
+
+impl Fetch {
+    pub(in crate::receive) fn new(subscriptions: Vec<Subscription>, receivers: Receivers) -> Self {
+        let places = subscriptions.iter().map(|it| &it.filter).zip(0..).collect();
+        Self {
+            subscriptions,
+            receivers,
+            places,
+            ..Self::default()
+        }
+    }
+
+    /// Records a retained message of a live subscription.
+    pub(in crate::receive) fn live(&mut self, message: &Message) {
+        if !self.places.matching(&message.topic).is_empty() {
+            remember(&mut self.live, digests(message));
+        }
+    }
+
+    /// Records a fetched value. Returns who gets it, unless it is left out.
+    pub(in crate::receive) fn value(&mut self, message: &Message) -> Option<RetainedReplay> {
+        let places = self.places.matching(&message.topic);
+        let matching = places.iter().filter_map(|at| self.subscriptions.get(*at));
+        let qos = matching.map(|asked| asked.qos).max()?.min(QoS::AtLeastOnce);
+        self.found.extend(places);
+        let (topic, payload) = digests(message);
+        if self.fetched.contains_key(&topic) {
+            return None;
+        }
+        remember(&mut self.fetched, (topic, payload));
+        self.values += 1;
+        let differs = |all: &HashMap<_, _>| all.get(&topic).is_some_and(|it| *it != payload);
+        let is_beaten = differs(&self.live);
+        self.was_beaten |= is_beaten;
+        let bindings = self.receivers.clone();
+        (!is_beaten && self.doubtful.as_ref().is_none_or(differs))
+            .then_some(RetainedReplay { bindings, qos })
+    }
+
+    /// The subscriptions that have got no value.
+    pub(in crate::receive) fn without_values(&self) -> impl Iterator<Item = &Subscription> {
+        let all = self.subscriptions.iter().enumerate();
+        all.filter_map(|(at, asked)| (!self.found.contains(&at)).then_some(asked))
+    }
+
+    pub(in crate::receive) const fn is_repetition(&self) -> bool {
+        self.doubtful.is_some()
+    }
+
+    /// Whether an older message can have won over a value.
+    pub(in crate::receive) const fn needs_check(&self) -> bool {
+        (self.passed_backlog || self.was_beaten) && self.values > 0 && !self.is_repetition()
+    }
+
+    pub(in crate::receive) fn is_over(&self, now: Duration) -> bool {
+        !self.needs_check() && self.ended.is_some_and(|ended| now > ended + END_AFTER)
+    }
+
+    /// The fetch that checks the live values that differ from the fetched ones, if there are any.
+    pub(in crate::receive) fn repetition(&self, granted: &[Subscription]) -> Option<Self> {
+        let mut doubtful = self.live.clone();
+        doubtful.retain(|topic, live| self.fetched.get(topic).is_some_and(|it| it != live));
+        let found = self
+            .found
+            .iter()
+            .filter_map(|at| self.subscriptions.get(*at));
+        let found = found.filter(|asked| granted.contains(asked)).cloned();
+        (!doubtful.is_empty()).then(|| Self {
+            doubtful: Some(doubtful),
+            skips_known: self.skips_known.clone(),
+            ..Self::new(found.collect(), self.receivers.clone())
+        })
+    }
+}
+
+/// Other filters that match at least the topics of `filter`. A subscription with the same spelling
+/// would replace the live one (MQTT 5 §3.8.4).
+pub(crate) fn respelled(filter: &TopicFilter) -> Option<Vec<TopicFilter>> {
+    let texts = match filter.as_str().strip_suffix('#') {
+        Some(stem) => [
+            format!("{stem}+/#"),
+            stem.strip_suffix('/').unwrap_or(stem).to_owned(),
+        ],
+        None => [format!("{filter}/#"), String::new()],
+    };
+    let texts = texts.iter().filter(|text| !text.is_empty());
+    texts.map(|text| text.parse().ok()).collect()
+}
+
+fn digests(message: &Message) -> (u64, u64) {
+    (
+        digest_of(message.topic.as_str().as_bytes()),
+        digest_of(&message.payload),
+    )
+}
+
+fn remember(all: &mut HashMap<u64, u64>, (topic, payload): (u64, u64)) {
+    if all.len() < MAX_TOPICS || all.contains_key(&topic) {
+        all.insert(topic, payload);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bridge_core::Topic;
+
+    use super::*;
+
+    #[test]
+    fn i08_a_live_value_beats_a_fetched_one_and_a_repetition_corrects_only_older_ones() {
+        let value =
+            |topic, payload: &'static str| Message::new(Topic::parse(topic).unwrap(), payload);
+        let asked = [Subscription {
+            filter: "+".parse().unwrap(),
+            qos: QoS::AtLeastOnce,
+            no_local: false,
+        }];
+        let mut fetch = Fetch::new(asked.to_vec(), None);
+        fetch.live(&value("a", "newer"));
+        let taken =
+            ["a", "b", "b", "c", "c/wider"].map(|it| fetch.value(&value(it, "1")).is_some());
+        assert_eq!(taken, [false, true, false, true, false]);
+        fetch.live(&value("b", "older"));
+        assert!(fetch.needs_check());
+
+        let mut again = fetch.repetition(&asked).unwrap();
+        let values = [value("a", "newer"), value("b", "1"), value("c", "1")];
+        assert_eq!(
+            values.map(|it| again.value(&it).is_some()),
+            [false, true, false]
+        );
+        assert!(!again.needs_check());
+    }
+}

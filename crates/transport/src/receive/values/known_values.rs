@@ -1,0 +1,220 @@
+//! Remembers across a restart which retained values of two-way routes have crossed the bridge, so
+//! that their replays do not replace newer values at the other broker (decision 33).
+//!
+//! The file is written soon after a change, and at the end of the session. After a kill it lacks the
+//! latest changes.
+//!
+//! ```text
+//!   magic, digest of the configuration, { digest of a topic, digest of its payload }, CRC-32C
+//! ```
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{Acknowledge, Receipt};
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+use tracing::warn;
+
+use crate::publish::WriterShared;
+use crate::receive::ReaderShared;
+use crate::retained::echoes::{RetainedDigest, digest_of};
+
+const MAGIC: &[u8] = b"bridge-values-1\0";
+
+/// How often the values are compared with the file.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The pause after a write, for each 10,000 topics or part of them. It spares flash memory.
+const WRITE_PAUSE: Duration = Duration::from_secs(10);
+
+/// Gives the session the values that it has saved.
+pub(in crate::receive) async fn load(shared: &ReaderShared, path: PathBuf) {
+    let read = path.clone();
+    let reading = tokio::task::spawn_blocking(move || read_file(&read));
+    // Earlier versions saved the values for one client id.
+    let valid = ["", &shared.config.client_id].map(|client_id| configuration(shared, client_id));
+    match reading.await.map_err(io::Error::other).flatten() {
+        Ok(Some((saved_for, values))) if valid.contains(&Some(saved_for)) => {
+            let wanted = shared.wanted.borrow().clone();
+            let mut echoes = shared.writer.retained_echoes();
+            // Messages that wait at the broker arrive before the reader subscribes.
+            echoes.set_wanted(&wanted);
+            echoes.restore(values);
+        }
+        Ok(_) => {}
+        Err(error) => log_failure(&path, &error),
+    }
+}
+
+/// Keeps the file up to date, and a last time when the session has `ended`.
+pub(in crate::receive) async fn keep_saved(
+    shared: &ReaderShared,
+    path: PathBuf,
+    ended: &CancellationToken,
+) {
+    let (mut saved, mut pause, mut fails) = (None, CHECK_INTERVAL, false);
+    loop {
+        let is_last = ended.run_until_cancelled(sleep(pause)).await.is_none();
+        let values = shared.writer.retained_echoes().crossed_values();
+        let configuration = configuration(shared, "").filter(|_| !values.is_empty());
+        let content = configuration.map(|configuration| encode(configuration, &values));
+        let digest = Some(content.as_deref().map(digest_of));
+        pause = CHECK_INTERVAL;
+        if digest != saved {
+            let parts = u32::try_from(values.len().div_ceil(10_000)).unwrap_or(1);
+            pause += WRITE_PAUSE * parts.max(fails.into());
+            let written = path.clone();
+            let writing = tokio::task::spawn_blocking(move || write_file(&written, content));
+            let result = writing.await.map_err(io::Error::other).flatten();
+            if let (Err(error), false) = (&result, fails) {
+                log_failure(&path, error);
+            }
+            fails = result.is_err();
+            saved = digest.filter(|_| !fails);
+        }
+        if is_last {
+            return;
+        }
+    }
+}
+
+/// A digest of the broker, and of the receivers of the two-way topics: other receivers have not got
+/// the values. `None` if the session has no two-way route.
+fn configuration(shared: &ReaderShared, client_id: &str) -> Option<u64> {
+    let wanted = shared.wanted.borrow();
+    let two_way = wanted
+        .subscriptions
+        .iter()
+        .filter(|it| wanted.is_two_way(it));
+    let receivers: Vec<_> = two_way
+        .map(|asked| asked.filter.as_str())
+        .map(|filter| format!("{filter}\0{}", wanted.audience(filter)))
+        .collect();
+    let brokers = &shared.config.brokers;
+    let text = format!("{brokers}\0{client_id}\0{}", receivers.join("\0"));
+    (!receivers.is_empty()).then(|| digest_of(text.as_bytes()))
+}
+
+fn log_failure(path: &Path, error: &io::Error) {
+    warn!(
+        event = "retained_values_forgotten",
+        file = %path.display(),
+        error = %error,
+        "cannot save or read which retained values have crossed: on a route in both directions, \
+         an old value may replace one that was published while the bridge was stopped"
+    );
+}
+
+fn read_file(path: &Path) -> io::Result<Option<(u64, Vec<RetainedDigest>)>> {
+    let bytes = match fs::read(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        bytes => bytes?,
+    };
+    let damaged = || io::Error::new(io::ErrorKind::InvalidData, "the file is damaged");
+    decode(&bytes).map(Some).ok_or_else(damaged)
+}
+
+/// Without content, or if it cannot be written, no outdated file stays.
+fn write_file(path: &Path, content: Option<Vec<u8>>) -> io::Result<()> {
+    let remove = || match fs::remove_file(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    };
+    match content {
+        Some(bytes) => replace_file(path, &bytes).or_else(|error| remove().and(Err(error))),
+        None => remove(),
+    }
+}
+
+/// Replaces the file atomically, also in a crash.
+fn replace_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let folder = path.parent().unwrap_or_else(|| Path::new("."));
+    // Other users may not read the files of the bridge.
+    let mut builder = fs::DirBuilder::new();
+    builder.recursive(true).mode(0o750).create(folder)?;
+    let mut new = path.as_os_str().to_owned();
+    new.push(".new");
+    let mut options = File::options();
+    options.write(true).create(true).truncate(true).mode(0o640);
+    let mut file = options.open(&new)?;
+    file.write_all(bytes)?;
+    file.sync_all()?;
+    fs::rename(&new, path)?;
+    File::open(folder)?.sync_all()
+}
+
+fn encode(configuration: u64, values: &[RetainedDigest]) -> Vec<u8> {
+    let mut bytes = MAGIC.to_vec();
+    bytes.extend(configuration.to_le_bytes());
+    for RetainedDigest(topic, payload) in values {
+        bytes.extend(topic.to_le_bytes());
+        bytes.extend(payload.to_le_bytes());
+    }
+    bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
+    bytes
+}
+
+fn decode(bytes: &[u8]) -> Option<(u64, Vec<RetainedDigest>)> {
+    let (content, checksum) = bytes.split_last_chunk()?;
+    if crc32c::crc32c(content) != u32::from_le_bytes(*checksum) {
+        return None;
+    }
+    let (configuration, digests) = content.strip_prefix(MAGIC)?.split_first_chunk()?;
+    let (pairs, _) = digests.as_chunks().0.as_chunks();
+    let values = pairs.iter().map(|&[topic, payload]| {
+        RetainedDigest(u64::from_le_bytes(topic), u64::from_le_bytes(payload))
+    });
+    Some((u64::from_le_bytes(*configuration), values.collect()))
+}
+
+/// The right to acknowledge a retained value of a two-way route. The value has crossed only when
+/// it is settled: until then, a stop may lose it.
+#[derive(Debug)]
+pub(in crate::receive) struct ValueAckHandle {
+    pub(in crate::receive) acknowledge: Receipt,
+    pub(in crate::receive) writer: Arc<WriterShared>,
+    pub(in crate::receive) digest: RetainedDigest,
+}
+
+impl Acknowledge for ValueAckHandle {
+    fn settled(self: Box<Self>) {
+        self.writer.retained_echoes().settled(self.digest);
+        self.acknowledge.settled();
+    }
+
+    fn leave(self: Box<Self>) {
+        self.acknowledge.leave();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const VALUES: [RetainedDigest; 2] = [RetainedDigest(1, 2), RetainedDigest(3, u64::MAX)];
+
+    #[test]
+    fn a_session_without_values_has_no_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("plant.values");
+        write_file(&path, Some(encode(7, &VALUES))).unwrap();
+        assert_eq!(read_file(&path).unwrap(), Some((7, VALUES.to_vec())));
+        write_file(&path, None).unwrap();
+        assert_eq!(read_file(&path).unwrap(), None);
+    }
+
+    #[test]
+    fn i25_a_file_that_is_cut_or_changed_is_none_and_no_panic() {
+        let bytes = encode(7, &VALUES);
+        for at in 0..bytes.len() {
+            assert_eq!(decode(&bytes[..at]), None, "cut at {at}");
+            let mut changed = bytes.clone();
+            changed[at] ^= 1;
+            assert_eq!(decode(&changed), None, "changed at {at}");
+        }
+    }
+}

@@ -1,0 +1,4 @@
+//! What both directions of a two-way route know about retained values.
+
+pub(crate) mod echoes;
+pub(crate) mod ordering;

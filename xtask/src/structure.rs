@@ -1,0 +1,145 @@
+//! Checks that the folders and files at the top of each crate do not import each other in a circle.
+//!
+//! It reads the paths that begin with `crate::` or `super::`. A name that `lib.rs` exports counts
+//! for the module that has it. Tests may import anything.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::step::root;
+
+/// For each module, the modules that it imports.
+type Imports = BTreeMap<String, BTreeSet<String>>;
+
+fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> {
+    folder.read_dir().unwrap().map(|it| it.unwrap().path())
+}
+
+fn is_word(c: char) -> bool {
+    c.is_alphanumeric() || c == '_'
+}
+
+/// The code of a file, without comments and tests.
+fn code(path: &Path) -> String {
+    let text = fs::read_to_string(path).unwrap();
+    let text = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+    let lines = text.lines().filter(|it| !it.trim().starts_with("//"));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+/// The first name of each path at the beginning of `text`: `{a::{b, c}, d}` has `a` and `d`.
+fn first_names(text: &str) -> Vec<String> {
+    let word = |text: &str| text.trim().chars().take_while(|c| is_word(*c)).collect();
+    let Some(list) = text.strip_prefix('{') else {
+        return vec![word(text)];
+    };
+    let (mut names, mut depth) = (vec![word(list)], 0);
+    for (at, c) in list.char_indices() {
+        match c {
+            '{' => depth += 1,
+            '}' if depth == 0 => break,
+            '}' => depth -= 1,
+            ',' if depth == 0 => names.push(word(&list[at + 1..])),
+            _ => {}
+        }
+    }
+    names
+}
+
+/// Adds the names that `path` takes from the top of its crate, which is `depth` levels above it.
+fn add_names(path: &Path, depth: usize, names: &mut BTreeSet<String>) {
+    if path.file_stem().is_some_and(|name| name == "tests") {
+        return;
+    }
+    if path.is_dir() {
+        entries(path).for_each(|below| add_names(&below, depth + 1, names));
+    } else if path.extension().is_some_and(|it| it == "rs") {
+        let code = code(path);
+        for start in ["crate::".to_owned(), "super::".repeat(depth)] {
+            let paths = code.match_indices(&start).map(|(at, _)| at + start.len());
+            names.extend(paths.flat_map(|at| first_names(&code[at..])));
+        }
+    }
+}
+
+fn imports(src: &Path) -> Imports {
+    let mut all = Imports::new();
+    for path in entries(src) {
+        let module = path.file_stem().unwrap().to_str().unwrap().to_owned();
+        add_names(&path, 1, all.entry(module).or_default());
+    }
+    all.retain(|module, _| !["lib", "main", "bin", "testing"].contains(&module.as_str()));
+    let mut owners: BTreeMap<_, _> = all.keys().map(|it| (it.clone(), it.clone())).collect();
+    let library = Some(src.join("lib.rs")).filter(|it| it.exists());
+    for export in library
+        .map(|it| code(&it))
+        .unwrap_or_default()
+        .split("use ")
+    {
+        let statement = export.split(';').next().unwrap();
+        let mut words = statement.split(|c| !is_word(c)).filter(|it| *it != "self");
+        if let Some(module) = words
+            .find(|it| !it.is_empty())
+            .filter(|it| all.contains_key(*it))
+        {
+            for name in words.filter(|it| !it.is_empty()) {
+                owners.entry(name.to_owned()).or_insert(module.to_owned());
+            }
+        }
+    }
+    for (module, names) in &mut all {
+        let modules = names.iter().filter_map(|name| owners.get(name));
+        *names = modules.filter(|it| *it != module).cloned().collect();
+    }
+    all
+}
+
+/// The modules that are in a circle, or between two circles, with their imports.
+fn circles(mut imports: Imports) -> Imports {
+    loop {
+        let before = imports.clone();
+        imports.retain(|module, imported| {
+            imported.retain(|it| before.contains_key(it));
+            !imported.is_empty() && before.values().any(|it| it.contains(module))
+        });
+        if imports == before {
+            return imports;
+        }
+    }
+}
+
+fn add_sources(folder: &Path, sources: &mut Vec<PathBuf>) {
+    if folder.join("src").is_dir() {
+        sources.push(folder.join("src"));
+    } else if folder.is_dir() {
+        entries(folder).for_each(|below| add_sources(&below, sources));
+    }
+}
+
+#[test]
+fn no_crate_has_an_import_circle() {
+    let mut sources = vec![root().join("xtask/src")];
+    add_sources(&root().join("crates"), &mut sources);
+    assert!(sources.len() > 20, "found only {sources:?}");
+    for src in sources {
+        let found = circles(imports(&src));
+        assert!(found.is_empty(), "{}: {found:#?}", src.display());
+    }
+}
+
+#[test]
+fn a_circle_is_found_through_a_folder_and_an_exported_name() {
+    let src = tempfile::tempdir().unwrap();
+    fs::create_dir(src.path().join("a")).unwrap();
+    for (file, text) in [
+        ("lib.rs", "pub use a::{First, Second};"),
+        ("a/inner.rs", "use super::super::b::Third;"),
+        ("b.rs", "use crate::{c::{X, Y}, Second};"),
+        ("c.rs", "// crate::b\n"),
+    ] {
+        fs::write(src.path().join(file), text).unwrap();
+    }
+    let found = circles(imports(src.path()));
+    assert_eq!(found.keys().collect::<Vec<_>>(), ["a", "b"]);
+}
