@@ -7,11 +7,11 @@ mod fields;
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::collections::VecDeque;
 use std::io::{self, IsTerminal as _};
-use std::sync::{Mutex, PoisonError};
 
 use bridge_core::{Clock as _, SystemClock};
 use bridge_dlq_admin::LogEvent;
 use clap::ValueEnum;
+use parking_lot::Mutex;
 use tracing::{Event, Level, Subscriber};
 use tracing_appender::non_blocking::WorkerGuard;
 use tracing_subscriber::filter::ParseError;
@@ -79,8 +79,7 @@ impl std::fmt::Debug for ProcessLog {
 
 impl bridge_service::Log for ProcessLog {
     fn latest_events(&self) -> Vec<LogEvent> {
-        let latest = LATEST.lock().unwrap_or_else(PoisonError::into_inner);
-        latest.iter().cloned().collect()
+        LATEST.lock().iter().cloned().collect()
     }
 
     fn lost_lines(&self) -> u64 {
@@ -125,7 +124,7 @@ impl<S: Subscriber> Layer<S> for Latest {
             event,
             text,
         };
-        let mut latest = LATEST.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut latest = LATEST.lock();
         if latest.len() >= MAX_EVENTS {
             latest.pop_front();
         }

@@ -4,10 +4,11 @@ mod jumps;
 
 use std::fmt;
 use std::future::poll_fn;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use parking_lot::Mutex;
 use rustix::time::{ClockId, clock_gettime};
 
 pub use self::jumps::ClockJumps;
@@ -163,10 +164,7 @@ impl ManualClock {
     }
 
     fn with<T>(&self, act: impl FnOnce(&mut (Timestamp, Duration)) -> T) -> T {
-        act(&mut self
-            .0
-            .lock()
-            .unwrap_or_else(std::sync::PoisonError::into_inner))
+        act(&mut self.0.lock())
     }
 
     /// Lets `by` pass on both clocks.

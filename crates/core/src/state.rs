@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::future::ready;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::{BoxFuture, StoreError};
 
@@ -54,7 +55,7 @@ pub struct MemoryState(Mutex<BTreeMap<String, String>>);
 
 impl StateStore for MemoryState {
     fn load<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Option<String>, StoreError>> {
-        let documents = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let documents = self.0.lock();
         Box::pin(ready(Ok(documents.get(name).cloned())))
     }
 
@@ -64,7 +65,7 @@ impl StateStore for MemoryState {
         old: Option<&'a str>,
         new: Option<&'a str>,
     ) -> BoxFuture<'a, Result<bool, StoreError>> {
-        let mut documents = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut documents = self.0.lock();
         let is_current = documents.get(name).map(String::as_str) == old;
         if is_current {
             documents.remove(name);

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Clock};
 use bridge_runtime::{Control, Trail};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio_util::task::TaskTracker;
 use tracing::error;
@@ -95,11 +96,11 @@ impl AppState {
     }
 
     pub(crate) fn rates(&self) -> MutexGuard<'_, RateWindow> {
-        self.rates.lock().unwrap_or_else(PoisonError::into_inner)
+        self.rates.lock()
     }
 
     pub(crate) fn history(&self) -> MutexGuard<'_, History> {
-        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+        self.history.lock()
     }
 
     /// Waits until all changes have ended.
@@ -144,10 +145,10 @@ pub(crate) struct OtherReplicas {
 
 impl ReplicaState {
     pub(crate) fn latest(&self) -> MutexGuard<'_, OtherReplicas> {
-        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
+        self.latest.lock()
     }
 
     pub(crate) fn news(&self) -> MutexGuard<'_, BTreeMap<BindingKey, bool>> {
-        self.news.lock().unwrap_or_else(PoisonError::into_inner)
+        self.news.lock()
     }
 }

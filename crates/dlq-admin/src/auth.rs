@@ -7,7 +7,7 @@ mod token;
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
@@ -15,6 +15,7 @@ use bridge_core::Clock;
 use bridge_net::http::Throttle;
 use bridge_net::keys::{Reload, Reloading};
 use bridge_trail::Actor;
+use parking_lot::Mutex;
 use tracing::{error, info};
 
 use self::sessions::{PageSessionId, PageSessions};
@@ -164,7 +165,7 @@ impl Auth {
     pub(crate) fn open(tokens: &[NamedToken], clock: Arc<dyn Clock>) -> Result<Self, FileError> {
         let auth = Self::closed(clock);
         let credentials = tokens.iter().map(Credential::open);
-        *guard(&auth.credentials) = credentials.collect::<Result<_, _>>()?;
+        *auth.credentials.lock() = credentials.collect::<Result<_, _>>()?;
         Ok(auth)
     }
 
@@ -193,8 +194,11 @@ impl Auth {
         };
         check_origin(method, headers, peer)?;
         let (now, id) = (self.clock.monotonic(), PageSessionId::of(id));
-        let who = guard(&self.credentials).iter().find_map(|credential| {
-            let via = guard(&credential.sessions).find(&id, &credential.token.current(), now)?;
+        let who = self.credentials.lock().iter().find_map(|credential| {
+            let via = credential
+                .sessions
+                .lock()
+                .find(&id, &credential.token.current(), now)?;
             Some(credential.who(via, peer))
         });
         who.ok_or(AuthError::NoLogin)
@@ -207,7 +211,7 @@ impl Auth {
             let token = format!("token {}", credential.token.current().fingerprint());
             *name == who.name && *role == who.role && who.via.ends_with(&token)
         };
-        who.is_local || guard(&self.credentials).iter().any(is_theirs)
+        who.is_local || self.credentials.lock().iter().any(is_theirs)
     }
 
     /// Opens a page session for a client that knows a token.
@@ -221,7 +225,10 @@ impl Auth {
         let (credential, token) = self.check(presented, peer).await?;
         let secret = random_id();
         let now = self.clock.monotonic();
-        let via = guard(&credential.sessions).open(PageSessionId::of(&secret), token, now);
+        let via = credential
+            .sessions
+            .lock()
+            .open(PageSessionId::of(&secret), token, now);
         let cookie = set_cookie(&secret, peer, sessions::LIFETIME);
         let who = credential.who(via, peer);
         Ok(NewSession { cookie, who })
@@ -231,8 +238,8 @@ impl Auth {
     /// cookie.
     pub(crate) fn log_out(&self, headers: &HeaderMap, peer: Peer) -> HeaderValue {
         if let Some(id) = cookie(headers, peer) {
-            for credential in guard(&self.credentials).iter() {
-                guard(&credential.sessions).close(&PageSessionId::of(id));
+            for credential in self.credentials.lock().iter() {
+                credential.sessions.lock().close(&PageSessionId::of(id));
             }
         }
         set_cookie("", peer, Duration::ZERO)
@@ -241,7 +248,7 @@ impl Auth {
     /// Accepts only these tokens from now on. Page sessions end unless the name, the role and the
     /// origin of their token are unchanged. This blocks, because it reads the files of new tokens.
     pub(crate) fn set_tokens(&self, tokens: &[NamedToken]) {
-        let old = guard(&self.credentials).clone();
+        let old = self.credentials.lock().clone();
         let credentials = tokens.iter().filter_map(|token| {
             let kept = old
                 .iter()
@@ -261,13 +268,13 @@ impl Auth {
             })
         });
         let credentials = credentials.collect();
-        *guard(&self.credentials) = credentials;
+        *self.credentials.lock() = credentials;
     }
 
     /// Checks whether the files of the tokens have changed. This blocks, because a disk may be
     /// slow.
     pub(crate) fn reload_tokens(&self) {
-        let credentials = guard(&self.credentials).clone();
+        let credentials = self.credentials.lock().clone();
         for credential in credentials {
             match credential.token.reload() {
                 Reload::Unchanged => {}
@@ -295,7 +302,7 @@ impl Auth {
         peer: Peer,
     ) -> Result<(Arc<Credential>, Arc<Token>), AuthError> {
         let look = || {
-            guard(&self.credentials).iter().find_map(|credential| {
+            self.credentials.lock().iter().find_map(|credential| {
                 let token = credential.token.current();
                 token.is(presented).then(|| (credential.clone(), token))
             })
@@ -309,10 +316,6 @@ impl Auth {
             AuthError::WrongToken
         })
     }
-}
-
-fn guard<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn bearer(value: &HeaderValue) -> Option<&str> {

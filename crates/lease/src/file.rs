@@ -16,15 +16,15 @@ mod record;
 mod tests;
 mod volume;
 
-use std::fmt;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
+use std::{fmt, io};
 
 use bridge_core::{BoxFuture, Clock, Name, StateStore};
 use bridge_queue::StateFolder;
+use parking_lot::Mutex;
 use tokio::sync::Mutex as AsyncMutex;
 
 use self::record::{LeaseRecord, RecordParseError};
@@ -201,7 +201,7 @@ impl FileLeaseShared {
     /// Remembers what was read. Returns for how long the record has been unchanged, and how many
     /// times in a row it was missing.
     fn observe(&self, record: Option<&LeaseRecord>) -> (Duration, u32) {
-        let mut seen = self.observed.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = self.observed.lock();
         seen.missing = match record {
             Some(_) => 0,
             None => seen.missing.saturating_add(1),

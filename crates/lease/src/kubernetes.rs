@@ -13,11 +13,12 @@ mod term;
 
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{BoxFuture, Clock, Name, StateStore};
 use k8s_openapi::api::coordination::v1::Lease as LeaseObject;
+use parking_lot::Mutex;
 
 use self::api::{LeaseApi, WriteMode};
 use self::documents::LeaseDocuments;
@@ -135,7 +136,7 @@ impl KubernetesLease {
     fn observe(&self, object: &LeaseObject, term: Option<&StoredTerm>) -> Duration {
         let version = || object.metadata.resource_version.clone();
         let seen = term.cloned().ok_or_else(version);
-        let mut observed = self.observed.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut observed = self.observed.lock();
         observed.unchanged_for(seen, self.clock.monotonic())
     }
 

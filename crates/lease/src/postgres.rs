@@ -17,12 +17,13 @@ mod session;
 mod statements;
 
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{BoxFuture, Clock, Name, StateStore};
 use bridge_postgres::{ConnectError, Connection, Connector, PostgresSettings, PostgresState};
+use parking_lot::{Mutex, MutexGuard};
 use tokio_postgres::Row;
 use tokio_postgres::types::{ToSql, Type};
 use tracing::warn;
@@ -165,10 +166,7 @@ impl PostgresLease {
         ttl: Duration,
         first: Option<&LeaseClaim>,
     ) -> Result<Connection, LeaseStoreError> {
-        let kept = {
-            let kept = self.connection.lock();
-            kept.unwrap_or_else(PoisonError::into_inner).take()
-        };
+        let kept = self.connection.lock().take();
         if let Some(connection) = kept.filter(Connection::is_usable) {
             return Ok(connection);
         }
@@ -181,12 +179,11 @@ impl PostgresLease {
     }
 
     fn beside(&self) -> MutexGuard<'_, Option<LeaseClaim>> {
-        self.beside.lock().unwrap_or_else(PoisonError::into_inner)
+        self.beside.lock()
     }
 
     fn return_connection(&self, connection: Connection) {
-        let kept = self.connection.lock();
-        *kept.unwrap_or_else(PoisonError::into_inner) = Some(connection);
+        *self.connection.lock() = Some(connection);
     }
 
     async fn rows(
@@ -302,7 +299,7 @@ impl PostgresLease {
 
     /// The version from the last look, and whether it has been unchanged for long enough.
     fn last_check(&self) -> RowCheck {
-        let seen = self.observed.lock().unwrap_or_else(PoisonError::into_inner);
+        let seen = self.observed.lock();
         let last = seen.version.last(self.clock.monotonic());
         RowCheck {
             first: last.is_none(),
@@ -313,7 +310,7 @@ impl PostgresLease {
 
     /// Remembers a new version, and how long it has to stay unchanged.
     fn observe(&self, version: Option<(i64, i64)>, needed: Duration) {
-        let mut seen = self.observed.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = self.observed.lock();
         seen.version.unchanged_for(version, self.clock.monotonic());
         seen.needed = needed;
     }
@@ -322,7 +319,7 @@ impl PostgresLease {
     fn held(&self, claim: &LeaseClaim, row: &Row) -> Result<AcquireError, LeaseStoreError> {
         let token: Option<i64> = self.column(row, "token")?;
         let now = self.clock.monotonic();
-        let mut seen = self.observed.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = self.observed.lock();
         let first_look = seen.version.last(now).is_none();
         let Some(token) = token else {
             if !seen.version.is(&None) {

@@ -1,8 +1,8 @@
 //! The journal as the runtime uses it: a [`Store`] over one folder.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::mpsc::{self, Sender};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use bridge_core::{
     StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use futures_channel::oneshot;
+use parking_lot::Mutex;
 
 use crate::disk::lock::{self, FolderLock};
 use crate::disk::{FileSystem, FolderLayout, OnSync, RealFileSystem};
@@ -101,10 +102,7 @@ impl Journal {
             let thread = std::thread::Builder::new().name(name.to_owned());
             thread.spawn(work).map_err(no_thread)
         };
-        let threads = journal
-            .threads
-            .get_mut()
-            .unwrap_or_else(PoisonError::into_inner);
+        let threads = journal.threads.get_mut();
         threads.push(spawn("journal-write", Box::new(move || writer.run()))?);
         threads.push(spawn("journal-read", Box::new(move || reader.run()))?);
         Ok((journal, report))
@@ -143,10 +141,10 @@ impl Journal {
         self.shared.lock().closing = true;
         self.shared.wake();
         let lock = |reader: &Mutex<Option<Sender<ReaderJob>>>| {
-            drop(reader.lock().unwrap_or_else(PoisonError::into_inner).take());
+            drop(reader.lock().take());
         };
         lock(&self.reader);
-        let mut threads = self.threads.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut threads = self.threads.lock();
         for thread in threads.drain(..) {
             if thread.join().is_err() {
                 tracing::error!(
@@ -156,12 +154,7 @@ impl Journal {
             }
         }
         drop(threads);
-        drop(
-            self.lock
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .take(),
-        );
+        drop(self.lock.lock().take());
     }
 
     /// Sets the space that the journal may take, and the bindings that have a guaranteed share of
@@ -222,7 +215,7 @@ impl Journal {
         };
         let (answer, result) = oneshot::channel();
         let job = job(slot, answer);
-        let reader = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
+        let reader = self.reader.lock();
         let sent = reader.as_ref().is_some_and(|jobs| jobs.send(job).is_ok());
         drop(reader);
         if sent {

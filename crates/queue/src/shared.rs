@@ -4,7 +4,7 @@
 pub(crate) mod retained;
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::task::{Wake, Waker};
 use std::thread::{self, Thread};
 use std::time::Duration;
@@ -14,6 +14,7 @@ use bridge_core::{
     StoredMessage, Timestamp,
 };
 use futures_channel::oneshot;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::disk::{FileSystem, FolderLayout};
 use crate::index::{JournalIndex, SlotId};
@@ -193,7 +194,7 @@ impl JournalShared {
     /// A poisoned lock can be ignored: if a panic leaves the state inconsistent, the writer has
     /// ended as well.
     pub(crate) fn lock(&self) -> MutexGuard<'_, JournalState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Registers the current thread, so that it is woken when there is something to write.

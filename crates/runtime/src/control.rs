@@ -20,7 +20,7 @@ mod resync;
 mod scan;
 mod waiting;
 
-use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use bridge_core::{
     BindingKey, Clock, MemoryBudget, MessageId, PeerQueues, ReadFrom, ReadLimit, RetainedError,
@@ -28,6 +28,7 @@ use bridge_core::{
 };
 use bridge_trail::Trail;
 use futures_util::future::try_join_all;
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;

@@ -8,7 +8,7 @@ mod steps;
 
 use std::collections::VecDeque;
 use std::pin::{Pin, pin};
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
@@ -17,6 +17,7 @@ use bridge_core::{
     Subscription, Topic, TopicFilter, UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
+use parking_lot::{RwLock, RwLockReadGuard};
 use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, Semaphore};
 use tokio::task::consume_budget;
@@ -107,13 +108,13 @@ impl Router {
     /// messages.
     pub(crate) fn set(&self, session: &Name, topology: &Topology) {
         let table = RouteTable::new(session, topology);
-        *self.routes.write().unwrap_or_else(PoisonError::into_inner) = table;
+        *self.routes.write() = table;
         self.replaced.notify_one();
     }
 
     /// The current routes. They do not change while the guard exists.
     fn routes(&self) -> RwLockReadGuard<'_, RouteTable> {
-        self.routes.read().unwrap_or_else(PoisonError::into_inner)
+        self.routes.read()
     }
 }
 

@@ -3,10 +3,11 @@
 pub(crate) mod window;
 
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bridge_core::{AckRun, Acknowledge, Receipt};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::settlement::window::WindowSlot;
@@ -167,8 +168,7 @@ impl SettlementToken {
 
 impl Settlement {
     fn receipt(&self) -> MutexGuard<'_, Option<Receipt>> {
-        let receipt = self.acknowledge.lock();
-        receipt.unwrap_or_else(PoisonError::into_inner)
+        self.acknowledge.lock()
     }
 }
 

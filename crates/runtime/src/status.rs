@@ -6,14 +6,16 @@ pub(crate) mod trend;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bridge_core::quantity::show_duration;
 use bridge_core::{
-    BindingKey, Clock, LinkState, Name, SourceState, Store, StoreUsage, Timestamp, TopicFilter,
+    BindingKey, Clock, DeliveryStore, LinkState, Name, SourceState, Store, StoreUsage, Timestamp,
+    TopicFilter,
 };
 use bridge_trail::Trail;
+use parking_lot::{Mutex, MutexGuard};
 use tracing::{error, info, warn};
 
 use crate::StepCounts;
@@ -363,7 +365,7 @@ impl StatusReader {
     }
 
     fn memory(&self) -> MutexGuard<'_, StatusMemory> {
-        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+        self.memory.lock()
     }
 
     fn now(&self) -> ClockReading {

@@ -1,9 +1,10 @@
 //! The running routes and sessions of the latest configuration, and a binding for each destination.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::Arc;
 
 use bridge_core::{BindingKey, Name, Sink, Source};
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::Semaphore;
 
 use crate::delivery::binding::RunningBinding;
@@ -83,10 +84,7 @@ pub(crate) struct SharedTopology {
 
 impl SharedTopology {
     pub(crate) fn current(&self) -> Arc<Topology> {
-        self.current
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.current.read().clone()
     }
 
     /// The binding with this name, id or queue, if it is in the configuration.
@@ -99,17 +97,12 @@ impl SharedTopology {
     }
 
     pub(crate) fn set(&self, topology: Topology) {
-        *self.current.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(topology);
+        *self.current.write() = Arc::new(topology);
     }
 }
 
 impl RetirementProgress {
     pub(crate) fn stage(&self, session: &Name) -> DrainStage {
-        self.stages
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .get(session)
-            .copied()
-            .unwrap_or_default()
+        self.stages.lock().get(session).copied().unwrap_or_default()
     }
 }

@@ -4,8 +4,8 @@ pub(crate) mod symptoms;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use bridge_core::{BoxFuture, Clock, Name, Replicas, Timestamp};
 use bridge_dlq_admin::{
@@ -16,6 +16,7 @@ use bridge_runtime::{
     ConditionType, QueueRecorder, RuntimeStatus, ServiceFacts, StatusReader, Symptom,
 };
 use bridge_transport_kit::{SessionReader, SessionStats, SessionWriter};
+use parking_lot::{Mutex, RwLock};
 use prometheus::proto::MetricFamily;
 
 use crate::cluster::lease::Lease;
@@ -140,11 +141,7 @@ impl Observer {
         }
         let found = &mut facts.symptoms;
         found.extend(self.file.as_ref().and_then(ConfigFile::symptom));
-        let problem = self
-            .checkpoint_problem
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone();
+        let problem = self.checkpoint_problem.lock().clone();
         found.extend(problem.map(|problem| {
             let summary = "the checkpoints of the trail are not sent";
             Symptom::new(ConditionType::TrailIncomplete, summary).because(problem)
@@ -165,10 +162,7 @@ impl Observer {
     }
 
     pub(crate) fn set_checkpoint_problem(&self, problem: Option<String>) {
-        *self
-            .checkpoint_problem
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = problem;
+        *self.checkpoint_problem.lock() = problem;
     }
 
     /// The configuration that is in use.
@@ -190,7 +184,7 @@ impl Observer {
     pub fn metrics(&self) -> Vec<MetricFamily> {
         let (mut samples, applied) = (Samples::default(), self.applied());
         {
-            let _one = self.scraping.lock().unwrap_or_else(PoisonError::into_inner);
+            let _one = self.scraping.lock();
             self.overview.carry_over(&self.storage.take_carried_over());
             let lease = self.lease.as_ref();
             let on_standby =
@@ -250,7 +244,7 @@ impl Observer {
     pub(crate) fn set_config(&self, config: &Config, sessions: &Sessions) {
         let applied = Applied::new(config, sessions);
         self.client_ids.set_config(applied.config.clone());
-        *self.applied.write().unwrap_or_else(PoisonError::into_inner) = applied;
+        *self.applied.write() = applied;
     }
 
     pub(crate) fn set_stopping(&self) {
@@ -258,8 +252,7 @@ impl Observer {
     }
 
     fn applied(&self) -> Arc<Applied> {
-        let applied = self.applied.read();
-        applied.unwrap_or_else(PoisonError::into_inner).clone()
+        self.applied.read().clone()
     }
 }
 

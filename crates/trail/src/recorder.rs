@@ -2,14 +2,15 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use bridge_core::{Clock, MemoryBudget};
 use bytes::Bytes;
 use futures_channel::oneshot;
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use tracing::error;
 
 use crate::block::records::MAX_RECORDS;
@@ -182,7 +183,7 @@ impl RecordBuffer {
 
 impl Recorder {
     fn lock(&self) -> MutexGuard<'_, RecordBuffer> {
-        self.buffer.lock().unwrap_or_else(PoisonError::into_inner)
+        self.buffer.lock()
     }
 
     /// Adds a record. The thread reads its payload, unless too many payloads wait already.
@@ -319,16 +320,12 @@ impl Recorder {
             }
             if !is_shared {
                 let idle = |waiting: &mut RecordBuffer| waiting.is_idle();
-                let woken = self
-                    .changed
-                    .wait_timeout_while(waiting, RETENTION_INTERVAL, idle);
-                waiting = woken.unwrap_or_else(PoisonError::into_inner).0;
+                self.changed
+                    .wait_while_for(&mut waiting, idle, RETENTION_INTERVAL);
             }
             let collects = |waiting: &mut RecordBuffer| !waiting.should_flush();
-            drop(
-                self.changed
-                    .wait_timeout_while(waiting, FLUSH_INTERVAL, collects),
-            );
+            self.changed
+                .wait_while_for(&mut waiting, collects, FLUSH_INTERVAL);
         }
     }
 

@@ -8,7 +8,9 @@ use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::OnceLock;
+
+use parking_lot::Mutex;
 
 use crate::chain_event::OperatorAction;
 
@@ -56,7 +58,7 @@ impl SpoolWriter {
     }
 
     fn write(&self, part: &OperatorAction) -> io::Result<()> {
-        let mut kept = self.file.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kept = self.file.lock();
         // After a failed write, the next part goes to a new file, not behind half a line.
         let mut file = match kept.take() {
             Some(file) => file,

@@ -12,14 +12,15 @@ mod publish_handle;
 mod state_loss;
 
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
     BoxFuture, Clock, LinkState, Outage, Permit, Publication, ReconnectOutcome, Sink,
 };
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
+use parking_lot::{Mutex, MutexGuard};
 use std::task::Context;
 use tokio::sync::{Notify, OwnedSemaphorePermit};
 use tokio::time::{sleep, timeout};
@@ -200,21 +201,19 @@ impl Sink for MqttWriter {
     fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
             self.task.close().await;
-            *self.open.lock().unwrap_or_else(PoisonError::into_inner) = None;
+            *self.open.lock() = None;
         })
     }
 }
 
 impl WriterShared {
     pub(crate) fn order(&self) -> MutexGuard<'_, BrokerOrder> {
-        self.order.lock().unwrap_or_else(PoisonError::into_inner)
+        self.order.lock()
     }
 
     /// The retained values that this connection has published and received.
     pub(crate) fn retained_echoes(&self) -> MutexGuard<'_, RetainedEchoes> {
-        self.retained_echoes
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.retained_echoes.lock()
     }
 
     pub(crate) fn new(
@@ -266,21 +265,15 @@ impl WriterShared {
     }
 
     fn state_loss(&self) -> MutexGuard<'_, StateLossDetector> {
-        self.state_loss
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.state_loss.lock()
     }
 
     fn publish_handle(&self) -> Option<Arc<PublishHandle>> {
-        let publish_handle = self.publish_handle.lock();
-        publish_handle
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.publish_handle.lock().clone()
     }
 
     fn set(&self, publish_handle: Option<Arc<PublishHandle>>) {
-        let current = self.publish_handle.lock();
-        *current.unwrap_or_else(PoisonError::into_inner) = publish_handle;
+        *self.publish_handle.lock() = publish_handle;
     }
 }
 

@@ -21,8 +21,8 @@ pub(crate) mod values;
 use std::collections::VecDeque;
 use std::future::pending;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
@@ -32,6 +32,7 @@ use bridge_core::{
 };
 use bridge_mqtt::ConnAck;
 use bridge_transport_kit::{DesiredSubscriptions, SessionState};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
@@ -480,13 +481,11 @@ impl ReaderShared {
     }
 
     fn overlaps(&self) -> MutexGuard<'_, Overlaps> {
-        self.overlaps.lock().unwrap_or_else(PoisonError::into_inner)
+        self.overlaps.lock()
     }
 
     fn subscription_status(&self) -> MutexGuard<'_, SubscriptionStatus> {
-        self.subscription_status
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.subscription_status.lock()
     }
 }
 

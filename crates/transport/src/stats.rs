@@ -1,10 +1,11 @@
 //! The counters of a session.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use bridge_core::{Answer, Outage, Timestamp, Verdict};
 use bridge_transport_kit::{SessionBytes, SessionStats};
+use parking_lot::Mutex;
 
 /// Counts a connection of a session as open until this guard is dropped.
 #[derive(Debug)]
@@ -62,23 +63,22 @@ macro_rules! counters {
             /// The client id of the connection: the configured one, or the one that the broker
             /// assigned.
             pub(crate) fn client_id(&self) -> String {
-                let client_id = self.client_id.lock();
-                client_id.unwrap_or_else(PoisonError::into_inner).clone()
+                                self.client_id.lock().clone()
             }
 
             pub(crate) fn connected_as(&self, client_id: &str) {
-                let mut known = self.client_id.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut known = self.client_id.lock();
                 client_id.clone_into(&mut known);
             }
 
             /// Why there is no connection.
             pub(crate) fn outage(&self) -> Option<Outage> {
-                self.outage.lock().unwrap_or_else(PoisonError::into_inner).clone()
+                self.outage.lock().clone()
             }
 
             /// Changes the information about the outage.
             pub(crate) fn change_outage(&self, change: impl FnOnce(&mut Option<Outage>)) {
-                change(&mut self.outage.lock().unwrap_or_else(PoisonError::into_inner));
+                change(&mut self.outage.lock());
             }
 
             /// Counts the answer to an admitted message.

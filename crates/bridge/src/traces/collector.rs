@@ -3,7 +3,6 @@
 //! The retries are here, because those of the library end after some seconds, and its errors do not say why a request failed.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_net::dial::TcpDialer;
@@ -12,6 +11,7 @@ use bridge_net::url::HttpUrl;
 use bytes::Bytes;
 use hyper::header::{self, HeaderMap};
 use hyper::{Request, Response};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
@@ -125,9 +125,7 @@ impl Collector {
     }
 
     fn connection(&self) -> MutexGuard<'_, Option<HttpConnection>> {
-        self.connection
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.connection.lock()
     }
 }
 

@@ -1,7 +1,9 @@
 //! Where a [`Sink`](crate::Sink) puts its answers, and where its caller takes them.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::{AdmissionError, Answer, Unanswered};
 
@@ -164,7 +166,7 @@ impl Drop for Reply {
 }
 
 fn lock(list: &Mutex<AnswerList>) -> MutexGuard<'_, AnswerList> {
-    list.lock().unwrap_or_else(PoisonError::into_inner)
+    list.lock()
 }
 
 #[cfg(test)]

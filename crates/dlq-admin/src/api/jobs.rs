@@ -1,7 +1,7 @@
 //! Jobs: redrives and deletions of any number of dead letters, which run in the background.
 
 use std::fmt::Display;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
@@ -9,6 +9,7 @@ use axum::response::{IntoResponse, Response};
 use bridge_runtime::{
     DeadLetterFilter, EntryResult, JobId, JobKind, JobObserver, JobState, JobStatus,
 };
+use parking_lot::{Mutex, MutexGuard};
 use tracing::error;
 
 use super::dead_letters::filter::FilterDisplay;
@@ -129,7 +130,7 @@ pub(crate) async fn begin(
 
 impl JobAudit {
     fn act(&self) -> MutexGuard<'_, AuditGuard> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     fn tell(&self, outcome: impl Display) {

@@ -4,7 +4,6 @@ use std::error::Error;
 use std::fmt;
 use std::iter::successors;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bridge_core::Name;
 use k8s_openapi::api::coordination::v1::Lease as LeaseObject;
@@ -12,6 +11,7 @@ use kube::api::{ObjectMeta, PostParams};
 use kube::config::Kubeconfig;
 use kube::core::Status;
 use kube::{Api, Client, Config};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::LeaseStoreError;
 
@@ -87,7 +87,7 @@ impl LeaseApi {
     }
 
     fn idle(&self) -> MutexGuard<'_, Option<Api<LeaseObject>>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+        self.idle.lock()
     }
 
     async fn take_client(&self) -> Result<Api<LeaseObject>, LeaseStoreError> {

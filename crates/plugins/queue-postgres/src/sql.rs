@@ -11,7 +11,7 @@ mod trail;
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, Once, PoisonError};
+use std::sync::{Arc, Once};
 use std::time::{Duration, SystemTime};
 
 use bridge_core::{
@@ -23,6 +23,7 @@ use bridge_postgres::{
 };
 use futures_util::TryStreamExt as _;
 use futures_util::future::{join, try_join, try_join5};
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_postgres::error::SqlState;
@@ -100,7 +101,7 @@ impl PostgresDatabase {
 
     async fn connection(&self) -> Result<Connection, StoreError> {
         let idle = loop {
-            let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut idle = self.idle.lock();
             match idle.pop() {
                 Some(connection) if !connection.is_usable() => {}
                 found => break found,
@@ -176,7 +177,7 @@ impl PostgresDatabase {
 
     /// Keeps a connection for later requests. Beside the readers, two stores write.
     fn return_to_pool(&self, connection: Connection) {
-        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut idle = self.idle.lock();
         if idle.len() < MAX_CONCURRENT_QUERIES + 2 {
             idle.push(connection);
         }

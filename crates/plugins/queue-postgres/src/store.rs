@@ -5,8 +5,8 @@ pub(crate) mod writer;
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
@@ -15,6 +15,7 @@ use bridge_core::{
     StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View, process_task,
 };
 use futures_channel::oneshot;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, Semaphore, watch};
 
@@ -167,7 +168,7 @@ impl SharedStore {
     /// Why the space of delivered messages is not freed. One failure may be a reader with a lock.
     pub fn drop_failure(&self) -> Option<StoreError> {
         let failure = self.shared.drop_failure.lock();
-        let failure = failure.unwrap_or_else(PoisonError::into_inner).clone();
+        let failure = failure.clone();
         failure.and_then(|(failure, times)| (times > 1).then_some(failure))
     }
 
@@ -369,7 +370,7 @@ impl StoreShared {
     }
 
     pub(crate) fn state(&self) -> MutexGuard<'_, QueueState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     pub(crate) fn epoch(&self) -> u64 {
@@ -395,13 +396,12 @@ impl StoreShared {
     }
 
     pub(crate) fn owner(&self) -> QueueOwner {
-        let owner = self.owner.lock().unwrap_or_else(PoisonError::into_inner);
-        owner.clone()
+        self.owner.lock().clone()
     }
 
     /// The queues were opened by the term `token`.
     pub(crate) fn opened_by(&self, token: u64) {
-        let mut owner = self.owner.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut owner = self.owner.lock();
         owner.token = token;
     }
 

@@ -1,8 +1,8 @@
 //! Makes a message of a request, and answers when all bindings have settled it (I07).
 
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bridge_core::{FilterTrie, Message, Topic, TopicFilter};
 use bridge_net::http::{ConnectionSlot, RequestBody, Throttle};
@@ -16,6 +16,7 @@ use hyper::header::{
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
 use jiff::Timestamp;
+use parking_lot::{Mutex, MutexGuard};
 use percent_encoding::percent_decode_str;
 use serde_json::json;
 use subtle::ConstantTimeEq as _;
@@ -98,7 +99,7 @@ impl HttpEndpoint {
     }
 
     pub(crate) fn keys(&self) -> MutexGuard<'_, KnownKeys> {
-        self.keys.lock().unwrap_or_else(PoisonError::into_inner)
+        self.keys.lock()
     }
 
     pub(crate) async fn answer(

@@ -1,6 +1,6 @@
 //! Sends each message, or each batch, as one request.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bridge_core::{Answer, BoxFuture, Outgoing, Refusal};
 use bridge_transport_kit::{BatchParts, BatchSlot, LinkFault, Sender};
@@ -8,6 +8,7 @@ use bytes::Bytes;
 use hyper::header::{AUTHORIZATION, HeaderValue};
 use hyper::{Method, StatusCode};
 use jiff::Timestamp;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use crate::connection::PooledConnection;
@@ -52,7 +53,7 @@ impl HttpSender {
     }
 
     fn idle(&self) -> MutexGuard<'_, Vec<PooledConnection>> {
-        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut idle = self.idle.lock();
         idle.retain(PooledConnection::is_reusable);
         idle
     }
@@ -62,11 +63,7 @@ impl HttpSender {
     async fn deliver(&self, outgoing: &Outgoing) -> Result<Answer, LinkFault> {
         let login = self.authorization.get(&self.settings, None).await?;
         let (answer, unauthorized) = self.attempt(outgoing, login.clone()).await?;
-        let in_vain = || {
-            self.renewed_in_vain
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-        };
+        let in_vain = || self.renewed_in_vain.lock();
         if !unauthorized || in_vain().is_some_and(|at| at.elapsed() < READ_AGAIN) {
             return Ok(answer);
         }

@@ -1,12 +1,13 @@
 //! What producer and consumer share: the settings of librdkafka, its errors and its log.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bridge_config::Cursor;
 use bridge_transport_kit::LinkFault;
 use bridge_transport_kit::keys::{TlsVersion, Trust};
+use parking_lot::Mutex;
 use rdkafka::client::Client;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
@@ -200,7 +201,7 @@ impl ClientErrors {
 
     /// The fault for a failed request. The error of the connection says more than that of the request.
     pub(crate) fn explain(&self, error: &KafkaError) -> LinkFault {
-        let latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let latest = self.latest.lock();
         LinkFault::Unavailable(latest.clone().unwrap_or_else(|| error.to_string()))
     }
 
@@ -213,7 +214,7 @@ impl ClientErrors {
     fn note(&self, reason: &str) {
         // The rest differs each time, and each new reason is logged.
         let reason = reason.split(" (after ").next().unwrap_or(reason);
-        *self.latest.lock().unwrap_or_else(PoisonError::into_inner) = Some(reason.to_owned());
+        *self.latest.lock() = Some(reason.to_owned());
     }
 }
 

@@ -6,13 +6,14 @@
 
 use std::collections::HashSet;
 use std::hash::BuildHasher as _;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::Outgoing;
 use bridge_transport_kit::LinkFault;
 use foldhash::quality::RandomState;
+use parking_lot::Mutex;
 use rdkafka::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode as Code};
@@ -118,7 +119,7 @@ impl KafkaProducer {
     /// first batch that a partition stores, so it would not notice that it has refused an earlier one.
     /// Therefore only the first record of a key is sent until the key is [confirmed](Self::confirm).
     pub(crate) fn admits<'a>(&self, messages: impl Iterator<Item = &'a Outgoing>) -> Vec<KeyState> {
-        let (confirmed, mut seen) = (lock(&self.confirmed), HashSet::new());
+        let (confirmed, mut seen) = (self.confirmed.lock(), HashSet::new());
         let state = |outgoing| match self.digest(outgoing) {
             digest if confirmed.contains(&digest) => KeyState::Confirmed,
             digest if seen.insert(digest) => KeyState::First,
@@ -129,7 +130,7 @@ impl KafkaProducer {
 
     /// Kafka has stored these messages.
     pub(crate) fn confirm<'a>(&self, messages: impl Iterator<Item = &'a Outgoing>) {
-        let mut confirmed = lock(&self.confirmed);
+        let mut confirmed = self.confirmed.lock();
         if confirmed.len() >= MAX_KEYS {
             confirmed.clear();
         }
@@ -154,7 +155,7 @@ impl KafkaProducer {
             complete: Notify::new(),
         });
         if let Some(first) = messages.first() {
-            let mut topics = lock(&self.topics);
+            let mut topics = self.topics.lock();
             topics.insert(self.hasher.hash_one(&first.message.topic));
             if topics.len() >= MAX_TOPICS {
                 self.retire();
@@ -187,7 +188,7 @@ impl KafkaProducer {
         reports: &PendingReports,
         deadline: Instant,
     ) -> Vec<RecordReport> {
-        while lock(&reports.state).1 > 0 && Instant::now() < deadline {
+        while reports.state.lock().1 > 0 && Instant::now() < deadline {
             let until = deadline.min(Instant::now() + STOP_CHECK);
             if timeout_at(until, reports.complete.notified())
                 .await
@@ -199,7 +200,7 @@ impl KafkaProducer {
                     .purge(PurgeConfig::default().queue().non_blocking());
             }
         }
-        lock(&reports.state).0.clone()
+        reports.state.lock().0.clone()
     }
 }
 
@@ -229,7 +230,7 @@ impl Drop for DroppedElsewhere {
 
 impl PendingReports {
     fn set(&self, index: usize, result: Result<(), Code>) {
-        let (reports, missing) = &mut *lock(&self.state);
+        let (reports, missing) = &mut *self.state.lock();
         if let Some(report) = reports.get_mut(index).filter(|report| report.is_none()) {
             *report = Some(result);
             *missing -= 1;
@@ -278,8 +279,4 @@ const fn stops_the_topic(code: Code) -> bool {
 
 fn code_of(error: &KafkaError) -> Code {
     error.rdkafka_error_code().unwrap_or(Code::Fail)
-}
-
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

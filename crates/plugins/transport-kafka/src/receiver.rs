@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{BoxFuture, Message, Topic, TopicFilter};
 use bridge_transport_kit::{
     LinkFault, Receiver, RefusedFilters, SourceInbox, StartPosition, headers,
 };
+use parking_lot::{Mutex, MutexGuard};
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _, ConsumerContext, Rebalance};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode as Code};
@@ -16,11 +17,10 @@ use rdkafka::message::{BorrowedMessage, Headers as _};
 use rdkafka::{ClientConfig, ClientContext, Message as _, Offset, TopicPartitionList};
 use tracing::{debug, error, warn};
 
-use crate::TOMBSTONE;
 use crate::access::unreadable;
 use crate::client::{self, ClientErrors, blocking, drop_elsewhere, topic_error};
 use crate::offsets::Offsets;
-use crate::{KEY, KafkaSettings, TIMESTAMP};
+use crate::{KEY, KafkaSettings, TIMESTAMP, TOMBSTONE};
 
 /// The longest wait for a record, and the time between two updates of the offsets.
 const ROUND: Duration = Duration::from_millis(50);
@@ -272,11 +272,11 @@ fn new_consumer(config: &ClientConfig, errors: ClientErrors) -> Result<GroupCons
 
 impl GroupContext {
     fn offsets(&self) -> MutexGuard<'_, Offsets> {
-        self.offsets.lock().unwrap_or_else(PoisonError::into_inner)
+        self.offsets.lock()
     }
 
     fn take_resets(&self) -> Vec<String> {
-        std::mem::take(&mut self.resets.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut self.resets.lock())
     }
 
     /// Commits the end of each partition if the group has never read the topic. With
@@ -320,7 +320,7 @@ impl GroupContext {
 impl ClientContext for GroupContext {
     fn log(&self, level: RDKafkaLogLevel, facility: &str, words: &str) {
         if facility == "OFFSET" && matches!(level, RDKafkaLogLevel::Warning) {
-            let mut resets = self.resets.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut resets = self.resets.lock();
             resets.push(words.to_owned());
         } else {
             self.errors.log(level, facility, words);
@@ -366,10 +366,7 @@ impl ConsumerContext for GroupContext {
         let error = result
             .err()
             .filter(|error| error.rdkafka_error_code() != Some(Code::NoOffset));
-        let mut before = self
-            .commit_error
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut before = self.commit_error.lock();
         if let Some(error) = error.as_ref().filter(|_| *before != error) {
             warn!(event = "commit_failed", session = %self.errors.settings.name, %error, "offsets could not be committed; their records may be read again");
         }

@@ -7,18 +7,19 @@
 //! librdkafka repeats a request after a lost connection or a new leader, and Kafka recognises the
 //! repeat. Only after `answer_timeout` do the messages go back to their lanes.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Answer, BoxFuture, Outgoing, Refusal, Unanswered};
 use bridge_transport_kit::{BatchSlot, LinkFault, ProbeOptions, Sender};
+use parking_lot::Mutex;
 use rdkafka::error::RDKafkaErrorCode as Code;
 use rdkafka::metadata::Metadata;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
 
 use crate::client::{ClientErrors, blocking};
-use crate::producer::{KafkaProducer, KeyState, PendingReports, lock};
+use crate::producer::{KafkaProducer, KeyState, PendingReports};
 use crate::turn::{TopicTurn, TopicTurns};
 use crate::{KafkaSettings, record};
 
@@ -188,7 +189,7 @@ impl KafkaSender {
             .acquire()
             .await
             .map_err(LinkFault::unavailable)?;
-        let idle = lock(&self.idle).pop();
+        let idle = self.idle.lock().pop();
         let producer = match idle {
             Some(producer) => producer,
             None => KafkaProducer::new(self.errors.clone(), true).await?,
@@ -202,7 +203,9 @@ impl KafkaSender {
         open.truncate(count);
         let part = produce(producer, batch, open, None);
         let after = self.judge(&part, batch, turn, true).await?;
-        lock(&self.idle).extend(Some(part.producer).filter(|producer| producer.is_usable()));
+        self.idle
+            .lock()
+            .extend(Some(part.producer).filter(|producer| producer.is_usable()));
         Ok(after)
     }
 

@@ -1,12 +1,10 @@
 //! Keeps the calls for one topic in their order, and remembers which topics have trouble. No I/O.
 
 use std::collections::HashMap;
-use std::sync::Mutex;
 
 use bridge_core::{Answer, Topic, Unanswered};
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
-
-use crate::producer::lock;
 
 /// A topic is healthy again when its limit has grown to this.
 const HEALTHY_BYTES: u64 = 1 << 20;
@@ -49,7 +47,7 @@ pub(crate) struct TopicTurn<'a> {
 impl TopicTurns {
     pub(crate) fn join(&self, topic: &Topic) -> TopicTurn<'_> {
         let (handed_over, ended) = (oneshot::channel(), oneshot::channel());
-        let mut topics = lock(&self.0);
+        let mut topics = self.0.lock();
         let calls = topics.entry(topic.clone()).or_default();
         calls.running += 1;
         let own = EarlierCall {
@@ -95,12 +93,12 @@ impl TopicTurn<'_> {
 
     /// How many bytes may be sent at a time; `None` if the topic has no trouble.
     pub(crate) fn limit(&self) -> Option<u64> {
-        Some(lock(&self.turns.0).get(&self.topic)?.trouble?.limit)
+        Some(self.turns.0.lock().get(&self.topic)?.trouble?.limit)
     }
 
     /// The topic has trouble with more than `limit` bytes.
     pub(crate) fn reduce(&self, limit: u64, grows_slowly: bool) {
-        if let Some(calls) = lock(&self.turns.0).get_mut(&self.topic) {
+        if let Some(calls) = self.turns.0.lock().get_mut(&self.topic) {
             calls.trouble = Some(TopicTrouble {
                 limit,
                 grows_slowly,
@@ -110,7 +108,7 @@ impl TopicTurn<'_> {
 
     /// Kafka has stored records in good time.
     pub(crate) fn grow(&self) {
-        if let Some(calls) = lock(&self.turns.0).get_mut(&self.topic) {
+        if let Some(calls) = self.turns.0.lock().get_mut(&self.topic) {
             let grown = calls.trouble.map(|trouble| TopicTrouble {
                 limit: trouble.limit
                     + trouble.limit / if trouble.grows_slowly { 32 } else { 2 }
@@ -124,7 +122,7 @@ impl TopicTurn<'_> {
 
 impl Drop for TopicTurn<'_> {
     fn drop(&mut self) {
-        let mut topics = lock(&self.turns.0);
+        let mut topics = self.turns.0.lock();
         let Some(calls) = topics.get_mut(&self.topic) else {
             return;
         };

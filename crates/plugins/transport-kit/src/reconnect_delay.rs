@@ -1,9 +1,9 @@
 //! The wait between two attempts to connect, which an operator can end.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::ReconnectOutcome;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
@@ -55,7 +55,7 @@ impl ReconnectDelay {
     }
 
     fn running(&self) -> MutexGuard<'_, Option<RunningDelay>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

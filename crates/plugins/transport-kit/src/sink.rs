@@ -6,7 +6,7 @@ pub(crate) mod session;
 mod suspects;
 
 use std::future::poll_fn;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
@@ -15,6 +15,7 @@ use bridge_core::{
 };
 use futures_util::FutureExt as _;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, watch};
 use tokio::task::coop::unconstrained;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -163,8 +164,7 @@ impl Sink for BatchSink {
 
 impl SinkDriver {
     fn dispatcher(&self) -> MutexGuard<'_, Dispatcher> {
-        let dispatcher = self.dispatcher.lock();
-        dispatcher.unwrap_or_else(PoisonError::into_inner)
+        self.dispatcher.lock()
     }
 
     /// Connects and sends until the sink is closed.

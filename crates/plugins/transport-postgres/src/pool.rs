@@ -1,9 +1,9 @@
 //! The connections of a session. There is one, until calls have to wait for it (I35).
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
 
@@ -44,16 +44,12 @@ impl<C> ConnectionPool<C> {
     }
 
     fn idle(&self) -> MutexGuard<'_, VecDeque<C>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+        self.idle.lock()
     }
 
     /// Adds a connection from `open` at once, unless one is idle or the server gives none.
     pub(crate) async fn grow(&self, open: impl Future<Output = Option<C>>) {
-        let failed_at = || {
-            self.failed_at
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-        };
+        let failed_at = || self.failed_at.lock();
         if self.available.available_permits() > 0
             || failed_at().is_some_and(|at| at.elapsed() < RETRY_INTERVAL)
         {

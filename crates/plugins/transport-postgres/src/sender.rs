@@ -1,8 +1,8 @@
 //! Inserts each batch with one statement, in one transaction and one round trip.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{Answer, BindingKey, BoxFuture, Outgoing, Refusal};
@@ -10,6 +10,7 @@ use bridge_postgres::{Connection, Connector, PostgresSettings, SqlParameter};
 use bridge_transport_kit::{
     BatchParts, BatchSlot, LinkFault, Sender, SessionSettings, TableReport,
 };
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_postgres::types::Type;
 use tokio_postgres::{Error, Row};
@@ -73,7 +74,7 @@ impl RowSender {
     /// The lock of the binding that has sent `batch`.
     fn turn(&self, batch: &[BatchSlot], has_suspects: bool) -> Arc<tokio::sync::Mutex<()>> {
         let dispatch = batch.first().and_then(|it| it.outgoing.dispatch.as_ref());
-        let mut turns = self.turns.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut turns = self.turns.lock();
         Arc::clone(
             turns
                 .entry((dispatch.map(|it| it.binding.clone()), has_suspects))

@@ -5,13 +5,14 @@
 //! runs, further calls prepare their commands and wait. They share the next transaction.
 
 use std::collections::{HashSet, VecDeque};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{Answer, BoxFuture, Outgoing, Reason, Refusal, Topic, Unanswered};
 use bridge_transport_kit::{BatchSlot, LinkFault, Sender};
 use bytes::{Bytes, BytesMut};
+use parking_lot::{Mutex, MutexGuard};
 use redis::{Cmd, Value, cmd};
 use tokio::sync::oneshot;
 
@@ -85,7 +86,7 @@ impl RedisSender {
     }
 
     fn waiting(&self) -> MutexGuard<'_, VecDeque<WaitingCall>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock()
     }
 
     async fn add(&self, batch: &mut [BatchSlot]) -> Result<(), LinkFault> {

@@ -1,12 +1,13 @@
 //! A read-only store over a snapshot, for searches in a data folder.
 
 use std::future::ready;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bridge_core::{
     BindingKey, DeadLetterSelector, Durability, Move, MoveResult, PutTarget, ReadFrom, ReadLimit,
     Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry, StoredMessage, View,
 };
+use parking_lot::{Mutex, MutexGuard};
 
 use super::snapshot::JournalSnapshot;
 
@@ -21,7 +22,7 @@ impl ReadOnlyStore {
     }
 
     fn lock(&self) -> MutexGuard<'_, JournalSnapshot> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -30,9 +30,11 @@
 //! ```
 
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::{Wake, Waker};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::open::open;
 use crate::read::JournalReader;
@@ -91,7 +93,7 @@ impl Journal {
 impl JournalDriver {
     /// Sets the waker that is woken for each new request. It replaces the one before.
     pub fn wake(&self, waker: &Waker) {
-        waker.clone_into(&mut self.alarm.0.lock().unwrap_or_else(PoisonError::into_inner));
+        waker.clone_into(&mut self.alarm.0.lock());
     }
 
     /// Does the next piece of work, and returns when to call this again. `now` is the time by a
@@ -155,11 +157,7 @@ struct DriverWaker(Mutex<Waker>);
 
 impl Wake for DriverWaker {
     fn wake(self: Arc<Self>) {
-        let waker = self
-            .0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone();
+        let waker = self.0.lock().clone();
         waker.wake();
     }
 }

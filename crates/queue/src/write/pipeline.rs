@@ -11,8 +11,10 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::thread::{self, JoinHandle};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::shared::JournalShared;
 use crate::write::active::AppendResult;
@@ -45,7 +47,7 @@ pub(crate) struct PipelineShared {
 
 impl PipelineShared {
     pub(crate) fn lock(&self) -> MutexGuard<'_, PipelineState> {
-        self.stages.lock().unwrap_or_else(PoisonError::into_inner)
+        self.stages.lock()
     }
 }
 

@@ -22,9 +22,10 @@ mod worker;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bridge_core::{BindingKey, MessageId, Timestamp};
+use parking_lot::MutexGuard;
 use tokio_util::sync::CancellationToken;
 
 use self::worker::JobWorker;
@@ -142,7 +143,7 @@ pub(super) type JobTable = VecDeque<(JobStatus, CancellationToken)>;
 
 impl ControlShared {
     fn jobs(&self) -> MutexGuard<'_, JobTable> {
-        self.jobs.lock().unwrap_or_else(PoisonError::into_inner)
+        self.jobs.lock()
     }
 
     /// Changes a running job. A running job is always remembered.

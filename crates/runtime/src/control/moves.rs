@@ -7,10 +7,11 @@
 
 use std::collections::BTreeMap;
 use std::future::ready;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bridge_core::{BoxFuture, MessageId, Move, MoveResult, StoreFuture, StoredMessage, Timestamp};
 use futures_util::future::{self, FutureExt, join_all};
+use parking_lot::MutexGuard;
 
 use super::recent::RecentMap;
 use super::{ControlShared, EntryId, EntryOutcome};
@@ -70,7 +71,7 @@ impl MoveTracker {
 
 impl ControlShared {
     pub(super) fn moves(&self) -> MutexGuard<'_, MoveTracker> {
-        self.moves.lock().unwrap_or_else(PoisonError::into_inner)
+        self.moves.lock()
     }
 
     /// Begins a move, and returns the future of its outcome. If this call is dropped before it

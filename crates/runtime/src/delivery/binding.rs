@@ -7,13 +7,14 @@ mod operator;
 mod settings;
 
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, Clock, Name, Placement, PutTarget, Reason, Seq, Sink, Store, StoreFuture,
+    BindingKey, Clock, DeliveryStore, Name, Placement, PutTarget, Reason, Seq, Sink, StoreFuture,
     StoreUsage, StoredMessage, Timestamp,
 };
 use futures_util::future::FutureExt;
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
@@ -94,16 +95,12 @@ impl RunningBinding {
     }
 
     pub(crate) fn key(&self) -> BindingKey {
-        self.key
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.key.read().clone()
     }
 
     /// The steps for a message that arrives; `None` if the route has none at all.
     pub(crate) fn steps(&self) -> Option<BindingSteps> {
-        let steps = self.steps.read();
-        steps.unwrap_or_else(PoisonError::into_inner).clone()
+        self.steps.read().clone()
     }
 
     /// Adds a message that becomes a dead letter at once.
@@ -119,7 +116,7 @@ impl RunningBinding {
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Lane> {
-        self.lane.lock().unwrap_or_else(PoisonError::into_inner)
+        self.lane.lock()
     }
 
     /// Locks the lane after updating its time.
@@ -177,13 +174,13 @@ impl RunningBinding {
 
     /// Tells the worker to await the answer to a put.
     fn track_put(&self, handle: EntryHandle, pending: StoreFuture<Seq>) {
-        let mut puts = self.puts.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut puts = self.puts.lock();
         puts.push((handle, pending));
     }
 
     /// Returns the puts since the last call, in their order.
     pub(crate) fn take_puts(&self) -> Vec<(EntryHandle, StoreFuture<Seq>)> {
-        std::mem::take(&mut *self.puts.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut *self.puts.lock())
     }
 }
 

@@ -7,7 +7,7 @@ mod record;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
 use bridge_core::{
     BindingKey, DeadLetterSelector, Durability, Move, MoveResult, PutTarget, QueueId, ReadFrom,
@@ -15,6 +15,7 @@ use bridge_core::{
     View,
 };
 use futures_util::future::{join_all, try_join_all};
+use parking_lot::RwLock;
 
 pub use self::names::QueueNames;
 pub(crate) use self::newest::NewestValues;
@@ -37,15 +38,12 @@ pub(crate) struct BindingQueues {
 
 impl SharedNames {
     pub(crate) fn current(&self) -> Arc<QueueNames> {
-        self.0
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.0.read().clone()
     }
 
     /// Returns the names before the change.
     pub(crate) fn replace(&self, names: Arc<QueueNames>) -> Arc<QueueNames> {
-        let mut current = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let mut current = self.0.write();
         std::mem::replace(&mut *current, names)
     }
 }

@@ -7,10 +7,11 @@
 //! [probe](crate::delivery::poison), a binding waits for a turn, in which no other binding sends.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{AdaptiveLimit, LimitGrowth, Topic};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 use crate::delivery::poison::PoisonDetector;
@@ -53,7 +54,7 @@ pub(crate) struct SessionShare {
 
 impl SinkSession {
     fn lock(&self) -> MutexGuard<'_, SinkSessionState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     pub(crate) const fn memory(&self) -> &SessionMemory {

@@ -5,7 +5,7 @@
 //! value loses its retain flag if a newer one is known, and at the end the values are fetched again.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Name, RetainedError, RetainedRequest};
@@ -28,7 +28,11 @@ pub struct Retirements(pub(crate) Arc<Topology>);
 impl Retirements {
     /// Says how far `session` is.
     pub fn set_stage(&self, session: &Name, stage: DrainStage) {
-        lock(&self.0.retirement.stages).insert(session.clone(), stage);
+        self.0
+            .retirement
+            .stages
+            .lock()
+            .insert(session.clone(), stage);
     }
 
     /// Fetches the retained values for the routes that have moved away from `session`.
@@ -49,10 +53,10 @@ pub(crate) async fn watch_bindings(topology: Arc<Topology>) {
         };
         loop {
             if backlog(topology, route, binding, &BTreeSet::new()).is_some() {
-                lock(fetched).remove(&spec.queue_key);
-            } else if !lock(fetched).contains(&spec.queue_key) {
+                fetched.lock().remove(&spec.queue_key);
+            } else if !fetched.lock().contains(&spec.queue_key) {
                 fetch_values(topology, may_be_outdated).await;
-                lock(fetched).insert(spec.queue_key.clone());
+                fetched.lock().insert(spec.queue_key.clone());
             }
             sleep(POLL_INTERVAL).await;
         }
@@ -111,8 +115,4 @@ async fn fetch_values(topology: &Topology, is_chosen: impl Fn(&RouteSpec, &Bindi
             }
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

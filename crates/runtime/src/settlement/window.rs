@@ -10,10 +10,11 @@ mod estimate;
 mod sync_pacer;
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Clock, Message, QoS, SourceWindow};
+use parking_lot::{Mutex, MutexGuard};
 
 use self::estimate::WindowEstimate;
 use self::sync_pacer::SyncPacer;
@@ -117,7 +118,7 @@ impl Drop for WindowSlot {
 }
 
 fn lock(meter: &Mutex<WaitMeter>) -> MutexGuard<'_, WaitMeter> {
-    meter.lock().unwrap_or_else(PoisonError::into_inner)
+    meter.lock()
 }
 
 // === impl WaitMeter ===

@@ -1,7 +1,5 @@
 //! What is left to do for retired routes and bindings, and for sessions that are drained.
 
-use std::sync::PoisonError;
-
 use super::{RuntimeStatus, ServiceFacts};
 use crate::reconcile::retirement::backlog;
 use crate::status::diagnosis;
@@ -51,13 +49,8 @@ pub(crate) fn check(
             standby.contains(&route.source),
         );
         // A standby cannot fetch from an exclusive source.
-        let is_fetched = !standby.is_empty()
-            || topology
-                .retirement
-                .fetched
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .contains(&spec.queue_key);
+        let is_fetched =
+            !standby.is_empty() || topology.retirement.fetched.lock().contains(&spec.queue_key);
         let remaining = backlog(topology, route, binding, standby)
             .or_else(|| {
                 is_uncertain

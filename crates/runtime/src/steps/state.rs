@@ -5,11 +5,12 @@
 //! its source, it is forgotten.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Bytes, Message, Remembered, StepState, Topic};
 use foldhash::fast::RandomState;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::settlement::SettlementToken;
 
@@ -116,7 +117,7 @@ impl StepMemory {
     }
 
     fn tables(&self) -> MutexGuard<'_, StateTables> {
-        self.tables.lock().unwrap_or_else(PoisonError::into_inner)
+        self.tables.lock()
     }
 }
 
@@ -178,7 +179,7 @@ impl PendingMessage {
     }
 
     fn state(&self) -> MutexGuard<'_, PendingState> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

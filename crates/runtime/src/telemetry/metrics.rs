@@ -4,11 +4,12 @@
 //! time series.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Name, Reason, StepId, StoreUsage, Timestamp};
 use bridge_trail::DropPolicy;
+use parking_lot::{Mutex, MutexGuard};
 use prometheus::core::Collector;
 use prometheus::{
     Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGaugeVec, Opts, Registry,
@@ -407,7 +408,7 @@ impl RuntimeMetrics {
     }
 
     fn causes(&self) -> MutexGuard<'_, BTreeSet<String>> {
-        self.causes.lock().unwrap_or_else(PoisonError::into_inner)
+        self.causes.lock()
     }
 
     /// Removes the metrics of a session that is no longer a source.

@@ -1,8 +1,8 @@
 //! Showing messages to operators while they pass.
 
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
@@ -10,6 +10,7 @@ use bridge_core::{
 };
 use bridge_trail::MessageOutcome;
 use bytes::Bytes;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::mpsc;
 
 /// How many taps may be open. Each uses a connection of the admin listener.
@@ -201,7 +202,7 @@ impl Taps {
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<TapSender>> {
-        self.0.open.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.open.lock()
     }
 }
 

@@ -1,9 +1,9 @@
 //! Counts the messages that no route takes, for the condition `messages_unrouted`.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
 use bridge_core::{Name, Topic};
+use parking_lot::Mutex;
 
 use crate::{ConditionType, Symptom};
 
@@ -13,13 +13,13 @@ pub(crate) struct UnroutedMessages(Mutex<BTreeMap<Name, (u64, Topic)>>);
 
 impl UnroutedMessages {
     pub(crate) fn add(&self, session: &Name, topic: &Topic) {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         let before = all.get(session).map_or(0, |(count, _)| *count);
         all.insert(session.clone(), (before + 1, topic.clone()));
     }
 
     pub(crate) fn symptoms(&self) -> Vec<Symptom> {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.0.lock();
         let symptoms = all.iter().map(|(session, (count, topic))| {
             let summary = format!(
                 "messages of source {session} were dropped, because no route takes their topics"

@@ -2,7 +2,7 @@
 //! in the admin API, and gives it back when the sessions have closed.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::{Arc, OnceLock};
 
 use bridge_core::{Clock, Name, Permission, Permit, StateStore};
 use bridge_dlq_admin::{LeaseHolder, LeaseStatus};
@@ -10,6 +10,7 @@ use bridge_lease::{
     InvalidOwner, LeaseKeeper, LeaseOwner, LeaseSettings, LeaseStats, LeaseStore, Role,
 };
 use bridge_runtime::{ConditionType, ServiceFacts, Symptom};
+use parking_lot::{RwLock, RwLockReadGuard};
 use tracing::info;
 
 use crate::config::Config;
@@ -78,12 +79,11 @@ impl Lease {
 
     /// Called at a reload: the exclusive sessions of `config` need the lease from now on.
     pub(crate) fn reconfigure(&self, config: &Config) {
-        let sessions = self.sessions.write();
-        *sessions.unwrap_or_else(PoisonError::into_inner) = exclusive(config);
+        *self.sessions.write() = exclusive(config);
     }
 
     fn sessions(&self) -> RwLockReadGuard<'_, BTreeSet<Name>> {
-        self.sessions.read().unwrap_or_else(PoisonError::into_inner)
+        self.sessions.read()
     }
 
     /// Whether the session is exclusive and this replica is on standby, so that the session is not

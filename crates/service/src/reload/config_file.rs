@@ -12,13 +12,14 @@ mod creation;
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use bridge_config::{ConfigErrors, SourceFile, Warning};
 use bridge_core::{Clock as _, SystemClock, Timestamp};
 use bridge_dlq_admin::ReloadError;
 use bridge_runtime::{ConditionType, Symptom};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
@@ -157,10 +158,7 @@ impl ConfigFile {
 
     /// The requests for a reload; `None` after the first call.
     pub(crate) fn take_requests(&self) -> Option<Requests> {
-        self.requests
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take()
+        self.requests.lock().take()
     }
 
     /// The content that was last read is in use, as `config`.
@@ -232,7 +230,7 @@ impl ConfigFile {
     }
 
     fn lock(&self) -> MutexGuard<'_, ConfigStatus> {
-        self.status.lock().unwrap_or_else(PoisonError::into_inner)
+        self.status.lock()
     }
 
     /// When the configuration that is in use was read.
@@ -293,7 +291,7 @@ impl ConfigFile {
 
     /// The content of the file when it was last read.
     fn content(&self) -> MutexGuard<'_, Option<FileContent>> {
-        self.read.lock().unwrap_or_else(PoisonError::into_inner)
+        self.read.lock()
     }
 
     /// Asks for a reload whenever a watched file has changed. Never ends. The file must be the same

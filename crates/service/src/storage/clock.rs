@@ -11,12 +11,13 @@ use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError, SyncSender};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use bridge_core::{Clock, ClockJumps, SystemClock, Timestamp};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tracing::warn;
 
@@ -71,7 +72,7 @@ impl TrackedClock {
 
     /// Looks for a new jump, and returns the history.
     fn check(&self) -> ClockFile {
-        let mut history = self.history.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut history = self.history.lock();
         let (uptime, now) = loop {
             let (uptime, now) = (SystemClock::uptime(), self.wall());
             // A pause of this thread between the two readings would look like a jump.

@@ -4,7 +4,7 @@
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::BindingKey;
@@ -12,6 +12,7 @@ use bridge_queue::{Journal, JournalBudget};
 use bridge_runtime::{ConditionType, Symptom};
 use bridge_trail::Trail;
 use bytesize::ByteSize;
+use parking_lot::Mutex;
 
 use super::TRAIL;
 use crate::config::Config;
@@ -93,7 +94,7 @@ impl DiskBudget {
         let measure = move || {
             let budget = Self::of_folder(&folder, limit, has_trail)?;
             if let Some(users) = &users {
-                (users.lock().unwrap_or_else(PoisonError::into_inner)).divide(budget);
+                (users.lock()).divide(budget);
             }
             Some(Some(budget))
         };

@@ -1,6 +1,6 @@
 //! The journal in the data folder, as an entry of the registry.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::{Cursor, Schema};
@@ -8,6 +8,7 @@ use bridge_core::{BoxFuture, Store};
 use bridge_queue::{Journal, JournalOptions, JournalStats, RecoveryReport};
 use bridge_runtime::{ConditionType, RuntimeStartError, ServiceFacts, Symptom};
 use bridge_trail::Trail;
+use parking_lot::Mutex;
 use prometheus::core::Collector as _;
 use prometheus::{Histogram, HistogramOpts};
 use tokio::task::spawn_blocking;
@@ -36,7 +37,7 @@ struct JournalStorage {
 impl JournalStorage {
     /// Changes what the disk budget is divided between.
     fn change_users(&self, change: impl FnOnce(&mut DiskUsers)) {
-        let mut users = self.users.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut users = self.users.lock();
         change(&mut users);
         if let Some(budget) = self.disk.get() {
             users.divide(budget);

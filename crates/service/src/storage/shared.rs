@@ -11,7 +11,7 @@ mod fencing;
 mod queues;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
@@ -25,6 +25,7 @@ use bridge_queue_postgres::{
 };
 use bridge_runtime::{ConditionType, QueueNames, RouteSpec, ServiceFacts, Symptom};
 use bridge_trail::TrailStorage;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
@@ -226,8 +227,7 @@ impl OpenStore for Replica {
     }
 
     fn use_names(&self, names: Arc<QueueNames>) {
-        let current = self.queues.names.write();
-        *current.unwrap_or_else(PoisonError::into_inner) = names;
+        *self.queues.names.write() = names;
     }
 
     fn begin(&self) {
@@ -237,8 +237,7 @@ impl OpenStore for Replica {
     /// A route may read from an exclusive session now, or not any more. Then its next messages go to
     /// the other store, and have to follow the earlier ones.
     fn reconfigure(&self, config: &Config) {
-        let routes = self.queues.exclusive.write();
-        let mut routes = routes.unwrap_or_else(PoisonError::into_inner);
+        let mut routes = self.queues.exclusive.write();
         let new = exclusive(config, &routes);
         if std::mem::replace(&mut *routes, new.clone()) == new {
             return;
@@ -319,8 +318,7 @@ impl OpenStore for Replica {
         if !pair.is_some_and(|pair| pair.is_stale()) {
             return BTreeSet::new();
         }
-        let routes = self.queues.exclusive.read();
-        routes.unwrap_or_else(PoisonError::into_inner).clone()
+        self.queues.exclusive.read().clone()
     }
 
     fn has_opened(&self) -> bool {
@@ -413,7 +411,7 @@ impl OpenStore for Replica {
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {
-        *self.lock.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.lock.lock() = None;
         Box::pin(async {})
     }
 }

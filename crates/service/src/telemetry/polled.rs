@@ -1,9 +1,11 @@
 //! A value that is read from a disk without making the caller wait.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::task::{Wake, Waker};
 use std::time::{Duration, Instant};
 use std::{fmt, thread};
+
+use parking_lot::{Mutex, MutexGuard};
 
 /// The latest result of a measurement. A disk that does not respond would stop the caller, so a
 /// thread of its own measures again when the result is old.
@@ -70,7 +72,7 @@ impl<T: Clone + Default + Send + 'static> Wake for PollWaker<T> {
 
 impl<T> PollState<T> {
     fn lock(&self) -> MutexGuard<'_, (T, Option<Instant>)> {
-        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
+        self.latest.lock()
     }
 
     fn refresh(&self) {

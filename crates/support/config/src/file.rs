@@ -7,11 +7,12 @@ use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError, mpsc};
+use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use bridge_core::quantity::{show_duration, show_size};
+use parking_lot::Mutex;
 
 /// How long a file system may take for one file.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -91,7 +92,7 @@ fn within<T: Send + 'static>(
     path: &Path,
     ask: impl FnOnce(&Path) -> T + Send + 'static,
 ) -> Result<T, ReadFileError> {
-    let lock = || STUCK.lock().unwrap_or_else(PoisonError::into_inner);
+    let lock = || STUCK.lock();
     lock().retain(|(_, thread)| !thread.is_finished());
     if lock().iter().any(|(stuck, _)| stuck == path) {
         return Err(ReadFileError::TimedOut(timeout));

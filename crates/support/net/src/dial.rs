@@ -11,9 +11,10 @@ mod tcp;
 mod tls;
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
@@ -153,7 +154,7 @@ impl TcpDialer {
     }
 
     fn configs(&self) -> MutexGuard<'_, TlsConfigs> {
-        self.configs.lock().unwrap_or_else(PoisonError::into_inner)
+        self.configs.lock()
     }
 }
 

@@ -5,9 +5,10 @@
 //! for a transaction, and each transaction asks for the timeline.
 
 use std::ops::Deref;
-use std::sync::{Mutex, Once, PoisonError};
+use std::sync::Once;
 
 use futures_util::future::join3;
+use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use tokio_postgres::tls::TlsStream;
 use tokio_postgres::types::{ToSql, Type};
@@ -116,7 +117,7 @@ impl Connection {
     /// # Errors
     /// It is a former primary: another server is on a newer timeline.
     pub fn check_timeline(&self) -> Result<(), ConnectError> {
-        let timeline = *self.timeline.lock().unwrap_or_else(PoisonError::into_inner);
+        let timeline = *self.timeline.lock();
         let known = self.known.as_ref().zip(timeline);
         known.map_or(Ok(()), |(known, timeline)| known.check(timeline))
     }
@@ -220,7 +221,7 @@ impl Connection {
     fn remember(&self, timeline: Option<Timeline>) {
         if let Some((known, timeline)) = self.known.as_ref().zip(timeline) {
             known.add(timeline);
-            *self.timeline.lock().unwrap_or_else(PoisonError::into_inner) = Some(timeline);
+            *self.timeline.lock() = Some(timeline);
         }
     }
 }

@@ -3,10 +3,10 @@
 //! The first change creates the table. The version of the other tables stays, so replicas of an
 //! older program keep working.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{BoxFuture, Name, StateStore, StoreError};
+use parking_lot::Mutex;
 use tokio_postgres::Row;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
@@ -65,7 +65,7 @@ impl PostgresState {
     ) -> Result<Vec<Row>, ConnectError> {
         let mut parameters: Vec<SqlParameter<'_>> = vec![(&self.scope, Type::TEXT)];
         parameters.extend(texts.iter().map(|text| (text as _, Type::TEXT)));
-        let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        let idle = || self.idle.lock();
         let kept = idle().take().filter(Connection::is_usable);
         let connection = match kept {
             Some(connection) => connection,

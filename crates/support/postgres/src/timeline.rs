@@ -4,9 +4,10 @@
 //! starts again, it accepts writes too, but stays on its timeline.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout_at};
@@ -63,14 +64,14 @@ pub(crate) struct TimelineReporter {
 
 impl KnownTimelines {
     pub(crate) fn add(&self, timeline: Timeline) {
-        let mut newest = self.0.newest.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut newest = self.0.newest.lock();
         let newest = newest.entry(timeline.cluster).or_default();
         *newest = timeline.number.max(*newest);
     }
 
     /// Refuses a server that another one has replaced.
     pub(crate) fn check(&self, timeline: Timeline) -> Result<(), ConnectError> {
-        let newest = self.0.newest.lock().unwrap_or_else(PoisonError::into_inner);
+        let newest = self.0.newest.lock();
         match newest.get(&timeline.cluster) {
             Some(newest) if *newest > timeline.number => Err(ConnectError::Unusable {
                 why: format!(
@@ -121,8 +122,7 @@ impl KnownTimelines {
     }
 
     fn monitors(&self) -> MutexGuard<'_, Option<HostMonitors>> {
-        let monitors = self.0.monitors.lock();
-        monitors.unwrap_or_else(PoisonError::into_inner)
+        self.0.monitors.lock()
     }
 }
 

@@ -9,10 +9,11 @@ mod record;
 mod session;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_testkit::codec::{RawProperty, RawPublish};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use crate::network::{End, SimHost};
@@ -65,7 +66,7 @@ impl SimBroker {
     }
 
     fn state(&self) -> MutexGuard<'_, SimBrokerState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Changes the policy of the broker.

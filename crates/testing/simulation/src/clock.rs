@@ -1,12 +1,13 @@
 //! The simulated clocks of a world.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use bridge_core::{Clock, Timestamp};
 use bridge_testkit::SeededRng;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 /// The first time of the wall clock: a date in December 2026.
@@ -73,7 +74,7 @@ impl ProcessClock {
     }
 
     fn halted(&self) -> MutexGuard<'_, Option<Vec<Waker>>> {
-        self.halted.lock().unwrap_or_else(PoisonError::into_inner)
+        self.halted.lock()
     }
 
     /// Whether the process is halted.

@@ -7,8 +7,8 @@
 mod tables;
 
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
@@ -20,6 +20,7 @@ use bridge_queue_postgres::{
     RetainedUpdates, TransactionBatch, TransactionError,
 };
 use bridge_testkit::SeededRng;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 
@@ -74,11 +75,11 @@ impl SimDatabase {
     }
 
     fn tables(&self) -> MutexGuard<'_, Tables> {
-        self.tables.lock().unwrap_or_else(PoisonError::into_inner)
+        self.tables.lock()
     }
 
     fn access(&self) -> MutexGuard<'_, Access> {
-        self.access.lock().unwrap_or_else(PoisonError::into_inner)
+        self.access.lock()
     }
 
     /// Sets what happens to requests from now on.

@@ -3,17 +3,17 @@
 mod many;
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::thread;
 use std::time::Duration;
+use std::{fs, thread};
 
 use bridge_simulation::{Finding, Plan, Without, world};
 use clap::{Parser, ValueEnum};
+use parking_lot::Mutex;
 
 /// How long a world may run in real time. A world that runs longer probably never ends.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -98,7 +98,7 @@ fn one(plan: Plan, show: Show) -> ExitCode {
     let panics = Arc::new(Mutex::new(Vec::new()));
     let noted = Arc::clone(&panics);
     std::panic::set_hook(Box::new(move |panic| {
-        let mut noted = noted.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut noted = noted.lock();
         noted.push(panic.to_string().replace('\n', " "));
     }));
     if show != Show::Findings {
@@ -107,7 +107,7 @@ fn one(plan: Plan, show: Show) -> ExitCode {
     let (ended, end) = mpsc::channel();
     thread::spawn(move || ended.send(world::run(&plan, show != Show::Findings)));
     let outcome = end.recv_timeout(TIMEOUT);
-    let panics = std::mem::take(&mut *panics.lock().unwrap_or_else(PoisonError::into_inner));
+    let panics = std::mem::take(&mut *panics.lock());
     let panics = panics.into_iter().map(|seen| Finding::new("I25", seen));
     let mut findings: Vec<_> = panics.collect();
     match outcome {

@@ -3,16 +3,15 @@
 mod reduce;
 
 use std::collections::BTreeMap;
-use std::io;
 use std::process::{Command, ExitCode};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{io, thread};
 
 use bridge_simulation::plan::{BATCHING, CHANGING, STEPPING, TWO_WAY};
 use bridge_simulation::{Without, WorldOutcome};
 use bridge_testkit::ExceptionCounts;
+use parking_lot::Mutex;
 
 /// How many seeds are listed for each broken promise.
 const LISTED: usize = 10;
@@ -74,7 +73,7 @@ pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
             };
             let report = world(seed, &Without::default())?;
             let new = {
-                let mut sum = sum.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut sum = sum.lock();
                 sum.add(seed, &report)
             };
             if let Some(promise) = new {
@@ -90,7 +89,7 @@ pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
             .map(|ended| ended.unwrap_or_else(|_| Err(io::Error::other("a thread has panicked"))))
             .collect()
     });
-    let sum = sum.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let sum = sum.into_inner();
     let hours = sum.lasted.as_secs() / 3600;
     println!(
         "{}{} worlds, {hours} simulated hours",

@@ -5,13 +5,14 @@ mod line;
 pub mod state;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
 use bridge_core::BoxFuture;
 use bridge_testkit::SeededRng;
 use bridge_transport::{BrokerAddress, Dialer, Duplex};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep};
 
 use crate::network::lease::SimLeases;
@@ -104,7 +105,7 @@ impl SimNetwork {
     }
 
     fn state(&self) -> MutexGuard<'_, NetworkState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Adds a host behind this link.

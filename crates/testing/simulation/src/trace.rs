@@ -3,8 +3,8 @@
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Write};
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// Records every event of a world with its virtual time. The digest of all events shows whether two
@@ -34,12 +34,11 @@ impl Trace {
             // The reader of the output may have closed it.
             let _ = writeln!(io::stdout(), "{line}");
         }
-        line.hash(&mut *self.digest.lock().unwrap_or_else(PoisonError::into_inner));
+        line.hash(&mut *self.digest.lock());
     }
 
     /// The digest of all events so far.
     pub fn digest(&self) -> u64 {
-        let digest = self.digest.lock();
-        digest.unwrap_or_else(PoisonError::into_inner).finish()
+        self.digest.lock().finish()
     }
 }

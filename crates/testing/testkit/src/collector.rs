@@ -1,9 +1,10 @@
 //! Receives numbered messages, also across restarts of the broker.
 
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
@@ -147,5 +148,5 @@ async fn collect(mut client: RawClient, port: u16, shared: Arc<Mutex<CollectorSt
 }
 
 fn lock(shared: &Mutex<CollectorState>) -> MutexGuard<'_, CollectorState> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
+    shared.lock()
 }

@@ -2,8 +2,9 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::io::{AsyncWriteExt, copy_bidirectional};
 use tokio::net::TcpStream;
 
@@ -63,24 +64,24 @@ impl TunnelProxy {
     /// Makes tunnels to `target` (host and port) lead to the local port `to`. Only the proxy knows
     /// this host name.
     pub fn lead(&self, target: &str, to: u16) {
-        lock(&self.shared.rules).hosts.insert(target.to_owned(), to);
+        self.shared.rules.lock().hosts.insert(target.to_owned(), to);
     }
 
     /// Requires this value of `Proxy-Authorization` (for example `Basic dTpw`), and answers 407
     /// without it.
     pub fn require(&self, authorization: &str) {
-        lock(&self.shared.rules).authorization = Some(authorization.to_owned());
+        self.shared.rules.lock().authorization = Some(authorization.to_owned());
     }
 
     /// From now on, answers with these bytes and closes the connection. With `None`, opens tunnels
     /// again.
     pub fn answer_with(&self, answer: Option<&[u8]>) {
-        lock(&self.shared.rules).answer = answer.map(<[u8]>::to_vec);
+        self.shared.rules.lock().answer = answer.map(<[u8]>::to_vec);
     }
 
     /// The requests so far.
     pub fn requests(&self) -> Vec<RequestHead> {
-        lock(&self.shared.requests).clone()
+        self.shared.requests.lock().clone()
     }
 }
 
@@ -89,12 +90,12 @@ impl TunnelProxyShared {
         let Some(request) = RequestHead::read(&mut client).await? else {
             return Ok(());
         };
-        lock(&self.requests).push(request.clone());
+        self.requests.lock().push(request.clone());
         if let Some(answer) = self.refusal(&request) {
             client.write_all(&answer).await?;
             return client.shutdown().await;
         }
-        let known = lock(&self.rules).hosts.get(&request.target).copied();
+        let known = self.rules.lock().hosts.get(&request.target).copied();
         let connected = match known {
             Some(port) => TcpStream::connect(("127.0.0.1", port)).await,
             None => TcpStream::connect(&request.target).await,
@@ -112,7 +113,7 @@ impl TunnelProxyShared {
     }
 
     fn refusal(&self, request: &RequestHead) -> Option<Vec<u8>> {
-        let rules = lock(&self.rules);
+        let rules = self.rules.lock();
         if let Some(answer) = &rules.answer {
             return Some(answer.clone());
         }
@@ -130,8 +131,4 @@ impl TunnelProxyShared {
 /// An answer without a body.
 fn head(status: &str) -> Vec<u8> {
     format!("HTTP/1.1 {status}\r\n\r\n").into_bytes()
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

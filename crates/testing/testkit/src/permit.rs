@@ -1,9 +1,9 @@
 //! A permit that the test controls.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{BoxFuture, Permission, Permit};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 /// A permit that is granted or withheld by the test.
@@ -42,10 +42,8 @@ impl ScriptedPermit {
         self.set(Permission::Withheld);
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Permission> {
-        self.permission
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> parking_lot::MutexGuard<'_, Permission> {
+        self.permission.lock()
     }
 }
 

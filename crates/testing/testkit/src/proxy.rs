@@ -1,10 +1,11 @@
 //! A TCP proxy that can break a connection in the ways in which networks do.
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::net::tcp::{ReadHalf, WriteHalf};
@@ -62,7 +63,7 @@ impl ProxyDirection {
 
     /// Reserves the line for `bytes`, and returns when they will have passed.
     fn reserve(&self, bytes: usize, bits_per_second: u32) -> Instant {
-        let mut busy_until = self.busy_until.lock().unwrap();
+        let mut busy_until = self.busy_until.lock();
         *busy_until = (*busy_until).max(Instant::now() - TIMER_SLACK)
             + Duration::from_secs(8 * bytes as u64) / bits_per_second;
         *busy_until
@@ -143,12 +144,12 @@ impl Proxy {
     /// Lets this many more bytes through, in both directions together, and resets the connection
     /// that carries the next one.
     pub fn cut_after(&self, bytes: usize) {
-        *self.shared.until_cut.lock().unwrap() = Some(bytes);
+        *self.shared.until_cut.lock() = Some(bytes);
     }
 
     /// Whether the cut of [`Proxy::cut_after`] is still to come.
     pub fn will_cut(&self) -> bool {
-        self.shared.until_cut.lock().unwrap().is_some()
+        self.shared.until_cut.lock().is_some()
     }
 
     /// Stops all data in both directions. Connections stay open, also new ones.
@@ -209,10 +210,7 @@ impl Proxy {
         self.acceptor = Some(tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
                 shared.accepted.fetch_add(1, Ordering::SeqCst);
-                let mut connections = shared
-                    .connections
-                    .lock()
-                    .unwrap_or_else(PoisonError::into_inner);
+                let mut connections = shared.connections.lock();
                 while connections.try_join_next().is_some() {}
                 let cut = shared.cut.subscribe();
                 connections.spawn(carry(client, Arc::clone(&shared), cut));
@@ -226,10 +224,7 @@ impl Drop for Proxy {
         if let Some(acceptor) = &self.acceptor {
             acceptor.abort();
         }
-        let connections = self.shared.connections.lock();
-        connections
-            .unwrap_or_else(PoisonError::into_inner)
-            .abort_all();
+        self.shared.connections.lock().abort_all();
     }
 }
 
@@ -324,7 +319,7 @@ async fn pump(
             sleep_until(due).await;
             flowing(&mut writing, stalled).await;
             let last = {
-                let mut until_cut = shared.until_cut.lock().unwrap();
+                let mut until_cut = shared.until_cut.lock();
                 let last = until_cut.take_if(|left| *left < bytes.len());
                 *until_cut = until_cut.map(|left| left - bytes.len());
                 last

@@ -5,9 +5,10 @@ mod connection;
 mod limited;
 
 use std::future::Future;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::task::{JoinHandle, JoinSet};
 
@@ -127,12 +128,12 @@ impl ScriptedBroker {
 
     /// All packets received so far in order, each with the number of its connection (from 0).
     pub fn packets(&self) -> Vec<(usize, RawPacket)> {
-        lock(&self.shared.packets).clone()
+        self.shared.packets.lock().clone()
     }
 
     /// All CONNECT packets received so far.
     pub fn connects(&self) -> Vec<RawConnect> {
-        let packets = lock(&self.shared.packets);
+        let packets = self.shared.packets.lock();
         let connects = packets.iter().filter_map(|(_, packet)| match packet {
             RawPacket::Connect(connect) => Some(connect.clone()),
             _ => None,
@@ -142,12 +143,12 @@ impl ScriptedBroker {
 
     /// All PUBLISH packets received so far in order, including repeated ones.
     pub fn publishes(&self) -> Vec<ReceivedPublish> {
-        lock(&self.shared.publishes).clone()
+        self.shared.publishes.lock().clone()
     }
 
     /// How many PUBLISH packets have been received so far.
     pub fn publish_count(&self) -> usize {
-        lock(&self.shared.publishes).len()
+        self.shared.publishes.lock().len()
     }
 
     /// Sends a packet on every open connection, independently of its script.
@@ -173,14 +174,14 @@ impl ScriptedBroker {
     }
 
     fn sockets(&self) -> Vec<OpenConnection> {
-        lock(&self.shared.sockets).clone()
+        self.shared.sockets.lock().clone()
     }
 }
 
 impl Drop for ScriptedBroker {
     fn drop(&mut self) {
         self.acceptor.abort();
-        let failures = lock(&self.shared.failures);
+        let failures = self.shared.failures.lock();
         if !std::thread::panicking() {
             assert!(failures.is_empty(), "scripts failed: {failures:#?}");
         }
@@ -205,7 +206,7 @@ where
             }
             Some(ended) = scripts.join_next() => {
                 if let Err(error) = ended {
-                    lock(&shared.failures).push(describe(error));
+                    shared.failures.lock().push(describe(error));
                 }
             }
         }
@@ -221,8 +222,4 @@ fn describe(error: tokio::task::JoinError) -> String {
     text.or_else(|| panic.downcast_ref::<&str>().copied())
         .unwrap_or("a panic without text")
         .to_owned()
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

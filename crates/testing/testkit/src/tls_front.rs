@@ -2,8 +2,9 @@
 
 use std::io;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::io::copy_bidirectional;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
@@ -160,31 +161,33 @@ impl TlsFront {
     /// Uses this certificate for new connections.
     pub fn present(&mut self, server: CertifiedKeyFiles) {
         self.builder.server = server;
-        *lock(&self.shared.config) = self.builder.config();
+        *self.shared.config.lock() = self.builder.config();
     }
 
     /// The handshakes that have succeeded so far.
     pub fn handshakes(&self) -> Vec<Handshake> {
-        lock(&self.shared.handshakes).clone()
+        self.shared.handshakes.lock().clone()
     }
 
     /// The errors of failed handshakes so far, from the view of the server.
     pub fn failures(&self) -> Vec<String> {
-        lock(&self.shared.failures).clone()
+        self.shared.failures.lock().clone()
     }
 }
 
 impl TlsFrontShared {
     async fn carry(&self, client: TcpStream, upstream: u16) -> io::Result<()> {
-        let config = Arc::clone(&lock(&self.config));
+        let config = Arc::clone(&self.config.lock());
         let mut client = match TlsAcceptor::from(config).accept(client).await {
             Ok(client) => client,
             Err(error) => {
-                lock(&self.failures).push(error.to_string());
+                self.failures.lock().push(error.to_string());
                 return Err(error);
             }
         };
-        lock(&self.handshakes).push(Handshake::of(client.get_ref().1));
+        self.handshakes
+            .lock()
+            .push(Handshake::of(client.get_ref().1));
         let mut server = TcpStream::connect(("127.0.0.1", upstream)).await?;
         server.set_nodelay(true)?;
         copy_bidirectional(&mut client, &mut server).await?;
@@ -204,8 +207,4 @@ impl Handshake {
             is_1_3: connection.protocol_version() == Some(TLSv1_3),
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

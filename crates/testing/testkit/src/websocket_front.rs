@@ -3,9 +3,10 @@
 //! send.
 
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -162,7 +163,7 @@ impl WebSocketFront {
 
 impl WebSocketFrontShared {
     fn seen(&self) -> MutexGuard<'_, WebSocketTraffic> {
-        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
+        self.seen.lock()
     }
 
     async fn serve(&self, mut client: TcpStream, upstream: u16) -> io::Result<()> {

@@ -1,8 +1,9 @@
 //! Counts the messages that arrive at the destination, independently of the bridge.
 
 use std::collections::HashSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use serde::Deserialize;
 
 use super::client::DemoClient;
@@ -94,14 +95,11 @@ impl Subscriber {
         let arrivals = Arc::new(Mutex::new(Arrivals::default()));
         let counted = arrivals.clone();
         let client = DemoClient::start("demo-observer", port, move |message| {
-            counted
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .arrived(
-                    prefix,
-                    &String::from_utf8_lossy(&message.topic),
-                    &message.payload,
-                );
+            counted.lock().arrived(
+                prefix,
+                &String::from_utf8_lossy(&message.topic),
+                &message.payload,
+            );
         });
         client.subscribe(&format!("{prefix}#")).await?;
         Ok(Self { client, arrivals })
@@ -109,18 +107,12 @@ impl Subscriber {
 
     /// The numbers so far.
     pub(crate) fn tally(&self) -> Counts {
-        self.arrivals
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .tally()
+        self.arrivals.lock().tally()
     }
 
     /// How many of the `published` messages have not arrived.
     pub(crate) fn missing(&self, published: u64) -> u64 {
-        self.arrivals
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .missing(published)
+        self.arrivals.lock().missing(published)
     }
 
     /// Disconnects.

@@ -3,11 +3,12 @@
 //! library, not the bridge's own.
 
 use std::net::Ipv4Addr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
 use bridge_core::{Topic, TopicFilter};
 use bytes::BytesMut;
+use parking_lot::Mutex;
 use rumqttc::mqttbytes::Error;
 use rumqttc::{
     ConnAck, ConnAckProperties, Connect, ConnectReturnCode, Packet, PubAck, PubAckReason, Publish,
@@ -51,7 +52,7 @@ impl DemoBroker {
 
     /// Allows the denied topic from now on, also on open connections.
     pub(crate) fn allow_all(&self) {
-        *self.denied.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.denied.lock() = None;
     }
 
     /// The port it listens on.
@@ -193,7 +194,7 @@ impl ConnectedClient {
     fn publish(&self, publish: &Publish) -> anyhow::Result<Option<Packet>> {
         let topic = Topic::parse(std::str::from_utf8(&publish.topic)?)?;
         let (id, qos) = (publish.pkid, publish.qos);
-        let denied = *self.denied.lock().unwrap_or_else(PoisonError::into_inner);
+        let denied = *self.denied.lock();
         let allowed = denied != Some(topic.as_str());
         if allowed {
             // A subscription ends with its connection, or when the client is far too slow.
@@ -255,10 +256,8 @@ impl ConnectedClient {
         message
     }
 
-    fn subscriptions(&self) -> std::sync::MutexGuard<'_, Vec<ClientSubscription>> {
-        self.subscriptions
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+    fn subscriptions(&self) -> parking_lot::MutexGuard<'_, Vec<ClientSubscription>> {
+        self.subscriptions.lock()
     }
 }
 

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::{Instant, MissedTickBehavior};
 use tokio_util::sync::CancellationToken;
 
@@ -112,7 +112,7 @@ impl Published {
 
     /// How many messages have been published.
     pub(crate) fn count(&self) -> Count {
-        let kinds = self.kinds.lock().unwrap_or_else(PoisonError::into_inner);
+        let kinds = self.kinds.lock();
         let audits = kinds.iter().filter(|kind| **kind == Kind::Audit).count() as u64;
         Count {
             readings: kinds.len() as u64 - audits,
@@ -121,7 +121,7 @@ impl Published {
     }
 
     fn add(&self, kind: Kind) {
-        let mut kinds = self.kinds.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kinds = self.kinds.lock();
         kinds.push(kind);
     }
 

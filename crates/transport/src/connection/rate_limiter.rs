@@ -5,12 +5,13 @@
 //! take turns.
 
 use std::num::NonZeroU64;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::quantity::show_size;
 use bridge_core::{Clock, Message};
 use bridge_mqtt::{Protocol, publish_size};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::sleep;
 
@@ -143,7 +144,7 @@ impl RateLimiter {
     }
 
     fn lock(&self) -> MutexGuard<'_, RateLimiterState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 

@@ -2,14 +2,15 @@
 //! transfers its bytes.
 
 use std::num::NonZeroU32;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{AckPacket, Answer, Clock, Message, ReasonCode, Reply, Subscription};
 use bridge_mqtt::{Ack, AckKind, Client, PublishResult, RetainHandling, SubAck, Timeouts};
 use bridge_transport_kit::ReconnectDelay;
 use futures_util::task::AtomicWaker;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::timeout;
 
@@ -99,7 +100,7 @@ impl SharedClient {
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Client<ResponseSlot>> {
-        self.client.lock().unwrap_or_else(PoisonError::into_inner)
+        self.client.lock()
     }
 
     pub(crate) fn now(&self) -> Duration {
@@ -304,7 +305,7 @@ impl ResponseSlot {
                 counters.told(&answer);
                 if let (Some((echoes, digest)), Answer::Answered { code, .. }) = (retained, &answer)
                 {
-                    let mut echoes = echoes.lock().unwrap_or_else(PoisonError::into_inner);
+                    let mut echoes = echoes.lock();
                     echoes.answered(digest, !code.is_refusal());
                 }
                 drop(place);

@@ -2,13 +2,14 @@
 //! place in the window.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use bridge_core::{
     AdmissionError, ConnectionLimits, Message, Properties, Publication, QoS, Reply, bundle,
 };
 use bridge_mqtt::PublishResult;
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 use tracing::warn;
 
@@ -221,10 +222,7 @@ impl PublishHandle {
         let counters = &shared.counters;
         counters.qos_downgraded.add(given_up.qos.into());
         counters.retain_stripped.add(given_up.retain.into());
-        let mut announced = self
-            .logged_adaptations
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut announced = self.logged_adaptations.lock();
         let new = Downgrades {
             qos: given_up.qos && !announced.qos,
             retain: given_up.retain && !announced.retain,

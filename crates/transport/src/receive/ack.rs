@@ -1,9 +1,10 @@
 //! Acknowledges messages to the broker.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bridge_core::{AcknowledgeMany, Receipt};
 use bridge_mqtt::{AckDecision, AckScope, AckTicket};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 use crate::connection::SharedClient;
@@ -49,7 +50,7 @@ impl AckSender {
     }
 
     fn delayed(&self) -> MutexGuard<'_, Option<Vec<u64>>> {
-        self.delayed.lock().unwrap_or_else(PoisonError::into_inner)
+        self.delayed.lock()
     }
 
     /// Leaves a message with the broker, without asking for a reconnect.

@@ -1,10 +1,10 @@
 //! The messages that the reader has acknowledged without delivering them, until the trail has them.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bridge_core::{DiscardReason, DiscardedMessage, Timestamp, Topic};
 use bridge_mqtt::UnusableMessage;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 /// How many may wait. When there are more, the oldest one is only counted.
@@ -18,7 +18,7 @@ pub(super) struct DiscardQueue {
 
 impl DiscardQueue {
     fn lock(&self) -> MutexGuard<'_, VecDeque<DiscardedMessage>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock()
     }
 
     pub(super) fn push(&self, why: &UnusableMessage, received: Timestamp) {

@@ -6,11 +6,12 @@
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::future::pending;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Message, QoS, StateStore, Subscription, Topic, TopicFilter};
 use bridge_mqtt::RetainHandling;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
@@ -170,7 +171,7 @@ impl DropCounter {
     }
 
     fn polling(&self) -> MutexGuard<'_, CounterPolling> {
-        self.polling.lock().unwrap_or_else(PoisonError::into_inner)
+        self.polling.lock()
     }
 }
 

@@ -2,12 +2,12 @@
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::task::Context;
 use std::time::Duration;
 
 use bridge_core::{Delivery, QoS, ReadLimit};
 use futures_util::task::AtomicWaker;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 /// The memory for a delivery in addition to its message.
@@ -194,7 +194,7 @@ impl Inbox {
     }
 
     fn with<R>(&self, f: impl FnOnce(&mut InboxQueue) -> R) -> R {
-        f(&mut self.waiting.lock().unwrap_or_else(PoisonError::into_inner))
+        f(&mut self.waiting.lock())
     }
 }
 

@@ -1,11 +1,12 @@
 //! Records what two replicas do. All their traffic to the brokers goes through a tap, which records
 //! each write before the broker receives it.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Clock as _, SystemClock, Timestamp};
 use bridge_testkit::PortLease;
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{JoinHandle, JoinSet};
@@ -68,13 +69,13 @@ pub(crate) struct Record(Arc<Mutex<(u64, Vec<Event>)>>);
 
 impl Record {
     pub(crate) fn note(&self, who: Who, what: What) {
-        let mut record = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut record = self.0.lock();
         let at = SystemClock::new().wall();
         record.1.push(Event { at, who, what });
     }
 
     pub(crate) fn events(&self) -> Vec<Event> {
-        self.0.lock().unwrap().1.clone()
+        self.0.lock().1.clone()
     }
 
     fn is_halted(&self, who: Who) -> bool {
@@ -89,7 +90,7 @@ impl Record {
     }
 
     fn number(&self) -> u64 {
-        let mut record = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut record = self.0.lock();
         record.0 += 1;
         record.0
     }

@@ -6,10 +6,10 @@
 //! queues over, so a loss is noticed also then.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::Timestamp;
+use parking_lot::{Mutex, MutexGuard};
 use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, Row};
 use tracing::error;
@@ -65,7 +65,7 @@ struct TrackedOwners {
 
 impl CommitTracker {
     fn tracked(&self) -> MutexGuard<'_, TrackedOwners> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Call this before the database is asked. Otherwise a commit of another task could seem lost.

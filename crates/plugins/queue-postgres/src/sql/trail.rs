@@ -1,12 +1,13 @@
 //! The trail of all replicas in the database: see `trail.sql`.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use std::{fmt, io};
 
 use bridge_core::Timestamp;
 use bridge_postgres::{Connection, PostgresSettings, cause};
 use bridge_trail::{ReplicaProgress, SegmentSummary, TrailCatalog, TrailSegment, TrailStorage};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
 use tokio_postgres::types::Type;
@@ -129,7 +130,7 @@ impl PostgresTrail {
     }
 
     fn written(&self) -> MutexGuard<'_, (u64, u64)> {
-        self.written.lock().unwrap_or_else(PoisonError::into_inner)
+        self.written.lock()
     }
 
     fn failure(&self, error: &Error) -> io::Error {
@@ -298,11 +299,7 @@ impl TrailStorage for PostgresTrail {
     }
 
     fn heartbeat(&self, number: u64, age: Duration) -> io::Result<()> {
-        let local_until = || {
-            self.local_until
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-        };
+        let local_until = || self.local_until.lock();
         let (local, has_other_trail) = (*local_until(), has_other_trail());
         // This also notes what a later search could not see any more: for how long a silent replica
         // still ran, and until when a replica without this trail did.

@@ -1,9 +1,10 @@
 //! Watches the database: whether it answers, and what the other replicas do there.
 
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{StoreError, Timestamp};
+use parking_lot::MutexGuard;
 use tokio::time::timeout;
 
 use crate::store::{COUNT_INTERVAL, Ownership, StoreShared};
@@ -77,7 +78,7 @@ impl StoreShared {
     }
 
     fn failing(&self) -> MutexGuard<'_, Option<DatabaseOutage>> {
-        self.failing.lock().unwrap_or_else(PoisonError::into_inner)
+        self.failing.lock()
     }
 
     pub(crate) fn outage(&self) -> Option<(Timestamp, StoreError)> {

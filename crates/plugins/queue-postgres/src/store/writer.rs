@@ -1,7 +1,7 @@
 //! The task that opens the queues and carries out the batches, one after the other.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{Permission, StoreError};
@@ -337,8 +337,7 @@ impl BatchWriter {
 
     /// Remembers whether a table could be dropped. Each new reason is logged once.
     fn record_drop(&self, failure: Option<StoreError>) {
-        let known = self.shared.drop_failure.lock();
-        let mut known = known.unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.shared.drop_failure.lock();
         let (before, times) = known.take().unzip();
         let Some(failure) = failure else { return };
         if before.as_ref() != Some(&failure) {

@@ -1,11 +1,12 @@
 //! The faults of one connection of a session: since when, how long to wait, and what to log.
 
 use std::panic::AssertUnwindSafe;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Clock, Outage};
 use futures_util::FutureExt as _;
+use parking_lot::{Mutex, MutexGuard};
 use tracing::{info, warn};
 
 use crate::{LinkFault, SessionSettings, SessionStats};
@@ -61,7 +62,7 @@ impl Health {
     }
 
     fn history(&self) -> MutexGuard<'_, FaultHistory> {
-        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+        self.history.lock()
     }
 
     pub(crate) fn counts(&self) -> SessionStats {

@@ -1,13 +1,14 @@
 //! The received messages of a session that have not settled.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bridge_core::{
     Acknowledge, Delivery, MemoryBudget, MemoryState, Message, Receipt, StateStore, Timestamp,
     TopicFilter,
 };
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -104,7 +105,7 @@ impl SourceInbox {
     }
 
     pub(crate) fn state(&self) -> MutexGuard<'_, InboxState> {
-        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.state.lock()
     }
 
     /// The receiver is connected, and reads all filters except the `refused` ones (I27).

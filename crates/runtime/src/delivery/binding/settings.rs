@@ -1,8 +1,9 @@
 //! Changing the settings of a binding, or removing it, while its worker runs.
 
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bridge_core::Sink;
+use parking_lot::MutexGuard;
 use tracing::info;
 
 use super::{RunningBinding, SinkSlots};
@@ -12,8 +13,7 @@ use crate::delivery::session::SessionShare;
 impl RunningBinding {
     /// Locks the sink slots. Where both locks are needed, the lane is locked first.
     fn outlets(&self) -> MutexGuard<'_, SinkSlots> {
-        let outlets = self.sink_slots.lock();
-        outlets.unwrap_or_else(PoisonError::into_inner)
+        self.sink_slots.lock()
     }
 
     /// The current destination; `None` when the worker of the binding has ended.
@@ -54,8 +54,8 @@ impl RunningBinding {
             && lane.config().spec.envelope.order_by == config.spec.envelope.order_by;
         let was_removed = lane.lifecycle().mark_configured();
         outlets.has_new_metrics |= was_removed || self.key() != config.key;
-        *self.key.write().unwrap_or_else(PoisonError::into_inner) = config.key.clone();
-        (self.steps.write().unwrap_or_else(PoisonError::into_inner)).clone_from(&config.steps);
+        *self.key.write() = config.key.clone();
+        (self.steps.write()).clone_from(&config.steps);
         if same && !was_removed {
             lane.reconfigure(config.clone());
         } else {

@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, Hash};
-use std::sync::{Mutex, PoisonError};
 
 use bridge_core::Timestamp;
+use parking_lot::Mutex;
 
 /// For how many topics the newest value is known: about 2 MiB. The fetch corrects the others.
 const MAX_TOPICS: usize = 100_000;
@@ -15,7 +15,7 @@ pub(crate) struct NewestValues(Mutex<HashMap<u64, Timestamp>>);
 
 impl NewestValues {
     pub(crate) fn insert(&self, place: impl Hash, received: Timestamp) {
-        let mut values = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut values = self.0.lock();
         let key = values.hasher().hash_one(place);
         if values.len() < MAX_TOPICS {
             values.insert(key, received);
@@ -23,11 +23,11 @@ impl NewestValues {
     }
 
     pub(crate) fn get(&self, place: impl Hash) -> Option<Timestamp> {
-        let values = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let values = self.0.lock();
         values.get(&values.hasher().hash_one(place)).copied()
     }
 
     pub(crate) fn clear(&self) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = HashMap::new();
+        *self.0.lock() = HashMap::new();
     }
 }

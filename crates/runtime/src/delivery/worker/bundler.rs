@@ -9,14 +9,14 @@ use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::fmt::Display;
 use std::future::ready;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::bundle::{self, BundleError};
 use bridge_core::{
-    AckPacket, AdmissionError, Answer, BatchLimits, BoxFuture, LinkState, LocalRefusal, Message,
-    Publication, QoS, ReasonCode, Reply, Sink, Store as _, Topic, Unanswered, Verdict,
+    AckPacket, AdmissionError, Answer, BatchLimits, BoxFuture, DeliveryStore, LinkState,
+    LocalRefusal, Message, Publication, QoS, ReasonCode, Reply, Sink, Topic, Unanswered, Verdict,
 };
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
@@ -178,7 +178,7 @@ impl<'a> Bundler<'a> {
     }
 
     fn state(&self) -> MutexGuard<'_, BundlerState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 

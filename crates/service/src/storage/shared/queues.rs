@@ -1,7 +1,7 @@
 //! The two stores of a replica as one: its own queues, and those of the exclusive sessions.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
 use bridge_core::{
     BindingKey, BoxFuture, ClusterState, DeadLetterSelector, Durability, Move, MoveResult, Name,
@@ -11,6 +11,7 @@ use bridge_core::{
 use bridge_queue_postgres::{QueueDatabase, QueueOwner, SharedStore};
 use bridge_runtime::{QueueNames, any_is_newer, merge_pages};
 use futures_util::future::try_join_all;
+use parking_lot::RwLock;
 
 /// The queues of this process.
 #[derive(Debug)]
@@ -48,8 +49,7 @@ impl ReplicaQueues {
     /// The store for new messages of a binding.
     fn of(&self, binding: &BindingKey) -> &SharedStore {
         let exclusive = self.exclusive.read();
-        let exclusive = exclusive.unwrap_or_else(PoisonError::into_inner);
-        let names = self.names.read().unwrap_or_else(PoisonError::into_inner);
+        let names = self.names.read();
         match &self.pair {
             Some(pair) if exclusive.contains(&names.owner(binding).unwrap_or(binding).route) => {
                 pair

@@ -1,9 +1,10 @@
 //! One deadline for all steps of a connection attempt.
 
 use std::future::Future;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
 
 use super::DialError;
@@ -15,21 +16,15 @@ pub struct DialTimings(Arc<Mutex<Vec<(&'static str, Duration)>>>);
 impl DialTimings {
     /// All steps, in order.
     pub fn taken(&self) -> Vec<(&'static str, Duration)> {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.0.lock().clone()
     }
 
     fn begin(&self) {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clear();
+        self.0.lock().clear();
     }
 
     fn took(&self, doing: &'static str, since: Instant) {
-        let mut steps = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut steps = self.0.lock();
         steps.push((doing, since.elapsed()));
     }
 }

@@ -4,12 +4,12 @@
 //! return. So it runs in its own thread: in tokio's pool it could block the work of other sessions.
 
 use std::collections::HashMap;
-use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::thread;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
+use std::{io, thread};
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 
 use super::DialError;
@@ -107,7 +107,7 @@ impl Resolver {
     }
 
     fn lookups(&self) -> MutexGuard<'_, HashMap<Address, Lookup>> {
-        self.lookups.lock().unwrap_or_else(PoisonError::into_inner)
+        self.lookups.lock()
     }
 }
 

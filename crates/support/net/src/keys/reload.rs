@@ -2,7 +2,9 @@
 
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::FileContents;
 
@@ -112,7 +114,7 @@ impl<T, E: Clone + PartialEq> Reloading<T, E> {
     }
 
     fn state(&self) -> MutexGuard<'_, ReloadState<T, E>> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 

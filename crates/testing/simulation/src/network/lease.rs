@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{BoxFuture, MemoryState, Name, StateStore, StoreError};
@@ -13,6 +13,7 @@ use bridge_lease::{
     AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseOwner, LeaseStore, LeaseStoreError,
     RenewError,
 };
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep};
 
 use crate::network::Uplink;
@@ -73,7 +74,7 @@ impl SimLeases {
     }
 
     fn state(&self) -> MutexGuard<'_, LeaseTable> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Checks that a process that writes to a broker holds the lease of the pair.

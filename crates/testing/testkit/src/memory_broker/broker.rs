@@ -1,9 +1,10 @@
 //! The shared handle to the broker: [`MemoryBrokerState`] behind a lock that is only held for a
 //! short time, and a notification.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use bridge_core::{Clock, Message, Name, Subscription, TopicFilter};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use crate::memory_broker::backlog::{NativeDeadLetter, SubscriptionStats, SweepResult};
@@ -89,7 +90,7 @@ impl MemoryBroker {
         act: impl FnOnce(&mut MemoryBrokerState, CallTime) -> T,
     ) -> T {
         let now = self.now();
-        let mut state = self.0.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.0.state.lock();
         act(&mut state, now)
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use super::behaviour::ReceivedPublish;
-use super::{OpenConnection, ScriptedBrokerShared, lock};
+use super::{OpenConnection, ScriptedBrokerShared};
 use crate::codec::{
     ProtocolLevel, RawAck, RawAckKind, RawConnAck, RawConnect, RawDisconnect, RawPacket,
     RawProperty, RawPublish, RawSubAck, RawSubscribe,
@@ -35,7 +35,7 @@ impl BrokerConnection {
         number: usize,
         shared: Arc<ScriptedBrokerShared>,
     ) -> Self {
-        lock(&shared.sockets).push(OpenConnection {
+        shared.sockets.lock().push(OpenConnection {
             number,
             socket: socket.clone(),
             protocol: ProtocolLevel::default(),
@@ -280,7 +280,7 @@ impl BrokerConnection {
     /// Records the version and the client id.
     fn introduce(&mut self, connect: &RawConnect) {
         self.protocol = connect.protocol;
-        let mut sockets = lock(&self.shared.sockets);
+        let mut sockets = self.shared.sockets.lock();
         if let Some(open) = sockets.iter_mut().find(|open| open.number == self.number) {
             open.protocol = connect.protocol;
             open.client_id = Some(connect.client_id.clone());
@@ -289,7 +289,10 @@ impl BrokerConnection {
 
     /// Ends the other connections with this client id, as the standard requires (§3.1.4).
     pub(super) async fn take_over(&self, client_id: &str) {
-        let others: Vec<OpenConnection> = lock(&self.shared.sockets)
+        let others: Vec<OpenConnection> = self
+            .shared
+            .sockets
+            .lock()
             .iter()
             .filter(|open| open.number != self.number)
             .filter(|open| open.client_id.as_deref() == Some(client_id))
@@ -305,9 +308,12 @@ impl BrokerConnection {
     }
 
     fn record(&self, packet: &RawPacket) {
-        lock(&self.shared.packets).push((self.number, packet.clone()));
+        self.shared
+            .packets
+            .lock()
+            .push((self.number, packet.clone()));
         if let RawPacket::Publish(publish) = packet {
-            let mut publishes = lock(&self.shared.publishes);
+            let mut publishes = self.shared.publishes.lock();
             let nth = publishes.len();
             publishes.push(ReceivedPublish {
                 connection: self.number,
@@ -319,7 +325,7 @@ impl BrokerConnection {
 
     /// The record of the last PUBLISH on this connection, for a [`Behaviour`](super::Behaviour).
     pub(super) fn latest_publish(&self, publish: RawPublish) -> ReceivedPublish {
-        let publishes = lock(&self.shared.publishes);
+        let publishes = self.shared.publishes.lock();
         let of_this = publishes.iter().rev().find(|p| p.connection == self.number);
         ReceivedPublish {
             connection: self.number,
@@ -333,9 +339,12 @@ impl Drop for BrokerConnection {
     fn drop(&mut self) {
         if std::thread::panicking() {
             let failure = format!("connection {}: its script panicked, see above", self.number);
-            lock(&self.shared.failures).push(failure);
+            self.shared.failures.lock().push(failure);
         }
-        lock(&self.shared.sockets).retain(|open| open.number != self.number);
+        self.shared
+            .sockets
+            .lock()
+            .retain(|open| open.number != self.number);
         self.shared.open.fetch_sub(1, Ordering::SeqCst);
     }
 }

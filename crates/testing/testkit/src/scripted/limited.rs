@@ -1,12 +1,13 @@
 //! A broker that enforces limits without announcing them, as cloud services do.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
-use super::{BrokerConnection, ScriptedBroker, lock};
+use super::{BrokerConnection, ScriptedBroker};
 use crate::codec::{
     ProtocolLevel, RawAck, RawAckKind, RawConnAck, RawConnect, RawPacket, RawPublish, RawSubAck,
     RawSubscribe,
@@ -102,7 +103,7 @@ impl LimitedBroker {
         tokio::spawn(async move {
             while let Some(state) = ticking.upgrade() {
                 sleep(TICK).await;
-                let ticks = &mut lock(&state).ticks;
+                let ticks = &mut state.lock().ticks;
                 *ticks = [ticks[1], ticks[2], Instant::now()];
             }
         });
@@ -114,33 +115,35 @@ impl LimitedBroker {
 
     /// The accepted messages, with the time of each.
     pub fn accepted(&self) -> Vec<(Instant, RawPublish)> {
-        lock(&self.state).accepted.clone()
+        self.state.lock().accepted.clone()
     }
 
     /// How many messages were accepted.
     pub fn accepted_count(&self) -> usize {
-        lock(&self.state).accepted.len()
+        self.state.lock().accepted.len()
     }
 
     /// The filters of the current connection.
     pub fn filters(&self) -> BTreeSet<String> {
-        lock(&self.state).filters.clone()
+        self.state.lock().filters.clone()
     }
 
     /// The limits that clients have exceeded so far.
     pub fn violations(&self) -> Vec<String> {
-        lock(&self.state).violations.clone()
+        self.state.lock().violations.clone()
     }
 }
 
 async fn serve(mut connection: BrokerConnection, state: Arc<Mutex<LimitedState>>) {
     while let Some(packet) = connection.read_packet().await {
         let protocol = connection.protocol();
-        let answer = lock(&state).answer(packet, protocol, connection.has_company());
+        let answer = state
+            .lock()
+            .answer(packet, protocol, connection.has_company());
         match answer {
             Ok(Some(packet)) => connection.send_packet(&packet).await,
             Ok(None) => {}
-            Err(violation) => return lock(&state).violations.push(violation.to_owned()),
+            Err(violation) => return state.lock().violations.push(violation.to_owned()),
         }
     }
 }

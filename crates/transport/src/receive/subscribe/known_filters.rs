@@ -14,12 +14,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
 use bridge_core::{StateStore, StoreError};
 use bridge_transport_kit::SessionState;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
@@ -319,7 +320,7 @@ impl KnownFilters {
     }
 
     fn cache(&self) -> MutexGuard<'_, FilterCache> {
-        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
+        self.cache.lock()
     }
 }
 

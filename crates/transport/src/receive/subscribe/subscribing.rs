@@ -2,8 +2,8 @@
 
 use std::num::NonZeroU32;
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{QoS, ReasonCode, SourceState, Subscription, TopicFilter};
@@ -496,7 +496,7 @@ pub(crate) fn unsupported_code(connack: &ConnAck, filter: &TopicFilter) -> Optio
 
 impl ReaderShared {
     pub(in crate::receive) fn planner<T>(&self, f: impl FnOnce(&mut SubscribePlanner) -> T) -> T {
-        f(&mut self.planner.lock().unwrap_or_else(PoisonError::into_inner))
+        f(&mut self.planner.lock())
     }
 }
 

@@ -5,10 +5,11 @@
 //! process dies before, the broker sends that value again.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Acknowledge, Receipt, StateStore, StoreError};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -40,21 +41,21 @@ impl UnsavedTopics {
     /// Asks for a write, and delays this acknowledgement until then.
     pub(in crate::receive) fn add(&self, acknowledge: Receipt) -> Receipt {
         let joint = Arc::<JointAck>::default();
-        let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut waiting = self.waiting.lock();
         waiting.push(Arc::clone(&joint));
         self.added.notify_one();
         Receipt::new(AckAfterSave(acknowledge, joint))
     }
 
     fn take(&self) -> Vec<Arc<JointAck>> {
-        std::mem::take(&mut self.waiting.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut self.waiting.lock())
     }
 }
 
 impl Acknowledge for AckAfterSave {
     fn settled(self: Box<Self>) {
         let Self(acknowledge, joint) = *self;
-        *joint.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(acknowledge);
+        *joint.0.lock() = Some(acknowledge);
     }
 
     fn leave(self: Box<Self>) {
@@ -64,7 +65,7 @@ impl Acknowledge for AckAfterSave {
 
 impl Drop for JointAck {
     fn drop(&mut self) {
-        if let Some(acknowledge) = self.0.get_mut().ok().and_then(Option::take) {
+        if let Some(acknowledge) = self.0.get_mut().take() {
             acknowledge.settled();
         }
     }

@@ -10,7 +10,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::pending;
 use std::num::NonZeroU32;
 use std::sync::atomic::Ordering;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
@@ -18,6 +17,7 @@ use bridge_core::{
     SourceState, Subscription, TopicFilter,
 };
 use bridge_mqtt::{ConnAck, Protocol, RetainHandling};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
@@ -218,7 +218,7 @@ impl RetainedFetcher {
     }
 
     pub(in crate::receive) fn lock(&self) -> MutexGuard<'_, FetcherState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// The broker has accepted a connection.
