@@ -23,7 +23,7 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use bridge_core::{BoxFuture, Clock, Name, StateStore};
-use bridge_queue::StateFolder;
+use bridge_files::StateFolder;
 use parking_lot::Mutex;
 use tokio::sync::Mutex as AsyncMutex;
 

@@ -1,13 +1,12 @@
 //! The file system operations that the journal uses. They are traits, so that a test can use a disk
 //! that tears writes, fills up and loses data.
 
-use std::fmt;
 use std::fs::{self, OpenOptions};
-use std::io;
 use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use std::{fmt, io};
 
 use rustix::io::retry_on_intr;
 
@@ -299,4 +298,24 @@ impl FolderLayout {
     pub(crate) fn segment(&self, first_seq: u64) -> PathBuf {
         crate::format::segment::path(&self.journal(), first_seq)
     }
+}
+
+/// Makes the file `place` with what `write` writes, durably. A file with this name is always complete,
+/// because it is written as a draft and then renamed.
+pub(crate) fn replace_file(
+    disk: &dyn FileSystem,
+    place: &Path,
+    write: impl FnOnce(&dyn DiskFile) -> io::Result<()>,
+) -> io::Result<Arc<dyn DiskFile>> {
+    let draft = place.with_extension("draft");
+    match disk.remove(&draft) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+        _ => {}
+    }
+    let file = disk.create(&draft)?;
+    write(&*file)?;
+    file.sync()?;
+    disk.rename(&draft, place)?;
+    disk.sync_folder(place.parent().unwrap_or(place))?;
+    Ok(file)
 }

@@ -46,7 +46,6 @@ mod open;
 mod options;
 mod read;
 mod shared;
-mod state;
 #[cfg(any(test, fuzzing, feature = "simulation"))]
 mod testing;
 mod write;
@@ -65,7 +64,6 @@ pub use open::salvage::DamagedRecord;
 pub use open::{LockedFolder, lock_folder};
 pub use options::{JournalOptions, OpenError};
 pub use shared::JournalStats;
-pub use state::StateFolder;
 #[cfg(any(test, fuzzing))]
 pub use testing::hostile;
 #[cfg(any(test, fuzzing, feature = "simulation"))]

@@ -12,7 +12,7 @@ use std::{fmt, io};
 
 use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, StateStore, Store, process_task};
 use bridge_dlq_admin::{Admin, Auditor, Monitor, ReloadError, ReloadPlan};
-use bridge_queue::StateFolder;
+use bridge_files::StateFolder;
 use bridge_runtime::{Control, QueueNames, QueueRecorder, Runtime, RuntimeParts, ShutdownReport};
 use bridge_trail::{AuditOptions, SigningKey, Trail, TrailFolder, TrailThread};
 use bridge_transport_kit::Suffix;

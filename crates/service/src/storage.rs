@@ -14,7 +14,7 @@ use bridge_config::{Cursor, Schema};
 use bridge_core::{
     BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, Replicas, StateStore, Store,
 };
-use bridge_queue::StateFolder;
+use bridge_files::StateFolder;
 use bridge_runtime::{QueueNames, ServiceFacts};
 use bridge_trail::{Trail, TrailStorage};
 

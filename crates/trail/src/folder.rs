@@ -6,7 +6,7 @@
 //! without a trail after this segment. The file `reserve` only holds space.
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::fs::{self, File, OpenOptions};
 use std::io::{Read as _, Seek as _, SeekFrom, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
@@ -21,7 +21,6 @@ use crate::summary::SegmentSummary;
 
 /// The same permissions as for the journal: other users of the machine must not read the messages.
 const FILE_MODE: u32 = 0o640;
-const FOLDER_MODE: u32 = 0o750;
 const CATALOG: &str = "catalog";
 const RESERVE: &str = "reserve";
 /// Room for the block that waits on a full disk, the record of a deletion, and a new catalog.
@@ -109,22 +108,20 @@ impl TrailFolder {
             catalog.segments.entry(number).or_default();
         }
         change(&mut catalog);
-        let new = self.0.join("catalog.new");
-        let mut file = self.create_file(&new, OpenOptions::new().create(true).truncate(true))?;
-        file.write_all(&catalog.encode())?;
-        file.sync_data()?;
-        fs::rename(new, self.0.join(CATALOG))?;
-        File::open(&self.0)?.sync_all()
+        self.create_folder()?;
+        bridge_files::replace(&self.0.join(CATALOG), &catalog.encode())
+    }
+
+    fn create_folder(&self) -> io::Result<()> {
+        // `AlreadyExists` would say that the number of the segment is taken.
+        bridge_files::create_folder(&self.0).map_err(|error| match error.kind() {
+            io::ErrorKind::AlreadyExists => io::ErrorKind::NotADirectory.into(),
+            _ => error,
+        })
     }
 
     fn create_file(&self, path: &Path, options: &mut OpenOptions) -> io::Result<File> {
-        let mut folder = DirBuilder::new();
-        let created = folder.recursive(true).mode(FOLDER_MODE).create(&self.0);
-        // `AlreadyExists` would say that the number of the segment is taken.
-        created.map_err(|error| match error.kind() {
-            io::ErrorKind::AlreadyExists => io::ErrorKind::NotADirectory.into(),
-            _ => error,
-        })?;
+        self.create_folder()?;
         options.write(true).mode(FILE_MODE).open(path)
     }
 }

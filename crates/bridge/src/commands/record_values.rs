@@ -1,7 +1,6 @@
 //! `mqtt-bridge record-values`: prepares the switch from another bridge.
 
-use std::fs::{self, DirBuilder};
-use std::os::unix::fs::DirBuilderExt as _;
+use std::fs::{self};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
@@ -22,18 +21,15 @@ pub(super) fn run(args: &ConfigArgs) -> anyhow::Result<ExitCode> {
     // The sessions would only log a failed write, and this command has no log.
     let folder = config.data_dir.join("sessions");
     let trial = folder.join("writable");
-    (DirBuilder::new()
-        .recursive(true)
-        .mode(0o750)
-        .create(&folder))
-    .and_then(|()| fs::write(&trial, "yes"))
-    .and_then(|()| fs::remove_file(&trial))
-    .with_context(|| {
-        format!(
-            "cannot write to {}; run this as the user of the bridge",
-            folder.display()
-        )
-    })?;
+    bridge_files::create_folder(&folder)
+        .and_then(|()| fs::write(&trial, "yes"))
+        .and_then(|()| fs::remove_file(&trial))
+        .with_context(|| {
+            format!(
+                "cannot write to {}; run this as the user of the bridge",
+                folder.display()
+            )
+        })?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()

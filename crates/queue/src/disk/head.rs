@@ -82,17 +82,10 @@ impl HeadFile {
 
     /// Replaces the head on disk. After a crash, either the old or the new one is there as a whole.
     pub(crate) fn write(&self, disk: &dyn FileSystem, layout: &FolderLayout) -> io::Result<()> {
-        let place = layout.head();
-        let draft = place.with_extension("draft");
-        match disk.remove(&draft) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            _ => {}
-        }
-        let file = disk.create(&draft)?;
-        file.write_at(&self.encode(), 0)?;
-        file.sync()?;
-        disk.rename(&draft, &place)?;
-        disk.sync_folder(layout.root())
+        super::replace_file(disk, &layout.head(), |file| {
+            file.write_at(&self.encode(), 0)
+        })
+        .map(drop)
     }
 
     /// Writes a head that says: the newest segment begins with the record `segment`, and every

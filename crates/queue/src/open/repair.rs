@@ -11,7 +11,7 @@ use tracing::{error, info, warn};
 
 use crate::OpenError;
 use crate::disk::head::HeadFile;
-use crate::disk::{DiskFile, FileSystem, FolderLayout, OpenMode, is_full};
+use crate::disk::{DiskFile, FileSystem, FolderLayout, OpenMode, is_full, replace_file};
 use crate::format::frame::{self, RecordKind};
 use crate::format::segment::{self, Salt};
 use crate::open::report::{Damage, DamageKind, RecoveryReport};
@@ -202,8 +202,9 @@ impl<'a> Quarantine<'a> {
         if self.names()?.contains(name) {
             return Ok((true, true));
         }
-        match copy_to_quarantine(self.disk, &self.folder, &self.folder.join(name), piece) {
-            Ok(()) => {
+        let copy = |file: &dyn DiskFile| piece.visit(|at, bytes| file.write_at(bytes, at));
+        match replace_file(self.disk, &self.folder.join(name), copy) {
+            Ok(_) => {
                 self.names()?.insert(name.to_owned());
                 Ok((false, true))
             }
@@ -321,22 +322,6 @@ fn fill(disk: &dyn FileSystem, damage: &Damage, seq: u64, salt: &Salt) -> io::Re
     let front = frame::front(salt, seq, RecordKind::Gap, len, body.checksum()?);
     file.write_at(&front, damage.offset)?;
     file.sync()
-}
-
-/// Write a draft first and rename it, so that a file with the final name is always complete.
-fn copy_to_quarantine(
-    disk: &dyn FileSystem,
-    folder: &Path,
-    place: &Path,
-    piece: &DamagedRange,
-) -> io::Result<()> {
-    let draft = place.with_extension("draft");
-    remove(disk, &draft)?;
-    let file = disk.create(&draft)?;
-    piece.visit(|at, bytes| file.write_at(bytes, at))?;
-    file.sync()?;
-    disk.rename(&draft, place)?;
-    disk.sync_folder(folder)
 }
 
 fn log_damage(damage: &Damage) {

@@ -13,7 +13,7 @@ use std::time::Duration;
 use bridge_core::{BindingKey, Timestamp, Topic};
 use tracing::warn;
 
-use crate::disk::{DiskFile, FileSystem, FolderLayout, OpenMode};
+use crate::disk::{DiskFile, FileSystem, FolderLayout, OpenMode, replace_file};
 use crate::shared::JournalShared;
 
 /// How many topics are remembered. They take about 2 MB of memory.
@@ -162,16 +162,7 @@ impl RetainedFile {
 fn replace(shared: &JournalShared) -> io::Result<(Arc<dyn DiskFile>, u64)> {
     let (disk, path) = (&shared.disk, shared.layout.retained());
     let bytes = encode(&shared.lock().retained.newest);
-    let next = path.with_extension("new");
-    match disk.remove(&next) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        _ => {}
-    }
-    let file = disk.create(&next)?;
-    file.write_at(&bytes, 0)?;
-    file.sync()?;
-    disk.rename(&next, &path)?;
-    disk.sync_folder(shared.layout.root())?;
+    let file = replace_file(&**disk, &path, |file| file.write_at(&bytes, 0))?;
     Ok((file, bytes.len() as u64))
 }
 

@@ -7,9 +7,8 @@
 //! file has the boot time and the kernel's boot id, so a start also finds a jump that happened
 //! while the bridge was down, or just before it was killed.
 
-use std::fs::{self, File};
+use std::fs::{self};
 use std::io::{self, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError, SyncSender};
@@ -180,17 +179,7 @@ impl ClockFile {
 
     /// After a power cut, the file has the old content or the new one.
     fn write(&self, folder: &Path) -> io::Result<()> {
-        let new = folder.join(FILE).with_extension("new");
-        let mut file = File::options()
-            .write(true)
-            .create(true)
-            .truncate(true)
-            .mode(0o640)
-            .open(&new)?;
-        file.write_all(&serde_json::to_vec(self)?)?;
-        file.sync_all()?;
-        fs::rename(new, folder.join(FILE))?;
-        File::open(folder)?.sync_all()
+        bridge_files::replace(&folder.join(FILE), &serde_json::to_vec(self)?)
     }
 }
 

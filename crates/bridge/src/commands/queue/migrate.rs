@@ -30,7 +30,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
 use bridge_core::{BindingKey, StateStore, Store};
-use bridge_queue::StateFolder;
+use bridge_files::StateFolder;
 use bridge_queue::{Journal, OpenError};
 use bridge_runtime::{QueueNames, QueueRecord, QueueRecorder};
 use bridge_service::{Config, SharedQueue};

@@ -130,21 +130,9 @@ fn write_file(path: &Path, content: Option<Vec<u8>>) -> io::Result<()> {
     }
 }
 
-/// Replaces the file atomically, also in a crash.
 fn replace_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let folder = path.parent().unwrap_or_else(|| Path::new("."));
-    // Other users may not read the files of the bridge.
-    let mut builder = fs::DirBuilder::new();
-    builder.recursive(true).mode(0o750).create(folder)?;
-    let mut new = path.as_os_str().to_owned();
-    new.push(".new");
-    let mut options = File::options();
-    options.write(true).create(true).truncate(true).mode(0o640);
-    let mut file = options.open(&new)?;
-    file.write_all(bytes)?;
-    file.sync_all()?;
-    fs::rename(&new, path)?;
-    File::open(folder)?.sync_all()
+    path.parent().map_or(Ok(()), bridge_files::create_folder)?;
+    bridge_files::replace(path, bytes)
 }
 
 fn encode(configuration: u64, values: &[RetainedDigest]) -> Vec<u8> {

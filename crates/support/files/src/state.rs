@@ -1,7 +1,7 @@
 //! The documents of a [`StateStore`] as files in a folder.
 
 use std::fs::{self, File};
-use std::io::{self, Write as _};
+use std::io::{self};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
@@ -62,15 +62,12 @@ impl StateFolder {
         options.write(true).create(true).truncate(true).mode(0o640);
         let lock = options.open(self.path.join(".lock"))?;
         lock.lock()?;
-        let (path, temporary) = (self.path.join(name), self.path.join(".new"));
+        let path = self.path.join(name);
         if read(&path)?.as_deref() != old {
             return Ok(false);
         }
         if let Some(new) = new {
-            let mut file = options.open(&temporary)?;
-            file.write_all(new.as_bytes())?;
-            file.sync_all()?;
-            fs::rename(temporary, path)?;
+            crate::replace::replace(&path, new.as_bytes())?;
         } else if old.is_some() {
             fs::remove_file(path)?;
         }
