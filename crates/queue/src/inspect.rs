@@ -30,11 +30,6 @@ pub struct SegmentInfo {
     pub file: PathBuf,
     /// The number of its first record.
     pub first_seq: u64,
-    /// The version of its format.
-    pub version: u16,
-    /// Whether its checksums are salted, as in every version so far. The salt itself is secret:
-    /// with it, somebody could make a payload that looks like frames.
-    pub salted: bool,
     /// The length in bytes.
     pub bytes: u64,
     /// About how many of its bytes are still needed.

@@ -9,9 +9,6 @@
 //! | content of *event* | the position of the previous event in the segment or 0 (varint), and the bytes of the event |
 //! | content of *close* | whether the run ends (one byte), the number of lost records (varint), and the filter of the segment's keys |
 //! | signature, if the block is signed | 64 bytes; see [`sign`](crate::segment::sign) |
-//!
-//! In the first format, a body had only the content of *records*. A block without records ended a
-//! run.
 
 pub(crate) mod records;
 
@@ -78,7 +75,7 @@ impl<'a> TrailBlock<'a> {
         let (kind, written) = (reader.u8()?, reader.varint()?);
         let stamp = written.saturating_add(reader.varint()?);
         let content = match kind & !SIGNED {
-            RECORDS => BlockContent::Records(RecordBlock::read(reader, true)?),
+            RECORDS => BlockContent::Records(RecordBlock::read(reader)?),
             EVENT => BlockContent::Event {
                 previous: reader.varint()?,
                 bytes: reader.rest(),
@@ -92,24 +89,6 @@ impl<'a> TrailBlock<'a> {
         };
         Ok(Self {
             written: Timestamp::from_millis(written),
-            stamp,
-            content,
-        })
-    }
-
-    /// Reads a block of the first format, whose stamp is the number of its segment.
-    pub(crate) fn read_first_format(body: &'a [u8], stamp: u64) -> Result<Self, DecodeError> {
-        let records = RecordBlock::read(ByteReader::new(body), false)?;
-        let content = match records.summary.records {
-            0 => BlockContent::Close {
-                ends_run: true,
-                lost: records.summary.lost,
-                key_filter: &[],
-            },
-            _ => BlockContent::Records(records),
-        };
-        Ok(Self {
-            written: records.summary.latest,
             stamp,
             content,
         })

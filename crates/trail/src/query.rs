@@ -116,13 +116,8 @@ impl TrailQuery {
     pub(crate) fn may_be_in(&self, records: &RecordBlock<'_>) -> Result<bool, DecodeError> {
         let block = records.summary;
         let span = (block.earliest, block.latest);
-        // The first format does not count redriven messages.
-        let may_have_redriven = match records.redriven {
-            Some(count) => count > 0,
-            None => self.begins().is_none_or(|since| block.latest >= since),
-        };
         let may_match = self.overlaps(span)
-            && (self.may_have_id(span) || may_have_redriven)
+            && (self.may_have_id(span) || records.redriven > 0)
             && match self.end {
                 None => true,
                 Some(OutcomeKind::Delivered) => block.failed < block.records as u64,

@@ -25,8 +25,6 @@ use crate::storage::{TrailSegment, TrailStorage};
 use crate::summary::SegmentSummary;
 
 const MAGIC: &[u8; 8] = b"BRDGTRL2";
-/// The blocks of the first format have no kind, no stamp and no keys.
-const FIRST_MAGIC: &[u8; 8] = b"BRDGTRL1";
 pub(crate) const HEADER: usize = 61;
 /// The length of the part of a block before its body.
 const BLOCK_PREFIX: usize = 44;
@@ -93,7 +91,6 @@ pub(crate) fn empty_summary(number: u64, chain: ChainHash) -> SegmentSummary {
 pub(crate) struct BlockReader<'a> {
     storage: &'a dyn TrailStorage,
     number: u64,
-    pub(crate) is_first_format: bool,
     /// The position of the next block.
     pub(crate) at: u64,
     pub(crate) length: u64,
@@ -155,7 +152,6 @@ impl<'a> BlockReader<'a> {
         let mut reader = Self {
             storage,
             number: segment.number,
-            is_first_format: false,
             at: HEADER as u64,
             length: segment.length,
             header: None,
@@ -165,7 +161,6 @@ impl<'a> BlockReader<'a> {
         };
         let bytes = reader.bytes(0, HEADER)?.first_chunk().copied();
         let bytes: [u8; HEADER] = bytes.ok_or(io::ErrorKind::NotFound)?;
-        reader.is_first_format = bytes.starts_with(FIRST_MAGIC);
         let header = read_header(&bytes).ok();
         reader.header = header.filter(|header| header.number == segment.number);
         Ok(reader)
@@ -204,12 +199,7 @@ impl<'a> BlockReader<'a> {
 
     /// The block that [`BlockReader::next`] has just found.
     pub(crate) fn block(&self) -> Result<TrailBlock<'_>, DecodeError> {
-        let body = self.in_window(self.body);
-        if self.is_first_format {
-            TrailBlock::read_first_format(body, self.number)
-        } else {
-            TrailBlock::read(body)
-        }
+        TrailBlock::read(self.in_window(self.body))
     }
 
     /// The block at this position; `None` if there is no intact one.
@@ -365,7 +355,7 @@ fn read_header(bytes: &[u8; HEADER]) -> Result<TrailFileHeader, DecodeError> {
         },
     });
     let covered = bytes.get(..HEADER - 4).unwrap_or_default();
-    if ![MAGIC, FIRST_MAGIC].contains(&&magic) || reader.u32()? != crc32c::crc32c(covered) {
+    if magic != *MAGIC || reader.u32()? != crc32c::crc32c(covered) {
         return Err(DecodeError("the file does not belong to a trail"));
     }
     Ok(TrailFileHeader {

@@ -42,8 +42,7 @@ impl SegmentSummary {
                 let (from, to) = self.span.unwrap_or((block.earliest, block.latest));
                 self.span = Some((from.min(block.earliest), to.max(block.latest)));
                 self.records += block.records as u64;
-                let redriven = records.redriven.unwrap_or(block.records as u64);
-                self.redriven = self.redriven.saturating_add(redriven);
+                self.redriven = self.redriven.saturating_add(records.redriven);
                 self.keys = self.keys.saturating_add(records.key_count);
                 self.lost = self.lost.saturating_add(block.lost);
             }

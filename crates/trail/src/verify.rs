@@ -2,8 +2,7 @@
 //! book says what this proves.
 
 use std::collections::{BTreeMap, HashMap};
-use std::fmt;
-use std::io;
+use std::{fmt, io};
 
 use bridge_core::Timestamp;
 
@@ -49,8 +48,6 @@ pub struct VerifyReport {
     pub has_expected_chain: bool,
     /// The newest thing that the retention has deleted. Nothing is known about the time before it.
     pub retention: Option<RetentionRecord>,
-    /// Whether the trail begins with a file of a version whose retention recorded nothing.
-    pub begins_unrecorded: bool,
     /// The number of checkpoints whose blocks are there.
     pub checkpoints: u64,
     /// The number of checkpoints that were skipped, because the retention has deleted their blocks.
@@ -256,7 +253,7 @@ impl Verifier<'_> {
             };
             // Only a block signs the header, so a header without blocks links nothing.
             if end.is_none() {
-                self.check_link(number, header, *last, blocks.is_first_format);
+                self.check_link(number, header, *last);
             }
             end = Some((at, summary.chain));
             if !blocks.follows(summary.chain, chain) {
@@ -316,20 +313,13 @@ impl Verifier<'_> {
     }
 
     /// Checks the hash in the header of a segment against the end of the segment before it.
-    fn check_link(
-        &mut self,
-        number: u64,
-        header: Option<ChainHash>,
-        last: Option<ChainHash>,
-        is_first_format: bool,
-    ) {
+    fn check_link(&mut self, number: u64, header: Option<ChainHash>, last: Option<ChainHash>) {
         match (header, last) {
             (Some(before), Some(last)) if before != last => {
                 self.block_problem(number, 0, IntegrityErrorKind::Gap);
             }
             (Some(before), None) if before != ChainHash::default() => {
                 self.beginnings.push((number, before));
-                self.report.begins_unrecorded |= is_first_format;
             }
             _ => {}
         }
@@ -364,7 +354,6 @@ impl Verifier<'_> {
     }
 
     fn finish(mut self) -> VerifyReport {
-        self.report.begins_unrecorded &= self.expired.is_empty();
         let has_key = !self.options.keys.is_empty();
         let is_trusted = |record: &RetentionRecord| !(has_key && record.unsigned);
         let trusted = self.expired.values().filter(|record| is_trusted(record));
@@ -374,8 +363,7 @@ impl Verifier<'_> {
             // the retention has passed the beginning of this segment.
             let record = self.expired.get(&before);
             let is_explained = record.is_some_and(is_trusted)
-                || self.deleted_until() >= Some(Timestamp::from_millis(number))
-                || self.report.begins_unrecorded;
+                || self.deleted_until() >= Some(Timestamp::from_millis(number));
             let kind = match record {
                 Some(_) => IntegrityErrorKind::BeginningNotSigned,
                 None => IntegrityErrorKind::BeginningMissing,

@@ -88,12 +88,8 @@ pub struct SessionConfig {
     pub preset: Option<Preset>,
     /// The limits that the broker does not announce.
     pub limits: SessionLimits,
-    /// The file in which earlier versions have saved the subscribed filters. Its content moves to
-    /// the [`SessionState`](crate::SessionState) of the reader.
-    ///
-    /// A session with two-way routes saves its known retained values beside it, with the extension
-    /// `values`.
-    pub filters_file: Option<PathBuf>,
+    /// The file in which a session with two-way routes saves the retained values that have crossed.
+    pub values_file: Option<PathBuf>,
     /// The topic on which the session publishes whether it is connected, if any.
     pub status: Option<StatusTopic>,
 }
@@ -139,7 +135,7 @@ impl SessionConfig {
             restore_retained: true,
             preset: None,
             limits: SessionLimits::default(),
-            filters_file: None,
+            values_file: None,
             status: None,
         }
     }

@@ -205,8 +205,7 @@ impl MqttReader {
         let role = ConnectionRole::new(true);
         log_protocol(&config, &config.client_id, "reader");
         // Other replicas use an exclusive session too, so a file of this one would be outdated.
-        let filters_file = config.filters_file.as_ref().filter(|_| permit.is_none());
-        let values_file = filters_file.map(|path| path.with_extension("values"));
+        let values_file = config.values_file.clone().filter(|_| permit.is_none());
         let writer_permit = Arc::new(WriterPermit::default());
         let lifecycle = SessionLifecycle::new(
             Arc::clone(&config),

@@ -258,7 +258,7 @@ fn read_session(
         }
     }
     let identity = identity?;
-    let filters_file = format!("{}.filters", session.id);
+    let values_file = format!("{}.values", session.id);
     let mut config = SessionConfig {
         name: session.name.clone(),
         brokers: brokers?,
@@ -292,7 +292,7 @@ fn read_session(
         restore_retained: fields.restore_retained,
         preset: fields.preset,
         limits: fields.limits,
-        filters_file: Some(bridge.data_dir.join("sessions").join(filters_file)),
+        values_file: Some(bridge.data_dir.join("sessions").join(values_file)),
         status,
     };
     if config.bridge_bit_fallback && !config.bridge_bit {

@@ -88,13 +88,6 @@ fn search<T>(
     config.map_or(Ok(()), require_known_store)?;
     let snapshot = if config.and_then(Config::shared_queue).is_some() {
         JournalSnapshot::of_any(folder)?
-    } else if !JournalSnapshot::exists(folder) && folder.join(TRAIL).is_dir() {
-        // An older version kept the trail of a replica here.
-        let shown = folder.display();
-        output::eprint(format!(
-            "{shown} has no journal, so only its trail is searched\n"
-        ))?;
-        JournalSnapshot::of_any(folder)?
     } else {
         JournalSnapshot::of(folder)?
     };
@@ -180,7 +173,6 @@ impl LocalServer<'_> {
         } else {
             trail
         };
-        let stored = self.store.bindings();
         let at_rest = OfflineRuntime::open(
             &self.described.routes,
             self.store,
@@ -190,7 +182,7 @@ impl LocalServer<'_> {
         let folder = || Arc::new(StateFolder::of_data_dir(self.folder)) as _;
         let state = self.config.map_or_else(folder, bridge_service::state_of);
         let recorder = Arc::new(QueueRecorder::new(state, true));
-        match recorder.read(&self.described.routes, &stored).await {
+        match recorder.read(&self.described.routes).await {
             Ok(()) => {}
             // A search says by itself that it cannot read the database.
             Err(_) if self.config.and_then(Config::shared_queue).is_some() => {}

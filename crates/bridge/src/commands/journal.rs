@@ -64,8 +64,6 @@ fn render(snapshot: &JournalSnapshot, paint: ColorMode) -> Text {
             format::size(segment.bytes),
             format::size(segment.live_bytes),
             format::size(segment.bytes - segment.live_bytes),
-            segment.version.to_string(),
-            if segment.salted { "yes" } else { "no" }.to_owned(),
         ]);
     }
     rows.push([
@@ -74,8 +72,6 @@ fn render(snapshot: &JournalSnapshot, paint: ColorMode) -> Text {
         format::size(bytes),
         format::size(live),
         format::size(bytes - live),
-        String::new(),
-        String::new(),
     ]);
     let columns = [
         Column::Left("file"),
@@ -83,8 +79,6 @@ fn render(snapshot: &JournalSnapshot, paint: ColorMode) -> Text {
         Column::Right("bytes"),
         Column::Right("live"),
         Column::Right("dead"),
-        Column::Right("format"),
-        Column::Left("salted"),
     ];
     out.table(columns, rows);
     out.line("");
@@ -226,8 +220,6 @@ fn to_json(snapshot: &JournalSnapshot, inspection: &Inspection) -> Value {
             json!({
                 "file": segment.file.display().to_string(),
                 "first_record": segment.first_seq,
-                "format": segment.version,
-                "salted": segment.salted,
                 "bytes": segment.bytes,
                 "live_bytes": segment.live_bytes,
                 "dead_bytes": segment.bytes - segment.live_bytes,

@@ -742,9 +742,8 @@ impl QueueDatabase for PostgresDatabase {
                 // Dropping a partition locks the parent table for a moment. If a reader holds that
                 // lock, wait only briefly, because all other queries would queue behind this one.
                 let statement = format!(
-                    "SET LOCAL lock_timeout = '500ms'; {}; DROP TABLE IF EXISTS {}; \
+                    "SET LOCAL lock_timeout = '500ms'; DROP TABLE IF EXISTS {}; \
                  DELETE FROM bridge_done WHERE block = {block}",
-                    schema::allow_deleting(&connection).await?,
                     table(block)
                 );
                 connection.batch_execute(&statement).await?;

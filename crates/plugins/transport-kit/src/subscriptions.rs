@@ -57,14 +57,13 @@ impl DesiredSubscriptions {
     /// The beginning of a line of an audience that names a topic filter of a route.
     pub const ROUTE_FILTER: &str = "+";
 
-    /// Whether the audience of `filter` has a line that the `saved` audience lacks. Older versions
-    /// have saved no [`Self::ROUTE_FILTER`] lines, so these count only if `saved` has some.
+    /// Whether the audience of `filter` has a line that the `saved` audience lacks.
     pub fn has_new_audience(&self, filter: &str, saved: &str) -> bool {
-        let is_filter = |line: &str| line.starts_with(Self::ROUTE_FILTER);
-        let has_filters = saved.lines().any(is_filter);
         let now = self.audience(filter);
-        let mut now = now.lines().filter(|line| has_filters || !is_filter(line));
-        !saved.is_empty() && !now.all(|line| saved.lines().any(|known| known == line))
+        !saved.is_empty()
+            && !now
+                .lines()
+                .all(|line| saved.lines().any(|known| known == line))
     }
 
     /// The receivers of the messages for `filter`.
@@ -100,13 +99,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_filter_of_a_route_is_a_new_audience_but_an_upgrade_is_not() {
+    fn a_new_filter_of_a_route_is_a_new_audience() {
         let wanted = DesiredSubscriptions {
             audiences: [("#".to_owned(), "+r a\n+r b\nout".to_owned())].into(),
             ..DesiredSubscriptions::default()
         };
         assert!(wanted.has_new_audience("#", "+r a\nout"));
         assert!(wanted.has_new_audience("#", "other"));
-        assert!(!wanted.has_new_audience("#", "out"));
+        assert!(!wanted.has_new_audience("#", "+r b\n+r a\nout"));
     }
 }

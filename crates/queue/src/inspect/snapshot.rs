@@ -13,7 +13,6 @@ use bridge_core::{
 use crate::OpenError;
 use crate::disk::lock::{LockHolder, holder};
 use crate::disk::{FileSystem, FolderLayout, OpenMode, RealFileSystem};
-use crate::format::segment::VERSION;
 use crate::index::entry::{EntryLocation, FrameLocation};
 use crate::index::{SlotId, seq_after};
 use crate::inspect::{
@@ -132,9 +131,6 @@ impl JournalSnapshot {
         let segments = index.segments.iter().map(|segment| SegmentInfo {
             file: self.layout.segment(segment.first_seq),
             first_seq: segment.first_seq,
-            // There has been no other version yet.
-            version: VERSION,
-            salted: true,
             bytes: segment.bytes,
             live_bytes: segment.live_bytes(),
         });

@@ -80,12 +80,7 @@ impl ControlShared {
     /// Reads the record now. Another replica may just have given a queue to a binding.
     pub(super) async fn refresh_names(&self) -> Result<(), ControlError> {
         if let Some(recorder) = self.recorder.get().filter(|it| it.is_shared()) {
-            recorder
-                .read(
-                    &self.topology.current().routes,
-                    &self.queues.store.bindings(),
-                )
-                .await?;
+            recorder.read(&self.topology.current().routes).await?;
             self.use_names(&self.topology.current().routes);
         }
         Ok(())

@@ -9,7 +9,7 @@
 //! | new paths | packed; each is route, binding, session (short), topic, topic at the destination (long). Route, binding and the last topic are empty if no binding had the message |
 //! | path of each record | packed varints; they count the paths from the beginning of the segment |
 //! | the other columns | packed; see [`write_columns`] |
-//! | number of redriven messages, of records with a key | varint; not in the first format |
+//! | number of redriven messages, of records with a key | varint |
 //! | keys, if there are any | packed; short for each record, empty if it has none |
 //! | digests | eight bytes for each record |
 //!
@@ -291,8 +291,8 @@ impl IdCompressor {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct RecordBlock<'a> {
     pub(crate) summary: BlockSummary,
-    /// How many of the messages were redriven; `None` in the first format.
-    pub(crate) redriven: Option<u64>,
+    /// How many of the messages were redriven.
+    pub(crate) redriven: u64,
     /// How many of the records have a key.
     pub(crate) key_count: u64,
     first_path: u64,
@@ -304,16 +304,11 @@ pub(crate) struct RecordBlock<'a> {
 }
 
 impl<'a> RecordBlock<'a> {
-    /// `has_counts` is false for the first format.
-    pub(super) fn read(mut reader: ByteReader<'a>, has_counts: bool) -> Result<Self, DecodeError> {
+    pub(super) fn read(mut reader: ByteReader<'a>) -> Result<Self, DecodeError> {
         let (summary, first_path) = (BlockSummary::read(&mut reader)?, reader.varint()?);
         let mut column = || CompressedBytes::read(&mut reader);
         let (added, numbers, columns) = (column()?, column()?, column()?);
-        let (redriven, key_count) = if has_counts {
-            (Some(reader.varint()?), reader.varint()?)
-        } else {
-            (None, 0)
-        };
+        let (redriven, key_count) = (reader.varint()?, reader.varint()?);
         let keys = match key_count {
             0 => CompressedBytes::default(),
             _ => CompressedBytes::read(&mut reader)?,

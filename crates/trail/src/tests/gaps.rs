@@ -161,35 +161,3 @@ fn events_are_durable_in_the_chain_and_read_back_in_order() {
     let verified = verify(&*storage(folder.path()), &VerifyOptions::default()).unwrap();
     assert_eq!((verified.records, verified.problems), (6, Vec::new()));
 }
-
-#[test]
-fn files_of_the_first_format_are_searched_verified_and_continued() {
-    let folder = tempfile::tempdir().unwrap();
-    let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/tests/first-format");
-    for file in fs::read_dir(old).unwrap().map(Result::unwrap) {
-        fs::copy(file.path(), folder.path().join(file.file_name())).unwrap();
-    }
-    // The second run had its clock a day behind.
-    assert_eq!(find(folder.path(), "plants/7/t"), [5, DAY + 1, DAY]);
-    assert_eq!(search(folder.path(), &since(DAY + 1)).records.len(), 1);
-    let clock = Arc::new(ManualClock::new(Timestamp::from_millis(START + DAY + 500)));
-    let (trail, thread) = Trail::open(
-        storage(folder.path()),
-        LIMITS,
-        AuditOptions::default(),
-        clock,
-    )
-    .unwrap();
-    trail.record(&message(), || {
-        record(DAY + 500, "t", MessageOutcome::Delivered)
-    });
-    assert!(block_on(trail.flush()));
-    drop(thread);
-    let listed = storage(folder.path()).catalog().unwrap().segments;
-    assert!(listed.iter().all(|segment| segment.summary.is_some()));
-    assert_eq!(find(folder.path(), "t"), [DAY + 500, 5, DAY + 1, DAY]);
-    assert_eq!(search(folder.path(), &since(DAY + 1)).records.len(), 2);
-    assert_eq!(losses(folder.path(), &TrailQuery::default()), []);
-    let verified = verify(&*storage(folder.path()), &VerifyOptions::default()).unwrap();
-    assert_eq!((verified.records, verified.problems), (4, Vec::new()));
-}

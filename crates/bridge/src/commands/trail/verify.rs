@@ -176,9 +176,6 @@ fn render(report: &VerifyReport, found: Option<bool>) -> Text {
             "warning: skipped {count} that this key has not signed"
         ));
     }
-    if report.begins_unrecorded {
-        out.line("older files were deleted; the version that wrote them did not record whether its retention did this");
-    }
     if report.lost > 0 {
         let lost = format::count(report.lost, "record");
         out.line(format!(

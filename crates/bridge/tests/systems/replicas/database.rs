@@ -310,9 +310,7 @@ async fn a_replica_without_its_login_or_its_rights_is_not_ready_and_says_why() {
 async fn space_is_freed_although_a_publication_has_all_tables() {
     let mut group = Group::start(1, Reading::Shared).await;
     let collector = group.collector().await;
-    // An older program has made the table like this.
-    let published = "ALTER TABLE bridge_done REPLICA IDENTITY DEFAULT; \
-                     CREATE PUBLICATION everything FOR ALL TABLES";
+    let published = "CREATE PUBLICATION everything FOR ALL TABLES";
     group.database.sql(published).await;
     group.destination.stop().await;
     group.publish_numbers(0..500).await;

@@ -62,36 +62,17 @@ pub(super) async fn prepare_for_owner(client: &Connection) -> Result<(), Connect
     create(client, true).await
 }
 
-/// A statement that lets the bridge delete from `bridge_done`; empty if it is not needed.
-///
-/// The table has no primary key. If a publication has it, as with `FOR ALL TABLES`, PostgreSQL
-/// refuses to delete rows without a replica identity. Older programs made the table without one.
-pub(super) async fn allow_deleting(client: &Connection) -> Result<&'static str, Error> {
-    let lacks = "SELECT FROM pg_class WHERE oid = 'bridge_done'::regclass AND relreplident = 'd'";
-    Ok(if client.query_typed(lacks, &[]).await?.is_empty() {
-        ""
-    } else {
-        "ALTER TABLE bridge_done REPLICA IDENTITY FULL"
-    })
-}
-
 /// Only an owner makes `bridge_progress`: a reader does not need it, and may lack the right.
 async fn create(client: &Connection, for_owner: bool) -> Result<(), ConnectError> {
     let made = async {
         client.begin(BEGIN).await?;
         client.batch_execute(LOCK_SCHEMA).await?;
-        let there = client.has_table("bridge_schema").await?;
-        if !there {
+        if !client.has_table("bridge_schema").await? {
             client.batch_execute(SCHEMA).await?;
         }
         let version = version(client).await?;
         if version == Some(VERSION) && !client.has_table("bridge_trail").await? {
             client.batch_execute(TRAIL_SCHEMA).await?;
-            if there {
-                // Until now, the replicas of this database had their trails in their data folders.
-                let upgraded = "INSERT INTO bridge_trail (bridge, local_until) VALUES ('', now())";
-                client.batch_execute(upgraded).await?;
-            }
         }
         if version == Some(VERSION) && for_owner && !client.has_table("bridge_progress").await? {
             client.batch_execute(progress::CREATE_TABLE).await?;

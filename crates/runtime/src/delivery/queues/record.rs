@@ -67,21 +67,10 @@ impl QueueRecord {
         self.reassigned.insert(from, to);
     }
 
-    /// Gives each binding the queue with its ids, even if that was reassigned. Of the `stored` keys,
-    /// those of older versions have no session; they go to the binding with their id, once.
-    pub fn claim(&mut self, routes: &[RouteSpec], stored: &[BindingKey]) {
-        let old: BTreeSet<_> = stored
-            .iter()
-            .filter(|it| QueueId::of(it).is_none())
-            .collect();
+    /// Gives each binding the queue with its ids, even if that was reassigned.
+    pub fn claim(&mut self, routes: &[RouteSpec]) {
         for spec in routes.iter().flat_map(|route| &route.bindings) {
-            let queue = spec.queue_key.to_string();
-            if let Some(old) = old.get(&QueueId::binding_of(&spec.queue_key)) {
-                self.reassigned
-                    .entry(old.to_string())
-                    .or_insert_with(|| queue.clone());
-            }
-            self.reassigned.remove(&queue);
+            self.reassigned.remove(&spec.queue_key.to_string());
         }
     }
 
@@ -129,14 +118,10 @@ impl QueueRecorder {
     ///
     /// # Errors
     /// The store has failed or has not answered.
-    pub async fn read(
-        &self,
-        routes: &[RouteSpec],
-        stored: &[BindingKey],
-    ) -> Result<(), StoreError> {
+    pub async fn read(&self, routes: &[RouteSpec]) -> Result<(), StoreError> {
         self.call(STORE_TIMEOUT, async {
             let mut record = QueueRecord::parse(self.state.load(DOCUMENT).await?.as_deref());
-            record.claim(routes, stored);
+            record.claim(routes);
             Ok(record)
         })
         .await
@@ -153,7 +138,7 @@ impl QueueRecorder {
     ) -> Result<(), StoreError> {
         let update = self.state.update(DOCUMENT, |text| {
             let mut record = QueueRecord::parse(text);
-            record.claim(routes, stored);
+            record.claim(routes);
             // Other replicas may have other bindings and other messages.
             if !self.is_shared {
                 let specs = || routes.iter().flat_map(|route| &route.bindings);

@@ -44,7 +44,7 @@ proptest! {
         for records in [first, then] {
             let mut bytes = Vec::new();
             encode(&mut bytes, &records, 7, Timestamp::default(), &mut paths);
-            let block = RecordBlock::read(ByteReader::new(&bytes), true).unwrap();
+            let block = RecordBlock::read(ByteReader::new(&bytes)).unwrap();
             prop_assert_eq!(block.summary.lost, 7);
             block.add_paths(&mut known, |_| true).unwrap();
             let read: Vec<TrailRecord> =
@@ -61,7 +61,7 @@ proptest! {
         encode(&mut bytes, &records, 0, Timestamp::default(), &mut PathDictionary::default());
         let at = at.index(bytes.len());
         bytes[at] ^= byte;
-        if let Ok(block) = RecordBlock::read(ByteReader::new(&bytes), true) {
+        if let Ok(block) = RecordBlock::read(ByteReader::new(&bytes)) {
             let mut paths = Vec::new();
             let _ = block.add_paths(&mut paths, |_| true);
             let _ = block.records(&paths);

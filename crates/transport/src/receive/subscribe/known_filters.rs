@@ -13,10 +13,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
-use std::path::Path;
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{fs, io};
 
 use bridge_core::{StateStore, StoreError};
 use bridge_transport_kit::SessionState;
@@ -179,42 +178,20 @@ impl KnownFilters {
         Ok(all)
     }
 
-    /// Takes over the record from before a change of the session mode, or from an earlier version.
+    /// Takes over the record from before a change of the session mode.
     async fn adopt(&self) {
-        let mut found = FiltersByBroker::new();
-        if let Some(other) = &self.state.other {
-            // A store that is down is reported by those who rely on it.
-            let read = self.read(&**other, OTHER_STORE_TIMEOUT).await;
-            found = read.unwrap_or_default();
-            if !found.is_empty() && self.save_all(found.clone()).await {
-                let ended = found
-                    .keys()
-                    .map(|key| (key.clone(), FilterAudiences::new()));
-                self.write(&**other, &ended.collect(), Recorded::Replace)
-                    .await;
-            }
-        }
-        let Some(path) = self
-            .config
-            .filters_file
-            .clone()
-            .filter(|_| found.is_empty())
-        else {
+        let Some(other) = &self.state.other else {
             return;
         };
-        let (read, client_id) = (path.clone(), self.config.client_id.clone());
-        let reading = tokio::task::spawn_blocking(move || read_old_file(&read, &client_id));
-        match reading.await.map_err(io::Error::other).flatten() {
-            Ok(mut found) => {
-                if let Some(note) = found.remove(AT_STOP) {
-                    found.insert(self.note_key(), note);
-                }
-                if !found.is_empty() && self.save_all(found).await {
-                    // If the file stays, it is only read again when the record is empty.
-                    drop(tokio::task::spawn_blocking(move || fs::remove_file(path)).await);
-                }
-            }
-            Err(error) => self.log_forgotten(&error),
+        // A store that is down is reported by those who rely on it.
+        let found = self
+            .read(&**other, OTHER_STORE_TIMEOUT)
+            .await
+            .unwrap_or_default();
+        if !found.is_empty() && self.save_all(found.clone()).await {
+            let ended = found.into_keys().map(|key| (key, FilterAudiences::new()));
+            self.write(&**other, &ended.collect(), Recorded::Replace)
+                .await;
         }
     }
 
@@ -324,42 +301,6 @@ impl KnownFilters {
     }
 }
 
-fn read_old_file(path: &Path, client_id: &str) -> io::Result<FiltersByBroker> {
-    match fs::read(path) {
-        Ok(bytes) => decode_old_file(&bytes, client_id)
-            .ok_or_else(|| io::Error::other(format!("{} is damaged", path.display()))),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(FiltersByBroker::new()),
-        Err(error) => Err(error),
-    }
-}
-
-/// The format of earlier versions. The first one had no audiences.
-///
-/// ```text
-///   magic \0 { client id \0 broker \0 { filter \0 audience \0 } \0 } end \0
-/// ```
-fn decode_old_file(bytes: &[u8], client_id: &str) -> Option<FiltersByBroker> {
-    let text = std::str::from_utf8(bytes).ok()?.strip_suffix("\0end\0")?;
-    let mut texts = text.split('\0');
-    let has_audiences = match texts.next()? {
-        "bridge-filters-2" => true,
-        "bridge-filters-1" => false,
-        _ => return None,
-    };
-    let mut by_broker = FiltersByBroker::new();
-    while let Some(owner) = texts.next() {
-        let (broker, mut filters) = (texts.next()?, FilterAudiences::new());
-        while let Some(filter) = Some(texts.next()?).filter(|filter| !filter.is_empty()) {
-            let audience = if has_audiences { texts.next()? } else { "" };
-            filters.insert(filter.to_owned(), audience.to_owned());
-        }
-        if owner == client_id {
-            by_broker.insert(broker.to_owned(), filters);
-        }
-    }
-    Some(by_broker)
-}
-
 #[cfg(test)]
 mod tests {
     use bridge_core::Name;
@@ -367,8 +308,6 @@ mod tests {
     use super::*;
     use crate::{Address, Brokers, Endpoint};
 
-    const OLD_FILE: &[u8] =
-        b"bridge-filters-2\0r\0mqtt://a:1\0x\0of x\0\0q\0mqtt://a:1\0y\0\0\0end\0";
     const A: &str = "mqtt://a:1";
 
     fn filters(filters: &[&str]) -> FilterAudiences {
@@ -422,25 +361,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_file_of_an_earlier_version_is_read_once() {
-        let folder = tempfile::tempdir().unwrap();
-        let (path, state) = (folder.path().join("a.filters"), SessionState::default());
-        fs::write(&path, OLD_FILE).unwrap();
-        let mut config = config("a", "a");
-        config.filters_file = Some(path.clone());
-        for _ in 0..2 {
-            assert_eq!(loaded(config.clone(), &state).await.at(A), filters(&["x"]));
-            assert!(!path.exists());
-        }
-        let first = decode_old_file(b"bridge-filters-1\0r\0a\0x\0y\0\0end\0", "r").unwrap();
-        assert_eq!(first["a"].keys().collect::<Vec<_>>(), ["x", "y"]);
-    }
-
-    #[tokio::test]
     async fn i25_a_damaged_record_is_ignored_and_replaced() {
-        for length in 0..OLD_FILE.len() {
-            assert_eq!(decode_old_file(&OLD_FILE[..length], "r"), None, "{length}");
-        }
         let state = SessionState::default();
         let document = loaded(config("a", "a"), &state).await.document;
         let damaged = state.own.replace(&document, None, Some("garbage"));

@@ -8,9 +8,8 @@
 //!   magic, digest of the configuration, { digest of a topic, digest of its payload }, CRC-32C
 //! ```
 
-use std::fs::{self, File};
-use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::fs::{self};
+use std::io::{self};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,10 +34,9 @@ const WRITE_PAUSE: Duration = Duration::from_secs(10);
 pub(in crate::receive) async fn load(shared: &ReaderShared, path: PathBuf) {
     let read = path.clone();
     let reading = tokio::task::spawn_blocking(move || read_file(&read));
-    // Earlier versions saved the values for one client id.
-    let valid = ["", &shared.config.client_id].map(|client_id| configuration(shared, client_id));
+    let valid = configuration(shared);
     match reading.await.map_err(io::Error::other).flatten() {
-        Ok(Some((saved_for, values))) if valid.contains(&Some(saved_for)) => {
+        Ok(Some((saved_for, values))) if valid == Some(saved_for) => {
             let wanted = shared.wanted.borrow().clone();
             let mut echoes = shared.writer.retained_echoes();
             // Messages that wait at the broker arrive before the reader subscribes.
@@ -60,7 +58,7 @@ pub(in crate::receive) async fn keep_saved(
     loop {
         let is_last = ended.run_until_cancelled(sleep(pause)).await.is_none();
         let values = shared.writer.retained_echoes().crossed_values();
-        let configuration = configuration(shared, "").filter(|_| !values.is_empty());
+        let configuration = configuration(shared).filter(|_| !values.is_empty());
         let content = configuration.map(|configuration| encode(configuration, &values));
         let digest = Some(content.as_deref().map(digest_of));
         pause = CHECK_INTERVAL;
@@ -84,7 +82,7 @@ pub(in crate::receive) async fn keep_saved(
 
 /// A digest of the broker, and of the receivers of the two-way topics: other receivers have not got
 /// the values. `None` if the session has no two-way route.
-fn configuration(shared: &ReaderShared, client_id: &str) -> Option<u64> {
+fn configuration(shared: &ReaderShared) -> Option<u64> {
     let wanted = shared.wanted.borrow();
     let two_way = wanted
         .subscriptions
@@ -95,7 +93,7 @@ fn configuration(shared: &ReaderShared, client_id: &str) -> Option<u64> {
         .map(|filter| format!("{filter}\0{}", wanted.audience(filter)))
         .collect();
     let brokers = &shared.config.brokers;
-    let text = format!("{brokers}\0{client_id}\0{}", receivers.join("\0"));
+    let text = format!("{brokers}\0\0{}", receivers.join("\0"));
     (!receivers.is_empty()).then(|| digest_of(text.as_bytes()))
 }
 
