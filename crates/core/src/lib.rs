@@ -76,9 +76,9 @@ pub use step::{
 };
 pub use store::selector::DeadLetterSelector;
 pub use store::{
-    BoxFuture, DeadLetterInfo, DeferInfo, Durability, Move, MoveResult, Placement, PutTarget,
-    Quantity, ReadFrom, ReadLimit, RedriveOrigin, Store, StoreError, StoreFuture, StoreRoom,
-    StoreUsage, StoredEntry, StoredMessage, View,
+    BoxFuture, DeadLetterInfo, DeferInfo, Durability, MessageStage, Move, MoveResult, Placement,
+    PutTarget, Quantity, ReadFrom, ReadLimit, RedriveOrigin, Store, StoreError, StoreFuture,
+    StoreRoom, StoreUsage, StoredEntry, StoredMessage, View,
 };
 pub use template::{
     InvalidTemplate, RenderError, Template, TemplateContext, TemplateProblem, TemplateValue,

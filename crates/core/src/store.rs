@@ -189,12 +189,34 @@ pub struct StoredMessage {
     pub id: MessageId,
     /// The dead letter that this message was redriven from, if any.
     pub cause: Option<RedriveOrigin>,
+    /// What still has to happen before a binding may send the message.
+    pub stage: MessageStage,
     /// The session that received the message.
     pub session: Name,
     /// When the message arrived; its expiry interval starts here.
     pub received: Timestamp,
     /// The message as it arrived.
     pub message: Message,
+}
+
+/// How far a stored message has come on its way to a binding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum MessageStage {
+    /// It can be sent.
+    #[default]
+    Ready,
+    /// The steps have not run on it: one of them has failed, or it is a test message.
+    BeforeSteps,
+    /// It is a bundle that could not be unpacked, and is never sent.
+    InvalidBundle,
+}
+
+impl MessageStage {
+    /// Whether this is [`Self::Ready`].
+    pub fn is_ready(&self) -> bool {
+        *self == Self::Ready
+    }
 }
 
 /// The dead letter that a message was redriven from; it had another id.

@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, Clock, Delivery, DiscardReason, DiscardedMessage, FilterTrie, MarkOwnedError, Message,
-    MessageId, MessageIds, Name, ReadLimit, Source, SourceWindow, Store, StoredMessage,
-    Subscription, Topic, TopicFilter, UnsettledMessages,
+    MessageId, MessageIds, MessageStage, Name, ReadLimit, Source, SourceWindow, Store,
+    StoredMessage, Subscription, Topic, TopicFilter, UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use parking_lot::{RwLock, RwLockReadGuard};
@@ -462,10 +462,10 @@ impl Intake {
                 .stamp(&delivery.message.topic, delivery.received);
         }
         // Only the bridge may set this mark, because it moves a message to the end of its queue.
-        crate::steps::unmark_pending(&mut delivery.message);
         let stored = Arc::new(StoredMessage {
             id,
             cause: None,
+            stage: MessageStage::Ready,
             session: self.session.clone(),
             received: delivery.received,
             message: delivery.message,

@@ -10,16 +10,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Message, MessageId, Payload, PayloadFormat, Step, StepError, StepId, StepInput, StepOutput,
-    StoredMessage,
+    Message, MessageId, MessageStage, Payload, PayloadFormat, Step, StepError, StepId, StepInput,
+    StepOutput, StoredMessage,
 };
 
 pub(crate) use self::state::{PendingMessage, StateAccess, StepMemory};
 use crate::{BindingSpec, RouteSpec, StepSpec};
 
-/// The steps have not run on a stored message that has this header: it is the original of a failure,
-/// or a test message. The binding runs them when the message has its turn.
-const PENDING_HEADER: &str = "bridge-steps";
 /// A receiver takes messages with the same value of this header for copies of one message.
 const IDEMPOTENCY_HEADER: &str = "idempotency-key";
 /// The most messages that the steps may make of one message, for one binding.
@@ -178,13 +175,13 @@ impl StepRun {
     ) -> Vec<Arc<StoredMessage>> {
         let message = |(index, payload): (usize, &Payload)| {
             let mut stored = original.clone();
+            stored.stage = MessageStage::Ready;
             if index > 0 {
                 stored.id = new_id();
                 renew_idempotency_key(&mut stored);
             }
             let (message, bytes) = (&mut stored.message, payload.bytes());
             message.payload = bytes.clone();
-            unmark_pending(message);
             // A broker may refuse a payload that is not what its format says (MQTT 5 §3.3.2.3.2).
             (message.properties.payload_format)
                 .take_if(|it| *it == PayloadFormat::Utf8 && str::from_utf8(bytes).is_err());
@@ -317,20 +314,4 @@ fn renew_idempotency_key(stored: &mut StoredMessage) {
         headers.remove(is_key);
         headers.push(IDEMPOTENCY_HEADER, &stored.id.to_string());
     }
-}
-
-/// Marks a message on which the steps have not run.
-pub(crate) fn mark_pending(message: &mut Message) {
-    if !is_pending(message) {
-        (message.properties.user_properties).push(PENDING_HEADER, "pending");
-    }
-}
-
-pub(crate) fn unmark_pending(message: &mut Message) {
-    (message.properties.user_properties).remove(|name| name == PENDING_HEADER);
-}
-
-pub(crate) fn is_pending(message: &Message) -> bool {
-    let headers = &message.properties.user_properties;
-    !headers.is_empty() && headers.get(PENDING_HEADER).is_some()
 }

@@ -97,6 +97,7 @@ fn parse(text: &str) -> Option<(&str, &str, u8)> {
 
 #[cfg(test)]
 mod tests {
+    use bridge_core::MessageStage;
     use bridge_core::{Message, MessageId, Name, Timestamp, Topic};
 
     use super::*;
@@ -114,6 +115,7 @@ mod tests {
         StoredMessage {
             id: MessageId::new(received, [7; 10]),
             cause: None,
+            stage: MessageStage::Ready,
             session: Name::parse("plant").unwrap(),
             received,
             message,

@@ -105,6 +105,7 @@ fn text(key: &'static str, value: &str) -> KeyValue {
 
 #[cfg(test)]
 mod tests {
+    use bridge_core::MessageStage;
     use std::sync::Arc;
 
     use bridge_core::{Message, MessageId, Name, StoredMessage, Timestamp};
@@ -120,6 +121,7 @@ mod tests {
             stored: Arc::new(StoredMessage {
                 id: MessageId::new(received, [7; 10]),
                 cause: None,
+                stage: MessageStage::Ready,
                 session: Name::parse("plant").unwrap(),
                 received,
                 message: Message::new(topic.clone(), "x"),

@@ -8,8 +8,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, Move, Name, Placement, PutTarget,
-    Reason, ReasonCode, RedriveOrigin, Seq, Store as _, StoredMessage, Timestamp, Topic,
+    BindingKey, DeadLetterInfo, DeferInfo, DeliveryStore, Message, MessageId, MessageStage, Move,
+    Name, Placement, PutTarget, Reason, ReasonCode, RedriveOrigin, Seq, StoredMessage, Timestamp,
+    Topic,
 };
 use bridge_queue::{Journal, JournalOptions};
 
@@ -25,6 +26,7 @@ fn stored(number: u64, topic: &str, payload: &[u8]) -> StoredMessage {
     StoredMessage {
         id: id(number),
         cause: None,
+        stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(NOON + number),
         message: Message::new(Topic::parse(topic).unwrap(), payload.to_vec()),

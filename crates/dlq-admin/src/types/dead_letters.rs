@@ -1,5 +1,6 @@
 //! Dead letters, and the requests that redrive, delete and import them.
 
+use bridge_core::MessageStage;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -119,6 +120,11 @@ pub struct DeadLetterDetail {
     pub payload_text: Option<String>,
     /// The MQTT 5 properties.
     pub properties: PropertiesView,
+    /// `before_steps` if a redrive runs the steps, `invalid_bundle` for a bundle that could not be
+    /// unpacked. Absent if the message can be sent as it is.
+    #[schema(value_type = Option<String>)]
+    #[serde(default, skip_serializing_if = "MessageStage::is_ready")]
+    pub stage: MessageStage,
 }
 
 /// One page of a list.

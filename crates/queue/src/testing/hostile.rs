@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, Message, MessageId, Name, Placement, PutTarget, Store as _, StoredMessage,
-    Timestamp, Topic, View,
+    BindingKey, DeliveryStore, Message, MessageId, MessageStage, Name, Placement, PutTarget,
+    StoredMessage, Timestamp, Topic, View,
 };
 
 use crate::disk::head::HeadFile;
@@ -80,6 +80,7 @@ fn probe() -> Arc<StoredMessage> {
     Arc::new(StoredMessage {
         id: MessageId::from_bytes([9; 16]),
         cause: None,
+        stage: MessageStage::Ready,
         session: name("probe"),
         received: Timestamp::from_millis(1),
         message: Message::new(Topic::parse("probe").expect("a topic"), vec![1, 2, 3]),

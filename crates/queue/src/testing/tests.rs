@@ -25,9 +25,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, Name, Placement, PutTarget,
-    ReadLimit, Reason, ReasonCode, Seq, Store, StoreError, StoredEntry, StoredMessage, Timestamp,
-    Topic, View,
+    BindingKey, DeadLetterInfo, DeferInfo, DeliveryStore, Message, MessageId, MessageStage, Name,
+    Placement, PutTarget, ReadLimit, Reason, ReasonCode, Seq, Store, StoreError, StoredEntry,
+    StoredMessage, Timestamp, Topic, View,
 };
 use futures_executor::block_on;
 
@@ -85,6 +85,7 @@ fn message_of(number: u64, payload: Vec<u8>) -> Arc<StoredMessage> {
     Arc::new(StoredMessage {
         id: id(number),
         cause: None,
+        stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(number),
         message: Message::new(Topic::parse("t").unwrap(), payload),

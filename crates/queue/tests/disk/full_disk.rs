@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    BindingKey, Message, MessageId, Name, Placement, PutTarget, ReadLimit, Seq, Store as _,
-    StoreError, StoredMessage, Timestamp, Topic, View,
+    BindingKey, DeliveryStore, Message, MessageId, MessageStage, Name, Placement, PutTarget,
+    ReadLimit, Seq, StoreError, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_queue::{Journal, JournalOptions};
 use futures_executor::block_on;
@@ -37,6 +37,7 @@ fn try_put(journal: &Journal, number: u64) -> Result<Seq, StoreError> {
     let stored = StoredMessage {
         id: MessageId::new(Timestamp::from_millis(number), [0; 10]),
         cause: None,
+        stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(number),
         message: Message::new(Topic::parse("t").unwrap(), vec![7; 1000]),

@@ -4,9 +4,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, Move, MoveResult, Name, Placement,
-    PutTarget, ReadLimit, Reason, ReasonCode, RedriveOrigin, Seq, Store, StoreError, StoredEntry,
-    StoredMessage, Timestamp, Topic, View,
+    BindingKey, DeadLetterInfo, DeferInfo, DeliveryStore, Message, MessageId, MessageStage, Move,
+    MoveResult, Name, Placement, PutTarget, ReadLimit, Reason, ReasonCode, RedriveOrigin, Seq,
+    Store, StoreError, StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_queue::{DamageKind, Journal, JournalOptions, OpenError, RecoveryReport};
 use futures_executor::block_on;
@@ -30,6 +30,7 @@ fn message(number: u64) -> Arc<StoredMessage> {
     Arc::new(StoredMessage {
         id: MessageId::new(Timestamp::from_millis(number), random),
         cause: None,
+        stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(number),
         message: Message::new(

@@ -12,9 +12,9 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, Move, MoveResult, Name, Placement,
-    PutTarget, ReadLimit, Reason, ReasonCode, Seq, Store, StoredEntry, StoredMessage, Timestamp,
-    Topic, View,
+    BindingKey, DeadLetterInfo, DeferInfo, DeliveryStore, Message, MessageId, MessageStage, Move,
+    MoveResult, Name, Placement, PutTarget, ReadLimit, Reason, ReasonCode, Seq, StoredEntry,
+    StoredMessage, Timestamp, Topic, View,
 };
 use bridge_queue::{Journal, JournalOptions, JournalSnapshot, LockHolder};
 use futures_executor::block_on;
@@ -141,6 +141,7 @@ fn work(folder: &Path, seed: u64) {
             let message = StoredMessage {
                 id: id(number),
                 cause: None,
+                stage: MessageStage::Ready,
                 session: Name::parse("plant").unwrap(),
                 received: Timestamp::from_millis(number),
                 message: Message::new(

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    BindingKey, Message, MessageId, Name, Placement, PutTarget, Store as _, StoredMessage,
-    Timestamp, Topic,
+    BindingKey, DeliveryStore, Message, MessageId, MessageStage, Name, Placement, PutTarget,
+    StoredMessage, Timestamp, Topic,
 };
 use bridge_queue::{Journal, JournalOptions};
 use futures_executor::block_on;
@@ -30,6 +30,7 @@ fn rate(size: usize) -> f64 {
     let message = Arc::new(StoredMessage {
         id: MessageId::from_bytes([1; 16]),
         cause: None,
+        stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(1),
         message: Message::new(Topic::parse("t").unwrap(), vec![7; size]),

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Acknowledge, BindingKey, Message, MessageId, Name, Receipt, StoredMessage};
+use bridge_core::{
+    Acknowledge, BindingKey, Message, MessageId, MessageStage, Name, Receipt, StoredMessage,
+};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio::time::Instant;
 
@@ -14,7 +16,6 @@ use crate::delivery::lane::WatchReceiver;
 use crate::intake::in_one_order;
 use crate::route::mapping;
 use crate::settlement::{self, SettlementToken};
-use crate::steps;
 
 /// How long to wait until the store has a test message.
 const STORE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -76,19 +77,23 @@ impl Control {
     pub async fn inject(
         &self,
         route: &Name,
-        mut message: Message,
+        message: Message,
         target: InjectTarget,
         wait: Option<Duration>,
     ) -> Result<InjectReport, ControlError> {
         let shared = self.running()?;
         let (source, bindings) = shared.bindings_of(route, &message, &target)?;
-        if target == InjectTarget::Pipeline && bindings.iter().any(|it| it.steps().is_some()) {
-            steps::mark_pending(&mut message);
-        }
+        let has_steps =
+            target == InjectTarget::Pipeline && bindings.iter().any(|it| it.steps().is_some());
         let now = shared.clock.wall();
         let stored = Arc::new(StoredMessage {
             id: shared.new_id(),
             cause: None,
+            stage: if has_steps {
+                MessageStage::BeforeSteps
+            } else {
+                MessageStage::Ready
+            },
             session: source,
             received: now,
             message,
@@ -97,7 +102,7 @@ impl Control {
             mapping::topic(&stored, route, &binding.config().spec).is_some()
         };
         // The topic may come from the payload that the steps will make.
-        if !steps::is_pending(&stored.message) && !bindings.iter().any(fits) {
+        if !has_steps && !bindings.iter().any(fits) {
             return Err(ControlError::TopicInvalid);
         }
         let work = shared.clone();

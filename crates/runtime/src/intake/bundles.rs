@@ -6,7 +6,7 @@ use std::vec;
 
 use bridge_core::bundle::BundleReader;
 use bridge_core::{
-    Delivery, QoS, Reason, Receipt, RetainedReplay, StoredMessage, Timestamp, Topic,
+    Delivery, MessageStage, QoS, Reason, Receipt, RetainedReplay, StoredMessage, Timestamp, Topic,
 };
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -14,7 +14,6 @@ use super::Intake;
 use super::route_table::RouteTable;
 use super::steps::StepDebt;
 use crate::delivery::binding::RunningBinding;
-use crate::route::mapping::INVALID_BUNDLE;
 use crate::settlement::{self, SettlementToken, Urgency};
 
 /// A bundle whose messages are being given to their bindings, one at a time as memory allows. Its source is
@@ -97,11 +96,11 @@ impl Intake {
             }),
             Err(why) => {
                 self.metrics.received.inc_by(bindings.is_empty().into());
-                let mut message = delivery.message.clone();
-                (message.properties.user_properties).push(INVALID_BUNDLE, "true");
+                let message = delivery.message.clone();
                 let stored = Arc::new(StoredMessage {
                     id: self.ids.next(delivery.received),
                     cause: None,
+                    stage: MessageStage::InvalidBundle,
                     session: self.session.clone(),
                     received: delivery.received,
                     message,

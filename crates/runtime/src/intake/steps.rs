@@ -4,7 +4,7 @@ use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use bridge_core::{Acknowledge, Reason, Receipt, StoredMessage};
+use bridge_core::{Acknowledge, MessageStage, Reason, Receipt, StoredMessage};
 use bridge_trail::Trail;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -13,7 +13,7 @@ use crate::delivery::binding;
 use crate::delivery::binding::RunningBinding;
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
 use crate::settlement::{self, SettlementToken, Urgency};
-use crate::steps::{self, BindingSteps, PendingMessage, StepPass, StepRun, TIME_SLICE};
+use crate::steps::{BindingSteps, PendingMessage, StepPass, StepRun, TIME_SLICE};
 use crate::telemetry::ages::ClockReading;
 
 /// What the intake has to make up for before its next message, because steps have run, or a bundle
@@ -172,7 +172,7 @@ impl Intake {
         }
         for ((binding, failure), token) in failures.into_iter().zip(tokens) {
             let mut original = StoredMessage::clone(stored);
-            steps::mark_pending(&mut original.message);
+            original.stage = MessageStage::BeforeSteps;
             binding.arrive_failed(&Arc::new(original), token, Reason::StepFailed, failure);
         }
     }

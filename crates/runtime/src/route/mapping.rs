@@ -4,17 +4,14 @@
 use std::num::NonZeroU8;
 
 use bridge_core::{
-    ConnectionLimits, Envelope, Expiry, Message, Name, OrderBy, Outgoing, QoS, Reason, Refusal,
-    RenderError, StoredMessage, TemplateContext, Timestamp, Topic, UserProperties,
+    ConnectionLimits, Envelope, Expiry, Message, MessageStage, Name, OrderBy, Outgoing, QoS,
+    Reason, Refusal, RenderError, StoredMessage, TemplateContext, Timestamp, Topic, UserProperties,
 };
 
 use crate::BindingSpec;
 
 /// The user property that counts the bindings with `max_hops` that a message has passed.
 const HOPS: &str = "bridge-hops";
-/// The user property that marks the dead letter of an invalid bundle, so that no redrive sends it as it is.
-pub(crate) const INVALID_BUNDLE: &str = "bridge-invalid-bundle";
-
 /// Why a binding does not publish a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MappingError {
@@ -47,7 +44,7 @@ pub(crate) fn outgoing(
     now: Timestamp,
 ) -> Result<Outgoing, MappingError> {
     let mut properties = stored.message.properties.clone();
-    if properties.user_properties.get(INVALID_BUNDLE).is_some() {
+    if stored.stage == MessageStage::InvalidBundle {
         let why = "not sent: a redrive does not unpack; publish the payload to its topic again";
         return Err(MappingError::Template(
             Reason::InvalidBundle,
@@ -164,6 +161,7 @@ pub(crate) fn order_key(
 
 #[cfg(test)]
 mod tests {
+    use bridge_core::MessageStage;
     use std::time::Duration;
 
     use bridge_core::{MessageId, Template};
@@ -227,6 +225,7 @@ mod tests {
         StoredMessage {
             id: MessageId::new(received, [0; 10]),
             cause: None,
+            stage: MessageStage::Ready,
             session: Name::parse("plant").unwrap(),
             received,
             message,

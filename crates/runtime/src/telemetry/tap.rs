@@ -259,6 +259,7 @@ impl TapSender {
 
 #[cfg(test)]
 mod tests {
+    use bridge_core::MessageStage;
     use bridge_core::{Message, MessageId};
 
     use super::*;
@@ -271,6 +272,7 @@ mod tests {
             stored: Arc::new(StoredMessage {
                 id: MessageId::new(at, [0; 10]),
                 cause: None,
+                stage: MessageStage::Ready,
                 session: Name::parse("plant").unwrap(),
                 received: at,
                 message: Message::new(topic.clone(), "x"),

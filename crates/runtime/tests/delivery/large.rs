@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    DeadLetterInfo, Message, MessageId, Placement, PutTarget, Reason, ReasonCode, Store,
-    StoredMessage, Timestamp, Topic, TopicFilter,
+    DeadLetterInfo, DeliveryStore, Message, MessageId, MessageStage, Placement, PutTarget, Reason,
+    ReasonCode, Store, StoredMessage, Timestamp, Topic, TopicFilter,
 };
 use bridge_runtime::{DeadLetterFilter, DeliveryMode, JobKind, JobState, MatchCount};
 
@@ -43,6 +43,7 @@ async fn fill(fixture: &Fixture, bindings: usize, count: u64) {
                 let stored = StoredMessage {
                     id: MessageId::new(Timestamp::from_millis(number), rand::random()),
                     cause: None,
+                    stage: MessageStage::Ready,
                     session: name("source"),
                     received: Timestamp::from_millis(number),
                     message: Message::new(topic, payload),

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, Message, MessageId, Placement, PutTarget, Reason, ReasonCode, Seq, Store,
-    StoredMessage, Timestamp, Topic, TopicFilter,
+    DeadLetterInfo, DeliveryStore, Message, MessageId, MessageStage, Placement, PutTarget, Reason,
+    ReasonCode, Seq, Store, StoredMessage, Timestamp, Topic, TopicFilter,
 };
 use bridge_runtime::{
     DeadLetterFilter, DeliveryMode, EntryId, JobKind, JobState, MatchCount, RedriveOptions,
@@ -44,6 +44,7 @@ async fn filled(fixture: &Fixture, count: u64) -> Vec<Known> {
         let stored = StoredMessage {
             id: MessageId::new(at, rand::random()),
             cause: None,
+            stage: MessageStage::Ready,
             session: name("source"),
             received: Timestamp::from_millis(number),
             message: Message::new(topic.clone(), "x"),

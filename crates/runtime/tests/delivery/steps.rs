@@ -258,19 +258,6 @@ async fn i21_redriven_failures_that_fill_the_queue_are_all_delivered() {
 }
 
 #[tokio::test]
-async fn a_publisher_cannot_mark_its_message_as_waiting_for_steps() {
-    let fixture = stores().start();
-    fixture.source.arrive_with("t", |message| {
-        message.payload = "1".into();
-        (message.properties.user_properties).push("bridge-steps", "pending");
-    });
-    arrive(&fixture, &["2"]);
-    fixture.acknowledges(2).await;
-    fixture.go_live().await;
-    gets(&fixture, 0, &["1", "2"]).await;
-}
-
-#[tokio::test]
 async fn a_test_message_for_the_route_goes_through_the_steps() {
     let (fixture, _) = start(stores(), vec![positive()], Vec::new());
     fixture.go_live().await;

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, MessageId, Placement, PutTarget, Reason, Source, Store,
-    StoredMessage,
+    BindingKey, DeadLetterInfo, MessageId, MessageStage, Placement, PutTarget, Reason, Source,
+    Store, StoredMessage,
 };
 use bridge_runtime::DeliveryMode;
 use bridge_testkit::memory_broker::{MemoryBroker, MemoryBrokerOptions};
@@ -183,6 +183,7 @@ async fn without_a_runtime_the_broker_gives_up_the_message_in_the_same_outage() 
         let stored = StoredMessage {
             id: MessageId::new(delivery.received, [deliveries; 10]),
             cause: None,
+            stage: MessageStage::Ready,
             session: name("reader"),
             received: delivery.received,
             message: delivery.message,

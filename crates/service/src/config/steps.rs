@@ -8,8 +8,8 @@ use bridge_config::types::{Expression, Pairs, at_least_one, duration};
 use bridge_config::{Cursor, Schema, Settings};
 use bridge_core::escape::escape;
 use bridge_core::{
-    BindingKey, Bytes, InvalidStep, Message, MessageId, Reason, Step, StepId, StoredMessage,
-    Timestamp, Topic,
+    BindingKey, Bytes, InvalidStep, Message, MessageId, MessageStage, Reason, Step, StepId,
+    StoredMessage, Timestamp, Topic,
 };
 use bridge_runtime::{RouteSpec, StepSpec, StepTrial};
 use schemars::JsonSchema;
@@ -211,6 +211,7 @@ fn payloads_at(
         let stored = StoredMessage {
             id: MessageId::new(received, [0; 10]),
             cause: None,
+            stage: MessageStage::Ready,
             session: route.source.clone(),
             received,
             message: message.clone(),

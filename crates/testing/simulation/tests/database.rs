@@ -12,8 +12,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Clock, Message, MessageId, Placement, PutTarget, Seq, Store, StoreError, StoreFuture,
-    StoredMessage, Timestamp,
+    Clock, DeliveryStore, Message, MessageId, MessageStage, Placement, PutTarget, Seq, Store,
+    StoreError, StoreFuture, StoredMessage, Timestamp,
 };
 use bridge_queue_postgres::{QueueOwner, SharedStore};
 use bridge_simulation::clock::SimClock;
@@ -107,6 +107,7 @@ fn put(store: &SharedStore, bindings: &[&str]) -> StoreFuture<Seq> {
     let message = StoredMessage {
         id: MessageId::new(Timestamp::default(), [0; 10]),
         cause: None,
+        stage: MessageStage::Ready,
         session: "source".parse().unwrap(),
         received: Timestamp::default(),
         message: Message::new("t".parse().unwrap(), vec![0; 9]),

@@ -7,8 +7,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use bridge_core::{
-    BindingKey, DeadLetterInfo, Message, MessageId, Move, Name, Placement, PutTarget, ReadLimit,
-    Reason, Seq, Store, StoreFuture, StoredMessage, Timestamp, Topic, View,
+    BindingKey, DeadLetterInfo, DeliveryStore, Message, MessageId, MessageStage, Move, Name,
+    Placement, PutTarget, ReadLimit, Reason, Seq, StoreFuture, StoredMessage, Timestamp, Topic,
+    View,
 };
 use bridge_queue::{Journal, JournalOptions};
 
@@ -44,6 +45,7 @@ impl JournalLoad {
             Arc::new(StoredMessage {
                 id: MessageId::new(Timestamp::from_millis(number), [7; 10]),
                 cause: None,
+                stage: MessageStage::Ready,
                 session: session.clone(),
                 received: Timestamp::from_millis(number),
                 message: Message::new(topic.clone(), payload),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bridge_config::ColorMode;
-use bridge_core::{Message, MessageId, StepId, StoredMessage, Timestamp};
+use bridge_core::{Message, MessageId, MessageStage, StepId, StoredMessage, Timestamp};
 use bridge_runtime::{BindingSpec, RouteSpec, StepRun, StepTrial};
 use serde_json::{Value, json};
 
@@ -28,6 +28,7 @@ impl StepResult {
             let stored = StoredMessage {
                 id: MessageId::new(received, [0; 10]),
                 cause: None,
+                stage: MessageStage::Ready,
                 session: route.source.clone(),
                 received,
                 message,

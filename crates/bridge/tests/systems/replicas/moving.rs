@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, Message, MessageId, Name, Placement, PutTarget, Reason, ReasonCode,
-    RedriveOrigin, Store as _, StoredMessage, Timestamp, Topic, View,
+    DeadLetterInfo, DeferInfo, Message, MessageId, MessageStage, Name, Placement, PutTarget,
+    Reason, ReasonCode, RedriveOrigin, Store as _, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_queue::{Journal, JournalOptions, JournalSnapshot};
 use bridge_testkit::{
@@ -228,6 +228,7 @@ async fn nothing_changes_on_the_way_to_the_database_and_back() {
                 id: MessageId::new(received, [8; 10]),
                 redrives: 2,
             }),
+            stage: MessageStage::Ready,
             session: Name::parse("plant").unwrap(),
             received,
             message,

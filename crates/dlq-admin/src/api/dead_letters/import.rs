@@ -5,7 +5,8 @@ use std::sync::Arc;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use bridge_core::{
-    BindingKey, DeadLetterInfo, Message, MessageId, Reason, RedriveOrigin, StoredMessage, Timestamp,
+    BindingKey, DeadLetterInfo, Message, MessageId, MessageStage, Reason, RedriveOrigin,
+    StoredMessage, Timestamp,
 };
 use bridge_runtime::{DeadLetterImport, EntryOutcome, MAX_PER_CALL};
 use serde::Deserialize;
@@ -44,6 +45,7 @@ struct ImportLine {
     retain: bool,
     payload: String,
     properties: PropertiesInput,
+    stage: Option<MessageStage>,
 }
 
 /// Import dead letters that this bridge or another one has exported. Each one is a line of JSON.
@@ -172,6 +174,9 @@ impl ImportLine {
             let detail = "a text in MQTT has at most 65,535 bytes";
             return Err(Problem::new(ProblemKind::Invalid, detail).field("reason_string"));
         }
+        let reason = read("reason", &self.reason, |text| {
+            text.parse::<Reason>().map_err(|error| error.to_string())
+        })?;
         Ok(DeadLetterImport {
             binding: BindingKey::new(
                 read("route", &self.route, name)?,
@@ -180,14 +185,18 @@ impl ImportLine {
             stored: StoredMessage {
                 id: read("message_id", &self.message_id, id)?,
                 cause: cause.transpose()?,
+                // Without the field, a message that has failed in a step must not be sent as it is.
+                stage: self.stage.unwrap_or(match reason {
+                    Reason::StepFailed => MessageStage::BeforeSteps,
+                    Reason::InvalidBundle => MessageStage::InvalidBundle,
+                    _ => MessageStage::Ready,
+                }),
                 session: read("session", &self.session, name)?,
                 received: read("received", &self.received, moment)?,
                 message,
             },
             info: DeadLetterInfo {
-                reason: read("reason", &self.reason, |text| {
-                    text.parse::<Reason>().map_err(|error| error.to_string())
-                })?,
+                reason,
                 reason_string,
                 first_refusal: read("first_refusal", &self.first_refusal, moment)?,
                 last_refusal: read("last_refusal", &self.last_refusal, moment)?,

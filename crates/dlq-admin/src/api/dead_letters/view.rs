@@ -67,6 +67,7 @@ impl DeadLetterDetail {
             payload: STANDARD.encode(&message.payload),
             payload_text: text.ok().map(str::to_owned),
             properties: PropertiesView::of(&message.properties),
+            stage: letter.stored.stage,
         }
     }
 }

@@ -4,8 +4,8 @@ use std::fmt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, Name, PayloadFormat, Placement,
-    Properties, QoS, Reason, ReasonCode, RedriveOrigin, Seq, StoreError, StoredEntry,
+    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, MessageStage, Name, PayloadFormat,
+    Placement, Properties, QoS, Reason, ReasonCode, RedriveOrigin, Seq, StoreError, StoredEntry,
     StoredMessage, Timestamp, Topic, UserProperties,
 };
 use data_encoding::BASE64;
@@ -42,10 +42,12 @@ fn id(uuid: Uuid) -> MessageId {
     MessageId::from_bytes(uuid.into_bytes())
 }
 
-/// The properties of MQTT 5 as JSON, which people can read and which may contain any character.
+/// The properties of MQTT 5 and the stage as JSON, which people can read and which may contain any character.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct PropertiesJson {
+    #[serde(skip_serializing_if = "MessageStage::is_ready")]
+    stage: MessageStage,
     #[serde(skip_serializing_if = "Option::is_none")]
     payload_format: Option<u8>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -85,13 +87,14 @@ fn read_pairs<'de, D: Deserializer<'de>>(from: D) -> Result<UserProperties, D::E
     from.deserialize_seq(PairsVisitor)
 }
 
-/// `None` if the message has no properties.
-pub(super) fn properties(message: &Message) -> Option<String> {
-    let properties = &message.properties;
-    if *properties == Properties::default() {
+/// `None` if the message is ready and has no properties.
+pub(super) fn properties(stored: &StoredMessage) -> Option<String> {
+    let properties = &stored.message.properties;
+    if stored.stage.is_ready() && *properties == Properties::default() {
         return None;
     }
     let readable = PropertiesJson {
+        stage: stored.stage,
         payload_format: properties.payload_format.map(|format| format as u8),
         message_expiry: properties.message_expiry,
         content_type: properties.content_type.clone(),
@@ -105,11 +108,11 @@ pub(super) fn properties(message: &Message) -> Option<String> {
     serde_json::to_string(&readable).ok()
 }
 
-fn parsed(json: &str) -> Option<Properties> {
+fn parsed(json: &str) -> Option<(Properties, MessageStage)> {
     let readable: PropertiesJson = serde_json::from_str(json).ok()?;
     let data = readable.correlation_data;
     let data = data.map(|text| BASE64.decode(text.as_bytes())).transpose();
-    Some(Properties {
+    let properties = Properties {
         payload_format: match readable.payload_format {
             None => None,
             Some(0) => Some(PayloadFormat::Bytes),
@@ -121,7 +124,8 @@ fn parsed(json: &str) -> Option<Properties> {
         response_topic: readable.response_topic,
         correlation_data: data.ok()?.map(Into::into),
         user_properties: readable.user_properties,
-    })
+    };
+    Some((properties, readable.stage))
 }
 
 /// The refusal details of a kept message as columns.
@@ -235,6 +239,9 @@ fn decode_message(row: &Row) -> Result<StoredMessage, RowDecodeError> {
     let redrives: Option<i32> = row.try_get("redrives")?;
     let (session, topic): (&str, &str) = (row.try_get("session")?, row.try_get("topic")?);
     let properties: Option<&str> = row.try_get("properties")?;
+    let (properties, stage) = properties
+        .map_or_else(|| Some(Default::default()), parsed)
+        .ok_or(RowDecodeError::Value)?;
     let qos: i16 = row.try_get("qos")?;
     let qos = u8::try_from(qos).ok().and_then(QoS::from_u8);
     let payload: &[u8] = row.try_get("payload")?;
@@ -244,6 +251,7 @@ fn decode_message(row: &Row) -> Result<StoredMessage, RowDecodeError> {
             id: id(cause),
             redrives: redrives.map_or(1, i32::unsigned_abs),
         }),
+        stage,
         session: Name::parse(session).map_err(|_| RowDecodeError::Value)?,
         received: timestamp(row.try_get("received")?),
         message: Message {
@@ -251,10 +259,7 @@ fn decode_message(row: &Row) -> Result<StoredMessage, RowDecodeError> {
             payload: payload.to_vec().into(),
             qos: qos.ok_or(RowDecodeError::Value)?,
             retain: row.try_get("retain")?,
-            properties: match properties {
-                Some(json) => parsed(json).ok_or(RowDecodeError::Value)?,
-                None => Properties::default(),
-            },
+            properties,
         },
     })
 }

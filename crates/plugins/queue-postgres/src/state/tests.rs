@@ -1,4 +1,4 @@
-use bridge_core::{Message, MessageId};
+use bridge_core::{Message, MessageId, MessageStage};
 
 use super::*;
 use crate::database::{BlockIndex, BlockIndexEntry};
@@ -31,6 +31,7 @@ fn i14_a_full_disk_gets_the_space_of_a_small_table_back() {
     let message = Arc::new(StoredMessage {
         id: MessageId::new(Timestamp::default(), [0; 10]),
         cause: None,
+        stage: MessageStage::Ready,
         session: binding.route.clone(),
         received: Timestamp::default(),
         message: Message::new("t".parse().unwrap(), vec![0; 9]),
@@ -92,6 +93,7 @@ fn i13_a_dead_letter_is_counted_once_if_the_database_counts_it_before_its_commit
     let message = Arc::new(StoredMessage {
         id: MessageId::new(at, [0; 10]),
         cause: None,
+        stage: MessageStage::Ready,
         session: "s".parse().unwrap(),
         received: at,
         message: Message::new("t".parse().unwrap(), ""),

@@ -5,8 +5,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, Clock, DeadLetterInfo, Message, MessageId, Move, MoveResult, Name, Permission,
-    Placement, PutTarget, Reason, Seq, Store, StoredMessage, SystemClock, Timestamp, Topic,
+    BindingKey, Clock, DeadLetterInfo, Message, MessageId, MessageStage, Move, MoveResult, Name,
+    Permission, Placement, PutTarget, Reason, Seq, Store, StoredMessage, SystemClock, Timestamp,
+    Topic,
 };
 use bridge_postgres::{DatabasePassword, PostgresSettings};
 use bridge_queue_postgres::{PostgresDatabase, QueueOwner, SharedStore};
@@ -77,6 +78,7 @@ fn stored(topic: &Topic, received: Timestamp) -> StoredMessage {
     StoredMessage {
         id: MessageId::new(received, [1; 10]),
         cause: None,
+        stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received,
         message: Message::new(topic.clone(), "text"),
@@ -130,6 +132,7 @@ fn i21_a_dead_letter_is_redriven_once_whichever_replica_is_asked() {
             let message = StoredMessage {
                 id: id(number),
                 cause: None,
+                stage: MessageStage::Ready,
                 session: Name::parse("plant").unwrap(),
                 received: Timestamp::default(),
                 message: Message::new(Topic::parse("t").unwrap(), "x"),

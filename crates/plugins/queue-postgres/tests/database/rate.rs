@@ -15,8 +15,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    BindingKey, Clock, Message, MessageId, Name, Placement, PutTarget, ReadLimit, Store,
-    StoredMessage, SystemClock, Timestamp, Topic, View,
+    BindingKey, Clock, Message, MessageId, MessageStage, Name, Placement, PutTarget, ReadLimit,
+    Store, StoredMessage, SystemClock, Timestamp, Topic, View,
 };
 use bridge_postgres::PostgresSettings;
 use bridge_queue_postgres::{PostgresDatabase, QueueOwner, SharedStore};
@@ -78,6 +78,7 @@ fn message(number: usize) -> Arc<StoredMessage> {
     Arc::new(StoredMessage {
         id: MessageId::new(now, random),
         cause: None,
+        stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: now,
         message: Message::new(

@@ -1,8 +1,8 @@
 //! A stored message as bytes. The fields that the index needs come first, at fixed offsets.
 
 use bridge_core::{
-    Message, MessageId, Name, PayloadFormat, Properties, QoS, RedriveOrigin, StoredMessage,
-    Timestamp, Topic, UserProperties,
+    Message, MessageId, MessageStage, Name, PayloadFormat, Properties, QoS, RedriveOrigin,
+    StoredMessage, Timestamp, Topic, UserProperties,
 };
 use bytes::Bytes;
 
@@ -60,6 +60,8 @@ const CAUSE: u8 = 0b0000_1000;
 const PROPERTIES: u8 = 0b0001_0000;
 /// The number of redrives is stored. Without this flag, a message with a cause was redriven once.
 const REDRIVES: u8 = 0b0010_0000;
+const BEFORE_STEPS: u8 = 0b0100_0000;
+const INVALID_BUNDLE: u8 = 0b1000_0000;
 
 const EXPIRY: u8 = 0b0000_0001;
 const CONTENT_TYPE: u8 = 0b0000_0010;
@@ -83,6 +85,8 @@ pub(crate) fn encode_message(out: &mut Vec<u8>, stored: &StoredMessage) {
             | flag(message.retain, RETAIN)
             | flag(stored.cause.is_some(), CAUSE)
             | flag(has_properties, PROPERTIES)
+            | flag(stored.stage == MessageStage::BeforeSteps, BEFORE_STEPS)
+            | flag(stored.stage == MessageStage::InvalidBundle, INVALID_BUNDLE)
             | flag(stored.cause.is_some_and(|c| c.redrives != 1), REDRIVES),
     );
     if let Some(RedriveOrigin { id, redrives }) = stored.cause {
@@ -163,6 +167,11 @@ pub(crate) fn decode_message(bytes: &[u8]) -> Result<StoredMessage, DecodeError>
     Ok(StoredMessage {
         id,
         cause,
+        stage: match flags & (BEFORE_STEPS | INVALID_BUNDLE) {
+            0 => MessageStage::Ready,
+            BEFORE_STEPS => MessageStage::BeforeSteps,
+            _ => MessageStage::InvalidBundle,
+        },
         session,
         received,
         message,

@@ -1,7 +1,9 @@
 //! Tests that every record can be read back as it was written, and that no bytes make the decoder
 //! panic.
 
-use bridge_core::{Message, MessageId, Name, PayloadFormat, Properties, QoS, RedriveOrigin, Topic};
+use bridge_core::{
+    Message, MessageId, MessageStage, Name, PayloadFormat, Properties, QoS, RedriveOrigin, Topic,
+};
 use bytes::Bytes;
 use proptest::prelude::*;
 
@@ -49,7 +51,8 @@ prop_compose! {
         StoredMessage {
             id: MessageId::from_bytes(id),
             cause: cause.map(|(id, redrives)| RedriveOrigin { id: MessageId::from_bytes(id), redrives }),
-            session: Name::parse("plant").unwrap(),
+            stage: MessageStage::Ready,
+session: Name::parse("plant").unwrap(),
             received: Timestamp::from_millis(received),
             message: Message {
                 topic: Topic::parse(&topic).unwrap(),

@@ -6,20 +6,21 @@
 use std::time::Duration;
 
 use bridge_core::{
-    DeliveryPath, LinkState, Message, Outgoing, QoS, Reason, Seq, StoredMessage, Timestamp, Topic,
+    DeliveryPath, LinkState, Message, MessageStage, Outgoing, QoS, Reason, Seq, StoredMessage,
+    Timestamp, Topic,
 };
 use bridge_trail::DropPolicy;
 
 use super::prefetcher::{PARKED_PAGE, READ_AHEAD, is_below};
 use super::verdict::TOO_LARGE;
 use super::{Lane, LaneEffect, UsageFn};
+use crate::CatchUpOrder;
 use crate::delivery::order::{
     DeliveryState, EntryGroup, EntryHandle, EntryOrigin, KeyClass, KeyGate, LaneEntry, Offer,
     OfferKind, Scheduled,
 };
 use crate::delivery::policy::{DiagnosticContext, OfferAttempt};
 use crate::route::mapping::MappingError;
-use crate::{CatchUpOrder, steps};
 
 /// Nothing is offered while this many refused messages wait for the store.
 const MAX_UNSAVED: u64 = 1_024;
@@ -58,7 +59,7 @@ impl Lane {
             let Some((handle, entry)) = handle.zip(entry).filter(|_| has_memory) else {
                 return;
             };
-            if entry.seq().is_some() && steps::is_pending(&entry.message.message) {
+            if entry.seq().is_some() && entry.message.stage == MessageStage::BeforeSteps {
                 return self.run_steps(handle, usage);
             }
             if let Some(outgoing) = self.map(handle)

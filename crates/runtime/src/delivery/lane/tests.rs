@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use bridge_core::{
     AckPacket, Acknowledge, AdmissionError, Answer, Backoff, BindingKey, ConnectionLimits, Message,
-    MessageId, Name, QoS, Quantity, Reason, ReasonCode, Receipt, StoreError, Template, Timestamp,
-    Topic, Unanswered,
+    MessageId, MessageStage, Name, QoS, Quantity, Reason, ReasonCode, Receipt, StoreError,
+    Template, Timestamp, Topic, Unanswered,
 };
 use bridge_trail::Trail;
 use prometheus::Registry;
@@ -243,6 +243,7 @@ fn message(n: u64, topic: &str) -> Arc<StoredMessage> {
     Arc::new(StoredMessage {
         id: MessageId::new(received, random),
         cause: None,
+        stage: MessageStage::Ready,
         session: Name::parse("s").unwrap(),
         received,
         message: Message::new(Topic::parse(topic).unwrap(), n.to_string()),

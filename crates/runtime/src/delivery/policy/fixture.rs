@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, DeliveryPath, Message, MessageId, StoredMessage, Timestamp, Unanswered,
+    Backoff, DeliveryPath, Message, MessageId, MessageStage, StoredMessage, Timestamp, Unanswered,
 };
 
 use super::{
@@ -35,6 +35,7 @@ pub(super) fn arrived(entries: &mut LaneEntries, key: &str, now: ClockReading) -
     let message = Arc::new(StoredMessage {
         id: MessageId::new(now.wall, rand::random()),
         cause: None,
+        stage: MessageStage::Ready,
         session: "s".parse().unwrap(),
         received: now.wall,
         message: Message::new(key.parse().unwrap(), "1"),

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeadLetterSelector, DeferInfo, Message, MessageId, Move,
-    MoveResult, Name, Placement, PutTarget, ReadFrom, ReadLimit, Reason, ReasonCode, Seq, Store,
-    StoredEntry, StoredMessage, Timestamp, Topic, View,
+    BindingKey, DeadLetterInfo, DeadLetterSelector, DeferInfo, Message, MessageId, MessageStage,
+    Move, MoveResult, Name, Placement, PutTarget, ReadFrom, ReadLimit, Reason, ReasonCode, Seq,
+    Store, StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use futures_executor::block_on;
 
@@ -26,6 +26,7 @@ pub(super) fn message(number: u8) -> Arc<StoredMessage> {
     Arc::new(StoredMessage {
         id: id(number),
         cause: None,
+        stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(1_000 + u64::from(number)),
         message: Message::new(Topic::parse("sensors/1").unwrap(), vec![number; 11]),

@@ -193,6 +193,8 @@ pub(super) async fn compare(
 
 #[cfg(test)]
 mod tests {
+    use bridge_core::DeliveryStore as _;
+    use bridge_core::MessageStage;
     use bridge_core::{DeferInfo, Message, MessageId, Name, Reason, ReasonCode, Timestamp, Topic};
     use bridge_testkit::MemoryStore;
 
@@ -207,6 +209,7 @@ mod tests {
         let message = StoredMessage {
             id: MessageId::new(received, [7; 10]),
             cause: None,
+            stage: MessageStage::Ready,
             session: Name::parse("plant").unwrap(),
             received,
             message: Message::new(Topic::parse("t").unwrap(), number.to_string()),
