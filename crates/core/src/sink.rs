@@ -8,8 +8,8 @@ use std::future::poll_fn;
 use std::time::Duration;
 
 use crate::{
-    AckPacket, Answers, BindingKey, BoxFuture, InvalidTemplate, Message, Outage, QoS, Reason,
-    ReasonCode, ReconnectOutcome, Refusal, Reply, Template, TemplateValue, Topic,
+    AckPacket, Answers, BindingKey, BoxFuture, InvalidTemplate, Message, Outage, PluginSettings,
+    QoS, Reason, ReasonCode, ReconnectOutcome, Refusal, Reply, Template, TemplateValue, Topic,
 };
 
 /// A session that publishes messages to a broker, or to another system.
@@ -122,8 +122,10 @@ pub struct Publication {
 pub struct Outgoing {
     /// The message. Its topic says where it goes, and its user properties are its headers.
     pub message: Message,
-    /// The settings of the binding that only its transport understands, with their templates filled
-    /// in for this message: for example the `key` of a Kafka record.
+    /// The fields of the binding that only its transport understands, in the type of that transport.
+    pub settings: PluginSettings,
+    /// The results of the templates among these fields, by the name of the field: for example the `key`
+    /// of a Kafka record.
     pub parameters: Vec<(String, TemplateValue)>,
     /// Set if the binding has [`Envelope::order_by`].
     pub dispatch: Option<Dispatch>,
@@ -222,6 +224,7 @@ impl From<Message> for Outgoing {
     fn from(message: Message) -> Self {
         Self {
             message,
+            settings: PluginSettings::default(),
             parameters: Vec::new(),
             dispatch: None,
         }
@@ -239,6 +242,8 @@ pub struct Envelope {
     /// Whether the destination may read punctuation in the name of a header as `-`. Then the headers
     /// of the binding also replace these spellings.
     pub folds_header_names: bool,
+    /// See [`Outgoing::settings`].
+    pub settings: PluginSettings,
     /// The templates of [`Outgoing::parameters`].
     pub parameters: Vec<(String, Template)>,
     /// The key of a message. With `None`, as for MQTT, it is the topic at the destination, and the

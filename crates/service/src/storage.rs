@@ -12,14 +12,15 @@ use std::sync::Arc;
 
 use bridge_config::{Cursor, Schema};
 use bridge_core::{
-    BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, Replicas, StateStore, Store,
+    BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, PluginSettings, Replicas, StateStore,
+    Store,
 };
 use bridge_files::StateFolder;
 use bridge_runtime::{QueueNames, ServiceFacts};
 use bridge_trail::{Trail, TrailStorage};
 
 use crate::config::Config;
-use crate::config::store::{StoreKind, StoreSettings};
+use crate::config::store::StoreKind;
 use crate::error::ServiceError;
 use crate::telemetry::metrics::Samples;
 
@@ -38,10 +39,10 @@ pub trait StoreProvider: Send + Sync + fmt::Debug {
 
     /// Reads `store.<name>`; `None` after an error was reported. [`Self::open`] finds the result in
     /// [`Config::store`].
-    fn read(&self, section: &Cursor<'_>) -> Option<StoreSettings> {
+    fn read(&self, section: &Cursor<'_>) -> Option<PluginSettings> {
         section
             .check_keys(&self.schema())
-            .then(|| StoreSettings::new(()))
+            .then(PluginSettings::default)
     }
 
     /// Opens the store. A store that works with the data folder also locks it. The future may be

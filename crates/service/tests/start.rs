@@ -5,11 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::{BoxFuture, Permission, StoreError, SystemClock};
+use bridge_core::{BoxFuture, Permission, PluginSettings, StoreError, SystemClock};
 use bridge_lease::{FileLease, LeaseClaim, LeaseOwner, LeaseStore as _};
 use bridge_service::{
     Environment, OpenStore, Registry, Service, ServiceError, StoreContext, StoreProvider,
-    StoreSettings,
 };
 
 /// Asks for the lease while it opens, like the shared queue, and fails when it has the lease.
@@ -28,8 +27,8 @@ impl StoreProvider for Failing {
         Schema::of::<NoSettings>()
     }
 
-    fn read(&self, _: &Cursor<'_>) -> Option<StoreSettings> {
-        Some(StoreSettings::new(()))
+    fn read(&self, _: &Cursor<'_>) -> Option<PluginSettings> {
+        Some(PluginSettings::default())
     }
 
     fn open<'a>(

@@ -9,8 +9,13 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde::de::IgnoredAny;
 
+use crate::settings::{BodyFormat, HttpBinding};
+
 fn is_json_array(outgoing: &Outgoing) -> bool {
-    outgoing.parameter("body") == Some("json_array")
+    outgoing
+        .settings
+        .get()
+        .is_some_and(|it: &HttpBinding| it.body == Some(BodyFormat::JsonArray))
 }
 
 /// Why a payload cannot be a part of the body. In an array, `1,2` would become two messages.
@@ -31,7 +36,10 @@ pub(crate) fn unfit(outgoing: &Outgoing) -> Option<String> {
 pub(crate) fn merged(first: &Outgoing, others: &[&Outgoing]) -> io::Result<Option<Outgoing>> {
     let dispatch = first.dispatch.as_ref();
     let has_batch = dispatch.map_or_else(|| is_json_array(first), |it| it.batch.is_some());
-    let is_compressed = first.parameter("compression").is_some();
+    let is_compressed = first
+        .settings
+        .get()
+        .is_some_and(|it: &HttpBinding| it.compression.is_some());
     if !has_batch && !is_compressed {
         return Ok(None);
     }

@@ -3,13 +3,13 @@
 use bridge_core::Outgoing;
 use bridge_transport_kit::headers;
 use bytes::Bytes;
-use hyper::Request;
 use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::http::request::Builder;
+use hyper::{Method, Request};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode, utf8_percent_encode};
 
 use crate::headers::{folded, is_of_the_message};
-use crate::settings::HttpSettings;
+use crate::settings::{HttpBinding, HttpSettings, RequestMethod};
 use crate::signature::SignatureSettings;
 
 /// The characters that are encoded in a query and in the name of a header.
@@ -58,7 +58,12 @@ pub(crate) fn of(
         return Err(RequestBuildError::TooManyHeaders);
     }
     let mut request = of_session(settings)
-        .method(outgoing.parameter("method").unwrap_or("POST"))
+        .method(
+            match outgoing.settings.get().map(|it: &HttpBinding| &it.method) {
+                Some(RequestMethod::Put) => Method::PUT,
+                Some(RequestMethod::Post) | None => Method::POST,
+            },
+        )
         .uri(target(settings.url.path.expose(), outgoing)?);
     let of_signature = settings
         .options

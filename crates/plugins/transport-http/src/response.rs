@@ -2,15 +2,14 @@
 
 use std::time::Duration;
 
+use bridge_config::types::Pairs;
 use bridge_core::{Answer, Outgoing, Reason, Refusal};
 use hyper::Response;
 use hyper::header::{DATE, LOCATION, RETRY_AFTER};
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
-use serde::Deserialize as _;
-use serde::de::value::StrDeserializer;
 
-use crate::settings::StatusMeaning;
+use crate::settings::{HttpBinding, StatusMeaning};
 
 /// The answer for the messages of a request. `outgoing` is one of them.
 pub(crate) fn answer(response: &Response<Vec<u8>>, outgoing: &Outgoing, now: Timestamp) -> Answer {
@@ -49,11 +48,10 @@ const fn usual_meaning(status: u16, has_retry_after: bool) -> StatusMeaning {
 
 /// What `on_status` of the binding says. A code goes before its class.
 pub(crate) fn configured_meaning(outgoing: &Outgoing, status: u16) -> Option<StatusMeaning> {
-    let mut names = outgoing.parameters.iter();
-    names.find(|(name, _)| name.starts_with("on_status."))?;
-    let of_code = outgoing.parameter(&format!("on_status.{status}"));
-    let text = of_code.or_else(|| outgoing.parameter(&format!("on_status.{}xx", status / 100)))?;
-    StatusMeaning::deserialize(StrDeserializer::<serde::de::value::Error>::new(text)).ok()
+    let Pairs(meanings) = &outgoing.settings.get::<HttpBinding>()?.on_status;
+    let find = |key: String| meanings.iter().find(|(known, _)| *known == key);
+    let (_, meaning) = find(status.to_string()).or_else(|| find(format!("{}xx", status / 100)))?;
+    Some(*meaning)
 }
 
 /// Whether a gateway says that it got no answer from the server. The codes from 520 on are those of

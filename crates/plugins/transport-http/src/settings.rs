@@ -7,8 +7,8 @@ use bridge_config::types::{Pairs, SecretFile, at_least_one, duration, never_sent
 use bridge_core::Envelope;
 use bridge_net::settings::LoginSettings;
 use bridge_net::url::HttpUrl;
-use bridge_transport_kit::Roles;
 use bridge_transport_kit::keys::{Password, Secret, Trust};
+use bridge_transport_kit::{Roles, TemplateText};
 use hyper::header::{HeaderName, HeaderValue};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -86,7 +86,7 @@ pub(crate) enum ClientAuthentication {
 }
 
 /// The fields of a binding that sends to an HTTP server.
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 pub struct HttpBinding {
     /// A template for the path below the URL of the session; `/` is this URL
     /// itself.
@@ -94,34 +94,34 @@ pub struct HttpBinding {
     path: String,
     /// The method of the requests.
     #[schemars(extend("default" = "POST"))]
-    method: RequestMethod,
+    pub(crate) method: RequestMethod,
     /// The parameters of the query; their values are templates.
     #[serde(default)]
     #[schemars(transform = at_least_one("parameter"))]
-    query: Pairs<String>,
+    query: Pairs<TemplateText>,
     /// With `batch`: how the payloads become one body; the default is `lines`.
-    body: Option<BodyFormat>,
+    pub(crate) body: Option<BodyFormat>,
     /// Compresses each body; none if left out.
-    compression: Option<BodyCompression>,
+    pub(crate) compression: Option<BodyCompression>,
     /// What a status means, if not the usual; the keys are codes such as `409`, or classes such as
     /// `4xx`.
     #[serde(default)]
     #[schemars(transform = at_least_one("status"))]
-    on_status: Pairs<StatusMeaning>,
+    pub(crate) on_status: Pairs<StatusMeaning>,
 }
 
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-enum BodyFormat {
+pub(crate) enum BodyFormat {
     /// Each payload ends with a line feed, as in line protocol and in NDJSON.
     Lines,
     /// A JSON array; a payload that is not JSON becomes a dead letter.
     JsonArray,
 }
 
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-enum BodyCompression {
+pub(crate) enum BodyCompression {
     /// `Content-Encoding: gzip`.
     Gzip,
 }
@@ -148,9 +148,9 @@ pub(crate) enum StatusMeaning {
     Overloaded,
 }
 
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "UPPERCASE")]
-enum RequestMethod {
+pub(crate) enum RequestMethod {
     /// Adds the message.
     Post,
     /// Replaces the resource at the path.

@@ -20,7 +20,7 @@ use bridge_core::{BoxFuture, Envelope, Template, Topic, TopicFilter};
 use bridge_transport_kit::keys::Secret;
 use bridge_transport_kit::{
     Batching, ConsumerGroup, Description, LinkFault, LoginSettings, Receiver, Roles, RouteContext,
-    Sender, Transport, UrlScheme,
+    Sender, TemplateText, Transport, UrlScheme,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -80,19 +80,19 @@ enum SaslMechanism {
 }
 
 /// The fields of a binding that sends to Kafka.
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 pub struct KafkaBinding {
     /// The Kafka topic, for example `telemetry` or `plant.{topic|replace('/', '.')}`.
     topic: String,
     /// A template for the key; records with the same key keep their order; an empty result means no
     /// key. The default is `{topic}`, but a record from Kafka keeps its key.
-    key: Option<String>,
+    key: Option<TemplateText>,
     /// A template for the timestamp: milliseconds since 1970, or RFC 3339 as in `{received}`; an empty
     /// result means the time of sending. By default, only a record from Kafka keeps its timestamp.
-    timestamp: Option<String>,
+    timestamp: Option<TemplateText>,
     /// A template for the number of the partition; without it the key decides, as in the Java
     /// client.
-    partition: Option<String>,
+    partition: Option<TemplateText>,
 }
 
 /// The header of a message whose record has no value. In a compacted topic, this deletes its key.

@@ -42,7 +42,7 @@ pub use provider::{
 };
 pub use reconnect_delay::ReconnectDelay;
 pub use sections::{
-    BatchSection, ConnectionSection, ConsumerGroup, ReconnectSection, StartPosition,
+    BatchSection, ConnectionSection, ConsumerGroup, ReconnectSection, StartPosition, TemplateText,
 };
 pub use session::{
     Roles, Session, SessionInfo, SessionReader, SessionState, SessionUse, SessionWriter, Side,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_config::types::{at_least_one, duration, one_or_list, size};
 use bridge_config::{Cursor, Schema};
-use bridge_core::{Backoff, BatchLimits, Envelope, Name, OrderBy, Template, Topic};
+use bridge_core::{Backoff, BatchLimits, Envelope, Name, OrderBy, PluginSettings, Template, Topic};
 use bridge_net::dial::TcpDialer;
 use bridge_net::settings::{
     PlaintextCredentials, ProxySettings, TlsSettings, reject_url, server_key, split_url,
@@ -21,6 +21,27 @@ use crate::provider::{
     TransportProvider, accept_template,
 };
 use crate::{BatchSession, Description, SessionSettings, Transport, Url};
+
+/// A template.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, serde::Serialize, JsonSchema)]
+#[serde(from = "String")]
+#[schemars(with = "String")]
+pub struct TemplateText {
+    template: String,
+}
+
+impl From<String> for TemplateText {
+    fn from(template: String) -> Self {
+        Self { template }
+    }
+}
+
+impl TemplateText {
+    /// The template as it is written in the file.
+    pub fn as_str(&self) -> &str {
+        &self.template
+    }
+}
 
 /// How a session connects.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -189,8 +210,9 @@ impl<T: Transport> TransportProvider for T {
         envelope.batch = dispatch.batch.map(BatchLimits::from);
         let order_by = OrderBy::parse(dispatch.order_by.as_deref().unwrap_or("{topic}"));
         envelope.order_by = accept_template(&section.at("order_by"), order_by);
-        let fields = serde_json::to_value(section.parse_part::<T::Binding>()?);
-        let fields = section.accept(fields, "")?;
+        let settings = section.parse_part::<T::Binding>()?;
+        let fields = section.accept(serde_json::to_value(&settings), "")?;
+        envelope.settings = PluginSettings::new(settings);
         let target = self.description().target;
         for (name, value) in fields.as_object().into_iter().flatten() {
             if name != target {
@@ -368,22 +390,15 @@ fn server(url: &Url) -> String {
     }
 }
 
-/// Adds a field of a binding to the parameters: see [`Transport::Binding`].
+/// Adds the templates in a field of a binding to the parameters: see [`Transport::Binding`].
 fn add_parameter(envelope: &mut Envelope, name: &str, value: &Value, field: &Cursor<'_>) {
-    let text = match value {
-        Value::Null => return,
-        Value::Array(pairs) => {
-            for pair in pairs {
-                if let (Some(Value::String(key)), Some(value)) = (pair.get(0), pair.get(1)) {
-                    add_parameter(envelope, &format!("{name}.{key}"), value, &field.at(key));
-                }
-            }
-            return;
+    for pair in value.as_array().into_iter().flatten() {
+        if let (Some(Value::String(key)), Some(value)) = (pair.get(0), pair.get(1)) {
+            add_parameter(envelope, &format!("{name}.{key}"), value, &field.at(key));
         }
-        Value::String(text) => text.clone(),
-        other => other.to_string(),
-    };
-    let template = accept_template(field, Template::parse(&text));
+    }
+    let text = value.get("template").and_then(Value::as_str);
+    let template = text.and_then(|text| accept_template(field, Template::parse(text)));
     envelope
         .parameters
         .extend(template.map(|template| (name.to_owned(), template)));

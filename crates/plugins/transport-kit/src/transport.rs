@@ -25,11 +25,10 @@ pub trait Transport: Send + Sync + fmt::Debug + 'static {
     /// The fields of a session, beside those that every session has.
     type Options: Settings + PartialEq + fmt::Debug + Send + Sync;
 
-    /// The fields of a binding, beside those that every binding has: the
-    /// [target](Description::target), and templates, [pairs](bridge_config::types::Pairs) of them,
-    /// choices and numbers. These become [`Outgoing::parameters`], a pair under the name
-    /// `<field>.<name>`.
-    type Binding: Settings + Serialize;
+    /// The fields of a binding, beside those that every binding has. A sender finds them in
+    /// [`Outgoing::settings`]. The result of each [`TemplateText`](crate::TemplateText) is in
+    /// [`Outgoing::parameters`]; in [pairs](bridge_config::types::Pairs), it has the name `<field>.<name>`.
+    type Binding: Settings + Serialize + PartialEq + Send + Sync;
 
     /// The name and the URL schemes of the transport.
     fn description(&self) -> &'static Description;

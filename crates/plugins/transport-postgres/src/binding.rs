@@ -2,32 +2,39 @@
 
 use bridge_config::Cursor;
 use bridge_config::types::{Pairs, at_least_one};
-use bridge_core::{Envelope, Template, Topic};
+use bridge_core::{Envelope, PluginSettings, Template, Topic};
+use bridge_transport_kit::TemplateText;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::row::{COLUMN_PREFIX, ID_COLUMN, NAME_RULE, is_name, quoted_table};
-
 /// The fields of a binding that inserts rows into PostgreSQL.
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 pub(crate) struct PostgresBinding {
     /// A template for the table, for example `readings` or `plant.readings`; capital letters count.
     table: String,
     /// The columns, each with a template for its value; a missing header or JSON value is NULL.
     #[schemars(transform = at_least_one("column"))]
-    columns: Pairs<String>,
+    columns: Pairs<TemplateText>,
     /// The column that identifies a message; with a unique index on it, a repeated send adds no row.
     /// The default is the column with `{id}`.
     #[schemars(length(min = 1))]
     id_column: Option<String>,
 }
 
-pub(crate) fn add_id_column(envelope: &mut Envelope) {
-    let found = columns(envelope).find(|(_, value)| value.as_str() == "{id}");
-    if let (None, Some((name, _))) = (envelope.parameter(ID_COLUMN), found) {
-        let name = Template::literal(name);
-        envelope.parameters.push((ID_COLUMN.to_owned(), name));
-    }
+/// The column that identifies a message, if the binding with these `settings` has one.
+pub(crate) fn id_column(settings: &PluginSettings) -> Option<&str> {
+    let binding: &PostgresBinding = settings.get()?;
+    let with_id = binding
+        .columns
+        .0
+        .iter()
+        .find(|(_, it)| it.as_str() == "{id}");
+    Some(
+        binding
+            .id_column
+            .as_ref()
+            .or(with_id.map(|(name, _)| name))?,
+    )
 }
 
 pub(crate) fn remove_headers(section: &Cursor<'_>, envelope: &mut Envelope) {
@@ -54,15 +61,15 @@ pub(crate) fn check(section: &Cursor<'_>, example: &Topic, envelope: &Envelope) 
         let message = format!("this is not the name of a column: {NAME_RULE}");
         section.at("columns").key(name).error(message, "");
     }
-    if let Some(id) = envelope.parameter(ID_COLUMN)
+    if let Some(id) = id_column(&envelope.settings)
         && section.at("columns").is_valid()
     {
         let remedy = "name a column whose value differs for each message, such as one with `{id}`";
-        match columns(envelope).find(|(name, _)| Some(*name) == id.constant()) {
+        match columns(envelope).find(|(name, _)| *name == id) {
             None => section
-                .key(ID_COLUMN)
+                .key("id_column")
                 .error("`columns` does not have this column", remedy),
-            Some((_, value)) if value.is_fixed() => section.key(ID_COLUMN).error(
+            Some((_, value)) if value.is_fixed() => section.key("id_column").error(
                 "this column has the same value for all messages, so only the first would get a row",
                 remedy,
             ),
@@ -74,4 +81,26 @@ pub(crate) fn check(section: &Cursor<'_>, example: &Topic, envelope: &Envelope) 
 fn columns(envelope: &Envelope) -> impl Iterator<Item = (&str, &Template)> {
     let parameters = envelope.parameters.iter();
     parameters.filter_map(|(name, value)| Some((name.strip_prefix(COLUMN_PREFIX)?, value)))
+}
+
+/// A message has one parameter for each column.
+pub(crate) const COLUMN_PREFIX: &str = "columns.";
+
+pub(crate) const NAME_RULE: &str = "a name in PostgreSQL has 1 to 63 bytes";
+
+/// The database would cut a longer name without an error, so that two names became one.
+pub(crate) fn is_name(name: &str) -> bool {
+    (1..=63).contains(&name.len()) && !name.contains('\0')
+}
+
+/// A name as an identifier of SQL. No character of it has a meaning there.
+pub(crate) fn quoted(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+/// `table` or `schema.table` in SQL; `None` if no table can have this name.
+pub(crate) fn quoted_table(name: &str) -> Option<String> {
+    let parts = name.splitn(2, '.');
+    let parts = parts.map(|part| is_name(part).then(|| quoted(part)));
+    Some(parts.collect::<Option<Vec<_>>>()?.join("."))
 }

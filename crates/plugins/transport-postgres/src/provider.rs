@@ -142,10 +142,6 @@ impl Transport for RowTransport {
         &DESCRIPTION
     }
 
-    fn add_defaults(&self, envelope: &mut Envelope, _: &RouteContext<'_>) {
-        binding::add_id_column(envelope);
-    }
-
     fn check_binding(&self, section: &Cursor<'_>, example: &Topic, envelope: &Envelope) {
         binding::check(section, example, envelope);
     }

@@ -8,11 +8,7 @@ use bridge_transport_kit::headers;
 use bytes::BytesMut;
 use tokio_postgres::types::{IsNull, ToSql, Type, to_sql_checked};
 
-/// The parameters of a message: one for each column, and the name of the column with its id.
-pub(crate) const COLUMN_PREFIX: &str = "columns.";
-pub(crate) const ID_COLUMN: &str = "id_column";
-
-pub(crate) const NAME_RULE: &str = "a name in PostgreSQL has 1 to 63 bytes";
+use crate::binding::{COLUMN_PREFIX, id_column, quoted, quoted_table};
 
 /// What all rows of one statement have in common.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -32,14 +28,13 @@ impl RowLayout {
         Self {
             table: outgoing.message.topic.to_string(),
             columns: cells(outgoing).map(|(name, _)| name.to_owned()).collect(),
-            id_column: outgoing.parameter(ID_COLUMN).map(str::to_owned),
+            id_column: id_column(&outgoing.settings).map(str::to_owned),
         }
     }
 
     /// Whether two messages have the same table and columns. A reload may change them.
     pub(crate) fn is_shared(first: &Outgoing, second: &Outgoing) -> bool {
-        let [one, other] = [first, second].map(|it| it.parameters.iter().map(|(name, _)| name));
-        first.message.topic == second.message.topic && one.eq(other)
+        first.message.topic == second.message.topic && first.settings == second.settings
     }
 }
 
@@ -89,30 +84,13 @@ pub(crate) fn create_table(test: &Outgoing) -> Option<String> {
             TemplateValue::Text(value) if value.get(..19) == time.get(..19) => "timestamptz",
             _ => "text",
         };
-        let is_id = test.parameter(ID_COLUMN) == Some(name);
+        let is_id = id_column(&test.settings) == Some(name);
         let key = if is_id { " PRIMARY KEY" } else { "" };
         format!("{} {kind}{key}", quoted(name))
     };
     let columns: Vec<_> = cells(test).map(column).collect();
     let table = quoted_table(test.message.topic.as_str())?;
     Some(format!("CREATE TABLE {table} ({});", columns.join(", ")))
-}
-
-/// The database would cut a longer name without an error, so that two names became one.
-pub(crate) fn is_name(name: &str) -> bool {
-    (1..=63).contains(&name.len()) && !name.contains('\0')
-}
-
-/// A name as an identifier of SQL. No character of it has a meaning there.
-pub(crate) fn quoted(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
-}
-
-/// `table` or `schema.table` in SQL; `None` if no table can have this name.
-pub(crate) fn quoted_table(name: &str) -> Option<String> {
-    let parts = name.splitn(2, '.');
-    let parts = parts.map(|part| is_name(part).then(|| quoted(part)));
-    Some(parts.collect::<Option<Vec<_>>>()?.join("."))
 }
 
 fn cells(outgoing: &Outgoing) -> impl Iterator<Item = (&str, &TemplateValue)> {

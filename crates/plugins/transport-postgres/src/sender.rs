@@ -16,10 +16,11 @@ use tokio_postgres::types::Type;
 use tokio_postgres::{Error, Row};
 use tracing::warn;
 
-use crate::answer;
+use crate::binding::NAME_RULE;
 use crate::pool::{ConnectionPool, TakenConnection};
-use crate::row::{self, NAME_RULE, RowLayout};
+use crate::row::RowLayout;
 use crate::table::{self, InsertStatement, TableColumn};
+use crate::{answer, row};
 
 /// How long the columns of a table are remembered. After an error they are read again at once.
 const TABLE_AGE: Duration = Duration::from_secs(60);
@@ -132,7 +133,7 @@ impl Sender for RowSender {
                 (Ok(insert), Some(id)) if !insert.skips_repeats => Some(format!(
                     "a repeated send adds a second row, because {} has no unique index, \
                      or the index also has a column that is not in `columns`",
-                    row::quoted(id)
+                    crate::binding::quoted(id)
                 )),
                 (Ok(_), None) => Some(
                     "a repeated send adds a second row: add a unique column with `{id}`".to_owned(),
@@ -247,7 +248,7 @@ impl RowConnection {
 
     /// Asks the database whether the table takes these rows. This changes nothing.
     async fn read_table(&self, layout: &RowLayout) -> Result<TableState, LinkFault> {
-        let Some(name) = row::quoted_table(&layout.table) else {
+        let Some(name) = crate::binding::quoted_table(&layout.table) else {
             let words = format!("not sent: this is not the name of a table: {NAME_RULE}");
             return Ok(Err(Answer::Refused(Refusal::Rejected, words)));
         };

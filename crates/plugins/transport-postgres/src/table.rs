@@ -4,7 +4,8 @@ use bridge_core::Refusal;
 use tokio_postgres::types::Type;
 use tokio_postgres::{Error, Row};
 
-use crate::row::{RowLayout, quoted};
+use crate::binding::quoted;
+use crate::row::RowLayout;
 
 /// The columns of the table `$1`, as [`TableColumn`]s. `$2` is the name of the column with the id.
 pub(crate) const COLUMNS: &str = "\

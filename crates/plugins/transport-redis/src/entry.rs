@@ -8,7 +8,7 @@ use bytes::{Bytes, BytesMut};
 use redis::Value;
 
 use crate::connection::unexpected;
-use crate::{RedisSettings, resp};
+use crate::{RedisBinding, RedisSettings, resp};
 
 /// An entry of a stream.
 pub(crate) struct StreamEntry {
@@ -63,8 +63,16 @@ pub(crate) fn add(settings: &RedisSettings, outgoing: &Outgoing, buffer: &mut By
     let text = |text| Cow::Borrowed(str::as_bytes(text));
     let mut arguments = Vec::with_capacity(10);
     arguments.extend(["XADD", message.topic.as_str()].map(text));
-    if let Some(length) = outgoing.parameter("max_length") {
-        arguments.extend(["MAXLEN", "~", length].map(text));
+    if let Some(length) = outgoing
+        .settings
+        .get()
+        .and_then(|it: &RedisBinding| it.max_length)
+    {
+        arguments.extend([
+            text("MAXLEN"),
+            text("~"),
+            length.to_string().into_bytes().into(),
+        ]);
     }
     arguments.extend([
         text("*"),

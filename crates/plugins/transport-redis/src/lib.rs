@@ -83,7 +83,7 @@ pub struct RedisOptions {
 }
 
 /// The fields of a binding that sends to Redis.
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 pub struct RedisBinding {
     /// A template for the key of the stream.
     #[schemars(extend("default" = "{topic}"))]

@@ -108,6 +108,7 @@ pub(crate) fn outgoing(
     };
     Ok(Outgoing {
         message,
+        settings: envelope.settings.clone(),
         parameters,
         dispatch: None,
     })

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bridge_config::types::size;
 use bridge_config::{Cursor, Schema, listed};
+use bridge_core::PluginSettings;
 use bridge_lease::LeaseSettings;
 use bridge_postgres::PostgresSettings;
 use schemars::JsonSchema;
@@ -19,7 +20,7 @@ pub(crate) const JOURNAL: &str = "journal";
 pub(crate) struct StoreKind {
     pub(crate) name: &'static str,
     pub(crate) schema: Schema,
-    pub(crate) read: Arc<dyn Fn(&Cursor<'_>) -> Option<StoreSettings>>,
+    pub(crate) read: Arc<dyn Fn(&Cursor<'_>) -> Option<PluginSettings>>,
 }
 
 /// The store that a configuration names. The default is the journal.
@@ -28,14 +29,7 @@ pub struct StoreConfig {
     /// The [name](crate::StoreProvider::name) of the store.
     pub name: &'static str,
     /// What the store has [read](crate::StoreProvider::read) from the file.
-    pub settings: StoreSettings,
-}
-
-/// The checked settings of a store, of any type. A change of them needs a restart.
-#[derive(Clone)]
-pub struct StoreSettings {
-    value: Arc<dyn Any + Send + Sync>,
-    is_equal: fn(&Self, &Self) -> bool,
+    pub settings: PluginSettings,
 }
 
 /// The files with the waiting messages and the dead letters, in `data_dir`.
@@ -62,36 +56,8 @@ impl Default for StoreConfig {
     fn default() -> Self {
         Self {
             name: JOURNAL,
-            settings: StoreSettings::new(()),
+            settings: PluginSettings::default(),
         }
-    }
-}
-
-impl StoreSettings {
-    /// Wraps the settings of a store.
-    pub fn new<T: PartialEq + Send + Sync + 'static>(settings: T) -> Self {
-        Self {
-            value: Arc::new(settings),
-            is_equal: |one, other| one.get::<T>() == other.get::<T>(),
-        }
-    }
-
-    /// The settings; `None` if they have another type.
-    pub fn get<T: 'static>(&self) -> Option<&T> {
-        self.value.downcast_ref()
-    }
-}
-
-impl PartialEq for StoreSettings {
-    fn eq(&self, other: &Self) -> bool {
-        (self.is_equal)(self, other)
-    }
-}
-
-impl fmt::Debug for StoreSettings {
-    /// Nothing of the value, because it may contain secrets.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("StoreSettings").finish_non_exhaustive()
     }
 }
 

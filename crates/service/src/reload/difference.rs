@@ -404,7 +404,8 @@ fn fields(old: &RoutedBinding<'_>, new: &RoutedBinding<'_>) -> Vec<&'static str>
         ("headers", envelope.headers != new.envelope.headers),
         (
             TRANSPORT_SETTINGS,
-            envelope.parameters != new.envelope.parameters,
+            envelope.settings != new.envelope.settings
+                || envelope.parameters != new.envelope.parameters,
         ),
     ])
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::{BoxFuture, Store};
+use bridge_core::{BoxFuture, PluginSettings, Store};
 use bridge_queue::{Journal, JournalOptions, JournalStats, RecoveryReport};
 use bridge_runtime::{ConditionType, RuntimeStartError, ServiceFacts, Symptom};
 use bridge_trail::Trail;
@@ -16,7 +16,7 @@ use tokio::task::spawn_blocking;
 use super::disk::{DiskBudget, DiskUsers, bindings_of};
 use super::{OpenStore, StoreContext, StoreProvider};
 use crate::config::Config;
-use crate::config::store::{JOURNAL, JournalSettings, StoreSettings};
+use crate::config::store::{JOURNAL, JournalSettings};
 use crate::error::ServiceError;
 use crate::telemetry::metrics::{Metric, Samples};
 use crate::telemetry::polled::Polled;
@@ -54,8 +54,8 @@ impl StoreProvider for JournalProvider {
         Schema::of::<JournalSettings>()
     }
 
-    fn read(&self, section: &Cursor<'_>) -> Option<StoreSettings> {
-        section.parse::<JournalSettings>().map(StoreSettings::new)
+    fn read(&self, section: &Cursor<'_>) -> Option<PluginSettings> {
+        section.parse::<JournalSettings>().map(PluginSettings::new)
     }
 
     fn open<'a>(

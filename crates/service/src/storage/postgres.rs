@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::{fmt, io};
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::{BoxFuture, PeerPage, PeerQueues, ReadLimit, Seq, StateStore, StoreError};
+use bridge_core::{
+    BoxFuture, PeerPage, PeerQueues, PluginSettings, ReadLimit, Seq, StateStore, StoreError,
+};
 use bridge_lease::{LeaseTimes, PostgresLease};
 use bridge_postgres::{DatabaseSection, PostgresState};
 use bridge_queue::{BindingInfo, JournalSnapshot, lock_folder};
@@ -19,7 +21,7 @@ use tracing::warn;
 use super::disk::DiskBudget;
 use super::shared::{Replica, SharedDatabase};
 use super::{OpenStore, StoreContext, StoreProvider, TRAIL};
-use crate::config::store::{SharedQueue, StoreSettings};
+use crate::config::store::SharedQueue;
 use crate::config::{Config, lease_owner};
 use crate::error::ServiceError;
 
@@ -47,10 +49,10 @@ impl StoreProvider for PostgresProvider {
         Schema::of::<PostgresSection>()
     }
 
-    fn read(&self, section: &Cursor<'_>) -> Option<StoreSettings> {
+    fn read(&self, section: &Cursor<'_>) -> Option<PluginSettings> {
         let fields: PostgresSection = section.parse()?;
         let (database, lease) = (fields.database.check(section), fields.times.check(section));
-        Some(StoreSettings::new(SharedQueue {
+        Some(PluginSettings::new(SharedQueue {
             instance_id: lease_owner(section)?,
             database: database?,
             lease: lease?,

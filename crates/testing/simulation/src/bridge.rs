@@ -9,8 +9,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, MemoryState, Name, QoS, QueueId, Store, Subscription, Template, TopicFilter,
-    process_task,
+    BindingKey, MemoryState, Name, PluginSettings, QoS, QueueId, Store, Subscription, Template,
+    TopicFilter, process_task,
 };
 use bridge_lease::{LeaseConfig, LeaseLocation, LeaseSettings};
 use bridge_postgres::PostgresSettings;
@@ -22,7 +22,7 @@ use bridge_runtime::{
 };
 use bridge_service::{
     Config, Environment, Identity, JournalSettings, LogLevel, Mode, Observer, Registry,
-    ReloadError, Service, SharedQueue, StoreConfig, StoreSettings,
+    ReloadError, Service, SharedQueue, StoreConfig,
 };
 use bridge_testkit::{ProtocolLevel, ScrapedMetrics, SeededRng};
 use bridge_transport::{Address, Brokers, Endpoint, Network, SessionConfig, SessionKind};
@@ -489,7 +489,7 @@ impl Bridge {
         });
         let mut store = StoreConfig::default();
         if self.database.is_some() {
-            store.settings = StoreSettings::new(SharedQueue {
+            store.settings = PluginSettings::new(SharedQueue {
                 database: PostgresSettings::parse("postgres://bridge@database/bridge").unwrap(),
                 instance_id: self.instance_id(),
                 lease: LeaseSettings::default(),

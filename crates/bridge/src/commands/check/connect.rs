@@ -223,6 +223,7 @@ fn test_messages(config: &Config, session: &Name) -> Vec<Outgoing> {
                     })
                     .collect();
                 tests.push(Outgoing {
+                    settings: binding.envelope.settings.clone(),
                     parameters,
                     ..message.into()
                 });

@@ -496,7 +496,10 @@ fn may_share(batching: Batching, first: &Outgoing, other: &Outgoing) -> bool {
             Batching::Parallel => {
                 let [ours, theirs] =
                     [first, other].map(|one| one.dispatch.as_ref().map(|it| &it.headers));
-                has_same_target() && first.parameters == other.parameters && ours == theirs
+                has_same_target()
+                    && first.settings == other.settings
+                    && first.parameters == other.parameters
+                    && ours == theirs
             }
         }
 }

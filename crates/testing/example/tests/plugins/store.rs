@@ -4,11 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::{BoxFuture, Message, Store, Topic};
+use bridge_core::{BoxFuture, Message, PluginSettings, Store, Topic};
 use bridge_runtime::InjectTarget;
 use bridge_service::{
     Environment, OpenStore, Registry, Samples, Service, ServiceError, StoreContext, StoreProvider,
-    StoreSettings,
 };
 use bridge_testkit::store_conformance::StoreUnderTest;
 use bridge_testkit::{MemoryStore, PortLease, wait_until};
@@ -33,8 +32,8 @@ impl StoreProvider for InMemory {
         Schema::of::<MemorySettings>()
     }
 
-    fn read(&self, section: &Cursor<'_>) -> Option<StoreSettings> {
-        section.parse::<MemorySettings>().map(StoreSettings::new)
+    fn read(&self, section: &Cursor<'_>) -> Option<PluginSettings> {
+        section.parse::<MemorySettings>().map(PluginSettings::new)
     }
 
     fn open<'a>(
