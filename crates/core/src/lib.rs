@@ -78,7 +78,7 @@ pub use step::{
 };
 pub use store::selector::DeadLetterSelector;
 pub use store::{
-    BoxFuture, DeadLetterInfo, DeferInfo, Durability, MessageStage, Move, MoveResult, Placement,
+    BoxFuture, DeadLetterInfo, DeferInfo, DeliveryStore, MessageStage, Move, MoveResult, Placement,
     PutTarget, Quantity, ReadFrom, ReadLimit, RedriveOrigin, Store, StoreError, StoreFuture,
     StoreRoom, StoreUsage, StoredEntry, StoredMessage, View,
 };

@@ -16,11 +16,12 @@ use crate::{
 /// A future behind a pointer, so that the contracts can be used as trait objects.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
-/// The result of a change or a read. It completes when the effect is as durable as the store's
-/// [`Durability`] says. Dropping the future does not undo the change.
+/// The result of a change or a read. It completes when the effect is durable.
+/// Dropping the future does not undo the change.
 pub type StoreFuture<T> = BoxFuture<'static, Result<T, StoreError>>;
 
-/// Keeps the messages of each binding: its queue, its deferred messages and its dead letters.
+/// What delivery needs of a store, which keeps the messages of each binding: its queue, its deferred
+/// messages and its dead letters. Methods with a default serve retained values, replicas and budgets.
 ///
 /// ```text
 ///              put                settle
@@ -33,24 +34,21 @@ pub type StoreFuture<T> = BoxFuture<'static, Result<T, StoreError>>;
 /// ```
 ///
 /// Promises of an implementation:
-/// - **Order.** [`Store::put`] and [`Store::apply`] take effect in the order of the calls. They
+/// - **Order.** [`DeliveryStore::put`] and [`DeliveryStore::apply`] take effect in the order of the calls. They
 ///   return at once; the future that they return completes when the effect is durable. A queue is
 ///   read in the order of its puts.
 /// - **One place.** At each binding, a message is in exactly one of queue, deferred messages and
 ///   dead letters. A crash cannot split a move, nor a put for several bindings (I09).
-/// - **Durable.** After a future has completed successfully, the effect survives as
-///   [`Store::durability`] promises (I07). Only [`Store::settle`] may be lost in a crash: then the
+/// - **Durable.** After a future has completed successfully, the effect survives a loss of
+///   power (I07). Only [`DeliveryStore::settle`] may be lost in a crash: then the
 ///   message is sent again.
 /// - **Nothing overtakes a failure.** After a put for a binding has failed, every later put for
-///   that binding fails as well until [`Store::resume`] is called for it. So the caller can repeat
+///   that binding fails as well until [`DeliveryStore::resume`] is called for it. So the caller can repeat
 ///   them in their order. A message that is too large does not block others, because the store
 ///   never accepts it.
 /// - The store itself never counts attempts, never makes dead letters and never drops messages
 ///   (I19).
-pub trait Store: Send + Sync + fmt::Debug {
-    /// What "durable" means for this store.
-    fn durability(&self) -> Durability;
-
+pub trait DeliveryStore: Send + Sync + fmt::Debug {
     /// Stores one message for one or several bindings, as one record.
     ///
     /// This call gives the message its place in the order; the future completes when the message is
@@ -80,24 +78,6 @@ pub trait Store: Send + Sync + fmt::Debug {
         limit: ReadLimit,
     ) -> StoreFuture<Vec<StoredEntry>>;
 
-    /// Reads the durable dead letters that `which` selects, beginning at `from`. Otherwise like
-    /// [`Store::read`]. Dead letters that `which` does not select are not read and cost little.
-    fn read_dead_letters(
-        &self,
-        binding: &BindingKey,
-        which: DeadLetterSelector,
-        from: ReadFrom,
-        limit: ReadLimit,
-    ) -> StoreFuture<Vec<StoredEntry>>;
-
-    /// The exact number of durable dead letters that `which` selects, including unreadable ones.
-    /// Takes a few milliseconds for a million, because it does not read the messages.
-    fn count_dead_letters(
-        &self,
-        binding: &BindingKey,
-        which: DeadLetterSelector,
-    ) -> StoreFuture<u64>;
-
     /// The number and size of the messages at `binding`, including puts that are not durable yet.
     /// Cheap.
     fn usage(&self, binding: &BindingKey) -> StoreUsage;
@@ -107,15 +87,6 @@ pub trait Store: Send + Sync + fmt::Debug {
     fn indexed_entries(&self) -> u64 {
         0
     }
-
-    /// Whether [`Store::read_dead_letters`] may find something. Replicas that share a store find the
-    /// dead letters of all, but count only their own in [`Store::usage`].
-    fn has_dead_letters(&self, binding: &BindingKey) -> bool {
-        self.usage(binding).dead_letters.entries > 0
-    }
-
-    /// Every binding that has messages in the store, even if the configuration does not contain it.
-    fn bindings(&self) -> Vec<BindingKey>;
 
     /// Whether the messages that wait at `binding` may be sent now. A store that replicas share says
     /// no while another replica may own them. Cheap: it is called before every offer.
@@ -149,7 +120,7 @@ pub trait Store: Send + Sync + fmt::Debug {
         false
     }
 
-    /// Asks the database whether the topic has a newer value, after [`Store::has_newer`] has said no.
+    /// Asks the database whether the topic has a newer value, after [`DeliveryStore::has_newer`] has said no.
     /// Returns `None` if that answer is certain, because the store has forgotten no newer value.
     fn look_up_newer(
         &self,
@@ -166,19 +137,38 @@ pub trait Store: Send + Sync + fmt::Debug {
     /// ends the wait too. A put still completes only when it is durable.
     fn delay_puts(&self, _session: &Name, _delay: Option<(MessageId, Duration)>) {}
 
-    /// Completes when all earlier calls are durable, including [`Store::settle`].
+    /// Completes when all earlier calls are durable, including [`DeliveryStore::settle`].
     fn flush(&self) -> StoreFuture<()>;
 }
 
-/// What a durable message survives.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Durability {
-    /// Nothing: it is lost when the process ends.
-    Process,
-    /// A crash of the process.
-    Crash,
-    /// A loss of power: fsync has returned.
-    PowerLoss,
+/// A whole store: what delivery needs, and what operators need to find messages.
+pub trait Store: DeliveryStore {
+    /// Reads the durable dead letters that `which` selects, beginning at `from`. Otherwise like
+    /// [`DeliveryStore::read`]. Dead letters that `which` does not select are not read and cost little.
+    fn read_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+        from: ReadFrom,
+        limit: ReadLimit,
+    ) -> StoreFuture<Vec<StoredEntry>>;
+
+    /// The exact number of durable dead letters that `which` selects, including unreadable ones.
+    /// Takes a few milliseconds for a million, because it does not read the messages.
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64>;
+
+    /// Whether [`Store::read_dead_letters`] may find something. Replicas that share a store find the
+    /// dead letters of all, but count only their own in [`DeliveryStore::usage`].
+    fn has_dead_letters(&self, binding: &BindingKey) -> bool {
+        self.usage(binding).dead_letters.entries > 0
+    }
+
+    /// Every binding that has messages in the store, even if the configuration does not contain it.
+    fn bindings(&self) -> Vec<BindingKey>;
 }
 
 /// A message as the store keeps it: unchanged, before any binding maps it. So a changed
@@ -504,7 +494,7 @@ pub enum StoreError {
         /// The data folder.
         place: String,
     },
-    /// An earlier put for the same binding failed, and [`Store::resume`] has not been called yet.
+    /// An earlier put for the same binding failed, and [`DeliveryStore::resume`] has not been called yet.
     #[error("an earlier message for this binding could not be stored")]
     Behind,
     /// The operating system failed.

@@ -7,7 +7,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, DeadLetterSelector, Durability, MessageId, Move, MoveResult, Name, Placement,
+    BindingKey, DeadLetterSelector, DeliveryStore, MessageId, Move, MoveResult, Name, Placement,
     PutTarget, Quantity, ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture, StoreUsage,
     StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
@@ -158,7 +158,7 @@ impl Journal {
     }
 
     /// Sets the space that the journal may take, and the bindings that have a guaranteed share of
-    /// it. [`Store::usage`] then says how much room each binding has, and compaction keeps the files
+    /// it. [`DeliveryStore::usage`] then says how much room each binding has, and compaction keeps the files
     /// within the budget as long as the callers keep to this room.
     ///
     /// If some bindings have more than the budget allows, the others still get their shares, as far as
@@ -270,11 +270,7 @@ fn ready<T: Send + 'static>(result: Result<T, StoreError>) -> StoreFuture<T> {
     Box::pin(std::future::ready(result))
 }
 
-impl Store for Journal {
-    fn durability(&self) -> Durability {
-        Durability::PowerLoss
-    }
-
+impl DeliveryStore for Journal {
     fn put(&self, message: Arc<StoredMessage>, to: Vec<PutTarget>) -> StoreFuture<Seq> {
         let size = message.message.size();
         let maximum = self.shared.options.max_message_bytes;
@@ -409,49 +405,12 @@ impl Store for Journal {
         self.read_page(binding, ReadSelection::View(view, after), limit)
     }
 
-    fn read_dead_letters(
-        &self,
-        binding: &BindingKey,
-        which: DeadLetterSelector,
-        from: ReadFrom,
-        limit: ReadLimit,
-    ) -> StoreFuture<Vec<StoredEntry>> {
-        self.read_page(binding, ReadSelection::DeadLetters(which, from), limit)
-    }
-
-    fn count_dead_letters(
-        &self,
-        binding: &BindingKey,
-        which: DeadLetterSelector,
-    ) -> StoreFuture<u64> {
-        self.submit_read(binding, |slot, answer| ReaderJob::CountDeadLetters {
-            slot,
-            which,
-            answer,
-        })
-    }
-
     fn usage(&self, binding: &BindingKey) -> StoreUsage {
         Self::usage_of(&mut self.shared.lock(), binding)
     }
 
     fn indexed_entries(&self) -> u64 {
         self.shared.lock().index.entries()
-    }
-
-    fn bindings(&self) -> Vec<BindingKey> {
-        let mut state = self.shared.lock();
-        let keys: Vec<BindingKey> = state.index.keys().map(|(_, key)| key.clone()).collect();
-        let waits = |key: &BindingKey| {
-            let StoreUsage {
-                queue,
-                deferred,
-                dead_letters,
-                ..
-            } = Self::usage_of(&mut state, key);
-            queue.entries + deferred.entries + dead_letters.entries > 0
-        };
-        keys.into_iter().filter(waits).collect()
     }
 
     fn retained(
@@ -492,5 +451,44 @@ impl Store for Journal {
         drop(state);
         self.shared.wake();
         answered(result)
+    }
+}
+
+impl Store for Journal {
+    fn read_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+        from: ReadFrom,
+        limit: ReadLimit,
+    ) -> StoreFuture<Vec<StoredEntry>> {
+        self.read_page(binding, ReadSelection::DeadLetters(which, from), limit)
+    }
+
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64> {
+        self.submit_read(binding, |slot, answer| ReaderJob::CountDeadLetters {
+            slot,
+            which,
+            answer,
+        })
+    }
+
+    fn bindings(&self) -> Vec<BindingKey> {
+        let mut state = self.shared.lock();
+        let keys: Vec<BindingKey> = state.index.keys().map(|(_, key)| key.clone()).collect();
+        let waits = |key: &BindingKey| {
+            let StoreUsage {
+                queue,
+                deferred,
+                dead_letters,
+                ..
+            } = Self::usage_of(&mut state, key);
+            queue.entries + deferred.entries + dead_letters.entries > 0
+        };
+        keys.into_iter().filter(waits).collect()
     }
 }

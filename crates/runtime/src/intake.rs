@@ -12,9 +12,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, Clock, Delivery, DiscardReason, DiscardedMessage, FilterTrie, MarkOwnedError, Message,
-    MessageId, MessageIds, MessageStage, Name, ReadLimit, Source, SourceWindow, Store,
-    StoredMessage, Subscription, Topic, TopicFilter, UnsettledMessages,
+    Backoff, Clock, Delivery, DeliveryStore, DiscardReason, DiscardedMessage, FilterTrie,
+    MarkOwnedError, Message, MessageId, MessageIds, MessageStage, Name, ReadLimit, Source,
+    SourceWindow, Store, StoredMessage, Subscription, Topic, TopicFilter, UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use parking_lot::{RwLock, RwLockReadGuard};
@@ -150,7 +150,7 @@ pub(crate) struct Intake {
     pub(crate) ids: MessageIds,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) source: Arc<dyn Source>,
-    pub(crate) store: Arc<dyn Store>,
+    pub(crate) store: Arc<dyn DeliveryStore>,
     pub(crate) router: Arc<Router>,
     pub(crate) backoff: Backoff,
     pub(crate) metrics: SourceMetrics,

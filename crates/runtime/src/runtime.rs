@@ -7,7 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Backoff, Clock, MemoryBudget, Name, Sink, Source, Store, StoreError};
+use bridge_core::{
+    Backoff, Clock, DeliveryStore, MemoryBudget, Name, Sink, Source, Store, StoreError,
+};
 use bridge_trail::Trail;
 use futures_util::future::join_all;
 use prometheus::Registry;
@@ -207,7 +209,7 @@ impl Runtime {
     ///
     /// # Errors
     ///
-    /// The error of [`Store::flush`], or [`StoreError::Unanswered`] if the flush times out. The
+    /// The error of [`DeliveryStore::flush`], or [`StoreError::Unanswered`] if the flush times out. The
     /// sessions are closed in both cases. Messages that do not settle in time are not an error: the
     /// result counts them.
     pub async fn shutdown(mut self, drain: Duration) -> Result<ShutdownReport, StoreError> {

@@ -49,5 +49,5 @@ pub use storage::disk::DiskBudget;
 pub use storage::journal::journal_options;
 pub use storage::postgres::{shared_messages, shared_state, shared_trail};
 pub use storage::shared::{Replica, SharedDatabase};
-pub use storage::{OpenStore, StoreChange, StoreContext, StoreProvider, TRAIL, state_of};
+pub use storage::{OpenStore, StoreContext, StoreProvider, TRAIL, state_of};
 pub use telemetry::metrics::Samples;

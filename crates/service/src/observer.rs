@@ -28,6 +28,7 @@ use crate::reload::plan::{StoredQueues, plan_with};
 use crate::sessions::client_ids::ClientIdRecorder;
 use crate::sessions::{Sessions, has_one_connection, roles};
 use crate::storage::OpenStore;
+use crate::storage::shared::Replica;
 use crate::telemetry::metrics::{Samples, process};
 use crate::telemetry::polled::Polled;
 
@@ -185,7 +186,13 @@ impl Observer {
         let (mut samples, applied) = (Samples::default(), self.applied());
         {
             let _one = self.scraping.lock();
-            self.overview.carry_over(&self.storage.take_carried_over());
+            self.overview.carry_over(
+                &self
+                    .storage
+                    .replica()
+                    .map(Replica::take_carried_over)
+                    .unwrap_or_default(),
+            );
             let lease = self.lease.as_ref();
             let on_standby =
                 |session: &Name| lease.is_some_and(|lease| lease.is_on_standby(session));
@@ -205,7 +212,7 @@ impl Observer {
             "bridge_database_failed",
             "1 while the database with the queue does not answer, or cannot be used.",
             &[],
-            (fails && self.storage.replicas().is_some()).into(),
+            (fails && self.storage.replica().is_some()).into(),
         );
         if let Some(lease) = &self.lease {
             lease.metrics(&mut samples);
@@ -273,7 +280,8 @@ impl ManagedBridge for Observer {
 
     fn has_opened_stores(&self) -> bool {
         let lease = self.lease.as_ref();
-        self.storage.has_opened() && lease.is_none_or(|lease| lease.has_answered())
+        self.storage.replica().is_none_or(Replica::has_opened)
+            && lease.is_none_or(|lease| lease.has_answered())
     }
 
     fn metrics(&self) -> Vec<MetricFamily> {
@@ -300,7 +308,7 @@ impl ManagedBridge for Observer {
     }
 
     fn replicas(&self) -> Option<Arc<dyn Replicas>> {
-        self.storage.replicas()
+        self.storage.replica().map(Replica::replicas)
     }
 
     fn tokens(&self) -> Option<Vec<NamedToken>> {

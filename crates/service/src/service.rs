@@ -34,7 +34,8 @@ use crate::service::listener::ListenerTask;
 use crate::sessions::Sessions;
 use crate::sessions::drain::SourceDrain;
 use crate::storage::clock::{ClockRecorder, TrackedClock};
-use crate::storage::{OpenStore, StoreChange, StoreContext, TRAIL};
+use crate::storage::shared::{Replica, StoreChange};
+use crate::storage::{OpenStore, StoreContext, TRAIL};
 
 /// The shortest and the longest delay before the next try, for a message that was refused for now
 /// or could not be stored.
@@ -113,7 +114,7 @@ impl Service {
             let (clocks, parts) = ((clock.clone(), tracked), (storage.clone(), lease.clone()));
             let started = Box::pin(Self::start_parts(&config, environment, clocks, parts)).await;
             if started.is_err() {
-                storage.hand_over().await;
+                OptionFuture::from(storage.replica().map(Replica::hand_over)).await;
                 // The error of the start says more than a store that does not close.
                 let _ = timeout(CLOSE_TIMEOUT, storage.close()).await;
             }
@@ -158,7 +159,7 @@ impl Service {
         let state: Arc<dyn StateStore> = storage.state().unwrap_or_else(folder);
         let recorder = Arc::new(QueueRecorder::new(
             state.clone(),
-            storage.replicas().is_some(),
+            storage.replica().is_some(),
         ));
         let lease_permit = lease.as_ref().map(|lease| lease.start());
         let sessions = Sessions {
@@ -169,7 +170,10 @@ impl Service {
                 .and_then(|lease| lease.state())
                 .filter(|it| !Arc::ptr_eq(it, &state)),
             state,
-            exclusive_permit: storage.exclusive_permit().or(lease_permit),
+            exclusive_permit: storage
+                .replica()
+                .and_then(Replica::exclusive_permit)
+                .or(lease_permit),
         };
         // Without the admin API, nobody could resume a binding.
         let shared_pauses = OptionFuture::from(admin.is_some().then(|| paused(&*storage)));
@@ -200,7 +204,7 @@ impl Service {
         })?;
         let control = runtime.control();
         control.use_record(&recorder);
-        if let Some(peers) = storage.peers() {
+        if let Some(peers) = storage.replica().and_then(Replica::peers) {
             control.search_peers(peers);
         }
         let traces = environment.traces.as_ref();
@@ -247,7 +251,9 @@ impl Service {
                 let _ = control.pause(&binding);
             }
         }
-        service.storage.begin();
+        if let Some(replica) = service.storage.replica() {
+            replica.begin();
+        }
         service.listen(config, admin, monitor)?;
         // The first checkpoint is sent at once, so its binding has to run by now.
         service.checkpoints = config.audit.checkpoints.clone().map(|settings| {
@@ -374,7 +380,7 @@ impl Service {
     /// Starts the connections that do not exist yet, and lets the routes of `config` use them.
     fn start_missing(&mut self, config: &Config) -> Result<(), ServiceError> {
         self.use_names(config);
-        let publishing = self.storage.publish_permit();
+        let publishing = self.storage.replica().map(Replica::publish_permit);
         self.sessions
             .start_missing(config, &self.clock, publishing.as_ref());
         let (sources, sinks) = (self.sessions.sources(), self.sessions.sinks());
@@ -418,7 +424,7 @@ impl Service {
                 biased;
                 failure = self.runtime.failed() => return failure.into(),
                 failure = ListenerTask::failed(&mut self.listeners) => return failure,
-                change = self.storage.changed() => match change {
+                Some(change) = OptionFuture::from(self.storage.replica().map(Replica::changed)) => match change {
                     StoreChange::Closed => return bridge_core::StoreError::Closed.into(),
                     StoreChange::MoreMessages => {
                         (self.has_new_messages, self.refresh_at) = (true, Some(Instant::now()));
@@ -451,17 +457,21 @@ impl Service {
         }
         self.use_names(&self.observer.config());
         self.control().use_record(&self.recorder);
-        if std::mem::take(&mut self.has_new_messages) {
-            let superseded = self.storage.superseded_routes();
-            self.runtime.leave_unstored(&superseded);
-            self.storage
-                .notify_new_messages(&|| self.runtime.read_again());
+        if std::mem::take(&mut self.has_new_messages)
+            && let Some(replica) = self.storage.replica()
+        {
+            self.runtime.leave_unstored(&replica.superseded_routes());
+            replica.notify_new_messages(&|| self.runtime.read_again());
         }
     }
 
     fn use_names(&self, config: &Config) {
-        let names = QueueNames::new(&config.routes, &self.recorder.record());
-        self.storage.use_names(Arc::new(names));
+        if let Some(replica) = self.storage.replica() {
+            replica.use_names(Arc::new(QueueNames::new(
+                &config.routes,
+                &self.recorder.record(),
+            )));
+        }
     }
 
     /// Stops in this order: `/readyz` answers 503, the bridge accepts no new messages, received
@@ -479,7 +489,7 @@ impl Service {
         }
         let stopped = self.runtime.shutdown(drain_timeout).await;
         drop(self.background);
-        self.storage.hand_over().await;
+        OptionFuture::from(self.storage.replica().map(Replica::hand_over)).await;
         if let Some(lease) = &self.lease {
             lease.release().await;
         }
@@ -520,7 +530,7 @@ impl fmt::Debug for Service {
 /// The bindings that an operator has paused at any replica. If the store does not answer in time,
 /// the admin API learns of them later.
 async fn paused(storage: &dyn OpenStore) -> Vec<BindingKey> {
-    let Some(replicas) = storage.replicas() else {
+    let Some(replicas) = storage.replica().map(Replica::replicas) else {
         return Vec::new();
     };
     if let Ok(Ok(cluster)) = timeout(PAUSES_TIMEOUT, replicas.exchange_state("[]")).await {
@@ -589,7 +599,10 @@ async fn open_trail(
         refuses_unrecorded: config.audit.refuses_unrecorded,
     };
     let folder = || Arc::new(TrailFolder::new(config.data_dir.join(TRAIL))) as _;
-    let storage = store.trail().unwrap_or_else(folder);
+    let storage = store
+        .replica()
+        .and_then(Replica::trail)
+        .unwrap_or_else(folder);
     let (inner, clock) = (storage.clone(), clock.clone());
     let opened = spawn_blocking(move || Trail::open(inner, limits, audit, clock));
     match opened.await.map_err(io::Error::other).flatten() {

@@ -6,19 +6,16 @@ pub(crate) mod journal;
 pub(crate) mod postgres;
 pub(crate) mod shared;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::{
-    BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, PluginSettings, Replicas, StateStore,
-    Store,
-};
+use bridge_core::{BoxFuture, Clock, PeerQueues, Permit, PluginSettings, StateStore, Store};
 use bridge_files::StateFolder;
-use bridge_runtime::{QueueNames, ServiceFacts};
+use bridge_runtime::ServiceFacts;
 use bridge_trail::{Trail, TrailStorage};
 
+use self::shared::Replica;
 use crate::config::Config;
 use crate::config::store::StoreKind;
 use crate::error::ServiceError;
@@ -80,9 +77,9 @@ pub trait OpenStore: Send + Sync + fmt::Debug {
         None
     }
 
-    /// Called when the names or the queues of the bindings may have changed.
-    fn use_names(&self, names: Arc<QueueNames>) {
-        let _ = names;
+    /// The part of this process in the store, if replicas share it.
+    fn replica(&self) -> Option<&Replica> {
+        None
     }
 
     /// Called once with the open trail, which may share a disk with this store.
@@ -90,64 +87,9 @@ pub trait OpenStore: Send + Sync + fmt::Debug {
         let _ = trail;
     }
 
-    /// Called once, when the routes run.
-    fn begin(&self) {}
-
     /// Called at a reload, before the new sessions start.
     fn reconfigure(&self, config: &Config) {
         let _ = config;
-    }
-
-    /// The permit of the exclusive sessions, if they need more than their lease.
-    fn exclusive_permit(&self) -> Option<Arc<dyn Permit>> {
-        None
-    }
-
-    /// The permit for publishing in sessions that are not exclusive, if they need one.
-    fn publish_permit(&self) -> Option<Arc<dyn Permit>> {
-        None
-    }
-
-    /// The next change that another replica causes. No change is missed if the future is dropped.
-    fn changed(&self) -> BoxFuture<'_, StoreChange> {
-        Box::pin(std::future::pending())
-    }
-
-    /// Called after [`StoreChange::MoreMessages`]. `read_again` lets the bindings learn of them.
-    fn notify_new_messages(&self, read_again: &dyn Fn()) {
-        read_again();
-    }
-
-    /// Called before [`Self::notify_new_messages`]. The routes whose source another replica may have
-    /// read meanwhile: their messages that are only in memory are left to the source.
-    fn superseded_routes(&self) -> BTreeSet<Name> {
-        BTreeSet::new()
-    }
-
-    /// Whether the store has been usable at least once. Until then, the bridge is not ready.
-    fn has_opened(&self) -> bool {
-        true
-    }
-
-    /// The messages that have come to each binding from other replicas since the last call, minus
-    /// those that other replicas have taken.
-    fn take_carried_over(&self) -> BTreeMap<BindingKey, i64> {
-        BTreeMap::new()
-    }
-
-    /// The replicas that share this store.
-    fn replicas(&self) -> Option<Arc<dyn Replicas>> {
-        None
-    }
-
-    /// The messages that wait at those replicas.
-    fn peers(&self) -> Option<Arc<dyn PeerQueues>> {
-        None
-    }
-
-    /// Where the trail is kept, if not in the data folder.
-    fn trail(&self) -> Option<Arc<dyn TrailStorage>> {
-        None
     }
 
     /// Adds the metrics of the store. This must not wait for a disk or a server.
@@ -161,25 +103,10 @@ pub trait OpenStore: Send + Sync + fmt::Debug {
         let _ = facts;
     }
 
-    /// Lets other replicas take over what waits. Called after the last flush, before the lease is
-    /// given back.
-    fn hand_over(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async {})
-    }
-
     /// Closes files and gives up locks. This is the last step of a stop; the caller limits its time.
     fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {})
     }
-}
-
-/// What another replica has done to a store.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum StoreChange {
-    /// The queues have more messages now, or other ones.
-    MoreMessages,
-    /// The store has ended by itself, which is a defect.
-    Closed,
 }
 
 /// Where a bridge with this configuration has its records, for commands that work without the bridge.

@@ -10,9 +10,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, BoxFuture, Clock, DeadLetterSelector, Durability, MemoryBudget, Move, MoveResult,
-    Permission, Permit, PutTarget, ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture,
-    StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View, process_task,
+    BindingKey, BoxFuture, Clock, DeadLetterSelector, DeliveryStore, MemoryBudget, Move,
+    MoveResult, Permission, Permit, PutTarget, ReadFrom, ReadLimit, Seq, Store, StoreError,
+    StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View, process_task,
 };
 use futures_channel::oneshot;
 use parking_lot::{Mutex, MutexGuard};
@@ -544,11 +544,7 @@ fn ready<T: Send + 'static>(result: Result<T, StoreError>) -> StoreFuture<T> {
     Box::pin(std::future::ready(result))
 }
 
-impl Store for SharedStore {
-    fn durability(&self) -> Durability {
-        Durability::PowerLoss
-    }
-
+impl DeliveryStore for SharedStore {
     fn put(&self, message: Arc<StoredMessage>, to: Vec<PutTarget>) -> StoreFuture<Seq> {
         let size = message.message.size();
         if size > MAX_MESSAGE_BYTES {
@@ -591,48 +587,12 @@ impl Store for SharedStore {
         self.run(async move { shared.read(binding, view, after, limit).await })
     }
 
-    fn read_dead_letters(
-        &self,
-        binding: &BindingKey,
-        which: DeadLetterSelector,
-        from: ReadFrom,
-        limit: ReadLimit,
-    ) -> StoreFuture<Vec<StoredEntry>> {
-        let (shared, binding) = (self.shared.clone(), binding.clone());
-        self.run(async move {
-            let (database, owner) = (&shared.database, shared.owner());
-            database
-                .dead_letters(&owner, &binding, which, from, limit)
-                .await
-        })
-    }
-
-    fn count_dead_letters(
-        &self,
-        binding: &BindingKey,
-        which: DeadLetterSelector,
-    ) -> StoreFuture<u64> {
-        let (shared, binding) = (self.shared.clone(), binding.clone());
-        self.run(async move {
-            let (database, owner) = (&shared.database, shared.owner());
-            database.count(&owner, &binding, which).await
-        })
-    }
-
     fn usage(&self, binding: &BindingKey) -> StoreUsage {
         self.shared.state().usage(binding)
     }
 
     fn indexed_entries(&self) -> u64 {
         self.shared.state().indexed_entries
-    }
-
-    fn bindings(&self) -> Vec<BindingKey> {
-        self.shared.state().bindings()
-    }
-
-    fn has_dead_letters(&self, binding: &BindingKey) -> bool {
-        self.shared.state().has_dead_letters(binding)
     }
 
     fn may_send(&self, _: &BindingKey) -> bool {
@@ -695,6 +655,44 @@ impl Store for SharedStore {
 
     fn flush(&self) -> StoreFuture<()> {
         self.shared.flush()
+    }
+}
+
+impl Store for SharedStore {
+    fn read_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+        from: ReadFrom,
+        limit: ReadLimit,
+    ) -> StoreFuture<Vec<StoredEntry>> {
+        let (shared, binding) = (self.shared.clone(), binding.clone());
+        self.run(async move {
+            let (database, owner) = (&shared.database, shared.owner());
+            database
+                .dead_letters(&owner, &binding, which, from, limit)
+                .await
+        })
+    }
+
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64> {
+        let (shared, binding) = (self.shared.clone(), binding.clone());
+        self.run(async move {
+            let (database, owner) = (&shared.database, shared.owner());
+            database.count(&owner, &binding, which).await
+        })
+    }
+
+    fn has_dead_letters(&self, binding: &BindingKey) -> bool {
+        self.shared.state().has_dead_letters(binding)
+    }
+
+    fn bindings(&self) -> Vec<BindingKey> {
+        self.shared.state().bindings()
     }
 }
 

@@ -4,8 +4,8 @@ use std::future::ready;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterSelector, Durability, Move, MoveResult, PutTarget, ReadFrom, ReadLimit,
-    Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry, StoredMessage, View,
+    BindingKey, DeadLetterSelector, DeliveryStore, Move, MoveResult, PutTarget, ReadFrom,
+    ReadLimit, Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry, StoredMessage, View,
 };
 use parking_lot::{Mutex, MutexGuard};
 
@@ -30,11 +30,7 @@ fn refused<T: Send + 'static>() -> StoreFuture<T> {
     Box::pin(ready(Err(StoreError::Closed)))
 }
 
-impl Store for ReadOnlyStore {
-    fn durability(&self) -> Durability {
-        Durability::PowerLoss
-    }
-
+impl DeliveryStore for ReadOnlyStore {
     fn put(&self, _: Arc<StoredMessage>, _: Vec<PutTarget>) -> StoreFuture<Seq> {
         refused()
     }
@@ -58,6 +54,16 @@ impl Store for ReadOnlyStore {
         Box::pin(ready(Ok(page)))
     }
 
+    fn usage(&self, binding: &BindingKey) -> StoreUsage {
+        self.lock().usage(binding)
+    }
+
+    fn flush(&self) -> StoreFuture<()> {
+        Box::pin(ready(Ok(())))
+    }
+}
+
+impl Store for ReadOnlyStore {
     fn read_dead_letters(
         &self,
         binding: &BindingKey,
@@ -78,15 +84,7 @@ impl Store for ReadOnlyStore {
         Box::pin(ready(Ok(count)))
     }
 
-    fn usage(&self, binding: &BindingKey) -> StoreUsage {
-        self.lock().usage(binding)
-    }
-
     fn bindings(&self) -> Vec<BindingKey> {
         self.lock().bindings()
-    }
-
-    fn flush(&self) -> StoreFuture<()> {
-        Box::pin(ready(Ok(())))
     }
 }

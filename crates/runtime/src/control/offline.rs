@@ -143,7 +143,7 @@ impl OfflineRuntime {
     ///
     /// # Errors
     ///
-    /// The error of [`Store::flush`] if the store cannot make the changes durable.
+    /// The error of [`DeliveryStore::flush`] if the store cannot make the changes durable.
     pub async fn end(mut self) -> Result<(), StoreError> {
         self.shared.stop();
         self.shared.stopped().await;

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterSelector, Durability, Move, MoveResult, PutTarget, QueueId, ReadFrom,
+    BindingKey, DeadLetterSelector, DeliveryStore, Move, MoveResult, PutTarget, QueueId, ReadFrom,
     ReadLimit, Seq, Store, StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic,
     View,
 };
@@ -148,11 +148,7 @@ impl BindingQueues {
     }
 }
 
-impl Store for BindingQueues {
-    fn durability(&self) -> Durability {
-        self.store.durability()
-    }
-
+impl DeliveryStore for BindingQueues {
     fn put(&self, message: Arc<StoredMessage>, mut to: Vec<PutTarget>) -> StoreFuture<Seq> {
         let names = self.names.current();
         for PutTarget { binding, .. } in &mut to {
@@ -197,42 +193,12 @@ impl Store for BindingQueues {
         self.read_merged(binding, (ReadFrom::After(after), limit), read)
     }
 
-    fn read_dead_letters(
-        &self,
-        binding: &BindingKey,
-        which: DeadLetterSelector,
-        from: ReadFrom,
-        limit: ReadLimit,
-    ) -> StoreFuture<Vec<StoredEntry>> {
-        let read = |name: &BindingKey| self.store.read_dead_letters(name, which, from, limit);
-        self.read_merged(binding, (from, limit), read)
-    }
-
-    fn count_dead_letters(
-        &self,
-        binding: &BindingKey,
-        which: DeadLetterSelector,
-    ) -> StoreFuture<u64> {
-        let counts = self.each(binding, |name| self.store.count_dead_letters(name, which));
-        Box::pin(async { Ok(try_join_all(counts).await?.into_iter().sum()) })
-    }
-
     fn usage(&self, binding: &BindingKey) -> StoreUsage {
         let mut all = StoreUsage::default();
         self.each(binding, |name| all += self.store.usage(name));
         let total = self.store.indexed_entries();
         self.memory.index().restrict(&mut all, total);
         all
-    }
-
-    fn has_dead_letters(&self, binding: &BindingKey) -> bool {
-        self.any(binding, |name| self.store.has_dead_letters(name))
-    }
-
-    fn bindings(&self) -> Vec<BindingKey> {
-        let stored = self.store.bindings();
-        let names: BTreeSet<_> = stored.iter().map(|key| self.name_of(key)).collect();
-        names.into_iter().collect()
     }
 
     fn may_send(&self, binding: &BindingKey) -> bool {
@@ -284,6 +250,38 @@ impl Store for BindingQueues {
     }
 }
 
+impl Store for BindingQueues {
+    fn read_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+        from: ReadFrom,
+        limit: ReadLimit,
+    ) -> StoreFuture<Vec<StoredEntry>> {
+        let read = |name: &BindingKey| self.store.read_dead_letters(name, which, from, limit);
+        self.read_merged(binding, (from, limit), read)
+    }
+
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64> {
+        let counts = self.each(binding, |name| self.store.count_dead_letters(name, which));
+        Box::pin(async { Ok(try_join_all(counts).await?.into_iter().sum()) })
+    }
+
+    fn has_dead_letters(&self, binding: &BindingKey) -> bool {
+        self.any(binding, |name| self.store.has_dead_letters(name))
+    }
+
+    fn bindings(&self) -> Vec<BindingKey> {
+        let stored = self.store.bindings();
+        let names: BTreeSet<_> = stored.iter().map(|key| self.name_of(key)).collect();
+        names.into_iter().collect()
+    }
+}
+
 const fn binding_of(change: &mut Move) -> &mut BindingKey {
     let (Move::Defer { binding, .. }
     | Move::DeadLetter { binding, .. }
@@ -292,7 +290,7 @@ const fn binding_of(change: &mut Move) -> &mut BindingKey {
     binding
 }
 
-/// Combines several results of [`Store::look_up_newer`].
+/// Combines several results of [`DeliveryStore::look_up_newer`].
 pub fn any_is_newer(lookups: impl Iterator<Item = StoreFuture<bool>>) -> Option<StoreFuture<bool>> {
     let lookups: Vec<_> = lookups.collect();
     let any = |lookups| async { Ok(try_join_all(lookups).await?.contains(&true)) };

@@ -36,7 +36,7 @@ use self::adoption::Adopter;
 use self::fencing::FencingGuard;
 use self::queues::ReplicaQueues;
 use super::disk::DiskBudget;
-use super::{OpenStore, StoreChange, StoreContext};
+use super::{OpenStore, StoreContext};
 use crate::config::Config;
 use crate::config::store::SharedQueue;
 use crate::error::ServiceError;
@@ -79,6 +79,15 @@ pub struct Replica {
     disk: Option<Polled<Option<DiskBudget>>>,
     peers: Option<Arc<dyn PeerQueues>>,
     trail: Option<Arc<dyn TrailStorage>>,
+}
+
+/// What another replica has done to a store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StoreChange {
+    /// The queues have more messages now, or other ones.
+    MoreMessages,
+    /// The store has ended by itself, which is a defect.
+    Closed,
 }
 
 impl Replica {
@@ -178,6 +187,145 @@ impl Replica {
         })
     }
 
+    /// Called when the names or the queues of the bindings may have changed.
+    pub(crate) fn use_names(&self, names: Arc<QueueNames>) {
+        *self.queues.names.write() = names;
+    }
+
+    /// Called once, when the routes run.
+    pub(crate) fn begin(&self) {
+        self.queues.stores().for_each(|store| store.keep_open());
+    }
+
+    /// Exclusive sessions connect when their queues are open.
+    pub(crate) fn exclusive_permit(&self) -> Option<Arc<dyn Permit>> {
+        self.queues.pair.as_ref().map(|pair| pair.permit())
+    }
+
+    /// The permit for publishing in sessions that are not exclusive.
+    pub(crate) fn publish_permit(&self) -> Arc<dyn Permit> {
+        self.fencing.clone()
+    }
+
+    /// The next change that another replica causes. No change is missed if the future is dropped.
+    pub(crate) fn changed(&self) -> BoxFuture<'_, StoreChange> {
+        Box::pin(async {
+            let mut all = self.ownership.lock().await;
+            let stores = all.iter_mut().zip(self.queues.stores());
+            let changed = stores.map(|(ownership, store)| {
+                // The own queues are soon open again, perhaps with the same messages. Until then,
+                // the bindings go on waiting for them, so that new messages do not overtake.
+                let is_own = Arc::ptr_eq(store, &self.queues.own);
+                Box::pin(async move {
+                    loop {
+                        // A store that is gone changes no more.
+                        if ownership.changed().await.is_err() {
+                            std::future::pending::<()>().await;
+                        }
+                        let now = *ownership.borrow();
+                        if !(is_own && now == Ownership::Waiting) {
+                            return now;
+                        }
+                    }
+                })
+            });
+            match futures_util::future::select_all(changed).await.0 {
+                Ownership::Closed => StoreChange::Closed,
+                Ownership::Waiting | Ownership::Owned => StoreChange::MoreMessages,
+            }
+        })
+    }
+
+    /// The sessions that put new messages behind the waiting ones may connect only after the
+    /// bindings know of these.
+    pub(crate) fn notify_new_messages(&self, read_again: &dyn Fn()) {
+        let stores = self.queues.stores();
+        let epochs: Vec<_> = stores.map(|store| (store, store.epoch())).collect();
+        let was_stale = self.queues.is_stale();
+        read_again();
+        for (store, epoch) in epochs {
+            store.announced(epoch);
+        }
+        if was_stale {
+            // A binding that has just started again may not have been allowed to send yet.
+            read_again();
+        }
+    }
+
+    /// Called before [`Self::notify_new_messages`]. The routes whose source another replica may have
+    /// read meanwhile: their messages that are only in memory are left to the source.
+    pub(crate) fn superseded_routes(&self) -> BTreeSet<Name> {
+        let pair = self.queues.pair.as_ref();
+        if !pair.is_some_and(|pair| pair.is_stale()) {
+            return BTreeSet::new();
+        }
+        self.queues.exclusive.read().clone()
+    }
+
+    /// Whether the store has been usable at least once. Until then, the bridge is not ready.
+    pub(crate) fn has_opened(&self) -> bool {
+        self.queues.own.epoch() > 0
+    }
+
+    /// The messages that have come to each binding from other replicas since the last call, minus
+    /// those that other replicas have taken.
+    pub(crate) fn take_carried_over(&self) -> BTreeMap<BindingKey, i64> {
+        let mut all = BTreeMap::new();
+        for (binding, more) in self
+            .queues
+            .stores()
+            .flat_map(|store| store.take_carried_over())
+        {
+            *all.entry(binding).or_default() += more;
+        }
+        all
+    }
+
+    /// The replicas that share this store.
+    pub(crate) fn replicas(&self) -> Arc<dyn Replicas> {
+        self.queues.clone()
+    }
+
+    /// The messages that wait at those replicas.
+    pub(crate) fn peers(&self) -> Option<Arc<dyn PeerQueues>> {
+        self.peers.clone()
+    }
+
+    /// Where the trail is kept, if not in the data folder.
+    pub(crate) fn trail(&self) -> Option<Arc<dyn TrailStorage>> {
+        self.trail.clone()
+    }
+
+    /// Lets other replicas take over what waits. Called after the last flush, before the lease is
+    /// given back.
+    pub(crate) fn hand_over(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            self.adopting.abort();
+            let closing = async {
+                for store in self.queues.stores() {
+                    store.close().await;
+                }
+            };
+            if timeout(CLOSE_TIMEOUT, closing).await.is_err() {
+                warn!(
+                    event = "database_not_closed",
+                    "the database with the queue does not answer; some messages may be sent again"
+                );
+            }
+            self.keeper.release().await;
+            // If nothing waits here, nobody needs the lease any more.
+            if self.queues.own.is_empty() {
+                let (lease, name) = &self.lease;
+                let deleted = timeout(CLOSE_TIMEOUT, lease.delete_released(name)).await;
+                match deleted {
+                    Ok(Ok(())) => {}
+                    Ok(Err(failure)) => adoption::log_unused_lease(name, &failure),
+                    Err(late) => adoption::log_unused_lease(name, &late),
+                }
+            }
+        })
+    }
+
     /// The name of this process in the database.
     pub(super) fn name(&self) -> &str {
         &self.queues.owner.name
@@ -218,20 +366,16 @@ impl Replica {
 }
 
 impl OpenStore for Replica {
+    fn replica(&self) -> Option<&Self> {
+        Some(self)
+    }
+
     fn store(&self) -> Arc<dyn Store> {
         self.queues.clone()
     }
 
     fn state(&self) -> Option<Arc<dyn StateStore>> {
         Some(self.state.clone())
-    }
-
-    fn use_names(&self, names: Arc<QueueNames>) {
-        *self.queues.names.write() = names;
-    }
-
-    fn begin(&self) {
-        self.queues.stores().for_each(|store| store.keep_open());
     }
 
     /// A route may read from an exclusive session now, or not any more. Then its next messages go to
@@ -258,95 +402,6 @@ impl OpenStore for Replica {
                 store.notify_new_entries();
             }
         }));
-    }
-
-    /// Exclusive sessions connect when their queues are open.
-    fn exclusive_permit(&self) -> Option<Arc<dyn Permit>> {
-        self.queues.pair.as_ref().map(|pair| pair.permit())
-    }
-
-    fn publish_permit(&self) -> Option<Arc<dyn Permit>> {
-        Some(self.fencing.clone())
-    }
-
-    fn changed(&self) -> BoxFuture<'_, StoreChange> {
-        Box::pin(async {
-            let mut all = self.ownership.lock().await;
-            let stores = all.iter_mut().zip(self.queues.stores());
-            let changed = stores.map(|(ownership, store)| {
-                // The own queues are soon open again, perhaps with the same messages. Until then,
-                // the bindings go on waiting for them, so that new messages do not overtake.
-                let is_own = Arc::ptr_eq(store, &self.queues.own);
-                Box::pin(async move {
-                    loop {
-                        // A store that is gone changes no more.
-                        if ownership.changed().await.is_err() {
-                            std::future::pending::<()>().await;
-                        }
-                        let now = *ownership.borrow();
-                        if !(is_own && now == Ownership::Waiting) {
-                            return now;
-                        }
-                    }
-                })
-            });
-            match futures_util::future::select_all(changed).await.0 {
-                Ownership::Closed => StoreChange::Closed,
-                Ownership::Waiting | Ownership::Owned => StoreChange::MoreMessages,
-            }
-        })
-    }
-
-    /// The sessions that put new messages behind the waiting ones may connect only after the
-    /// bindings know of these.
-    fn notify_new_messages(&self, read_again: &dyn Fn()) {
-        let stores = self.queues.stores();
-        let epochs: Vec<_> = stores.map(|store| (store, store.epoch())).collect();
-        let was_stale = self.queues.is_stale();
-        read_again();
-        for (store, epoch) in epochs {
-            store.announced(epoch);
-        }
-        if was_stale {
-            // A binding that has just started again may not have been allowed to send yet.
-            read_again();
-        }
-    }
-
-    fn superseded_routes(&self) -> BTreeSet<Name> {
-        let pair = self.queues.pair.as_ref();
-        if !pair.is_some_and(|pair| pair.is_stale()) {
-            return BTreeSet::new();
-        }
-        self.queues.exclusive.read().clone()
-    }
-
-    fn has_opened(&self) -> bool {
-        self.queues.own.epoch() > 0
-    }
-
-    fn take_carried_over(&self) -> BTreeMap<BindingKey, i64> {
-        let mut all = BTreeMap::new();
-        for (binding, more) in self
-            .queues
-            .stores()
-            .flat_map(|store| store.take_carried_over())
-        {
-            *all.entry(binding).or_default() += more;
-        }
-        all
-    }
-
-    fn replicas(&self) -> Option<Arc<dyn Replicas>> {
-        Some(self.queues.clone())
-    }
-
-    fn peers(&self) -> Option<Arc<dyn PeerQueues>> {
-        self.peers.clone()
-    }
-
-    fn trail(&self) -> Option<Arc<dyn TrailStorage>> {
-        self.trail.clone()
     }
 
     fn metrics(&self, samples: &mut Samples) {
@@ -380,34 +435,6 @@ impl OpenStore for Replica {
         facts
             .symptoms
             .extend(self.disk.as_ref().and_then(|disk| disk.get()?.symptom()));
-    }
-
-    fn hand_over(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async {
-            self.adopting.abort();
-            let closing = async {
-                for store in self.queues.stores() {
-                    store.close().await;
-                }
-            };
-            if timeout(CLOSE_TIMEOUT, closing).await.is_err() {
-                warn!(
-                    event = "database_not_closed",
-                    "the database with the queue does not answer; some messages may be sent again"
-                );
-            }
-            self.keeper.release().await;
-            // If nothing waits here, nobody needs the lease any more.
-            if self.queues.own.is_empty() {
-                let (lease, name) = &self.lease;
-                let deleted = timeout(CLOSE_TIMEOUT, lease.delete_released(name)).await;
-                match deleted {
-                    Ok(Ok(())) => {}
-                    Ok(Err(failure)) => adoption::log_unused_lease(name, &failure),
-                    Err(late) => adoption::log_unused_lease(name, &late),
-                }
-            }
-        })
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {

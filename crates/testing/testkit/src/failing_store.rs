@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use bridge_core::{
-    BindingKey, DeadLetterSelector, Durability, Move, MoveResult, PutTarget, ReadFrom, ReadLimit,
-    Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry, StoredMessage, View,
+    BindingKey, DeadLetterSelector, DeliveryStore, Move, MoveResult, PutTarget, ReadFrom,
+    ReadLimit, Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry, StoredMessage, View,
 };
 use tokio::sync::{oneshot, watch};
 
@@ -25,7 +25,7 @@ pub enum WriteKind<'a> {
 type FailureRule = Box<dyn Fn(WriteKind<'_>) -> Option<StoreError> + Send + Sync>;
 
 /// Wraps another store. While failing is switched on, some or all writes fail. As the contract of
-/// [`Store::put`] says, a put does not overtake a failed one until its binding is resumed.
+/// [`DeliveryStore::put`] says, a put does not overtake a failed one until its binding is resumed.
 pub struct FailingStore<S> {
     store: S,
     failing: FailureRule,
@@ -166,11 +166,7 @@ impl<S: fmt::Debug> fmt::Debug for FailingStore<S> {
     }
 }
 
-impl<S: Store> Store for FailingStore<S> {
-    fn durability(&self) -> Durability {
-        self.store.durability()
-    }
-
+impl<S: Store> DeliveryStore for FailingStore<S> {
     fn put(&self, message: Arc<StoredMessage>, to: Vec<PutTarget>) -> StoreFuture<Seq> {
         let mut behind = self.behind.lock().unwrap();
         let failure = if to.iter().any(|to| behind.contains(&to.binding)) {
@@ -228,6 +224,19 @@ impl<S: Store> Store for FailingStore<S> {
         }
     }
 
+    fn usage(&self, binding: &BindingKey) -> StoreUsage {
+        self.store.usage(binding)
+    }
+
+    fn flush(&self) -> StoreFuture<()> {
+        match self.failure(WriteKind::Flush) {
+            Some(failure) => failed(failure),
+            None => self.store.flush(),
+        }
+    }
+}
+
+impl<S: Store> Store for FailingStore<S> {
     fn read_dead_letters(
         &self,
         binding: &BindingKey,
@@ -252,18 +261,7 @@ impl<S: Store> Store for FailingStore<S> {
         }
     }
 
-    fn usage(&self, binding: &BindingKey) -> StoreUsage {
-        self.store.usage(binding)
-    }
-
     fn bindings(&self) -> Vec<BindingKey> {
         self.store.bindings()
-    }
-
-    fn flush(&self) -> StoreFuture<()> {
-        match self.failure(WriteKind::Flush) {
-            Some(failure) => failed(failure),
-            None => self.store.flush(),
-        }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeadLetterSelector, DeferInfo, Durability, Move, MoveResult,
+    BindingKey, DeadLetterInfo, DeadLetterSelector, DeferInfo, DeliveryStore, Move, MoveResult,
     Placement, PutTarget, Quantity, ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture,
     StoreUsage, StoredEntry, StoredMessage, View,
 };
@@ -215,11 +215,7 @@ fn ready<T: Send + 'static>(result: Result<T, StoreError>) -> StoreFuture<T> {
     Box::pin(std::future::ready(result))
 }
 
-impl Store for MemoryStore {
-    fn durability(&self) -> Durability {
-        Durability::Process
-    }
-
+impl DeliveryStore for MemoryStore {
     fn put(&self, message: Arc<StoredMessage>, to: Vec<PutTarget>) -> StoreFuture<Seq> {
         ready(self.inner().put(&message, &to))
     }
@@ -255,6 +251,18 @@ impl Store for MemoryStore {
         ready(Ok(page(all, limit)))
     }
 
+    fn usage(&self, binding: &BindingKey) -> StoreUsage {
+        let inner = self.inner();
+        let views = inner.bindings.get(binding);
+        views.map_or_else(StoreUsage::default, BindingViews::usage)
+    }
+
+    fn flush(&self) -> StoreFuture<()> {
+        ready(Ok(()))
+    }
+}
+
+impl Store for MemoryStore {
     fn read_dead_letters(
         &self,
         binding: &BindingKey,
@@ -281,12 +289,6 @@ impl Store for MemoryStore {
         ready(Ok(self.inner().matching(binding, which).len() as u64))
     }
 
-    fn usage(&self, binding: &BindingKey) -> StoreUsage {
-        let inner = self.inner();
-        let views = inner.bindings.get(binding);
-        views.map_or_else(StoreUsage::default, BindingViews::usage)
-    }
-
     fn bindings(&self) -> Vec<BindingKey> {
         let inner = self.inner();
         let waiting = inner
@@ -294,10 +296,6 @@ impl Store for MemoryStore {
             .iter()
             .filter(|(_, views)| views.queue.len() + views.deferred.len() + views.dead.len() > 0);
         waiting.map(|(key, _)| key.clone()).collect()
-    }
-
-    fn flush(&self) -> StoreFuture<()> {
-        ready(Ok(()))
     }
 }
 

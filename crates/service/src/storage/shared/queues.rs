@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, BoxFuture, ClusterState, DeadLetterSelector, Durability, Move, MoveResult, Name,
+    BindingKey, BoxFuture, ClusterState, DeadLetterSelector, DeliveryStore, Move, MoveResult, Name,
     PutTarget, ReadFrom, ReadLimit, Replicas, Seq, Store, StoreError, StoreFuture, StoreUsage,
     StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
@@ -70,11 +70,7 @@ impl ReplicaQueues {
     }
 }
 
-impl Store for ReplicaQueues {
-    fn durability(&self) -> Durability {
-        self.own.durability()
-    }
-
+impl DeliveryStore for ReplicaQueues {
     fn put(&self, message: Arc<StoredMessage>, to: Vec<PutTarget>) -> StoreFuture<Seq> {
         // All bindings of a message read from the same session.
         let store = to.first().map_or(&*self.own, |to| self.of(&to.binding));
@@ -146,24 +142,6 @@ impl Store for ReplicaQueues {
         }
     }
 
-    fn read_dead_letters(
-        &self,
-        binding: &BindingKey,
-        which: DeadLetterSelector,
-        from: ReadFrom,
-        limit: ReadLimit,
-    ) -> StoreFuture<Vec<StoredEntry>> {
-        self.own.read_dead_letters(binding, which, from, limit)
-    }
-
-    fn count_dead_letters(
-        &self,
-        binding: &BindingKey,
-        which: DeadLetterSelector,
-    ) -> StoreFuture<u64> {
-        self.own.count_dead_letters(binding, which)
-    }
-
     fn usage(&self, binding: &BindingKey) -> StoreUsage {
         let mut all = StoreUsage::default();
         for usage in self.stores().map(|store| store.usage(binding)) {
@@ -174,11 +152,6 @@ impl Store for ReplicaQueues {
 
     fn indexed_entries(&self) -> u64 {
         self.stores().map(|store| store.indexed_entries()).sum()
-    }
-
-    fn bindings(&self) -> Vec<BindingKey> {
-        let all: BTreeSet<_> = self.stores().flat_map(|store| store.bindings()).collect();
-        all.into_iter().collect()
     }
 
     fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
@@ -195,10 +168,6 @@ impl Store for ReplicaQueues {
         any_is_newer(
             (self.stores()).filter_map(|store| store.look_up_newer(binding, topic, message)),
         )
-    }
-
-    fn has_dead_letters(&self, binding: &BindingKey) -> bool {
-        self.own.has_dead_letters(binding)
     }
 
     fn may_send(&self, binding: &BindingKey) -> bool {
@@ -235,6 +204,35 @@ impl Store for ReplicaQueues {
             }
             Ok(())
         })
+    }
+}
+
+impl Store for ReplicaQueues {
+    fn read_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+        from: ReadFrom,
+        limit: ReadLimit,
+    ) -> StoreFuture<Vec<StoredEntry>> {
+        self.own.read_dead_letters(binding, which, from, limit)
+    }
+
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64> {
+        self.own.count_dead_letters(binding, which)
+    }
+
+    fn has_dead_letters(&self, binding: &BindingKey) -> bool {
+        self.own.has_dead_letters(binding)
+    }
+
+    fn bindings(&self) -> Vec<BindingKey> {
+        let all: BTreeSet<_> = self.stores().flat_map(|store| store.bindings()).collect();
+        all.into_iter().collect()
     }
 }
 
