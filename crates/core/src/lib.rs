@@ -60,7 +60,7 @@ pub use permit::{Permission, Permit};
 pub use plugin_settings::PluginSettings;
 pub use reason::{Reason, ReasonCode, Refusal};
 pub use receipt::{AckRun, Acknowledge, AcknowledgeMany, Receipt};
-pub use replicas::{ClusterState, PeerPage, PeerQueues, PeerReplica, Replicas};
+pub use replicas::{PeerPage, PeerQueues, PeerReplica, Replicas};
 pub use retained::{RetainedError, RetainedReplay, RetainedRequest};
 pub use seq_map::SeqMap;
 pub use sink::answers::{Answers, Reply, SendResult};

@@ -14,15 +14,7 @@ pub trait Replicas: Send + Sync + fmt::Debug {
     fn exchange_state<'a>(
         &'a self,
         shown: &'a str,
-    ) -> BoxFuture<'a, Result<ClusterState, StoreError>>;
-
-    /// Remembers for all replicas whether an operator has paused a binding. Returns whether this has
-    /// changed.
-    fn pause<'a>(
-        &'a self,
-        binding: &'a BindingKey,
-        paused: bool,
-    ) -> BoxFuture<'a, Result<bool, StoreError>>;
+    ) -> BoxFuture<'a, Result<Vec<PeerReplica>, StoreError>>;
 }
 
 /// The messages in a shared store that the [`Store`](crate::Store) of this process does not read,
@@ -41,15 +33,6 @@ pub struct PeerPage {
     /// The number at which the next page begins; `None` at the end. An empty page can have a next
     /// page.
     pub next: Option<Seq>,
-}
-
-/// The state of the other replicas, and the bindings that are paused for all of them.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ClusterState {
-    /// The other replicas, in the order of their names.
-    pub others: Vec<PeerReplica>,
-    /// The bindings that an operator has paused.
-    pub paused: Vec<BindingKey>,
 }
 
 /// Another replica of the same bridge.

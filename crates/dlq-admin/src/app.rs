@@ -1,15 +1,13 @@
 //! The state that all calls of the admin API share.
 
-use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, Clock};
+use bridge_core::Clock;
 use bridge_runtime::{Control, Trail};
 use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::Notify;
 use tokio_util::task::TaskTracker;
 use tracing::error;
 
@@ -35,7 +33,7 @@ pub(crate) struct AppState {
     pub(crate) clock: Arc<dyn Clock>,
     rates: Mutex<RateWindow>,
     history: Mutex<History>,
-    pub(crate) others: ReplicaState,
+    pub(crate) others: Mutex<OtherReplicas>,
     /// The changes that have not ended yet, even if their client has disconnected.
     pub(crate) changes: TaskTracker,
     /// False if a command reads a data folder without knowing its configuration.
@@ -58,7 +56,7 @@ impl AppState {
             clock,
             rates: Mutex::default(),
             history: Mutex::default(),
-            others: ReplicaState::default(),
+            others: Mutex::default(),
             changes: TaskTracker::new(),
             has_configuration: true,
         }
@@ -125,30 +123,9 @@ impl AppState {
     }
 }
 
-/// What this replica knows about the others.
-#[derive(Debug, Default)]
-pub(crate) struct ReplicaState {
-    latest: Mutex<OtherReplicas>,
-    /// What an operator has asked of this replica, and the others do not know yet: whether a binding
-    /// is paused.
-    news: Mutex<BTreeMap<BindingKey, bool>>,
-    /// Something is new.
-    pub(crate) wake: Notify,
-}
-
 /// What the other replicas have shown last.
 #[derive(Debug, Default)]
 pub(crate) struct OtherReplicas {
     pub(crate) views: Vec<ReplicaView>,
     pub(crate) conditions: Vec<ConditionView>,
-}
-
-impl ReplicaState {
-    pub(crate) fn latest(&self) -> MutexGuard<'_, OtherReplicas> {
-        self.latest.lock()
-    }
-
-    pub(crate) fn news(&self) -> MutexGuard<'_, BTreeMap<BindingKey, bool>> {
-        self.news.lock()
-    }
 }

@@ -20,6 +20,7 @@ mod resync;
 mod scan;
 mod waiting;
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock, Weak};
 
 use bridge_core::{
@@ -102,7 +103,9 @@ pub enum ControlError {
     )]
     StillSending,
     /// The record of the queues could not be written.
-    #[error("this is not saved, and would not last beyond a restart: {0}")]
+    #[error(
+        "this is not saved, so it would not last beyond a restart or reach other replicas: {0}"
+    )]
     NotRecorded(StoreError),
     /// No messages are stored under this name.
     #[error("no messages are stored here under this name")]
@@ -152,6 +155,8 @@ pub(crate) struct ControlShared {
     store: Arc<dyn Store>,
     pub(crate) queues: Arc<BindingQueues>,
     recorder: OnceLock<Arc<QueueRecorder>>,
+    /// The queues of the bindings that the record had as paused when it was last followed.
+    recorded_pauses: Mutex<BTreeSet<BindingKey>>,
     clock: Arc<dyn Clock>,
     metrics: RuntimeMetrics,
     /// Records what became of each message.
@@ -199,6 +204,7 @@ impl ControlShared {
         Arc::new(Self {
             queues: store.clone(),
             recorder: OnceLock::new(),
+            recorded_pauses: Mutex::default(),
             status: StatusReader::new(
                 topology.clone(),
                 store.clone(),

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
-use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, StateStore, Store, process_task};
+use bridge_core::{Backoff, BoxFuture, Clock, StateStore, Store, process_task};
 use bridge_dlq_admin::{Admin, Auditor, Monitor, ReloadError, ReloadPlan};
 use bridge_files::StateFolder;
 use bridge_runtime::{Control, QueueNames, QueueRecorder, Runtime, RuntimeParts, ShutdownReport};
@@ -48,10 +48,8 @@ const ADMIN_GRACE: Duration = Duration::from_secs(11);
 const MONITOR_GRACE: Duration = Duration::from_secs(2);
 /// How long a stop waits for the store to close, after it was flushed. The disk may not answer.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a start waits for a shared store to say which bindings are paused.
-const PAUSES_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often the record of the queues is read for the changes of other replicas.
-const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A running bridge. Call [`Service::run_until`], or else [`Service::interrupted`] in a loop: a
 /// replica learns of messages in a shared queue only while one of them is awaited.
@@ -175,12 +173,8 @@ impl Service {
                 .and_then(Replica::exclusive_permit)
                 .or(lease_permit),
         };
-        // Without the admin API, nobody could resume a binding.
-        let shared_pauses = OptionFuture::from(admin.is_some().then(|| paused(&*storage)));
         let stored = storage.store().bindings();
-        let (refreshed, shared_pauses) =
-            tokio::join!(recorder.refresh(&config.routes, &stored), shared_pauses);
-        if let Err(error) = refreshed {
+        if let Err(error) = recorder.refresh(&config.routes, &stored).await {
             warn!(
                 event = "queue_record_unavailable",
                 %error,
@@ -240,17 +234,8 @@ impl Service {
         service.start_missing(config)?;
         service.start_drains(config);
         service.start_background();
-        let own_pauses: Vec<_> = service.recorder.record().paused().collect();
-        for binding in shared_pauses
-            .into_iter()
-            .flat_map(|all| [all, own_pauses.clone()])
-            .flatten()
-        {
-            // The configuration may not have it any more, or may have reassigned its queue.
-            if control.queue_key(&binding) == binding {
-                let _ = control.pause(&binding);
-            }
-        }
+        // Now the bindings exist, and those with a recorded pause must not send.
+        control.use_record(&service.recorder);
         if let Some(replica) = service.storage.replica() {
             replica.begin();
         }
@@ -525,22 +510,6 @@ impl fmt::Debug for Service {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Service({})", self.observer.config().bridge_id)
     }
-}
-
-/// The bindings that an operator has paused at any replica. If the store does not answer in time,
-/// the admin API learns of them later.
-async fn paused(storage: &dyn OpenStore) -> Vec<BindingKey> {
-    let Some(replicas) = storage.replica().map(Replica::replicas) else {
-        return Vec::new();
-    };
-    if let Ok(Ok(cluster)) = timeout(PAUSES_TIMEOUT, replicas.exchange_state("[]")).await {
-        return cluster.paused;
-    }
-    warn!(
-        event = "pauses_unknown",
-        "the database does not say which bindings are paused; they send until it answers"
-    );
-    Vec::new()
 }
 
 fn log_start(config: &Config) {

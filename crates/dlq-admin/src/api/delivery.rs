@@ -11,7 +11,6 @@ use bridge_core::{
 };
 use bridge_runtime::{ControlError, InjectTarget, RedriveVerdict};
 
-use super::replicas;
 use crate::app::AppState;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
@@ -80,7 +79,11 @@ async fn set(
     let changed = app.spawn_change(async move {
         let mut act = record.begin().await?;
         let changed = async {
-            let changed = replicas::pause(&shared, &binding, paused)?;
+            let changed = if paused {
+                shared.control.pause(&binding)?
+            } else {
+                shared.control.resume(&binding)?
+            };
             let recorded = shared.control.record_pause(&binding, paused).await;
             recorded.map(|()| changed)
         };

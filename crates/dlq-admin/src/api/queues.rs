@@ -114,7 +114,7 @@ async fn unused_by_others(
         answer.map_err(ControlError::Store)?;
     }
     let queue = app.control.queue_key(&key).to_string();
-    let others = app.others.latest();
+    let others = app.others.lock();
     let user = others.views.iter().find(|replica| {
         let mut bindings = replica.bindings.as_array().into_iter().flatten();
         bindings.any(|view| view.get("queue_id").is_some_and(|id| *id == queue))

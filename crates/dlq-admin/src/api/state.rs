@@ -61,7 +61,7 @@ pub(crate) async fn conditions(
 ) -> Result<Json<List<ConditionView>>, Problem> {
     query.end()?;
     let mut items: Vec<ConditionView> = status(&app)?.conditions.iter().map(Into::into).collect();
-    for other in app.others.latest().conditions.clone() {
+    for other in app.others.lock().conditions.clone() {
         let is_same = |known: &ConditionView| {
             (&known.kind, &known.sessions, &known.bindings)
                 == (&other.kind, &other.sessions, &other.bindings)

@@ -6,7 +6,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, BoxFuture, ClusterState, DeadLetterSelector, MessageId, MoveResult, Placement,
+    BindingKey, BoxFuture, DeadLetterSelector, MessageId, MoveResult, PeerReplica, Placement,
     Quantity, ReadFrom, ReadLimit, Seq, StoreError, StoredEntry, StoredMessage, Timestamp, Topic,
 };
 
@@ -386,16 +386,7 @@ pub trait QueueDatabase: Send + Sync + fmt::Debug + fmt::Display {
         &'a self,
         owner: &'a QueueOwner,
         shown: &'a str,
-    ) -> BoxFuture<'a, Result<ClusterState, StoreError>>;
-
-    /// Remembers for all replicas whether an operator has paused a binding. Returns whether this has
-    /// changed.
-    fn pause<'a>(
-        &'a self,
-        bridge: &'a str,
-        binding: &'a BindingKey,
-        paused: bool,
-    ) -> BoxFuture<'a, Result<bool, StoreError>>;
+    ) -> BoxFuture<'a, Result<Vec<PeerReplica>, StoreError>>;
 
     /// Redrives a dead letter into a queue that another replica owns. The message goes to the owner
     /// `to`, which this makes, and which nobody has a lease of: the other replica adopts it.

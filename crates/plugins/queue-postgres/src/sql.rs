@@ -15,7 +15,7 @@ use std::sync::{Arc, Once};
 use std::time::{Duration, SystemTime};
 
 use bridge_core::{
-    BindingKey, BoxFuture, ClusterState, DeadLetterSelector, MessageId, MoveResult, Quantity,
+    BindingKey, BoxFuture, DeadLetterSelector, MessageId, MoveResult, PeerReplica, Quantity,
     ReadFrom, ReadLimit, Seq, StoreError, StoredEntry,
 };
 use bridge_postgres::{
@@ -535,17 +535,8 @@ impl QueueDatabase for PostgresDatabase {
         &'a self,
         owner: &'a QueueOwner,
         shown: &'a str,
-    ) -> BoxFuture<'a, Result<ClusterState, StoreError>> {
+    ) -> BoxFuture<'a, Result<Vec<PeerReplica>, StoreError>> {
         Box::pin(self.exchange_status(owner, shown))
-    }
-
-    fn pause<'a>(
-        &'a self,
-        bridge: &'a str,
-        binding: &'a BindingKey,
-        paused: bool,
-    ) -> BoxFuture<'a, Result<bool, StoreError>> {
-        Box::pin(self.set_paused(bridge, binding, paused))
     }
 
     fn redrive_for<'a>(

@@ -1,10 +1,12 @@
 //! What operators change in the record of the queues: pauses, and the binding of a queue.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{BindingKey, StoreError};
 use tokio::time::timeout;
+use tracing::info;
 
 use super::{Control, ControlError, ControlShared};
 use crate::{QueueNames, QueueRecord, QueueRecorder, RouteSpec};
@@ -13,12 +15,13 @@ use crate::{QueueNames, QueueRecord, QueueRecorder, RouteSpec};
 const END_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Control {
-    /// Lets each binding use the queues that `recorder` knows for it. The first recorder also records
-    /// pauses and moved queues from now on.
+    /// Lets each binding use the queues that `recorder` knows for it, and follow its pauses. The first
+    /// recorder also records pauses and moved queues from now on.
     pub fn use_record(&self, recorder: &Arc<QueueRecorder>) {
         if let Ok(shared) = self.running() {
             shared.recorder.get_or_init(|| recorder.clone());
             shared.use_names(&shared.topology.current().routes);
+            shared.follow_pauses(&recorder.record());
         }
     }
 
@@ -28,19 +31,20 @@ impl Control {
         shared.map_or_else(|| name.clone(), |shared| shared.queues.queue_key(name))
     }
 
-    /// Makes a pause or its end last beyond a restart. A store that replicas share does this by itself.
+    /// Makes a pause or its end last beyond a restart, and reach the replicas that share the store.
     ///
     /// # Errors
     ///
     /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::NotRecorded`].
     pub async fn record_pause(&self, key: &BindingKey, paused: bool) -> Result<(), ControlError> {
         let (shared, queue) = (self.running()?, self.queue_key(key));
-        if let Some(recorder) = shared.recorder.get().filter(|it| !it.is_shared()) {
+        if let Some(recorder) = shared.recorder.get() {
             let edit = |record: &mut QueueRecord| record.set_paused(&queue, paused);
             recorder
                 .edit(&edit)
                 .await
                 .map_err(ControlError::NotRecorded)?;
+            shared.follow_pauses(&recorder.record());
         }
         Ok(())
     }
@@ -77,6 +81,26 @@ impl Control {
 }
 
 impl ControlShared {
+    /// Pauses and resumes the bindings whose entries in `record` have changed since the last call. So a
+    /// pause that could not be recorded stays.
+    fn follow_pauses(&self, record: &QueueRecord) {
+        let (mut followed, topology) = (self.recorded_pauses.lock(), self.topology.current());
+        let recorded: BTreeSet<_> = record.paused().collect();
+        let before = std::mem::take(&mut *followed);
+        for (name, binding) in &topology.bindings {
+            let paused = recorded.contains(&binding.queue_key);
+            followed.extend(paused.then(|| binding.queue_key.clone()));
+            if paused != before.contains(&binding.queue_key) && binding.pause(paused) {
+                info!(
+                    event = "pause_followed",
+                    binding = %name,
+                    paused,
+                    "an operator has asked another replica or an earlier run for this"
+                );
+            }
+        }
+    }
+
     /// Reads the record now. Another replica may just have given a queue to a binding.
     pub(super) async fn refresh_names(&self) -> Result<(), ControlError> {
         if let Some(recorder) = self.recorder.get().filter(|it| it.is_shared()) {

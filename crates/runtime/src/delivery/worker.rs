@@ -14,9 +14,9 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bridge_core::{
-    AdmissionError, Answer, Answers, BoxFuture, LinkState, Move, MoveResult, Outgoing, Publication,
-    ReadLimit, Seq, Sink, Store as _, StoreError, StoreFuture, StoredEntry, StoredMessage,
-    Timestamp, Topic, Unanswered, View,
+    AdmissionError, Answer, Answers, BoxFuture, DeliveryStore, LinkState, Move, MoveResult,
+    Outgoing, Publication, ReadLimit, Seq, Sink, StoreError, StoreFuture, StoredEntry,
+    StoredMessage, Timestamp, Topic, Unanswered, View,
 };
 use bridge_trail::Trail;
 use futures_util::future::{FutureExt, OptionFuture, Shared};

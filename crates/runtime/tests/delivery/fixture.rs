@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, Clock, ManualClock, Name, QoS, ReadLimit, Sink, Source, Store,
-    StoredEntry, Subscription, SystemClock, Template, TopicFilter, View,
+    Backoff, BindingKey, Clock, DeliveryStore, ManualClock, Name, QoS, ReadLimit, Sink, Source,
+    Store, StoredEntry, Subscription, SystemClock, Template, TopicFilter, View,
 };
 use bridge_runtime::{
     BindingSpec, BindingStatus, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode,

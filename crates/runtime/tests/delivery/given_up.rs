@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{Reason, ReasonCode, Store, StoredEntry, View};
+use bridge_core::{DeliveryStore, Reason, ReasonCode, StoredEntry, View};
 use bridge_runtime::{DeadLetterFilter, DeliveryMode, OnDeadLettersFull, Selection};
 
 use crate::fixture::{Fixture, NOT_WAITED, Setup, SinkReply, queue_key, wait_until};

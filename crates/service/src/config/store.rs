@@ -1,7 +1,5 @@
 //! The section `store`: which store of the registry the messages wait in, and its settings.
 
-use std::any::Any;
-use std::fmt;
 use std::sync::Arc;
 
 use bridge_config::types::size;
@@ -97,13 +95,6 @@ pub(super) fn read(
         );
         root.no_effect("lease", &why);
         root.no_effect(JOURNAL, &why);
-        if !root.has("admin") {
-            section.warn(
-                "without `admin`, the other replicas do not show this one, and it does not follow when a \
-                 binding is paused at another one",
-                "add the section `admin`",
-            );
-        }
     } else {
         root.no_effect(
             JOURNAL,

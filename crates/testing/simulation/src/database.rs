@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, BoxFuture, ClusterState, DeadLetterSelector, MemoryState, MessageId, MoveResult,
+    BindingKey, BoxFuture, DeadLetterSelector, MemoryState, MessageId, MoveResult, PeerReplica,
     QueueId, ReadFrom, ReadLimit, Seq, StateStore, StoreError, StoredEntry,
 };
 use bridge_queue_postgres::{
@@ -267,16 +267,7 @@ impl QueueDatabase for DatabaseLine {
         &'a self,
         _: &'a QueueOwner,
         _: &'a str,
-    ) -> BoxFuture<'a, Result<ClusterState, StoreError>> {
-        unreachable!("only the admin API asks this, and a world has none")
-    }
-
-    fn pause<'a>(
-        &'a self,
-        _: &'a str,
-        _: &'a BindingKey,
-        _: bool,
-    ) -> BoxFuture<'a, Result<bool, StoreError>> {
+    ) -> BoxFuture<'a, Result<Vec<PeerReplica>, StoreError>> {
         unreachable!("only the admin API asks this, and a world has none")
     }
 

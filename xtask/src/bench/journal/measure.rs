@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
-use bridge_core::{Store, View};
+use bridge_core::{DeliveryStore, Store, View};
 use bridge_queue::Journal;
 use rustix::fs::Advice;
 use tokio::task::JoinSet;

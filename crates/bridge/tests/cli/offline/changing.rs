@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use bridge_core::View;
+use bridge_core::{DeliveryStore, View};
 use bridge_queue::JournalSnapshot;
 use rustix::process::{Pid, Signal, kill_process};
 

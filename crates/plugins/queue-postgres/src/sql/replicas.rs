@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, ClusterState, MessageId, MoveResult, PeerReplica, Seq, StoreError};
+use bridge_core::{BindingKey, MessageId, MoveResult, PeerReplica, Seq, StoreError};
 use bridge_postgres::Connection;
-use futures_util::future::try_join3;
+use futures_util::future::try_join;
 use tokio_postgres::types::Type;
 
-use super::{PostgresDatabase, SqlParameter, key, message, one, signed, unsigned};
+use super::{PostgresDatabase, SqlParameter, message, one, signed, unsigned};
 use crate::database::{QueueOwner, TransactionError};
 
 impl PostgresDatabase {
@@ -18,7 +18,7 @@ impl PostgresDatabase {
         &self,
         owner: &QueueOwner,
         shown: &str,
-    ) -> Result<ClusterState, StoreError> {
+    ) -> Result<Vec<PeerReplica>, StoreError> {
         self.query(async |connection: Arc<Connection>| {
             let (show, names): ([SqlParameter<'_>; 2], [SqlParameter<'_>; 2]) = (
                 [(&owner.name, Type::TEXT), (&shown, Type::TEXT)],
@@ -37,49 +37,19 @@ impl PostgresDatabase {
                   WHERE owner.bridge = $1 AND name <> $2 ORDER BY owner.replica, name",
                 &names,
             );
-            let paused = connection.query_typed(
-                "SELECT binding FROM bridge_paused WHERE bridge = $1",
-                names.get(..1).unwrap_or_default(),
-            );
-            let (_, others, paused) = try_join3(written, others, paused).await?;
-            let mut met = ClusterState::default();
+            let (_, others) = try_join(written, others).await?;
+            let mut peers = Vec::new();
             for row in others {
                 let age: f64 = row.try_get(1)?;
-                met.others.push(PeerReplica {
+                peers.push(PeerReplica {
                     name: row.try_get(0)?,
                     age: Duration::try_from_secs_f64(age).unwrap_or_default(),
                     shown: row.try_get(2)?,
                 });
             }
-            for row in paused {
-                let binding: &str = row.try_get(0)?;
-                met.paused.extend(key(binding));
-            }
-            Ok(met)
+            Ok(peers)
         })
         .await
-    }
-
-    /// Remembers for all replicas whether an operator has paused a binding. Returns whether this has
-    /// changed.
-    pub(super) async fn set_paused(
-        &self,
-        bridge: &str,
-        binding: &BindingKey,
-        paused: bool,
-    ) -> Result<bool, StoreError> {
-        let statement = if paused {
-            "INSERT INTO bridge_paused (bridge, binding) VALUES ($1, $2) \
-             ON CONFLICT DO NOTHING RETURNING true"
-        } else {
-            "DELETE FROM bridge_paused WHERE bridge = $1 AND binding = $2 RETURNING true"
-        };
-        let rows = self.query(async |connection: Arc<Connection>| {
-            let binding = binding.to_string();
-            let names: [SqlParameter<'_>; 2] = [(&bridge, Type::TEXT), (&binding, Type::TEXT)];
-            connection.query_typed(statement, &names).await
-        });
-        Ok(!rows.await?.is_empty())
     }
 
     /// Redrives a dead letter into a queue that another replica owns. The message goes to the owner

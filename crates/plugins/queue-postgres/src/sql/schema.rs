@@ -16,7 +16,7 @@ const VERSION: i32 = 1;
 
 const ALL: TableRights = TableRights::Of("SELECT, INSERT, UPDATE, DELETE");
 /// What a replica needs, beside the right to create tables.
-const RIGHTS: [(&str, TableRights); 12] = [
+const RIGHTS: [(&str, TableRights); 11] = [
     ("bridge_schema", TableRights::Of("SELECT")),
     ("bridge_message", TableRights::Owner),
     ("bridge_done", TableRights::Owner),
@@ -24,7 +24,6 @@ const RIGHTS: [(&str, TableRights); 12] = [
     ("bridge_kept", ALL),
     ("bridge_lease", TableRights::Of("SELECT, INSERT, UPDATE")),
     ("bridge_owner", ALL),
-    ("bridge_paused", ALL),
     ("bridge_progress", ALL),
     ("bridge_replica", ALL),
     ("bridge_retained", ALL),

@@ -20,14 +20,6 @@ CREATE UNLOGGED TABLE bridge_replica (
     shown json        NOT NULL
 );
 
--- The bindings that an operator has paused. All replicas follow.
-CREATE TABLE bridge_paused (
-    bridge  text        NOT NULL,
-    binding text        NOT NULL,
-    since   timestamptz NOT NULL DEFAULT now(),
-    PRIMARY KEY (bridge, binding)
-);
-
 -- Messages are put into blocks. A block has 2^20 numbers and a table of its own, which is dropped
 -- when none of its messages is left.
 CREATE TABLE bridge_block (

@@ -1,6 +1,8 @@
 //! Tests with damaged folders: exactly the damaged records are missing and reported, and all others
 //! can be used.
 
+use bridge_core::DeliveryStore;
+
 use super::*;
 use crate::DamageKind;
 use crate::format::frame;

@@ -1,6 +1,6 @@
 //! Tests with full disks, failing syncs and unreadable files.
 
-use bridge_core::{Move, MoveResult};
+use bridge_core::{DeliveryStore, Move, MoveResult};
 
 use super::*;
 use crate::testing::sim::{DiskReplay, PowerCutMode};

@@ -1,5 +1,7 @@
 //! Tests with missing segments: they are reported only if something in them was needed.
 
+use bridge_core::DeliveryStore;
+
 use super::*;
 use crate::DamageKind;
 use crate::disk::FolderLayout;

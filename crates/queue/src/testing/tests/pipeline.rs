@@ -1,6 +1,6 @@
 //! Tests of batches that are drafted while the disk still handles the one before.
 
-use bridge_core::{Move, StoreFuture};
+use bridge_core::{DeliveryStore, Move, StoreFuture};
 
 use super::*;
 use crate::testing::sim::SimRng;

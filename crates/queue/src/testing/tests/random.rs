@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bridge_core::{DeadLetterSelector, Move, MoveResult, Quantity, ReadFrom, StoreFuture};
+use bridge_core::{
+    DeadLetterSelector, DeliveryStore, Move, MoveResult, Quantity, ReadFrom, StoreFuture,
+};
 
 use super::*;
 use crate::testing::sim::SimRng;

@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use bridge_core::{DeadLetterSelector, Move, ReadFrom};
+use bridge_core::{DeadLetterSelector, DeliveryStore, Move, ReadFrom};
 
 use super::steps::Life;
 use super::*;

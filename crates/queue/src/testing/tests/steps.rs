@@ -1,6 +1,6 @@
 //! Tests of a journal without threads: the test does its work step by step.
 
-use bridge_core::{Move, MoveResult, StoreFuture};
+use bridge_core::{DeliveryStore, Move, MoveResult, StoreFuture};
 
 use super::random::Model;
 use super::*;

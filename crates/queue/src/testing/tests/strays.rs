@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::sync::mpsc;
 
-use bridge_core::Move;
+use bridge_core::{DeliveryStore, Move};
 
 use super::*;
 use crate::{DamageKind, JournalSnapshot};

@@ -1,6 +1,8 @@
 //! Tests of a start after a killed process or on a full disk: which data the journal trusts, and
 //! what must not prevent the start.
 
+use bridge_core::DeliveryStore;
+
 use super::steps::Life;
 use super::*;
 use crate::disk::FolderLayout;

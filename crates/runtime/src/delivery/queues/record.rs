@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, QueueId, StateStore, StoreError};
+use bridge_core::{BindingKey, StateStore, StoreError};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Mutex, watch};
 use tokio::time::timeout;
@@ -23,7 +23,6 @@ const DISK_TIMEOUT: Duration = Duration::from_secs(60);
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct QueueRecord {
-    /// A store that replicas share keeps the pauses by itself.
     paused: BTreeSet<String>,
     reassigned: BTreeMap<String, String>,
 }

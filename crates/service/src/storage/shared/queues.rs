@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, BoxFuture, ClusterState, DeadLetterSelector, DeliveryStore, Move, MoveResult, Name,
+    BindingKey, BoxFuture, DeadLetterSelector, DeliveryStore, Move, MoveResult, Name, PeerReplica,
     PutTarget, ReadFrom, ReadLimit, Replicas, Seq, Store, StoreError, StoreFuture, StoreUsage,
     StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
@@ -244,15 +244,7 @@ impl Replicas for ReplicaQueues {
     fn exchange_state<'a>(
         &'a self,
         shown: &'a str,
-    ) -> BoxFuture<'a, Result<ClusterState, StoreError>> {
+    ) -> BoxFuture<'a, Result<Vec<PeerReplica>, StoreError>> {
         self.database.exchange_state(&self.owner, shown)
-    }
-
-    fn pause<'a>(
-        &'a self,
-        binding: &'a BindingKey,
-        paused: bool,
-    ) -> BoxFuture<'a, Result<bool, StoreError>> {
-        self.database.pause(&self.owner.bridge, binding, paused)
     }
 }

@@ -31,7 +31,7 @@ static DESCRIPTION: Description = Description {
 #[derive(Debug, PartialEq, Deserialize, JsonSchema)]
 struct JsonLinesOptions {}
 
-#[derive(Deserialize, Serialize, JsonSchema)]
+#[derive(PartialEq, Deserialize, Serialize, JsonSchema)]
 struct JsonLinesBinding {
     /// The list at the server.
     #[schemars(extend("default" = "{topic}"))]

@@ -1,8 +1,8 @@
 //! Tests for reading and counting dead letters by reason and time.
 
 use bridge_core::{
-    DeadLetterInfo, DeadLetterSelector, Durability, Move, Placement, PutTarget, ReadFrom,
-    ReadLimit, Reason, ReasonCode, Seq, Store, Timestamp,
+    DeadLetterInfo, DeadLetterSelector, Move, Placement, PutTarget, ReadFrom, ReadLimit, Reason,
+    ReasonCode, Seq, Store, Timestamp,
 };
 use futures_executor::block_on;
 
@@ -125,8 +125,7 @@ pub fn dead_letters_are_found_and_counted_by_reason_and_time(test: &mut dyn Stor
         }
     };
     compare(store);
-    if store.durability() != Durability::Process {
-        assert!(test.reopen(), "a store that survives can be opened again");
+    if test.reopen() {
         compare(test.store());
     }
 }

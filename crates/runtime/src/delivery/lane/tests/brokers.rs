@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use bridge_core::{Move, PutTarget, Store};
+use bridge_core::{DeliveryStore, Move, PutTarget};
 use bridge_testkit::MemoryStore;
 use futures_util::FutureExt;
 
