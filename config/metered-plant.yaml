@@ -13,7 +13,7 @@ routes:
   readings:
     from: { session: plant, topics: ["sensors/#"] }
     steps:
-      - on_change: { ignore: [time], deadband: 0.2, heartbeat: 15m }
+      - on_change: { ignore: [.time], deadband: 0.2, heartbeat: 15m }
     bindings:
       cloud:
         session: cloud

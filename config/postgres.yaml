@@ -27,8 +27,8 @@ routes:
         columns:
           id: "{id}"
           sensor: "{topic[1]}"
-          value: "{json[/value]}"
-          measured: "{json[/time]|unix_time('ms')}"
+          value: "{.value}"
+          measured: "{.time|unix_time('ms')}"
           received: "{received}"
           unit: "{header[unit]}"
           payload: "{payload}"

@@ -430,8 +430,8 @@ routes:
     delivery: store_and_forward
 
     # Where a message has the value by which `mqtt-bridge find --key` finds it: the name of a header (in MQTT 5: a user
-    # property), or a JSON pointer into the payload. The trail records this value. Example; by default there is none.
-    trail_key: /order/id
+    # property), or a field of the payload. The trail records this value. Example; by default there is none.
+    trail_key: .order.id
 
     # true: the route unsubscribes and delivers what waits. Delete it when the bridge reports `removable`.
     retired: false
@@ -457,7 +457,7 @@ routes:
         #   {topic[1..]}   is boiler/1
         #   {topic[..2]}   is sensors/boiler
         #   {session} and {route} are the names of the source session and of this route
-        #   {header[unit]} is a header, {json[/meta/site]} a value of the payload; see docs/src/templates.md
+        #   {header[unit]} is a header, {.meta.site} a value of the payload; see docs/src/templates.md
         #   {topic|replace('/', '.')} is sensors.boiler.1
         #   {{ and }}      are braces
         # If a message does not have a level or a value that is used here, it becomes a dead letter.

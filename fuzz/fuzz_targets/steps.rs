@@ -57,7 +57,7 @@ libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     };
     // The next step gets an output as a value. Its bytes must read back as the same value.
     let on_change = OnChange::new(OnChangeSettings {
-        ignore: vec!["a.b".into()],
+        ignore: vec![".a.b".into()],
         ..OnChangeSettings::default()
     })
     .expect("valid settings");

@@ -10,24 +10,37 @@ use std::sync::Arc;
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
-/// Each level of a pointer reads a part of the payload once more.
+/// Each level of a path reads a part of the payload once more.
 const MAX_LEVELS: usize = 16;
 
-/// The place of a value in a JSON document, such as `/order/id` (RFC 6901). Cheap to clone.
+/// The place of a value in a JSON document, written as in jq: `.order.id`, `.items[0]`,
+/// `."unit-name"`. Cheap to clone.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct JsonPointer(Arc<[String]>);
+pub struct JsonPath(Arc<[PathLevel]>);
 
-/// Why a text is not a [`JsonPointer`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum InvalidJsonPointer {
-    /// The text does not begin with a slash.
-    #[error("a JSON pointer has a `/` before each level, as in `/order/id`")]
-    NoSlash,
-    /// RFC 6901 §3.
-    #[error("in a JSON pointer, `~` must be followed by 0 (for `~`) or 1 (for `/`)")]
-    Escape,
-    /// The pointer is too deep.
-    #[error("a JSON pointer may have at most {MAX_LEVELS} levels")]
+/// One level of a [`JsonPath`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PathLevel {
+    /// The field of an object.
+    Field(String),
+    /// The item of an array, counted from 0.
+    Index(usize),
+}
+
+/// Why a text is not a [`JsonPath`].
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidJsonPath {
+    /// The text names a field in another way. This has the same path as in jq.
+    #[error("a field of the payload is written as in jq: `{0}`")]
+    OtherSpelling(String),
+    /// The text has something else than fields and indexes.
+    #[error(
+        "this is not the path of a field: write it like `.order.id` or `.items[0]`, and quote a \
+         name that has other characters than ASCII letters, digits and `_`, as in `.\"unit-name\"`"
+    )]
+    Syntax,
+    /// The path is too deep.
+    #[error("a path may have at most {MAX_LEVELS} levels")]
     TooDeep,
 }
 
@@ -40,22 +53,38 @@ pub struct NotJson;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct JsonText<'a>(&'a str);
 
-impl JsonPointer {
-    /// Parses a pointer with at least one level.
+impl JsonPath {
+    /// Parses a path with at least one level.
     ///
     /// # Errors
-    /// The text is no pointer, or has more than 16 levels.
-    pub fn parse(text: &str) -> Result<Self, InvalidJsonPointer> {
-        let levels = text.strip_prefix('/').ok_or(InvalidJsonPointer::NoSlash)?;
-        let mut escapes = levels.split('~').skip(1);
-        if !escapes.all(|rest| rest.starts_with(['0', '1'])) {
-            return Err(InvalidJsonPointer::Escape);
+    /// The text is no path, or has more than 16 levels.
+    pub fn parse(text: &str) -> Result<Self, InvalidJsonPath> {
+        match Self::parse_prefix(text)? {
+            (path, "") => Ok(path),
+            _ => Err(InvalidJsonPath::Syntax),
         }
-        if levels.split('/').count() > MAX_LEVELS {
-            return Err(InvalidJsonPointer::TooDeep);
+    }
+
+    /// Parses the path at the beginning of `text`, and returns the rest.
+    pub(crate) fn parse_prefix(text: &str) -> Result<(Self, &str), InvalidJsonPath> {
+        if !text.starts_with('.') {
+            return Err(InvalidJsonPath::of_other_spelling(text));
         }
-        let unescape = |level: &str| level.replace("~1", "/").replace("~0", "~");
-        Ok(Self(levels.split('/').map(unescape).collect()))
+        let (mut levels, mut rest) = (Vec::new(), text);
+        while rest.starts_with(['.', '[']) {
+            let (level, after) = PathLevel::parse(rest).ok_or(InvalidJsonPath::Syntax)?;
+            levels.push(level);
+            rest = after;
+        }
+        if levels.len() > MAX_LEVELS {
+            return Err(InvalidJsonPath::TooDeep);
+        }
+        Ok((Self(levels.into()), rest))
+    }
+
+    /// The levels, the outermost first.
+    pub fn levels(&self) -> &[PathLevel] {
+        &self.0
     }
 
     /// The value in `payload`; `None` if it is missing or `null`.
@@ -90,6 +119,61 @@ impl JsonPointer {
     }
 }
 
+impl PathLevel {
+    /// Parses `.name`, `."name"`, `["name"]` or `[0]` at the beginning of `text`, and returns the rest.
+    fn parse(text: &str) -> Option<(Self, &str)> {
+        let text = text.strip_prefix('.').unwrap_or(text);
+        let Some(inner) = text.strip_prefix('[') else {
+            return Self::quoted(text).or_else(|| Self::word(text));
+        };
+        let index = || {
+            let end = inner.find(|c: char| !c.is_ascii_digit())?;
+            let (digits, rest) = inner.split_at_checked(end)?;
+            Some((Self::Index(digits.parse().ok()?), rest))
+        };
+        let (level, rest) = Self::quoted(inner).or_else(index)?;
+        Some((level, rest.strip_prefix(']')?))
+    }
+
+    fn quoted(text: &str) -> Option<(Self, &str)> {
+        text.strip_prefix('"')?;
+        let mut texts = serde_json::Deserializer::from_str(text).into_iter();
+        let name = texts.next()?.ok()?;
+        Some((Self::Field(name), text.get(texts.byte_offset()..)?))
+    }
+
+    fn word(text: &str) -> Option<(Self, &str)> {
+        let end = text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+        let (name, rest) = text.split_at_checked(end.unwrap_or(text.len()))?;
+        name.starts_with(|c: char| !c.is_ascii_digit())
+            .then(|| (Self::Field(name.to_owned()), rest))
+    }
+}
+
+impl InvalidJsonPath {
+    /// The error for a JSON pointer (RFC 6901), for `$.a`, or for names without a dot in front.
+    pub fn of_other_spelling(text: &str) -> Self {
+        let level = |name: &str| match PathLevel::word(name) {
+            Some((_, "")) => format!(".{name}"),
+            _ if name.parse::<usize>().is_ok() => format!("[{name}]"),
+            _ => format!(".{}", serde_json::Value::from(name)),
+        };
+        let path: String = match text.strip_prefix('/') {
+            Some(pointer) => {
+                let unescaped = |name: &str| level(&name.replace("~1", "/").replace("~0", "~"));
+                pointer.split('/').map(unescaped).collect()
+            }
+            None if text.is_empty() || text.contains(['[', '{']) => return Self::Syntax,
+            None => text
+                .trim_start_matches("$.")
+                .split('.')
+                .map(level)
+                .collect(),
+        };
+        Self::OtherSpelling(format!(".{}", path.trim_start_matches('.')))
+    }
+}
+
 impl<'a> JsonText<'a> {
     /// The value as JSON.
     pub const fn as_json(self) -> &'a str {
@@ -112,7 +196,7 @@ impl<'a> JsonText<'a> {
 }
 
 /// Finds the member of an object with this name, or the element of an array with this index.
-struct JsonChild<'a>(&'a str);
+struct JsonChild<'a>(&'a PathLevel);
 
 impl<'de> Visitor<'de> for JsonChild<'_> {
     type Value = Option<&'de RawValue>;
@@ -134,9 +218,9 @@ impl<'de> Visitor<'de> for JsonChild<'_> {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut elements: A) -> Result<Self::Value, A::Error> {
-        let (wanted, mut at, mut found) = (self.0.parse::<usize>().ok(), 0, None);
+        let (wanted, mut at, mut found) = (self.0, 0, None);
         while let Some(element) = elements.next_element()? {
-            if wanted == Some(at) {
+            if *wanted == PathLevel::Index(at) {
                 found = Some(element);
             }
             at += 1;
@@ -146,7 +230,7 @@ impl<'de> Visitor<'de> for JsonChild<'_> {
 }
 
 /// Compares the name of a member without copying it.
-struct NameIs<'a>(&'a str);
+struct NameIs<'a>(&'a PathLevel);
 
 impl<'de> DeserializeSeed<'de> for NameIs<'_> {
     type Value = bool;
@@ -164,6 +248,54 @@ impl Visitor<'_> for NameIs<'_> {
     }
 
     fn visit_str<E>(self, name: &str) -> Result<bool, E> {
-        Ok(name == self.0)
+        Ok(matches!(self.0, PathLevel::Field(wanted) if wanted == name))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_finds_what_jq_finds() {
+        let payload = br#"{"a": {"b-c": [1, {"}|": 2}], "0": 3}, "_1": 4}"#;
+        for (path, expected) in [
+            ("._1", Some("4")),
+            (r#".a."b-c"[0]"#, Some("1")),
+            (r#".["a"]["b-c"].[1]."}|""#, Some("2")),
+            (r#".a."0""#, Some("3")),
+            (".a[0]", None),
+            (r#".a."b-c"."0""#, None),
+        ] {
+            let found = JsonPath::parse(path).unwrap().find(payload).unwrap();
+            assert_eq!(found.map(JsonText::as_json), expected, "{path}");
+        }
+    }
+
+    #[test]
+    fn what_jq_would_compute_is_no_path() {
+        for text in [
+            "", ".", "..a", ".a.", ".a-b", ".0", ".a[]", ".a[-1]", ".ä", ".a | .b", ".\"a",
+        ] {
+            assert_eq!(
+                JsonPath::parse(text),
+                Err(InvalidJsonPath::Syntax),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn another_spelling_is_refused_with_the_right_one() {
+        for (text, right) in [
+            ("/order/id", ".order.id"),
+            ("/0/a~1b", r#".[0]."a/b""#),
+            ("$.order.id", ".order.id"),
+            ("meta.seq-no", r#".meta."seq-no""#),
+        ] {
+            let error = InvalidJsonPath::OtherSpelling(right.to_owned());
+            assert_eq!(JsonPath::parse(text), Err(error));
+            assert!(JsonPath::parse(right).is_ok(), "{right}");
+        }
     }
 }

@@ -52,7 +52,7 @@ pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_
 pub use id::{
     BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, QueueId, Seq,
 };
-pub use json::{InvalidJsonPointer, JsonPointer, JsonText, NotJson};
+pub use json::{InvalidJsonPath, JsonPath, JsonText, NotJson, PathLevel};
 pub use memory::MemoryBudget;
 pub use message::{Expiry, Message, PayloadFormat, Properties, QoS};
 pub use outage::{Outage, ReconnectOutcome};

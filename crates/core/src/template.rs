@@ -12,7 +12,7 @@ use bytes::Bytes;
 use self::filter::TemplateFilter;
 pub use self::parse::{InvalidTemplate, TemplateProblem};
 pub use self::shape::TopicShape;
-use crate::{InvalidTopic, JsonPointer, MessageId, Name, NotJson, StoredMessage, Timestamp, Topic};
+use crate::{InvalidTopic, JsonPath, MessageId, Name, NotJson, StoredMessage, Timestamp, Topic};
 
 /// A parsed template such as `plants/7/{topic}`.
 ///
@@ -24,7 +24,7 @@ use crate::{InvalidTopic, JsonPointer, MessageId, Name, NotJson, StoredMessage, 
 /// | `{topic[..2]}`, `{topic[1..3]}` | the first two; the second and the third |
 /// | `{session}`, `{route}` | the names of the source session and of the route |
 /// | `{header[name]}` | the first user property with this name, in upper or lower case |
-/// | `{json[/order/id]}` | the value at this [`JsonPointer`] in the payload |
+/// | `{.order.id}` | the value at this [`JsonPath`] in the payload |
 /// | `{payload}` | the whole payload |
 /// | `{id}`, `{received}` | the id of the message, and the time of its arrival (RFC 3339) |
 /// | `{{`, `}}` | a brace |
@@ -65,9 +65,9 @@ enum TemplateField {
     Session,
     Route,
     Header(String),
-    Json(JsonPointer),
-    /// `{json[…]|tojson}`: the value as it is written in the payload.
-    JsonSource(JsonPointer),
+    Json(JsonPath),
+    /// `{.field|tojson}`: the value as it is written in the payload.
+    JsonSource(JsonPath),
     Payload,
     Id,
     Received,
@@ -394,7 +394,7 @@ impl TemplateField {
     fn read<'a>(&self, context: &TemplateContext<'a>) -> Result<Option<Cow<'a, str>>, RenderError> {
         let stored = context.message;
         let payload = stored.map(|stored| &*stored.message.payload);
-        let json = |pointer: &JsonPointer| payload.map_or(Ok(None), |json| pointer.find(json));
+        let json = |path: &JsonPath| payload.map_or(Ok(None), |json| path.find(json));
         Ok(match self {
             Self::Levels { from, to } => Some(levels(context.topic.as_str(), *from, *to)?.into()),
             Self::Session => Some(context.session.as_str().into()),
@@ -404,10 +404,8 @@ impl TemplateField {
                 let (_, value) = headers.find(|(name, _)| name.eq_ignore_ascii_case(wanted))?;
                 Some(value.into())
             }),
-            Self::Json(pointer) => json(pointer)?.map(crate::JsonText::to_text).transpose()?,
-            Self::JsonSource(pointer) => {
-                Some(json(pointer)?.map_or("null", |it| it.as_json()).into())
-            }
+            Self::Json(path) => json(path)?.map(crate::JsonText::to_text).transpose()?,
+            Self::JsonSource(path) => Some(json(path)?.map_or("null", |it| it.as_json()).into()),
             Self::Payload => {
                 let text = std::str::from_utf8(payload.unwrap_or_default());
                 Some(text.map_err(|_| RenderError::NotText)?.into())

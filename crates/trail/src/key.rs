@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use bridge_core::{InvalidJsonPointer, JsonPointer, Message};
+use bridge_core::{InvalidJsonPath, JsonPath, Message};
 
 /// Only this many bytes of a key are recorded and compared.
 const MAX_KEY_BYTES: usize = 128;
@@ -12,43 +12,37 @@ const MAX_KEY_BYTES: usize = 128;
 pub enum TrailKey {
     /// In the first header (user property) with this name, in capital or small letters.
     Header(Arc<str>),
-    /// In the payload, at the JSON pointer.
-    Pointer(JsonPointer),
+    /// In the payload.
+    Field(JsonPath),
 }
 
 /// Why a text is not a [`TrailKey`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidTrailKey {
     /// The text is empty.
     #[error("the name of a header must not be empty")]
     Empty,
-    /// The text is a path of jq or of `JSONPath`.
-    #[error("this looks like a path in the payload, but is not a JSON pointer")]
-    OtherPath,
-    /// The text is a template, but not one that a trail key can be.
-    #[error("of all templates, only one `{{header[…]}}` or one `{{json[…]}}` is possible here")]
-    OtherTemplate,
-    /// The pointer is wrong.
+    /// The text is a template.
+    #[error("this is a template, but only a field or a header is possible here")]
+    Template,
+    /// The path is wrong.
     #[error(transparent)]
-    Pointer(#[from] InvalidJsonPointer),
+    Path(#[from] InvalidJsonPath),
 }
 
 impl TrailKey {
-    /// A text that begins with `/` is a JSON pointer. Any other text is the name of a header. Both may
-    /// also be written as in a template: `{json[/order/id]}`, `{header[order-id]}`.
+    /// A text that begins with `.` is a field of the payload. Any other text is the name of a header.
     ///
     /// # Errors
     /// The text is neither.
     pub fn parse(text: &str) -> Result<Self, InvalidTrailKey> {
-        let placeholder = text.strip_suffix("]}").filter(|it| !it.contains('}'));
-        match placeholder.and_then(|it| it.split_once('[')) {
-            Some(("{json", pointer)) => Ok(Self::Pointer(JsonPointer::parse(pointer)?)),
-            Some(("{header", name)) if !name.is_empty() => Ok(Self::Header(name.into())),
-            _ if text.is_empty() => Err(InvalidTrailKey::Empty),
-            _ if text.starts_with('/') => Ok(Self::Pointer(JsonPointer::parse(text)?)),
-            _ if text.starts_with('{') => Err(InvalidTrailKey::OtherTemplate),
-            _ if text.starts_with('.') || text.starts_with("$.") => Err(InvalidTrailKey::OtherPath),
-            _ => Ok(Self::Header(text.into())),
+        match text.chars().next() {
+            None => Err(InvalidTrailKey::Empty),
+            Some('{') => Err(InvalidTrailKey::Template),
+            Some(first) if matches!(first, '.' | '/') || text.starts_with("$.") => {
+                Ok(Self::Field(JsonPath::parse(text)?))
+            }
+            Some(_) => Ok(Self::Header(text.into())),
         }
     }
 
@@ -60,7 +54,7 @@ impl TrailKey {
                 let (_, value) = headers.find(|(name, _)| name.eq_ignore_ascii_case(wanted))?;
                 recorded(value)
             }
-            Self::Pointer(pointer) => in_payload(pointer, &message.payload),
+            Self::Field(path) => in_payload(path, &message.payload),
         }
     }
 }
@@ -78,9 +72,9 @@ fn recorded(key: &str) -> Option<String> {
     (!key.is_empty()).then(|| shortened(key).to_owned())
 }
 
-/// The text or the number at a JSON pointer. A number keeps its digits as they are written.
-pub(crate) fn in_payload(pointer: &JsonPointer, payload: &[u8]) -> Option<String> {
-    let value = pointer.find_in_first(payload)?;
+/// The text or the number at `path`. A number keeps its digits as they are written.
+pub(crate) fn in_payload(path: &JsonPath, payload: &[u8]) -> Option<String> {
+    let value = path.find_in_first(payload)?;
     match value.as_json().bytes().next()? {
         b'"' | b'-' | b'0'..=b'9' => recorded(&value.to_text().ok()?),
         _ => None,
@@ -105,17 +99,15 @@ mod tests {
                           "o": {}, "null": null, "empty": ""}"#;
         for (setting, expected) in [
             ("order-id", Some("ORDER-1")),
-            ("{header[order-id]}", Some("ORDER-1")),
-            ("{json[/a~1b/~0/0]}", Some("1")),
             ("other", None),
-            ("/a~1b/~0/1", Some("xä")),
-            ("/a~1b/~0/0", Some("1")),
-            ("/a~1b/~0/2", None),
-            ("/n", Some("123456789012345678901234567890")),
-            ("/n/deeper", None),
-            ("/o", None),
-            ("/null", None),
-            ("/empty", None),
+            (r#"."a/b"."~"[1]"#, Some("xä")),
+            (r#"."a/b"."~"[0]"#, Some("1")),
+            (r#"."a/b"."~"[2]"#, None),
+            (".n", Some("123456789012345678901234567890")),
+            (".n.deeper", None),
+            (".o", None),
+            (".null", None),
+            (".empty", None),
         ] {
             assert_eq!(key(setting, payload).as_deref(), expected, "{setting}");
         }
@@ -125,24 +117,29 @@ mod tests {
     fn a_hostile_payload_has_a_short_key_or_none() {
         let (open, close) = ("[".repeat(200_000), "]".repeat(200_000));
         let deep = format!(r#"{{"deep": {open}{close}, "id": "A"}}"#);
-        assert_eq!(key("/id", deep).as_deref(), Some("A"));
-        assert_eq!(key("/0/0", open), None);
-        assert_eq!(key("/id", [0xff, 0, b'{']), None);
+        assert_eq!(key(".id", deep).as_deref(), Some("A"));
+        assert_eq!(key(".[0][0]", open), None);
+        assert_eq!(key(".id", [0xff, 0, b'{']), None);
         let digits = format!(r#"{{"id": {}}}"#, "9".repeat(200_000));
-        assert_eq!(key("/id", digits), Some("9".repeat(128)));
+        assert_eq!(key(".id", digits), Some("9".repeat(128)));
         let long = format!(r#"{{"id": "x{}"}}"#, "ä".repeat(1_000));
-        assert_eq!(key("/id", long).unwrap().len(), 127);
+        assert_eq!(key(".id", long).unwrap().len(), 127);
     }
 
     #[test]
     fn a_wrong_setting_is_refused() {
         for (text, error) in [
             ("", InvalidTrailKey::Empty),
-            (".order.id", InvalidTrailKey::OtherPath),
-            ("$.order.id", InvalidTrailKey::OtherPath),
-            ("/a~b", InvalidJsonPointer::Escape.into()),
-            ("{topic}", InvalidTrailKey::OtherTemplate),
-            (&"/a".repeat(17), InvalidJsonPointer::TooDeep.into()),
+            (
+                "/order/id",
+                InvalidJsonPath::OtherSpelling(".order.id".into()).into(),
+            ),
+            (
+                "$.order",
+                InvalidJsonPath::OtherSpelling(".order".into()).into(),
+            ),
+            ("{json[/a]}", InvalidTrailKey::Template),
+            (&".a".repeat(17), InvalidJsonPath::TooDeep.into()),
         ] {
             assert_eq!(TrailKey::parse(text), Err(error));
         }

@@ -249,13 +249,13 @@ impl Trail {
         let Some(recorder) = &self.recorder else {
             return;
         };
-        let (mut record, mut pointer) = (record(), None);
+        let (mut record, mut path) = (record(), None);
         match &self.key {
-            Some(TrailKey::Pointer(to_key)) => pointer = Some(to_key.clone()),
+            Some(TrailKey::Field(to_key)) => path = Some(to_key.clone()),
             Some(header) => record.key = header.of(message),
             None => {}
         }
-        recorder.add(record, Some((message.payload.clone(), pointer)));
+        recorder.add(record, Some((message.payload.clone(), path)));
     }
 
     /// Adds the record of a message whose payload the bridge never had. `lost` records before it

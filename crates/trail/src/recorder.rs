@@ -36,8 +36,8 @@ pub(crate) struct Recorder {
     is_behind: AtomicBool,
 }
 
-/// The payload of a record whose digest is still missing, and the JSON pointer to its key.
-pub(crate) type UnreadPayload = (Bytes, Option<bridge_core::JsonPointer>);
+/// The payload of a record whose digest is still missing, and the path of its key.
+pub(crate) type UnreadPayload = (Bytes, Option<bridge_core::JsonPath>);
 
 #[derive(Debug, Default)]
 struct RecordBuffer {
@@ -390,10 +390,10 @@ impl Recorder {
 
 /// Adds what has to be read from the payload.
 fn complete((mut record, payload): (TrailRecord, Option<UnreadPayload>)) -> TrailRecord {
-    if let Some((payload, pointer)) = payload {
+    if let Some((payload, path)) = payload {
         record.digest = PayloadDigest::of(&payload);
-        if let Some(pointer) = pointer {
-            record.key = key::in_payload(&pointer, &payload);
+        if let Some(path) = path {
+            record.key = key::in_payload(&path, &payload);
         }
     }
     record

@@ -45,7 +45,7 @@ async fn i07_with_20_kills_under_load_on_change_and_dedupe_lose_no_change_and_no
     steps: [dedupe: { id: .id }]
     bindings:
       first: { session: cloud, topic: "first" }
-      changes: { session: cloud, topic: "changes/{topic}", steps: [on_change: { ignore: [id] }] }
+      changes: { session: cloud, topic: "changes/{topic}", steps: [on_change: { ignore: [.id] }] }
 "#;
     let admin = PortLease::take();
     let installation = installation([&plant, &cloud], &admin, routes);

@@ -1,7 +1,7 @@
 //! Parses the text of a template into its parts.
 
 use super::{Template, TemplateField, TemplateFilter, TemplatePart};
-use crate::{InvalidJsonPointer, JsonPointer};
+use crate::{InvalidJsonPath, JsonPath};
 
 /// The largest bound of a range: a topic of 65,535 bytes has at most 65,536 levels.
 const MAX_LEVEL: usize = 65_536;
@@ -39,9 +39,12 @@ pub enum TemplateProblem {
          unix_time('ms') with 's', 'ms', 'us' or 'ns'"
     )]
     Filter,
-    /// The text between `json[` and `]` is wrong.
+    /// The path of a field of the payload is wrong.
     #[error(transparent)]
-    Pointer(#[from] InvalidJsonPointer),
+    Path(#[from] InvalidJsonPath),
+    /// The former placeholder `{json[/a]}`. This has its path as in jq.
+    #[error("`{{json[…]}}` no longer exists: write `{{{0}}}`")]
+    Pointer(String),
     /// The text between `[` and `]` is not an index or a range.
     #[error("`[{0}]` selects no levels: write [1], [2..], [..2] or [1..3], counted from 0")]
     Range(String),
@@ -111,20 +114,13 @@ pub(super) fn template(text: &str, wildcards: &[char]) -> Result<Template, Inval
 }
 
 /// Parses the placeholder at the beginning of `text`, which follows a `{`, and returns the rest.
-/// `inner` is `text` up to the first `}`; only the argument of a filter may contain that brace.
+/// `inner` is `text` up to the first `}`; only a quoted text may contain that brace.
 fn placeholder<'a>(
     inner: &str,
     text: &'a str,
     wildcards: &[char],
 ) -> Result<(TemplatePart, &'a str), TemplateProblem> {
-    // The name of a header or of a JSON member may contain `|`.
-    let mut names = inner
-        .match_indices('|')
-        .filter_map(|(at, _)| inner.get(..at));
-    let name = names.find(|name| !name.contains('[') || name.trim_end().ends_with(']'));
-    let name = name.unwrap_or(inner);
-    let mut field = field(name.trim())?;
-    let mut rest = text.get(name.len()..).unwrap_or_default();
+    let (mut field, mut rest) = first_field(inner, text)?;
     let mut filters = Vec::new();
     while let Some(after) = rest.strip_prefix('|') {
         let (filter, after) = filter(after.trim_start()).ok_or(TemplateProblem::Filter)?;
@@ -132,8 +128,8 @@ fn placeholder<'a>(
             return Err(TemplateProblem::Wildcard(wildcard));
         }
         match (&field, filter) {
-            (TemplateField::Json(pointer), TemplateFilter::ToJson) if filters.is_empty() => {
-                field = TemplateField::JsonSource(pointer.clone());
+            (TemplateField::Json(path), TemplateFilter::ToJson) if filters.is_empty() => {
+                field = TemplateField::JsonSource(path.clone());
             }
             (_, filter) => filters.push(filter),
         }
@@ -141,6 +137,31 @@ fn placeholder<'a>(
     }
     let rest = rest.strip_prefix('}').ok_or(TemplateProblem::Filter)?;
     Ok((TemplatePart::Placeholder(field, filters), rest))
+}
+
+/// Parses what a placeholder reads, and returns the rest.
+fn first_field<'a>(
+    inner: &str,
+    text: &'a str,
+) -> Result<(TemplateField, &'a str), TemplateProblem> {
+    if inner.trim_start().starts_with('.') {
+        let (path, rest) = JsonPath::parse_prefix(text.trim_start())?;
+        let rest = Some(rest.trim_start()).filter(|rest| rest.starts_with(['|', '}']));
+        return Ok((
+            TemplateField::Json(path),
+            rest.ok_or(InvalidJsonPath::Syntax)?,
+        ));
+    }
+    // The name of a header may contain `|`.
+    let mut names = inner
+        .match_indices('|')
+        .filter_map(|(at, _)| inner.get(..at));
+    let name = names.find(|name| !name.contains('[') || name.trim_end().ends_with(']'));
+    let name = name.unwrap_or(inner);
+    Ok((
+        field(name.trim())?,
+        text.get(name.len()..).unwrap_or_default(),
+    ))
 }
 
 fn field(text: &str) -> Result<TemplateField, TemplateProblem> {
@@ -154,7 +175,12 @@ fn field(text: &str) -> Result<TemplateField, TemplateProblem> {
         ("received", _) => TemplateField::Received,
         (_, Some(("topic", selector))) => range(selector)?,
         (_, Some(("header", name))) if !name.is_empty() => TemplateField::Header(name.to_owned()),
-        (_, Some(("json", pointer))) => TemplateField::Json(JsonPointer::parse(pointer)?),
+        (_, Some(("json", pointer))) => {
+            return Err(match InvalidJsonPath::of_other_spelling(pointer) {
+                InvalidJsonPath::OtherSpelling(path) => TemplateProblem::Pointer(path),
+                error => error.into(),
+            });
+        }
         _ => return Err(TemplateProblem::Unknown(text.to_owned())),
     })
 }

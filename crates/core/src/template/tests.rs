@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::{InvalidJsonPointer, Message, MessageStage, TopicFilter};
+use crate::{InvalidJsonPath, Message, MessageStage, TopicFilter};
 
 fn name(text: &str) -> Name {
     Name::parse(text).unwrap()
@@ -44,16 +44,16 @@ fn a_topic_can_have_headers_json_values_and_other_separators() {
             r#"{ topic | replace( "/" , '}' ) | replace('s','') }"#,
             Ok("}1"),
         ),
-        ("{json[/site]|replace('/', '_')}/{topic[1]}", Ok("x_y/1")),
+        ("{.site|replace('/', '_')}/{topic[1]}", Ok("x_y/1")),
         ("{header[a|b]}{header[a|b]|replace('7', '|')}", Ok("7|")),
         (
             "{header[none]|default('x')}/{topic[5]|default('y')}",
             Ok("x/y"),
         ),
         ("keys/{header[none]}", Err(MissingValue)),
-        ("keys/{json[/none]}", Err(MissingValue)),
-        ("{json[/line]}", Err(ControlCharacter)),
-        ("{json[/wild]}", Err(InvalidTopic::Wildcard('+').into())),
+        ("keys/{.none}", Err(MissingValue)),
+        ("{.line}", Err(ControlCharacter)),
+        ("{.wild}", Err(InvalidTopic::Wildcard('+').into())),
     ] {
         assert_eq!(
             render(template, "s/1"),
@@ -75,35 +75,29 @@ fn a_value_is_exactly_what_the_message_has() {
         ("{header[none]}", None),
         ("{id}", Some("11111111-1111-1111-1111-111111111111")),
         ("{received}", Some("2023-11-14T22:13:20.123Z")),
-        ("{json[/n]}", Some("12345678901234567890.10")),
-        ("{json[/s]}", Some("ä\n")),
-        ("{json[/e]}", Some("")),
-        ("{json[/o]}", Some(r#"{"a": [1, true]}"#)),
-        ("{json[/o/a/1]}", Some("true")),
-        ("{json[/null]}", None),
-        ("{json[/n/deeper]}", None),
-        ("{json[/none]|unix_time('s')}", None),
+        ("{.n}", Some("12345678901234567890.10")),
+        ("{.s}", Some("ä\n")),
+        ("{.e}", Some("")),
+        ("{.o}", Some(r#"{"a": [1, true]}"#)),
+        ("{.o.a[1]}", Some("true")),
+        ("{.null}", None),
+        ("{.n.deeper}", None),
+        ("{.none|unix_time('s')}", None),
+        ("{.ms|unix_time('ms')}", Some("2023-11-14T22:13:20.123Z")),
         (
-            "{json[/ms]|unix_time('ms')}",
-            Some("2023-11-14T22:13:20.123Z"),
-        ),
-        (
-            "{json[/ms]|unix_time('ns')}",
+            "{.ms|unix_time('ns')}",
             Some("1970-01-01T00:28:20.000000123Z"),
         ),
+        ("{.sec|unix_time('s')}", Some("2023-11-14T22:13:20.5Z")),
         (
-            "{json[/sec]|unix_time('s')}",
-            Some("2023-11-14T22:13:20.5Z"),
-        ),
-        (
-            "[{json[/e]|tojson},{json[/ms]|tojson},{json[/no]|tojson},{topic|tojson}]",
+            "[{.e|tojson},{.ms|tojson},{.no|tojson},{topic|tojson}]",
             Some(r#"["",1700000000123,null,"a/b"]"#),
         ),
     ] {
         let expected = expected.map_or(TemplateValue::Missing, TemplateValue::from);
         assert_eq!(value(template, payload), Ok(expected), "{template}");
     }
-    for wrong in ["{json[/ms]|unix_time('s')}", "{json[/e]|unix_time('s')}"] {
+    for wrong in ["{.ms|unix_time('s')}", "{.e|unix_time('s')}"] {
         assert_eq!(value(wrong, payload), Err(RenderError::NotUnixTime));
     }
 }
@@ -117,7 +111,7 @@ fn only_a_template_that_reads_json_needs_json() {
         Ok(TemplateValue::Payload(binary.into()))
     );
     assert_eq!(value("x{payload}", binary), Err(RenderError::NotText));
-    assert_eq!(value("{json[/a]|default('-')}", binary), Ok("-".into()));
+    assert_eq!(value("{.a|default('-')}", binary), Ok("-".into()));
     for payload in [
         "",
         "21.5",
@@ -125,11 +119,7 @@ fn only_a_template_that_reads_json_needs_json() {
         r#"{"a": 1} {"a": 2}"#,
         r#"{"a": "\ud800"}"#,
     ] {
-        assert_eq!(
-            value("{json[/a]}", payload),
-            Err(NotJson.into()),
-            "{payload}"
-        );
+        assert_eq!(value("{.a}", payload), Err(NotJson.into()), "{payload}");
     }
 }
 
@@ -138,11 +128,11 @@ fn i25_a_hostile_payload_costs_no_more_than_its_length() {
     let (open, close) = ("[".repeat(200_000), "]".repeat(200_000));
     let digits = "9".repeat(200_000);
     let payload = format!(r#"{{"deep": {open}{close}, "n": {digits}, "a": 1}}"#);
-    assert_eq!(value("{json[/a]}", payload.clone()), Ok("1".into()));
-    assert_eq!(value("{json[/0/0]}", open), Err(NotJson.into()));
-    let time = value("{json[/n]|unix_time('s')}", payload.clone());
+    assert_eq!(value("{.a}", payload.clone()), Ok("1".into()));
+    assert_eq!(value("{.[0][0]}", open), Err(NotJson.into()));
+    let time = value("{.n|unix_time('s')}", payload.clone());
     assert_eq!(time, Err(RenderError::NotUnixTime));
-    let grown = value("{json[/n]|replace('9', '99')}", payload);
+    let grown = value("{.n|replace('9', '99')}", payload);
     assert_eq!(grown, Err(RenderError::TooLong));
 }
 
@@ -239,7 +229,13 @@ fn a_template_error_says_where_it_is() {
         ("{topic[2..1]}", 0, 13, EmptyRange("2..1".into())),
         ("{topic[..0]}", 0, 12, EmptyRange("..0".into())),
         ("{header[]}", 0, 10, Unknown("header[]".into())),
-        ("{json[a.b]}", 0, 11, InvalidJsonPointer::NoSlash.into()),
+        (
+            "{json[/a/b]}",
+            0,
+            12,
+            TemplateProblem::Pointer(".a.b".into()),
+        ),
+        ("{.a-b}", 0, 6, InvalidJsonPath::Syntax.into()),
         ("{topic|upper}", 0, 13, Filter),
         ("{topic|replace(/,.)}", 0, 20, Filter),
         ("{topic|replace('', 'a')}", 0, 24, Filter),

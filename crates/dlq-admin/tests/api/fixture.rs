@@ -257,7 +257,7 @@ impl Fixture {
             expect_every: None,
             retired: false,
             moved_from: None,
-            trail_key: Some(bridge_trail::TrailKey::parse("/order").unwrap()),
+            trail_key: Some(bridge_trail::TrailKey::parse(".order").unwrap()),
             mode: DeliveryMode::StoreAndForward,
             bindings,
         };

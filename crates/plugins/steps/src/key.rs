@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use bridge_config::types::Expression;
-use bridge_core::{InvalidStep, StepError, StepInput};
+use bridge_core::{InvalidStep, PathLevel, StepError, StepInput};
 use jaq_json::Val;
 use jaq_std::ValT as _;
 
@@ -79,9 +79,9 @@ impl StateKey {
 // === impl ValueFingerprint ===
 
 impl ValueFingerprint {
-    /// Adds `value` without the fields in `ignored`, such as `ts` or `meta.seq`. In an array they are
+    /// Adds `value` without the fields in `ignored`, such as `.ts` or `.meta.seq`. In an array they are
     /// left out of each item.
-    pub(crate) fn add(&mut self, value: &Val, ignored: &[&[u8]]) {
+    pub(crate) fn add(&mut self, value: &Val, ignored: &[&[PathLevel]]) {
         charge(2);
         match value {
             Val::Arr(items) => {
@@ -96,12 +96,16 @@ impl ValueFingerprint {
                 for (name, field) in sorted_fields(fields) {
                     charge(ignored.len());
                     let bytes = name.as_bytes().unwrap_or_default();
-                    if !ignored.contains(&bytes) {
-                        let inner = ignored.iter();
-                        let inner =
-                            inner.filter_map(|path| path.strip_prefix(bytes)?.strip_prefix(b"."));
+                    let inner = ignored.iter().filter_map(|path| match path {
+                        [PathLevel::Field(first), rest @ ..] if first.as_bytes() == bytes => {
+                            Some(rest)
+                        }
+                        _ => None,
+                    });
+                    let inner: Vec<_> = inner.collect();
+                    if !inner.iter().any(|rest| rest.is_empty()) {
                         self.add(name, &[]);
-                        self.add(field, &inner.collect::<Vec<_>>());
+                        self.add(field, &inner);
                     }
                 }
                 self.shape.push(b'}');

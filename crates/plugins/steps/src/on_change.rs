@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use bridge_config::types::{Expression, duration};
-use bridge_core::{InvalidStep, Step, StepError, StepInput, StepOutput, StepState};
+use bridge_core::{
+    InvalidStep, JsonPath, PathLevel, Step, StepError, StepInput, StepOutput, StepState,
+};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -24,7 +26,8 @@ pub struct OnChangeSettings {
     /// A number has changed only if it differs by more than this from the last one that passed.
     #[schemars(range(min = 0))]
     pub deadband: Option<f64>,
-    /// Fields of the value that are not compared, such as `ts` or `meta.seq`.
+    /// Fields of the value that are not compared, such as `.ts` or `.meta.seq`; in a list, they are
+    /// left out of each item.
     #[serde(default)]
     pub ignore: Vec<String>,
     /// A message without a change passes if the last one passed at least this long ago.
@@ -38,25 +41,23 @@ pub struct OnChange {
     key: StateKey,
     value: Option<Program>,
     deadband: Option<f64>,
-    ignore: Vec<String>,
+    ignore: Vec<JsonPath>,
     heartbeat: Option<Duration>,
 }
 
 impl OnChange {
     /// # Errors
-    /// An expression does not compile, or `ignore` has something else than the name of a field.
+    /// An expression does not compile, or `ignore` has something else than a field.
     pub fn new(settings: OnChangeSettings) -> Result<Self, InvalidStep> {
-        let is_invalid = |name: &&String| name.is_empty() || name.starts_with('.');
-        if let Some(name) = settings.ignore.iter().find(is_invalid) {
-            let message = format!("`{name}` is not the name of a field");
-            let remedy = "write it without a dot in front, such as `ts` or `meta.seq`";
-            return Err(InvalidStep::new(message, remedy).in_field("ignore"));
-        }
         Ok(Self {
             key: StateKey::new("key", settings.key)?,
             value: compile_field("value", settings.value)?,
             deadband: settings.deadband,
-            ignore: settings.ignore,
+            ignore: settings
+                .ignore
+                .iter()
+                .map(|text| ignored_field(text))
+                .collect::<Result<_, _>>()?,
             heartbeat: settings.heartbeat,
         })
     }
@@ -74,7 +75,7 @@ impl OnChange {
                 Some(program) => program.output(input)?,
                 None => payload_value(input)?,
             };
-            let ignored: Vec<_> = self.ignore.iter().map(String::as_bytes).collect();
+            let ignored: Vec<_> = self.ignore.iter().map(JsonPath::levels).collect();
             let mut fingerprint = ValueFingerprint {
                 shape: Vec::new(),
                 numbers: self.deadband.map(|_| Vec::new()),
@@ -116,4 +117,21 @@ impl Step for OnChange {
         state.remember(&key, new.into_boxed_slice().into());
         Ok(StepOutput::Pass)
     }
+}
+
+fn ignored_field(text: &str) -> Result<JsonPath, InvalidStep> {
+    let invalid = |message: String, remedy| InvalidStep::new(message, remedy).in_field("ignore");
+    let path = JsonPath::parse(text).map_err(|error| invalid(error.to_string(), ""))?;
+    if path
+        .levels()
+        .iter()
+        .any(|it| matches!(it, PathLevel::Index(_)))
+    {
+        let remedy = "leave out the index: `.items.ts` ignores `ts` in each item";
+        return Err(invalid(
+            format!("`{text}` names one item of a list"),
+            remedy,
+        ));
+    }
+    Ok(path)
 }

@@ -150,7 +150,7 @@ impl Transport for Kafka {
         {
             section.key("timestamp").error(
                 "this is not a time",
-                "write it like \"{received}\" or \"{json[/time]}\"",
+                "write it like \"{received}\" or \"{.time}\"",
             );
         }
         if constant("partition").is_some_and(|text| partition_number(text).is_none()) {

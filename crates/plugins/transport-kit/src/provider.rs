@@ -14,7 +14,7 @@ use bridge_core::{
 use crate::{Identity, Roles, Session};
 
 const PLACEHOLDERS: &str = "placeholders are {topic}, {topic[1]}, {topic[2..]}, {header[name]}, \
-    {json[/name]}, {payload}, {id}, {received}, {session} and {route}";
+    {.name}, {payload}, {id}, {received}, {session} and {route}";
 
 /// An entry of the registry: it reads the sessions and the bindings of one protocol. Every
 /// [`Transport`](crate::Transport) is one.
@@ -281,6 +281,9 @@ pub fn accept_template<T>(field: &Cursor<'_>, parsed: Result<T, InvalidTemplate>
             {
                 let remedy = format!("{PLACEHOLDERS}; for a literal brace write `{{{{`");
                 part.error("this value contains a `{…}` that is no valid placeholder", &remedy);
+            }
+            TemplateProblem::Pointer(_) if !field.shown().contains("json[") => {
+                part.error("`{json[/name]}` no longer exists: write `{.name}`", "");
             }
             TemplateProblem::Unknown(_) | TemplateProblem::Unclosed | TemplateProblem::Unopened => {
                 part.error(error.problem, PLACEHOLDERS);

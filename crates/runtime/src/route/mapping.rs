@@ -319,7 +319,7 @@ mod tests {
     #[test]
     fn a_template_without_a_result_names_itself_in_the_dead_letter() {
         let mut spec = binding();
-        let column = Template::parse("{json[/t]}").unwrap();
+        let column = Template::parse("{.t}").unwrap();
         spec.envelope.parameters = vec![("columns.t".to_owned(), column)];
         let why =
             "not sent: `columns.t` has no value: the payload is not a valid JSON object or array";

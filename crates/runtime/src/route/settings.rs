@@ -47,8 +47,8 @@ pub struct RouteSection {
     #[schemars(transform = duration("1s", "365d"))]
     pub expect_every: Option<Duration>,
     /// Where a message has the value by which `find --key` finds it, such as the number of an
-    /// order: the name of a header (in MQTT 5: a user property), or a JSON pointer into the payload,
-    /// such as `/order/id`; the trail records this value.
+    /// order: the name of a header (in MQTT 5: a user property), or a field of the payload,
+    /// such as `.order.id`; the trail records this value.
     trail_key: Option<String>,
     /// `true`: the route unsubscribes, and only delivers the messages that wait; the condition
     /// `removable` says when you can delete it.
@@ -222,8 +222,7 @@ struct DeadLetterSection {
 impl RouteSection {
     /// Checks `trail_key`.
     pub fn trail_key(&self, section: &Cursor<'_>) -> Option<TrailKey> {
-        let remedy = "write the name of a header, such as `order-id`, or a JSON pointer, such as \
-                      `/order/id`";
+        let remedy = "write a field of the payload, such as `.order.id`, or the name of a header, such as `order-id`";
         let key = TrailKey::parse(self.trail_key.as_ref()?);
         key.inspect_err(|error| section.at("trail_key").error(error, remedy))
             .ok()

@@ -76,7 +76,7 @@ fn a_search_by_key_reads_no_records_of_a_file_without_the_key() {
 
 #[test]
 fn a_payload_may_begin_with_a_byte_order_mark() {
-    let pointer = bridge_core::JsonPointer::parse("/id").unwrap();
+    let pointer = bridge_core::JsonPath::parse(".id").unwrap();
     let key = key::in_payload(&pointer, "\u{feff}{\"id\":7}".as_bytes());
     assert_eq!(key.as_deref(), Some("7"));
 }

@@ -14,7 +14,7 @@ use super::limits::has_fixed_topics;
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct MqttBindingSection {
     /// A template for the topic to publish to; `{topic}` is the topic of the received message,
-    /// `{topic[1]}` its second level, `{header[name]}` a header and `{json[/name]}` a value of the payload.
+    /// `{topic[1]}` its second level, `{header[name]}` a header and `{.name}` a value of the payload.
     #[schemars(extend("default" = "{topic}"))]
     topic: String,
     /// Instead of `topic`: whole levels to remove from the beginning, for example "plants/7/"; a

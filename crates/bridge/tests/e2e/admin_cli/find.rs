@@ -22,7 +22,7 @@ async fn until_state(site: &Site, search: &str, state: &str) -> String {
 #[tokio::test]
 async fn i30_a_message_is_found_by_its_key_and_its_payload_wherever_it_is() {
     let mut site = Site::start_with(admin, |config| {
-        let config = config.route("trail_key: /order/id");
+        let config = config.route("trail_key: .order.id");
         config.binding("topic: \"erp/{topic}\"")
     })
     .await;

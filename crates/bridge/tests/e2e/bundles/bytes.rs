@@ -138,7 +138,7 @@ async fn readings_that_mostly_repeat_need_a_tenth_with_on_change() {
     let (readings, changes) = readings(5);
     compare(
         &readings,
-        "steps: [{ on_change: { ignore: [ts] } }]",
+        "steps: [{ on_change: { ignore: [.ts] } }]",
         changes,
         10,
     )

@@ -117,7 +117,7 @@ const CHANGES: &[(&str, &str)] = &[
     ("      qos: 1\n", "      qos: 2\n"),
     ("retained_replays: forward", "retained_replays: skip"),
     ("delivery: store_and_forward", "delivery: outbox"),
-    ("trail_key: /order/id", "trail_key: order-id"),
+    ("trail_key: .order.id", "trail_key: order-id"),
     (".temp != null", ".temp > 0"),
     ("deadband: 2", "deadband: 0.25"),
     ("delivery: direct_hold\n", "delivery: outbox\n"),

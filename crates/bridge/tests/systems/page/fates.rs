@@ -151,7 +151,7 @@ const UNROUTED: &str = "const ask = window.fetch; \
 async fn a_message_is_found_by_its_key_and_a_gap_is_shown_beside_the_results() {
     let routes = "  orders:
     from: { session: plant, topics: [orders] }
-    trail_key: /id
+    trail_key: .id
     bindings: { erp: { session: historian, topic: erp/in } }
 ";
     let stage = Stage::with(StageOptions {

@@ -18,7 +18,7 @@ struct Findings {
 impl Group {
     async fn with_keys(count: usize) -> Self {
         let mut group = Self::prepare(Reading::Shared).await;
-        group.route = "trail_key: /id";
+        group.route = "trail_key: .id";
         for _ in 0..count {
             group.add().await;
         }
@@ -184,7 +184,7 @@ async fn i30_messages_that_wait_at_another_replica_are_found_and_a_killed_one_is
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_older_database_is_upgraded_and_the_retention_deletes_chains_of_gone_replicas() {
     let mut group = Group::prepare(Reading::Shared).await;
-    group.route = "trail_key: /id";
+    group.route = "trail_key: .id";
     // To the others, a replica without a trail looks like one of an older version.
     group.top = "trail: off";
     group.add().await;

@@ -79,7 +79,7 @@ async fn a_record_keeps_key_and_timestamp_and_its_key_can_be_a_topic() {
     kafka.create("in.copy", 1).await;
     let route = "from: { session: other, topics: [in] }, bindings: { \
         out: { session: other, topic: '{topic}.copy' }, \
-        keys: { session: mqtt, topic: \"keys/{header[kafka-key]|default('none')}/{json[/n]}\" } }";
+        keys: { session: mqtt, topic: \"keys/{header[kafka-key]|default('none')}/{.n}\" } }";
     let session = format!("url: 'kafka://{}'", kafka.address());
     let site = ConformanceSetup::start(PROGRAM, &session, route).await;
     let mut subscriber = site.subscriber().await;
@@ -112,7 +112,7 @@ async fn a_record_keeps_key_and_timestamp_and_its_key_can_be_a_topic() {
 async fn levels_become_a_kafka_topic_and_a_publisher_cannot_choose_the_key() {
     let kafka = Tansu::in_memory().await;
     kafka.create("a.b", 1).await;
-    let route = r#"from: { session: mqtt, topics: ['a/#'] }, bindings: { out: { session: other, topic: "{topic|replace('/', '.')}", timestamp: "{json[/at]}" } }"#;
+    let route = r#"from: { session: mqtt, topics: ['a/#'] }, bindings: { out: { session: other, topic: "{topic|replace('/', '.')}", timestamp: "{.at}" } }"#;
     let session = format!("url: 'kafka://{}'", kafka.address());
     let site = ConformanceSetup::start(PROGRAM, &session, route).await;
     site.subscribed().await;

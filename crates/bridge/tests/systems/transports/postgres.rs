@@ -43,8 +43,8 @@ async fn readings_become_typed_rows_through_a_pooler_and_a_bad_one_costs_only_it
         .await;
     let pooler = PgBouncer::start(&server).await;
     let binding = "table: plant.Readings, columns: { id: '{id}', \
-        at: \"{json[/ms]|unix_time('ms')}\", arrived: '{received}', sensor: '{topic[0]}', \
-        value: '{json[/v]}', unit: '{header[unit]}', note: '{json[/note]}', doc: '{payload}', \
+        at: \"{.ms|unix_time('ms')}\", arrived: '{received}', sensor: '{topic[0]}', \
+        value: '{.v}', unit: '{header[unit]}', note: '{.note}', doc: '{payload}', \
         raw: '{payload}' }";
     let site = inserting(&server, &pooler.url(), binding).await;
     let reading = |rest: &str| RawPublish::new("boiler", format!(r#"{{"ms": 1500, {rest}}}"#));
@@ -148,7 +148,7 @@ async fn ten_thousand_messages_become_one_row_each_although_answers_are_lost() {
 async fn i35_a_table_that_does_not_fit_holds_the_binding_and_the_check_says_what_to_do() {
     let server = Postgres::start().await;
     let binding = "table: readings, max_attempts: 1, deferred: { retry_interval: 1s }, \
-        columns: { id: '{id}', at: '{received}', value: '{json[/v]}' }";
+        columns: { id: '{id}', at: '{received}', value: '{.v}' }";
     let site = inserting(&server, &server.url(), binding).await;
     let fails_with = async |words: &str| {
         let (succeeded, output) = command(&site, "check --connect").await;
@@ -339,7 +339,7 @@ routes:
         "`columns` does not have this column",
         "the same value for all messages",
         "`headers` has no effect",
-        "a JSON pointer has a `/` before each level",
+        "`{json[…]}` no longer exists: write `{.v}`",
         "PostgreSQL is only a destination",
     ] {
         assert!(report.contains(words), "{words}: {report}");

@@ -56,7 +56,7 @@ fn a_deadband_hides_no_other_change() {
 
 #[test]
 fn ignored_fields_are_no_change_and_only_at_their_place() {
-    let mut chain = on_change(|s| s.ignore = vec!["ts".into(), "m.seq".into()]);
+    let mut chain = on_change(|s| s.ignore = vec![".ts".into(), ".m.seq".into()]);
     let payloads = [
         r#"{"ts":1,"v":1,"m":[{"seq":1,"ts":1}]}"#,
         r#"{"v":1.0,"m":[{"seq":2,"ts":1}]}"#,
@@ -86,13 +86,15 @@ fn a_heartbeat_counts_from_the_last_message_that_passed() {
 fn an_error_in_the_settings_names_its_field() {
     let invalid = |settings| OnChange::new(settings).unwrap_err().field;
     let value = Some(jq("("));
-    let ignore = vec![".ts".into()];
     let none = OnChangeSettings::default;
     assert_eq!(invalid(OnChangeSettings { value, ..none() }), Some("value"));
-    assert_eq!(
-        invalid(OnChangeSettings { ignore, ..none() }),
-        Some("ignore")
-    );
+    for wrong in ["ts", "/time", ".items[0].ts", ""] {
+        let ignore = vec![wrong.into()];
+        assert_eq!(
+            invalid(OnChangeSettings { ignore, ..none() }),
+            Some("ignore")
+        );
+    }
 }
 
 #[test]
