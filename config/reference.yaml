@@ -31,8 +31,8 @@ limits:
 
 # Where messages wait. Without this section, they wait in the journal in `data_dir`. With it, they wait in a PostgreSQL
 # database that all replicas share. If a replica does not return, another one sends its messages. The leases are in the
-# same database, so remove the sections `journal` and `lease` when you add this one.
-# `store: { journal: {} }` names the default, and takes the fields of `journal`.
+# same database, so remove the section `lease` when you add this one.
+# `store: { journal: {} }` names the default.
 # store:
 #   postgres:
 #     # Required. The database. Example. The connection to another host is encrypted, and the bridge verifies the
@@ -54,17 +54,6 @@ limits:
 #     # How long the lease of a replica lasts without a renewal. After a crash, another replica sends its messages after
 #     # about this time.
 #     lease_ttl: 15s
-#     # How often a replica renews its lease, and looks for messages of replicas that do not return. Two of these and one
-#     # step_down_grace must fit into lease_ttl.
-#     renew_interval: 4s
-#     # If a replica cannot renew its lease, it begins to close its exclusive sessions this long before the lease ends.
-#     step_down_grace: 3s
-
-# The journal: the files with the waiting messages and the dead letters.
-journal:
-  # The size of one file. The bridge frees disk space one file at a time, so it makes smaller files if `limits.disk` has
-  # room for fewer than 64.
-  segment_size: 8 MiB
 
 # The trail: a record of what happened to each message. `mqtt-bridge find` searches it. It contains no payloads.
 # It is in `data_dir`, or with `store.postgres` in that database. `trail: off` turns it off.
@@ -119,8 +108,6 @@ admin:
   # when it changes.
   token: ${ADMIN_TOKEN:-only-for-this-sample}
   # token_file: /run/secrets/admin
-  # A token with the name `read-only` and the role `reader`.
-  # read_only_token_file: /run/secrets/admin-read-only
 
   # A token for each person or program, by the name that the log and the trail show. Each has `token` or `token_file`.
   # tokens:
@@ -181,12 +168,6 @@ lease:
 
   # How long the lease lasts without a renewal. After a crash, no replica is active for about this time.
   lease_ttl: 15s
-
-  # How often the bridge renews the lease. Two of these and one step_down_grace must fit into lease_ttl.
-  renew_interval: 4s
-
-  # If the bridge cannot renew the lease, it begins to close the sessions this long before the lease ends.
-  step_down_grace: 3s
 
 # Required. The connections to brokers.
 sessions:

@@ -16,11 +16,11 @@ use crate::listener::TlsFiles;
 
 /// The name of the token in `token` or `token_file`.
 const ADMIN: &str = "admin";
-/// The name of the token in `read_only_token_file`.
-const READ_ONLY: &str = "read-only";
-
 /// The admin API. Anyone with the role `admin` can read every message and change where messages go.
 #[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(extend("x-removed" = {
+    "read_only_token_file": "write `tokens: { read-only: { role: reader, token_file: FILE } }`"
+}))]
 pub struct AdminSection {
     /// Address and port; the default can be reached only from this machine.
     #[schemars(extend("default" = "127.0.0.1:8080"))]
@@ -30,8 +30,6 @@ pub struct AdminSection {
     token: Option<Secret>,
     /// A file that contains the token; the bridge reads it again when it changes.
     token_file: Option<SecretFile>,
-    /// A file that contains a token with the name `read-only` and the role `reader`.
-    read_only_token_file: Option<SecretFile>,
     /// A token for each person or program, by the name that the log and the trail show.
     tokens: Option<Pairs<TokenSection>>,
     /// The certificate and the key for encryption; the bridge reads the files again when they
@@ -93,19 +91,11 @@ impl AdminSection {
         if section.at("tokens").keys().next().is_none() {
             require_token(section);
         }
-        let read_only = self.read_only_token_file;
-        let read_only =
-            read_only.and_then(|file| token_file(&section.at("read_only_token_file"), &file));
-        let admin = token(section, self.token, self.token_file);
-        let unnamed = [
-            (ADMIN, AccessRole::Admin, admin),
-            (READ_ONLY, AccessRole::Reader, read_only),
-        ];
-        let unnamed = unnamed.into_iter().filter_map(|(name, role, token)| {
-            let (name, (origin, token)) = (name.to_owned(), token?);
-            Some((NamedToken { name, role, origin }, token))
+        let admin = token(section, self.token, self.token_file).map(|(origin, token)| {
+            let (name, role) = (ADMIN.to_owned(), AccessRole::Admin);
+            (NamedToken { name, role, origin }, token)
         });
-        let mut tokens: Vec<_> = unnamed.collect();
+        let mut tokens = Vec::from_iter(admin);
         for (name, settings) in named {
             let checked = settings.check(name, &section.at("tokens"), &tokens);
             tokens.extend(checked);
@@ -144,7 +134,7 @@ impl TokenSection {
             return key.reject("this is not a valid name for a token", remedy);
         }
         if others.iter().any(|(other, _)| other.name == name) {
-            let why = "`token`, `token_file` or `read_only_token_file` already has this name";
+            let why = "`token` or `token_file` already has this name";
             return key.reject(why, "use the name of a person or a program");
         }
         let (origin, token) = token(&section, self.token, self.token_file)?;

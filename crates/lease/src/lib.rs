@@ -51,7 +51,7 @@ pub use kubernetes::KubernetesLease;
 pub use owner::{InvalidOwner, LeaseOwner};
 pub use postgres::PostgresLease;
 pub use section::{LeaseConfig, LeaseLocation, LeaseSection, LeaseTimes};
-pub use settings::{InvalidLeaseSettings, LeaseSettings};
+pub use settings::LeaseSettings;
 pub use state::{LeaseStats, Role};
 pub use store::{
     AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseStore, LeaseStoreError, RenewError,

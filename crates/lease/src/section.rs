@@ -1,7 +1,6 @@
 //! The section `lease` of the configuration file.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -97,21 +96,17 @@ enum LeaseStoreKind {
     Kubernetes,
 }
 
-/// The times of a lease, before they are checked against each other.
+/// The field from which the times of a lease follow.
 #[derive(Debug, Deserialize, JsonSchema)]
+#[schemars(extend("x-removed" = {
+    "renew_interval": "set only `lease_ttl`: the bridge renews the lease after 4/15 of it",
+    "step_down_grace": "set only `lease_ttl`: the grace is a fifth of it"
+}))]
 pub struct LeaseTimes {
     /// How long the lease lasts without a renewal; after a crash, another replica takes over after
     /// about this time.
-    #[schemars(transform = duration("100ms", "10m"), extend("default" = "15s"))]
+    #[schemars(transform = duration("1s", "10m"), extend("default" = "15s"))]
     lease_ttl: Duration,
-    /// How often the bridge renews the lease; two of these and one `step_down_grace` must fit into
-    /// `lease_ttl`.
-    #[schemars(transform = duration("100ms", "10m"), extend("default" = "4s"))]
-    renew_interval: Duration,
-    /// If the bridge cannot renew the lease, it begins to close the sessions this long before the
-    /// lease ends.
-    #[schemars(transform = duration("100ms", "10m"), extend("default" = "3s"))]
-    step_down_grace: Duration,
 }
 
 impl LeaseSection {
@@ -157,7 +152,7 @@ impl LeaseSection {
             }
         };
         Some(LeaseConfig {
-            settings: self.times.check(section)?,
+            settings: self.times.settings(),
             store: store?,
             name: name?,
             instance_id: instance_id?,
@@ -166,17 +161,9 @@ impl LeaseSection {
 }
 
 impl LeaseTimes {
-    /// Checks the times, which are in `section`.
-    pub fn check(&self, section: &Cursor<'_>) -> Option<LeaseSettings> {
-        if !Schema::of::<Self>()
-            .fields()
-            .all(|name| section.at(name).is_valid())
-        {
-            return None;
-        }
-        let settings =
-            LeaseSettings::new(self.lease_ttl, self.renew_interval, self.step_down_grace);
-        section.accept(settings, "")
+    /// All times.
+    pub fn settings(&self) -> LeaseSettings {
+        LeaseSettings::of_ttl(self.lease_ttl)
     }
 }
 

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-/// The times of a lease. They are checked against each other, so that the holder can renew the
-/// lease before it runs out.
+/// The times of a lease. Two renewals and the grace fit into it.
 ///
 /// ```text
 ///   sent                                        until              fence  lease_ttl
@@ -19,118 +18,34 @@ pub struct LeaseSettings {
     step_down_grace: Duration,
 }
 
-/// An error repeats durations up to this length, so that its arithmetic cannot overflow.
-const MAX_PRINTED_DURATION: Duration = Duration::from_secs(24 * 3_600);
-
-/// Why the times of a lease do not work.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum InvalidLeaseSettings {
-    /// Shorter than what a scheduler and a disk can keep to.
-    #[error(
-        "{field} is {is:?}, but must be at least {:?}",
-        LeaseSettings::SHORTEST
-    )]
-    TooShort {
-        /// The name of the field.
-        field: &'static str,
-        /// The configured value.
-        is: Duration,
-    },
-    /// After a crash, a takeover would take this long.
-    #[error(
-        "lease_ttl is {0:?}, but may be at most 10 minutes: after a crash, no replica is active \
-         for this time"
-    )]
-    TooLong(Duration),
-    /// Two renewals and the grace do not fit into `lease_ttl`.
-    #[error(
-        "the lease could run out before it is renewed: \
-         two times renew_interval ({renew_interval:?}) and step_down_grace \
-         ({step_down_grace:?}) are more than lease_ttl ({lease_ttl:?}); \
-         set {}lease_ttl to at least {:?}",
-        longest_interval(*lease_ttl, *step_down_grace),
-        *renew_interval * 2 + *step_down_grace
-    )]
-    DoNotFit {
-        /// The configured value.
-        lease_ttl: Duration,
-        /// The configured value.
-        renew_interval: Duration,
-        /// The configured value.
-        step_down_grace: Duration,
-    },
-    /// The grace is so short that the clocks of holder and store may differ by more.
-    #[error(
-        "step_down_grace is {step_down_grace:?}, but must be at least a hundredth of lease_ttl \
-         ({lease_ttl:?}), because clocks run at slightly different speeds; set it to at least {:?}",
-        *lease_ttl / 100
-    )]
-    GraceTooSmall {
-        /// The configured value.
-        lease_ttl: Duration,
-        /// The configured value.
-        step_down_grace: Duration,
-    },
-}
-
-/// The advice about `renew_interval`. Empty if the other two times leave no room for any value.
-fn longest_interval(lease_ttl: Duration, step_down_grace: Duration) -> String {
-    let longest = lease_ttl.saturating_sub(step_down_grace) / 2;
-    if longest < LeaseSettings::SHORTEST {
-        return String::new();
-    }
-    format!("renew_interval to at most {longest:?}, or ")
-}
-
 impl LeaseSettings {
     /// The minimum of all three times.
-    pub const SHORTEST: Duration = Duration::from_millis(100);
-    /// The maximum of `lease_ttl`.
-    pub const LONGEST: Duration = Duration::from_secs(600);
+    const SHORTEST: Duration = Duration::from_millis(100);
+    /// The times that follow from `lease_ttl`, which is at least 500 ms: for 15 s, a renewal every 4 s
+    /// and a grace of 3 s.
+    pub fn of_ttl(lease_ttl: Duration) -> Self {
+        let lease_ttl = lease_ttl.max(Self::SHORTEST * 5);
+        Self {
+            lease_ttl,
+            renew_interval: lease_ttl / 5 * 4 / 3,
+            step_down_grace: lease_ttl / 5,
+        }
+    }
 
-    /// Checks the three times against each other.
-    ///
-    /// # Errors
-    ///
-    /// - [`InvalidLeaseSettings::TooShort`] if a time is below [`Self::SHORTEST`].
-    /// - [`InvalidLeaseSettings::TooLong`] if `lease_ttl` is above [`Self::LONGEST`].
-    /// - [`InvalidLeaseSettings::DoNotFit`] if two renewal intervals and the grace exceed
-    ///   `lease_ttl`.
-    /// - [`InvalidLeaseSettings::GraceTooSmall`] if the grace is less than 1 % of `lease_ttl`.
+    /// Other proportions. `None` if the times do not fit, or if the grace is less than 1 % of
+    /// `lease_ttl`: clocks run at slightly different speeds.
     pub fn new(
         lease_ttl: Duration,
         renew_interval: Duration,
         step_down_grace: Duration,
-    ) -> Result<Self, InvalidLeaseSettings> {
-        for (field, is) in [
-            ("lease_ttl", lease_ttl),
-            ("renew_interval", renew_interval),
-            ("step_down_grace", step_down_grace),
-        ] {
-            if is < Self::SHORTEST {
-                return Err(InvalidLeaseSettings::TooShort { field, is });
-            }
-        }
-        if lease_ttl > Self::LONGEST {
-            return Err(InvalidLeaseSettings::TooLong(lease_ttl));
-        }
-        let needed = renew_interval
-            .saturating_mul(2)
-            .saturating_add(step_down_grace);
-        if needed > lease_ttl {
-            return Err(InvalidLeaseSettings::DoNotFit {
-                lease_ttl,
-                renew_interval: renew_interval.min(MAX_PRINTED_DURATION),
-                step_down_grace: step_down_grace.min(MAX_PRINTED_DURATION),
-            });
-        }
-        if step_down_grace < lease_ttl / 100 {
-            return Err(InvalidLeaseSettings::GraceTooSmall {
-                lease_ttl,
-                step_down_grace,
-            });
-        }
-        Ok(Self {
+    ) -> Option<Self> {
+        let fits = renew_interval
+            .checked_mul(2)?
+            .checked_add(step_down_grace)?
+            <= lease_ttl
+            && renew_interval.min(step_down_grace) >= Self::SHORTEST
+            && step_down_grace >= lease_ttl / 100;
+        fits.then_some(Self {
             lease_ttl,
             renew_interval,
             step_down_grace,
@@ -200,13 +115,8 @@ impl LeaseSettings {
 }
 
 impl Default for LeaseSettings {
-    /// A lease of 15 s, renewed every 4 s, with a grace of 3 s.
     fn default() -> Self {
-        Self {
-            lease_ttl: Duration::from_secs(15),
-            renew_interval: Duration::from_secs(4),
-            step_down_grace: Duration::from_secs(3),
-        }
+        Self::of_ttl(Duration::from_secs(15))
     }
 }
 
@@ -214,56 +124,26 @@ impl Default for LeaseSettings {
 mod tests {
     use super::*;
 
-    fn new(ttl: u64, renew: u64, grace: u64) -> Result<LeaseSettings, InvalidLeaseSettings> {
+    fn new(ttl: u64, renew: u64, grace: u64) -> Option<LeaseSettings> {
         let [ttl, renew, grace] = [ttl, renew, grace].map(Duration::from_millis);
         LeaseSettings::new(ttl, renew, grace)
     }
 
     #[test]
     fn renewing_never_outlasts_the_lease() {
-        assert!(new(15_000, 6_000, 3_000).is_ok());
-        let error = new(15_000, 6_001, 3_000).unwrap_err().to_string();
-        assert_eq!(
-            error,
-            "the lease could run out before it is renewed: two times renew_interval (6.001s) and \
-             step_down_grace (3s) are more than lease_ttl (15s); \
-             set renew_interval to at most 6s, or lease_ttl to at least 15.002s"
-        );
+        assert!(new(15_000, 6_000, 3_000).is_some());
+        assert_eq!(new(15_000, 6_001, 3_000), None);
+        assert_eq!(new(30_000, 1_000, 299), None);
     }
 
     #[test]
-    fn every_wrong_time_is_named_with_what_would_be_right() {
-        for (times, said) in [
-            (
-                (99, 100, 100),
-                "lease_ttl is 99ms, but must be at least 100ms",
-            ),
-            ((15_000, 0, 100), "renew_interval is 0ns, but must be"),
-            ((15_000, 100, 99), "step_down_grace is 99ms, but must be"),
-            (
-                (600_001, 100, 6_001),
-                "lease_ttl is 600.001s, but may be at most 10 minutes",
-            ),
-            ((30_000, 1_000, 299), "set it to at least 300ms"),
-            (
-                (1_000, u64::MAX, 100),
-                "set renew_interval to at most 450ms",
-            ),
-            // No valid renew_interval fits beside this grace.
-            ((10_000, 1_000, 9_900), "; set lease_ttl to at least 11.9s"),
-            ((1_000, 100, u64::MAX), "the lease could run out"),
-        ] {
-            let (ttl, renew, grace) = times;
-            let error = new(ttl, renew, grace).unwrap_err().to_string();
-            assert!(error.contains(said), "{error}");
+    fn the_times_that_follow_from_any_ttl_fit() {
+        assert_eq!(Some(LeaseSettings::default()), new(15_000, 4_000, 3_000));
+        for ttl in [0, 500, 501, 1_000, 600_000] {
+            let set = LeaseSettings::of_ttl(Duration::from_millis(ttl));
+            let again = LeaseSettings::new(set.lease_ttl, set.renew_interval, set.step_down_grace);
+            assert_eq!(again, Some(set));
         }
-    }
-
-    #[test]
-    fn the_defaults_pass_their_own_check() {
-        let set = LeaseSettings::default();
-        let again = LeaseSettings::new(set.lease_ttl, set.renew_interval, set.step_down_grace);
-        assert_eq!(again, Ok(set));
     }
 
     #[test]

@@ -29,7 +29,7 @@ use serde::Deserialize;
 use self::limits::LimitSettings;
 use self::sessions::{SessionTable, TransportSchemas};
 use self::steps::{StepKind, TestSection};
-use self::store::{JournalSettings, SharedQueue, StoreConfig, StoreKind};
+use self::store::{SharedQueue, StoreConfig, StoreKind};
 
 /// A checked configuration.
 #[derive(Debug, Clone)]
@@ -44,8 +44,6 @@ pub struct Config {
     pub memory: MemoryBudget,
     /// The store in which messages wait.
     pub store: StoreConfig,
-    /// The settings of the journal.
-    pub journal: JournalSettings,
     /// How much of the trail is kept; `None` if the trail is off.
     pub trail: Option<bridge_trail::TrailRetention>,
     /// The other settings of the trail.
@@ -115,6 +113,9 @@ pub enum LogLevel {
 
 /// Configuration of the bridge.
 #[derive(Deserialize, JsonSchema)]
+#[schemars(extend("x-removed" = {
+    "journal": "remove it: the size of the files of the journal follows from `limits.disk`"
+}))]
 struct RootSection {
     /// The names of this bridge and of this replica.
     #[schemars(required)]
@@ -129,8 +130,6 @@ struct RootSection {
     /// wait in the journal in `data_dir`.
     #[serde(rename = "store")]
     _store: Option<Sections>,
-    /// The journal: the files with the waiting messages and the dead letters.
-    journal: JournalSettings,
     /// The trail: a record of what happened to each message, without payloads; `off` turns it off.
     #[schemars(transform = or_off)]
     trail: Option<bridge_trail::TrailSection>,
@@ -321,14 +320,14 @@ pub(crate) fn read(
     }
     let trail = fields.trail.map(|trail| trail.check(&root.at("trail")));
     let (trail, audit) = trail.unzip();
-    let store = store::read(root, stores, fields.journal);
+    let store = store::read(root, stores);
     let shared_queue = store
         .as_ref()
-        .and_then(|(store, _)| store.settings.get::<SharedQueue>());
+        .and_then(|store| store.settings.get::<SharedQueue>());
     if let Some(folder) = &fields.data_dir {
         let has_journal = store
             .as_ref()
-            .is_none_or(|(store, _)| store.name == store::JOURNAL);
+            .is_none_or(|store| store.name == store::JOURNAL);
         data_dir::check(&root.at("data_dir"), folder, has_journal);
     }
     let data_dir = fields.data_dir.map(|folder| folder.0).unwrap_or_default();
@@ -375,14 +374,12 @@ pub(crate) fn read(
             .lease
             .and_then(|lease| lease.check(&section, bridge_id.as_ref(), lease_owner(&section)))
     };
-    let (store, journal) = store?;
     Some(Config {
         bridge_id: bridge_id?,
         data_dir,
         limits: fields.limits,
         memory: fields.limits.memory_budget(root),
-        store,
-        journal,
+        store: store?,
         trail,
         audit: audit.unwrap_or_default(),
         sessions: sessions

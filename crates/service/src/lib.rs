@@ -33,7 +33,7 @@ pub use bridge_transport_postgres::PostgresTransport;
 #[cfg(feature = "redis")]
 pub use bridge_transport_redis::Redis;
 pub use config::limits::LimitSettings;
-pub use config::store::{JournalSettings, SharedQueue, StoreConfig};
+pub use config::store::{SharedQueue, StoreConfig};
 pub use config::{Config, LogLevel, ReloadSettings};
 pub use environment::{Environment, Log, TraceExporter};
 pub use error::ServiceError;

@@ -13,6 +13,38 @@ const BEGINNING: &str = "\
 A field is *required* only if its section is there.
 ";
 
+/// The settings that most files need: the heading of the group, the way to the group, and the fields.
+const USUAL: [(&str, &str, &[&str]); 7] = [
+    ("`bridge`", "bridge.", &["id"]),
+    ("The top level", "", &["data_dir"]),
+    (
+        "`mqtt` sessions",
+        "sessions.NAME.",
+        &[
+            "url",
+            "client_id",
+            "username",
+            "password_file",
+            "tls.ca_file",
+            "tls.certificate_file",
+            "tls.key_file",
+            "protocol",
+        ],
+    ),
+    (
+        "Routes",
+        "routes.NAME.",
+        &["from.session", "from.topics", "direction", "steps"],
+    ),
+    (
+        "All bindings",
+        "bindings.NAME.",
+        &["session", "queue.max_bytes", "queue.on_full"],
+    ),
+    ("`mqtt` bindings", "bindings.NAME.", &["topic"]),
+    ("`admin`", "admin.", &["listen", "token_file"]),
+];
+
 /// A part of the chapter with a heading of its own.
 struct Group<'a> {
     heading: String,
@@ -34,6 +66,9 @@ pub(super) fn chapter(schema: &Value) -> Result<String> {
     // A setting that several groups have is explained in the first of them.
     let mut explained: Vec<(Setting<'_>, &str)> = Vec::new();
     let groups = groups(schema)?;
+    lines.push("\n## The twenty that most files need\n".to_owned());
+    lines.extend(usual(&groups)?);
+    lines.push("\nThe rest of this page has all settings. Most of the others are for other protocols, for replicas, or for tuning.".to_owned());
     for group in &groups {
         lines.push(format!("\n## {}\n", group.heading));
         if !group.description.is_empty() {
@@ -64,6 +99,27 @@ pub(super) fn chapter(schema: &Value) -> Result<String> {
         }
     }
     Ok(lines.join("\n") + "\n")
+}
+
+/// The items for [`USUAL`].
+fn usual(groups: &[Group<'_>]) -> Result<Vec<String>> {
+    let mut items = Vec::new();
+    for (heading, prefix, paths) in USUAL {
+        let group = groups.iter().filter(|group| group.heading == heading);
+        let all: Vec<_> = group
+            .flat_map(|group| &group.settings)
+            .flat_map(Setting::with_children)
+            .collect();
+        for path in paths {
+            let found = all.iter().find(|setting| setting.path == *path);
+            let mut setting = found
+                .with_context(|| format!("{heading} has no `{path}`"))?
+                .clone();
+            setting.path.insert_str(0, prefix);
+            items.push(setting.item());
+        }
+    }
+    Ok(items)
 }
 
 /// The groups in the order in which a person writes a file: sessions, routes, bindings, the rest.

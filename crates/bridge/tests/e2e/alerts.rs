@@ -416,8 +416,7 @@ async fn database_fails(views: &Views) {
     let prometheus = &views.prometheus;
     let mut database = Postgres::start().await;
     let store = format!(
-        "store: {{ postgres: {{ url: \"{}\", password_file: \"{}\", lease_ttl: 5s, \
-         renew_interval: 1s, step_down_grace: 1s }} }}",
+        "store: {{ postgres: {{ url: \"{}\", password_file: \"{}\", lease_ttl: 5s }} }}",
         database.url(),
         database.password_file().display()
     );
@@ -446,7 +445,7 @@ async fn no_active_replica(views: &Views) {
     let at = |name: &str| folder.path().join(name);
     std::fs::create_dir(at("shared")).unwrap();
     let lease = format!(
-        "lease: {{ store: file, path: \"{}\", lease_ttl: 5s, renew_interval: 500ms, step_down_grace: 1s }}",
+        "lease: {{ store: file, path: \"{}\", lease_ttl: 5s }}",
         at("shared/lease").display()
     );
     let exclusive = "session_mode: exclusive";

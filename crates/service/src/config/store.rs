@@ -2,13 +2,10 @@
 
 use std::sync::Arc;
 
-use bridge_config::types::size;
 use bridge_config::{Cursor, Schema, listed};
 use bridge_core::PluginSettings;
 use bridge_lease::LeaseSettings;
 use bridge_postgres::PostgresSettings;
-use schemars::JsonSchema;
-use serde::Deserialize;
 
 /// The name of the store of a configuration without `store`.
 pub(crate) const JOURNAL: &str = "journal";
@@ -28,15 +25,6 @@ pub struct StoreConfig {
     pub name: &'static str,
     /// What the store has [read](crate::StoreProvider::read) from the file.
     pub settings: PluginSettings,
-}
-
-/// The files with the waiting messages and the dead letters, in `data_dir`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
-pub struct JournalSettings {
-    /// The size of one file of the journal; the bridge frees disk space one file at a time, so it makes
-    /// smaller files if `limits.disk` has room for fewer than 64.
-    #[schemars(transform = size("64 KiB", "1 GiB"), extend("default" = "8 MiB"))]
-    pub segment_size: u64,
 }
 
 /// The queue that replicas share.
@@ -69,15 +57,11 @@ pub(super) fn schema(stores: &[StoreKind]) -> Schema {
     )
 }
 
-/// Reads `store`. `journal` is the section of this name at the top level.
-pub(super) fn read(
-    root: &Cursor<'_>,
-    stores: &[StoreKind],
-    journal: JournalSettings,
-) -> Option<(StoreConfig, JournalSettings)> {
+/// Reads `store`.
+pub(super) fn read(root: &Cursor<'_>, stores: &[StoreKind]) -> Option<StoreConfig> {
     let section = root.at("store");
     if !section.exists() {
-        return Some((StoreConfig::default(), journal));
+        return Some(StoreConfig::default());
     }
     let schema = schema(stores);
     section.check_keys(&schema).then_some(())?;
@@ -94,22 +78,9 @@ pub(super) fn read(
             "with `store.{name}`, the leases and the waiting messages are in that database"
         );
         root.no_effect("lease", &why);
-        root.no_effect(JOURNAL, &why);
-    } else {
-        root.no_effect(
-            JOURNAL,
-            &format!("the settings of the store are in `store.{name}`"),
-        );
     }
-    // `store.journal` and `journal` mean the same, so a reload can change from one to the other.
-    Some(match settings.get::<JournalSettings>() {
-        Some(journal) if name == JOURNAL => (StoreConfig::default(), *journal),
-        _ => (
-            StoreConfig {
-                name: store.name,
-                settings,
-            },
-            journal,
-        ),
+    Some(StoreConfig {
+        name: store.name,
+        settings,
     })
 }

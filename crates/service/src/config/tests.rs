@@ -96,7 +96,6 @@ fn the_minimal_sample_becomes_what_it_says() {
     let config = good(&sample("minimal.yaml"));
     assert_eq!(config.bridge_id, name("plant-7"));
     assert_eq!(config.data_dir, Path::new("/var/lib/bridge"));
-    assert_eq!(config.journal.segment_size, 8 << 20);
     assert_eq!(config.trail.unwrap().max_bytes, 1 << 30);
     assert_eq!(config.admin, None);
     assert_eq!(config.monitor, None);
@@ -136,7 +135,6 @@ fn every_field_reaches_its_place() {
         r#"
 bridge: { id: b }
 data_dir: data
-journal: { segment_size: 1 MiB }
 trail: off
 drain_timeout: 5s
 admin: { listen: "[::1]:8081", token: "0123456789abcdef" }
@@ -178,7 +176,6 @@ routes:
 "#,
     );
     assert_eq!(config.data_dir, Path::new("data"));
-    assert_eq!(config.journal.segment_size, 1 << 20);
     assert_eq!(config.trail, None);
     assert_eq!(config.drain_timeout, Duration::from_secs(5));
     assert_eq!(config.monitor, Some("[::1]:9090".parse().unwrap()));
@@ -267,15 +264,14 @@ fn a_lease_reaches_its_place() {
 
     let lease = with(
         "{ id: b, instance_id: b-0 }",
-        "{ store: postgres, url: postgres://u@db/x, name: c, lease_ttl: 2s, renew_interval: 500ms, step_down_grace: 1s }",
+        "{ store: postgres, url: postgres://u@db/x, name: c, lease_ttl: 2s }",
     );
     let database = PostgresSettings::parse("postgres://u@db/x").unwrap();
     assert_eq!(lease.store, LeaseLocation::Postgres(Box::new(database)));
     assert_eq!((lease.name, lease.instance_id.as_str()), (name("c"), "b-0"));
-    let [ttl, renew, grace] = [2000, 500, 1000].map(Duration::from_millis);
     assert_eq!(
         lease.settings,
-        LeaseSettings::new(ttl, renew, grace).unwrap()
+        LeaseSettings::of_ttl(Duration::from_secs(2))
     );
 
     // The limit of MQTT for a text does not apply to a database.

@@ -87,7 +87,6 @@ impl ConfigDiff {
             ("data_dir", old.data_dir != new.data_dir),
             ("limits", old.limits != new.limits),
             ("store", old.store != new.store),
-            ("journal", old.journal != new.journal),
             ("trail", old.trail != new.trail || old.audit != new.audit),
             ("admin", listener(old) != listener(new)),
             (

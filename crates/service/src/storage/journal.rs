@@ -11,12 +11,14 @@ use bridge_trail::Trail;
 use parking_lot::Mutex;
 use prometheus::core::Collector as _;
 use prometheus::{Histogram, HistogramOpts};
+use schemars::JsonSchema;
+use serde::Deserialize;
 use tokio::task::spawn_blocking;
 
 use super::disk::{DiskBudget, DiskUsers, bindings_of};
 use super::{OpenStore, StoreContext, StoreProvider};
 use crate::config::Config;
-use crate::config::store::{JOURNAL, JournalSettings};
+use crate::config::store::JOURNAL;
 use crate::error::ServiceError;
 use crate::telemetry::metrics::{Metric, Samples};
 use crate::telemetry::polled::Polled;
@@ -24,6 +26,13 @@ use crate::telemetry::polled::Polled;
 /// The store of a configuration that names no other one.
 #[derive(Debug)]
 pub(crate) struct JournalProvider;
+
+/// Messages wait in files in `data_dir`. This is the default, and has no settings.
+#[derive(Deserialize, JsonSchema)]
+#[schemars(extend("x-removed" = {
+    "segment_size": "remove it: the size of the files of the journal follows from `limits.disk`"
+}))]
+struct JournalSection {}
 
 #[derive(Debug)]
 struct JournalStorage {
@@ -51,11 +60,7 @@ impl StoreProvider for JournalProvider {
     }
 
     fn schema(&self) -> Schema {
-        Schema::of::<JournalSettings>()
-    }
-
-    fn read(&self, section: &Cursor<'_>) -> Option<PluginSettings> {
-        section.parse::<JournalSettings>().map(PluginSettings::new)
+        Schema::of::<JournalSection>()
     }
 
     fn open<'a>(
@@ -160,10 +165,7 @@ impl OpenStore for JournalStorage {
 /// The options of the journal from the configuration, with a reserve that suits the volume. This call
 /// blocks the thread.
 pub fn journal_options(config: &Config) -> JournalOptions {
-    let mut options = JournalOptions {
-        segment_bytes: config.journal.segment_size,
-        ..JournalOptions::default()
-    };
+    let mut options = JournalOptions::default();
     if let Some(budget) = DiskBudget::measure(config) {
         options.reserve_bytes = budget.for_journal().reserve_bytes();
     }

@@ -51,11 +51,11 @@ impl StoreProvider for PostgresProvider {
 
     fn read(&self, section: &Cursor<'_>) -> Option<PluginSettings> {
         let fields: PostgresSection = section.parse()?;
-        let (database, lease) = (fields.database.check(section), fields.times.check(section));
+        let database = fields.database.check(section);
         Some(PluginSettings::new(SharedQueue {
             instance_id: lease_owner(section)?,
             database: database?,
-            lease: lease?,
+            lease: fields.times.settings(),
         }))
     }
 

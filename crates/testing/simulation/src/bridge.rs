@@ -21,8 +21,8 @@ use bridge_runtime::{
     JobKind, JobState, OnDeadLettersFull, QueueBounds, RetainPolicy, RouteSpec, RuntimeStatus,
 };
 use bridge_service::{
-    Config, Environment, Identity, JournalSettings, LogLevel, Mode, Observer, Registry,
-    ReloadError, Service, SharedQueue, StoreConfig,
+    Config, Environment, Identity, LogLevel, Mode, Observer, Registry, ReloadError, Service,
+    SharedQueue, StoreConfig,
 };
 use bridge_testkit::{ProtocolLevel, ScrapedMetrics, SeededRng};
 use bridge_transport::{Address, Brokers, Endpoint, Network, SessionConfig, SessionKind};
@@ -506,9 +506,6 @@ impl Bridge {
             session_ids: self.session_ids.clone(),
             removed: self.removed.clone(),
             store,
-            journal: JournalSettings {
-                segment_size: self.journal.segment_bytes,
-            },
             trail: None,
             audit: bridge_trail::AuditSettings::default(),
             sessions: sessions.collect(),

@@ -31,6 +31,21 @@ fn a_removed_setting_names_its_successor() {
             "removal_grace",
             format!("{GOOD}reload: {{ removal_grace: 1s }}\n"),
         ),
+        (
+            "journal",
+            format!("{GOOD}journal: {{ segment_size: 1 MiB }}\n"),
+        ),
+        (
+            "read_only_token_file",
+            format!("{GOOD}admin: {{ token: 0123456789abcdefgh, read_only_token_file: a }}\n"),
+        ),
+        (
+            "the old spellings of a field",
+            after(
+                BINDING,
+                "        headers: { site: '{json[/meta/site]}' }\n        steps: [on_change: { ignore: [/time] }]\n    trail_key: /order/id",
+            ),
+        ),
     ];
     insta::assert_snapshot!("removed_settings", refused(cases));
 }

@@ -80,13 +80,10 @@ fn what_makes_no_lease_is_refused() {
                 postgres("postgres://bridge@localhost/leases\n  ca_file: bridge.yaml"),
             ),
             ("a name that is none", file("  name: plant 7")),
+            ("a lease that is too short", file("  lease_ttl: 100ms")),
             (
-                "times that do not fit",
-                file("  lease_ttl: 10s\n  renew_interval: 5s\n  step_down_grace: 1s"),
-            ),
-            (
-                "a grace that is too small",
-                file("  lease_ttl: 5m\n  step_down_grace: 1s"),
+                "times that follow from the ttl",
+                file("  renew_interval: 5s\n  step_down_grace: 1s")
             ),
             ("a replica without a name", instance("\"\"")),
             (
@@ -111,8 +108,8 @@ fn what_makes_no_shared_queue_is_refused() {
                 store("store: { postgres: { lease_ttl: 10s } }"),
             ),
             (
-                "a journal beside the database",
-                store(&format!("{postgres}\njournal: {{ segment_size: 64 MiB }}")),
+                "a time that follows from the ttl",
+                store(&postgres.replace("url:", "renew_interval: 1s, url:")),
             ),
             (
                 "a lease beside the database",

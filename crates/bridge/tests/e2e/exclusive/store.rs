@@ -69,13 +69,7 @@ impl Store {
             Self::Kubernetes(..) => "store: kubernetes".to_owned(),
         };
         let ttl = ttl.as_secs();
-        // This is also the deadline of a renewal, which is two requests to an API server.
-        let interval = match self {
-            Self::Kubernetes(..) => "2s",
-            Self::File(_) | Self::Postgres(_) => "500ms",
-        };
-        let times = format!("lease_ttl: {ttl}s, renew_interval: {interval}, step_down_grace: 1s");
-        format!("lease: {{ {store}, {times} }}")
+        format!("lease: {{ {store}, lease_ttl: {ttl}s }}")
     }
 
     /// What a replica that starts now answers with 200. It is not ready before it has reached the store.

@@ -92,7 +92,7 @@ impl File {
     /// Keeps the queue in this database, and makes all sessions exclusive.
     pub(super) fn shared(&self, database: &Postgres) -> Self {
         self.edit(&format!(
-            "store.postgres: {{ url: \"{}\", password_file: \"{}\", renew_interval: 1s }}
+            "store.postgres: {{ url: \"{}\", password_file: \"{}\", lease_ttl: 10s }}
              every_session.session_mode: exclusive",
             database.url(),
             database.password_file().display()

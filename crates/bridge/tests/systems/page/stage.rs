@@ -91,8 +91,8 @@ monitor: {{ listen: \"127.0.0.1:{monitor}\" }}
 admin:
   listen: \"127.0.0.1:{}\"
   token: \"${{ADMIN_TOKEN}}\"
-  read_only_token_file: read-only
   tokens:
+    read-only: {{ role: reader, token_file: read-only }}
     olga: {{ role: operator, token_file: olga }}
     victor: {{ role: viewer, token_file: victor }}
 sessions:

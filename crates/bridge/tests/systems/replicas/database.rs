@@ -62,7 +62,7 @@ async fn a_halt_does_not_end_an_ephemeral_session_that_also_publishes() {
             r#"bridge: {{ id: test }}
 data_dir: data
 monitor: {{ listen: "127.0.0.1:{port}" }}
-store: {{ postgres: {{ url: "{}", password_file: "{}", lease_ttl: 5s, renew_interval: 1s, step_down_grace: 1s }} }}
+store: {{ postgres: {{ url: "{}", password_file: "{}", lease_ttl: 5s }} }}
 sessions:
   plant: {{ url: "{}", client_id: plant, session_mode: ephemeral }}
 routes:
@@ -265,7 +265,7 @@ async fn a_replica_without_its_login_or_its_rights_is_not_ready_and_says_why() {
         database.url(),
         file.display()
     );
-    let login = format!("{login}, lease_ttl: 5s, renew_interval: 1s, step_down_grace: 1s");
+    let login = format!("{login}, lease_ttl: 5s");
     let queue = format!("store: {{ postgres: {{ {login} }} }}");
     let lease = format!("lease: {{ store: postgres, {login} }}");
     let (create, update) = ("CREATE ON SCHEMA public", "UPDATE ON bridge_lease");

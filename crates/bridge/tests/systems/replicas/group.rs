@@ -143,8 +143,7 @@ impl Group {
         let admin = PortLease::take();
         let config = TestConfig::between(self.source.url(), self.destination.url())
             .top(format!(
-                "store: {{ postgres: {{ url: \"{}\", password_file: \"{}\", lease_ttl: {}s, \
-                 renew_interval: 1s, step_down_grace: 1s }} }}",
+                "store: {{ postgres: {{ url: \"{}\", password_file: \"{}\", lease_ttl: {}s }} }}",
                 self.url(),
                 self.database.password_file().display(),
                 LEASE.as_secs()

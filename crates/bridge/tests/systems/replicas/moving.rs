@@ -36,8 +36,7 @@ impl Single {
             Reading::Exclusive => "exclusive",
         };
         let store = format!(
-            "store: {{ postgres: {{ url: \"{}\", lease_ttl: 5s, renew_interval: 1s, \
-             step_down_grace: 1s }} }}",
+            "store: {{ postgres: {{ url: \"{}\", lease_ttl: 5s }} }}",
             group.database.socket_url(Postgres::USER)
         );
         let shared = config

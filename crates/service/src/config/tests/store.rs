@@ -8,10 +8,8 @@ fn with(section: &str) -> String {
 }
 
 #[test]
-fn the_journal_has_the_same_settings_under_store_and_at_the_top_level() {
-    let named = good(&with("store: { journal: { segment_size: 1 MiB } }"));
-    assert_eq!(named.journal.segment_size, 1 << 20);
-    let unnamed = good(&with("journal: { segment_size: 1 MiB }"));
+fn the_journal_is_the_default() {
+    let (unnamed, named) = (good(&with("")), good(&with("store: { journal: {} }")));
     assert_eq!(ConfigDiff::between(&unnamed, &named), ConfigDiff::default());
 }
 
@@ -23,8 +21,8 @@ fn a_file_names_one_store_and_configures_it_in_one_place() {
             "exactly one store",
         ),
         (
-            "store: { journal: {} }\njournal: {}",
-            "`journal` has no effect",
+            "store: { journal: { segment_size: 1 MiB } }",
+            "follows from `limits.disk`",
         ),
         ("store: { journl: {} }", "did you mean `journal`?"),
     ] {
