@@ -26,7 +26,7 @@ tests:
       - { series: 'bridge_session_connect_failures_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 2x30 stale 0x60 }
       - { series: 'bridge_session_refused_subscriptions{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
       - { series: 'bridge_session_lost_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
-      - { series: 'bridge_session_too_large_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
+      - { series: 'bridge_session_dropped_total{reason="too_large", job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
       - { series: 'bridge_session_takeover_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
       - { series: 'bridge_session_collision_suspected_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
       - { series: 'bridge_queue_blocked{job="bridge", instance="a:9090", route="telemetry", binding="cloud"}', values: 0x30 stale 1 0x59 }
@@ -295,7 +295,7 @@ tests:
       - { series: 'bridge_session_lost_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x69 1x130 }
       # Lost long ago.
       - { series: 'bridge_session_lost_total{job="bridge", instance="a:9090", session="alarms", role="reader"}', values: 2x200 }
-      - { series: 'bridge_session_too_large_total{job="bridge", instance="a:9090", session="alarms", role="reader"}', values: 5x189 6x10 }
+      - { series: 'bridge_session_dropped_total{reason="too_large", job="bridge", instance="a:9090", session="alarms", role="reader"}', values: 5x189 6x10 }
       # This bridge was offline for two hours. Meanwhile, the broker has deleted its session. That has happened before, too.
       - { series: 'process_start_time_seconds{job="bridge", instance="b:9090"}', values: 100x59 stale _x129 11460x10 }
       - { series: 'bridge_session_lost_total{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 1x59 stale _x129 1x10 }
@@ -312,7 +312,7 @@ tests:
       - alertname: BridgeMessagesLostAtSource
         eval_time: 192m
         exp_alerts:
-          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090", session: alarms, role: reader }
+          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090", session: alarms, role: reader, reason: too_large }
             exp_annotations:
               summary: Session alarms of a:9090 has lost messages before the bridge could take them
               runbook: alerts.md#bridgemessageslostatsource

@@ -20,7 +20,7 @@ pub struct LeaseSettings {
 
 impl LeaseSettings {
     /// The minimum of all three times.
-    const SHORTEST: Duration = Duration::from_millis(100);
+    pub(crate) const SHORTEST: Duration = Duration::from_millis(100);
     /// The times that follow from `lease_ttl`, which is at least 500 ms: for 15 s, a renewal every 4 s
     /// and a grace of 3 s.
     pub fn of_ttl(lease_ttl: Duration) -> Self {

@@ -134,7 +134,10 @@ async fn i08_messages_leave_a_bundle_with_their_flags_properties_expiry_and_orde
         let metrics = line.bridge.metrics().await;
         let of_cloud = |name| metrics.whole(name, &[("session", "cloud")]);
         assert_eq!(of_cloud("bridge_session_published_total"), Some(1));
-        assert_eq!(of_cloud("bridge_session_properties_lost_total"), Some(0));
+        assert_eq!(
+            of_cloud(r#"bridge_session_adapted_total{reason="properties_lost"}"#),
+            Some(0)
+        );
     };
     tokio::join!(on("5"), on("3.1.1"));
 }

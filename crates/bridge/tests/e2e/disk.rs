@@ -356,7 +356,9 @@ async fn syncs_in_an_outage(variant: Variant) -> u64 {
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let syncs = async |bridge: &BridgeProcess| {
         let metrics = bridge.metrics().await;
-        metrics.whole("bridge_journal_syncs_total", &[]).unwrap()
+        metrics
+            .whole("bridge_journal_sync_duration_seconds_count", &[])
+            .unwrap()
     };
     for number in 0..SENT {
         ticks.tick().await;

@@ -92,7 +92,12 @@ async fn a_message_over_the_limit_is_reported_with_its_topic_and_size() {
     let large = RawPublish::new("big/one", vec![7; 5_000_000]);
     line.publish([large, RawPublish::new("small", "1")]).await;
     assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "small");
-    let counted = of_session(&line.bridge, "bridge_session_too_large_total", "plant").await;
+    let counted = of_session(
+        &line.bridge,
+        r#"bridge_session_dropped_total{reason="too_large"}"#,
+        "plant",
+    )
+    .await;
     assert_eq!(counted, 1);
     let log = line.bridge.output();
     let told = log
@@ -270,7 +275,7 @@ fn publish_bytes(id: u16, topic: &[u8], payload: &[u8]) -> Vec<u8> {
 
 #[tokio::test]
 async fn a_topic_that_is_none_is_set_aside_and_what_is_behind_it_crosses() {
-    const INVALID: &str = "bridge_session_invalid_topics_total";
+    const INVALID: &str = r#"bridge_session_dropped_total{reason="invalid_topic"}"#;
     const BROKEN: [&[u8]; 6] = [
         b"nul\0nul",
         b"not/\xC3\x28/utf-8",

@@ -679,7 +679,11 @@ async fn overlapping_filters_deliver_once_for_each_binding() {
         let live = (1..100).map(|n| site.message(PLANT, "line1/alarm", n));
         site.publish(PLANT, live).await;
         let [_, mut arrived] = site.seen_after_markers(&[PLANT]).await;
-        let copies = of_session(&site.bridge, "bridge_session_overlap_copies_total", "plant");
+        let copies = of_session(
+            &site.bridge,
+            r#"bridge_session_ignored_total{reason="overlap_copy"}"#,
+            "plant",
+        );
         assert_eq!(copies.await, 99, "{routes}");
         site.stop().await;
         // These wait at the broker, and arrive before the bridge has subscribed again.

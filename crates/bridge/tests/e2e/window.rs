@@ -126,7 +126,10 @@ async fn a_retained_message_goes_without_its_flag_and_is_counted_where_that_is_w
     let arrived = judged.destination.publishes();
     assert!(arrived.iter().all(|received| !received.publish.retain));
     let metrics = judged.bridge.metrics().await;
-    let stripped = metrics.whole("bridge_session_retain_stripped_total", &[]);
+    let stripped = metrics.whole(
+        r#"bridge_session_adapted_total{reason="retain_stripped"}"#,
+        &[],
+    );
     assert_eq!(stripped, Some(2));
     assert_eq!(ledger(&judged.bridge).await.delivered, 6);
 }

@@ -184,7 +184,7 @@ fn millis(duration: std::time::Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-const COUNTERS: [Metric<LeaseStats>; 4] = [
+const COUNTERS: [Metric<LeaseStats>; 3] = [
     (
         "acquired_total",
         "How often this replica got the lease.",
@@ -199,11 +199,6 @@ const COUNTERS: [Metric<LeaseStats>; 4] = [
         "renew_failures_total",
         "Failed renewals, for any reason.",
         |stats| stats.renew_failures,
-    ),
-    (
-        "store_errors_total",
-        "Requests that the file or database with the lease did not answer, or with an error.",
-        |stats| stats.store_errors,
     ),
 ];
 

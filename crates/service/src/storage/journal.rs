@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_config::{Cursor, Schema};
-use bridge_core::{BoxFuture, PluginSettings, Store};
+use bridge_config::Schema;
+use bridge_core::{BoxFuture, Store};
 use bridge_queue::{Journal, JournalOptions, JournalStats, RecoveryReport};
 use bridge_runtime::{ConditionType, RuntimeStartError, ServiceFacts, Symptom};
 use bridge_trail::Trail;
@@ -185,36 +185,19 @@ fn sync_durations() -> prometheus::Result<Histogram> {
 }
 
 /// The counters of the journal.
-const JOURNAL_COUNTERS: [Metric<JournalStats>; 6] = [
+const JOURNAL_COUNTERS: [Metric<JournalStats>; 2] = [
     ("written_bytes_total", "Bytes written.", |stats| {
         stats.written_bytes
     }),
-    (
-        "copied_bytes_total",
-        "Written bytes that were only copied, so that an old file could be deleted.",
-        |stats| stats.copied_bytes,
-    ),
-    (
-        "syncs_total",
-        "How often data was synced to the disk.",
-        |stats| stats.syncs,
-    ),
-    ("records_total", "Records written.", |stats| stats.records),
     (
         "write_failures_total",
         "Failed writes, for any reason.",
         |stats| stats.write_failures,
     ),
-    (
-        "sealed_segments_total",
-        "Files that are no longer written to, because the disk failed to sync.",
-        |stats| stats.sealed_segments,
-    ),
 ];
 
 /// The gauges of the journal.
-const JOURNAL_GAUGES: [Metric<JournalStats>; 4] = [
-    ("segments", "Files of the journal.", |stats| stats.segments),
+const JOURNAL_GAUGES: [Metric<JournalStats>; 3] = [
     ("bytes", "Bytes of these files.", |stats| stats.bytes),
     (
         "live_bytes",

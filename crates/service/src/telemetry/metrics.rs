@@ -109,6 +109,54 @@ impl Samples {
                 value(stats),
             );
         }
+        for (name, help, reasons) in [
+            (
+                "dropped",
+                "Messages that were lost before any route could take them.",
+                &[
+                    ("deleted_unread", stats.deleted_unread),
+                    ("broker_dropped", stats.broker_dropped),
+                    ("too_large", stats.too_large),
+                    ("overflow", stats.dropped_overflow),
+                    ("qos0_overflow", stats.dropped_qos0),
+                    ("invalid_topic", stats.invalid_topics),
+                    ("invalid_properties", stats.invalid_properties),
+                ][..],
+            ),
+            (
+                "ignored",
+                "Copies of messages and other packets that the session has left out. Nothing is lost.",
+                &[
+                    ("odd_packet", stats.odd_packets),
+                    ("echo", stats.echoes),
+                    ("overlap_copy", stats.overlap_copies),
+                    ("redelivery", stats.redeliveries_recognised),
+                ],
+            ),
+            (
+                "adapted",
+                "Published messages that were changed, because the broker or its protocol lacks a feature.",
+                &[
+                    ("qos_downgraded", stats.qos_downgraded),
+                    ("retain_stripped", stats.retain_stripped),
+                    ("properties_lost", stats.properties_lost),
+                ],
+            ),
+        ] {
+            for &(reason, value) in reasons {
+                let labels = [
+                    ("reason", reason),
+                    ("role", role),
+                    ("session", session.as_str()),
+                ];
+                self.counter(
+                    &format!("bridge_session_{name}_total"),
+                    help,
+                    &labels,
+                    value,
+                );
+            }
+        }
         if let Some(bytes) = stats.bytes {
             let help = "Bytes written to the sockets, with TLS.";
             self.counter("bridge_session_sent_bytes_total", help, &labels, bytes.sent);
@@ -152,7 +200,7 @@ const SESSION_GAUGES: [Metric<SessionStats>; 3] = [
 ];
 
 /// The counters of a session.
-const SESSION_COUNTERS: [Metric<SessionStats>; 27] = [
+const SESSION_COUNTERS: [Metric<SessionStats>; 9] = [
     ("connects_total", "Established connections.", |stats| {
         stats.connects
     }),
@@ -182,16 +230,6 @@ const SESSION_COUNTERS: [Metric<SessionStats>; 27] = [
         |stats| stats.sessions_lost,
     ),
     (
-        "deleted_unread_total",
-        "Messages that Kafka or Redis deleted before the bridge had read them.",
-        |stats| stats.deleted_unread,
-    ),
-    (
-        "broker_dropped_total",
-        "The rise of drop_counter: messages that the broker dropped for any of its clients.",
-        |stats| stats.broker_dropped,
-    ),
-    (
         "answer_timeouts_total",
         "Connections given up because the broker did not answer a published message.",
         |stats| stats.answer_timeouts,
@@ -202,86 +240,8 @@ const SESSION_COUNTERS: [Metric<SessionStats>; 27] = [
         |stats| stats.unconfirmed_qos0,
     ),
     (
-        "invalid_topics_total",
-        "Messages received with an invalid topic, and not passed on.",
-        |stats| stats.invalid_topics,
-    ),
-    (
-        "invalid_properties_total",
-        "Messages received with an invalid text in their properties, and not passed on.",
-        |stats| stats.invalid_properties,
-    ),
-    (
-        "overlap_copies_total",
-        "Further copies of messages that match overlapping filters: acknowledged and dropped.",
-        |stats| stats.overlap_copies,
-    ),
-    (
-        "echoes_total",
-        "Messages of this session that came back because of ordered_by: acknowledged and dropped.",
-        |stats| stats.echoes,
-    ),
-    (
-        "too_large_total",
-        "Messages that were larger than max_packet_size: acknowledged and lost.",
-        |stats| stats.too_large,
-    ),
-    (
-        "odd_packets_total",
-        "Packets of the broker that do not belong to any request, and are ignored.",
-        |stats| stats.odd_packets,
-    ),
-    (
-        "properties_lost_total",
-        "Messages that lost their properties, because they were sent with MQTT 3.1.1.",
-        |stats| stats.properties_lost,
-    ),
-    (
-        "qos0_dropped_total",
-        "Received messages of QoS 0 that were dropped because there was no room.",
-        |stats| stats.dropped_qos0,
-    ),
-    (
-        "overflow_dropped_total",
-        "Received messages of QoS 1 and 2 that an ephemeral session dropped to go on publishing.",
-        |stats| stats.dropped_overflow,
-    ),
-    (
-        "redeliveries_recognised_total",
-        "Messages that the broker sent again, recognised and so not delivered twice.",
-        |stats| stats.redeliveries_recognised,
-    ),
-    (
-        "late_acknowledgements_total",
-        "Messages that settled only after their connection had ended.",
-        |stats| stats.late_acknowledgements,
-    ),
-    (
         "published_total",
         "Messages that the session accepted for publishing.",
         |stats| stats.admitted,
-    ),
-    (
-        "answered_total",
-        "Answers of the broker, including refusals.",
-        |stats| stats.answered,
-    ),
-    ("refused_total", "Answers that were refusals.", |stats| {
-        stats.refused
-    }),
-    (
-        "qos_downgraded_total",
-        "Messages sent with a lower QoS than they had, as the configuration allows.",
-        |stats| stats.qos_downgraded,
-    ),
-    (
-        "retain_stripped_total",
-        "Messages sent without their retain flag, as the configuration allows.",
-        |stats| stats.retain_stripped,
-    ),
-    (
-        "leftover_subscriptions_total",
-        "Topic filters of an earlier configuration whose subscriptions were ended.",
-        |stats| stats.leftover_subscriptions,
     ),
 ];

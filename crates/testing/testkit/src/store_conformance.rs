@@ -10,8 +10,8 @@ mod entries;
 use std::sync::Arc;
 
 use bridge_core::{
-    Message, Move, MoveResult, PayloadFormat, Placement, Properties, PutTarget, QoS, Quantity,
-    ReadLimit, RedriveOrigin, Seq, Store, StoreFuture, Topic, View,
+    Message, MessageStage, Move, MoveResult, PayloadFormat, Placement, Properties, PutTarget, QoS,
+    Quantity, ReadLimit, RedriveOrigin, Seq, Store, StoreFuture, Topic, View,
 };
 use futures_executor::block_on;
 

@@ -107,9 +107,9 @@ async fn in_bundles(readings: &[RawPublish], steps: &str, passing: usize) -> usi
     wait_for("the session has counted each byte", TIMEOUT, async || {
         let sent = of_session(&bridge, "bridge_session_sent_bytes_total", "cloud").await;
         let received = of_session(&bridge, "bridge_session_received_bytes_total", "cloud").await;
-        let answered = of_session(&bridge, "bridge_session_answered_total", "cloud").await;
+        let delivered = bridge.metrics().await.whole("bridge_delivered_total", &[]);
         let are_equal = line.proxy.bytes().map(|bytes| bytes as u64) == [sent, received];
-        (are_equal && answered == bundles.len() as u64).then_some(())
+        (are_equal && delivered == Some(passing as u64)).then_some(())
     })
     .await;
     line.bytes()

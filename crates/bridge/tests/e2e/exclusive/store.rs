@@ -68,7 +68,12 @@ impl Store {
             ),
             Self::Kubernetes(..) => "store: kubernetes".to_owned(),
         };
-        let ttl = ttl.as_secs();
+        // The deadline of a renewal follows from this time, and an API server needs two requests.
+        let ttl = ttl.as_secs().max(if matches!(self, Self::Kubernetes(..)) {
+            8
+        } else {
+            0
+        });
         format!("lease: {{ {store}, lease_ttl: {ttl}s }}")
     }
 

@@ -134,7 +134,7 @@ async fn entries_that_redis_trims_unread_are_counted_once() {
     let deleted = async |site: &ConformanceSetup| {
         let metrics = site.bridge.metrics().await;
         metrics.whole(
-            "bridge_session_deleted_unread_total",
+            r#"bridge_session_dropped_total{reason="deleted_unread"}"#,
             &[("session", "other")],
         )
     };

@@ -58,11 +58,6 @@ impl Samples {
                 "Memory of the process in bytes.",
                 number("VmRSS:") << 10,
             ),
-            (
-                "virtual_memory_bytes",
-                "Address space of the process in bytes.",
-                number("VmSize:") << 10,
-            ),
             ("threads", "Threads of the process.", number("Threads:")),
             (
                 "open_fds",
@@ -133,7 +128,6 @@ mod tests {
             metric.get_gauge().get_value() + metric.get_counter().get_value()
         };
         assert!(value("process_resident_memory_bytes") > 1e5);
-        assert!(value("process_virtual_memory_bytes") >= value("process_resident_memory_bytes"));
         assert!(value("process_threads") >= 1.0);
         assert!((1.0..value("process_max_fds")).contains(&value("process_open_fds")));
         let start = value("process_start_time_seconds");

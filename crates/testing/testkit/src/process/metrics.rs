@@ -35,7 +35,14 @@ impl ScrapedMetrics {
     }
 
     /// The sum of the samples with this name that have all of `labels`; `None` if there are none.
+    /// The name may have labels too, as in `m{reason="x"}`.
     pub fn sum(&self, name: &str, labels: &[(&str, &str)]) -> Option<f64> {
+        let (name, selector) = name.split_once('{').unwrap_or((name, "}"));
+        let (more, _) = parse_labels(selector).expect("valid labels");
+        let more = more
+            .iter()
+            .map(|(name, value)| (name.as_str(), value.as_str()));
+        let labels = &labels.iter().copied().chain(more).collect::<Vec<_>>();
         let mut matching = self
             .0
             .iter()
