@@ -90,8 +90,8 @@ pub(crate) struct ConnectionArgs {
         help_heading = HEADING,
         value_name = "FILE",
         help = config_help(
-            "The configuration file of the bridge, with the address and the token of its admin \
-             API. The token is sent only to this address"
+            "The configuration file of the bridge. The command uses its section `admin`, or else \
+             the socket in its data folder"
         )
     )]
     pub(crate) config: Option<PathBuf>,

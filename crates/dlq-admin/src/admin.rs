@@ -9,20 +9,21 @@ use bridge_core::Clock;
 use bridge_net::http::ServerLimits;
 use bridge_net::keys::{Reload, ServerCertificate};
 use bridge_runtime::Control;
+use futures_util::future::{OptionFuture, join};
 use tokio::net::TcpListener;
+use tokio::runtime::Handle;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-use crate::api;
 use crate::api::replicas;
 use crate::app::{AppState, POLL_INTERVAL};
 use crate::auth::{Auth, NamedToken};
 use crate::bridge::ManagedBridge;
 use crate::error::StartError;
-use crate::guard;
 use crate::listener::{TlsFiles, bind, serve};
-use crate::page;
+use crate::socket::AdminSocket;
+use crate::{api, guard, monitor, page};
 
 /// How long a stop waits for running requests.
 const GRACE: Duration = Duration::from_secs(10);
@@ -59,7 +60,9 @@ pub struct AdminOptions {
 /// begun.
 #[derive(Debug)]
 pub struct Admin {
-    listener: TcpListener,
+    listener: Option<TcpListener>,
+    /// With the runtime that carries the messages, for its probe.
+    socket: Option<(AdminSocket, Handle)>,
     auth: Arc<Auth>,
     certificates: Option<Arc<ServerCertificate>>,
     clock: Arc<dyn Clock>,
@@ -75,19 +78,41 @@ impl Admin {
         let certificates = options.tls.as_ref().map(TlsFiles::open);
         let certificates = certificates.transpose()?.map(Arc::new);
         Ok(Self {
-            listener: bind(options.listen, "admin.listen").await?,
+            listener: Some(bind(options.listen, "admin.listen").await?),
+            socket: None,
             auth: Arc::new(auth),
             certificates,
             clock,
         })
     }
 
+    /// An API that does not listen on the network.
+    pub fn closed(clock: Arc<dyn Clock>) -> Self {
+        Self {
+            listener: None,
+            socket: None,
+            auth: Arc::new(Auth::closed(clock.clone())),
+            certificates: None,
+            clock,
+        }
+    }
+
+    /// Also answers at `socket`, which has the paths of the monitor too. `messages` is the runtime that
+    /// carries the messages.
+    pub fn with_socket(mut self, socket: AdminSocket, messages: Handle) -> Self {
+        self.socket = Some((socket, messages));
+        self
+    }
+
     /// The real address of the listener, even if the configured port is 0.
     ///
     /// # Errors
-    /// If the operating system cannot report the address of the socket.
+    /// If the API does not listen on the network, or the operating system cannot report the address.
     pub fn address(&self) -> std::io::Result<SocketAddr> {
-        self.listener.local_addr()
+        self.listener
+            .as_ref()
+            .ok_or(std::io::ErrorKind::NotConnected)?
+            .local_addr()
     }
 
     /// Answers requests until `stop` is cancelled, and then until running requests have ended.
@@ -98,14 +123,28 @@ impl Admin {
         stop: CancellationToken,
     ) {
         let app = Arc::new(AppState::new(bridge, control, self.auth, self.clock));
-        let routes: Router = guard::with_login(api::routes().merge(page::routes()), &app);
         let watching = watch(app.clone(), self.certificates.clone());
-        let meeting = replicas::synchronize(&app);
-        let serving = serve(self.listener, self.certificates, routes, LIMITS, stop);
+        let on_network = self.listener.map(|listener| {
+            let routes: Router = guard::with_login(api::routes().merge(page::routes()), &app);
+            serve(listener, self.certificates, routes, LIMITS, stop.clone())
+        });
+        let on_socket = self.socket.map(|(socket, messages)| {
+            let routes = api::routes().merge(monitor::routes(app.bridge.clone(), messages));
+            let app = &app;
+            socket.serve(
+                move |who| guard::without_login(routes.clone(), app, who),
+                stop.clone(),
+                GRACE,
+            )
+        });
+        let serving = join(
+            OptionFuture::from(on_network),
+            OptionFuture::from(on_socket),
+        );
         tokio::select! {
-            () = serving => {}
+            _ = serving => {}
             () = watching => {}
-            () = meeting => {}
+            () = replicas::synchronize(&app) => {}
         }
         if timeout(CHANGES_TIMEOUT, app.end()).await.is_err() {
             let changes = app.changes.len();

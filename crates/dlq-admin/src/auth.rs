@@ -16,6 +16,7 @@ use bridge_net::http::Throttle;
 use bridge_net::keys::{Reload, Reloading};
 use bridge_trail::Actor;
 use parking_lot::Mutex;
+use rustix::process::geteuid;
 use tracing::{error, info};
 
 use self::sessions::{PageSessionId, PageSessions};
@@ -40,13 +41,44 @@ pub(crate) struct Principal {
     pub(crate) via: String,
     /// Where the request came from.
     peer: Peer,
-    /// Whether it is the user of a command that works on the data folder.
-    is_local: bool,
+    access: ClientAccess,
+}
+
+/// How a client has reached the API.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ClientAccess {
+    Token,
+    Socket,
+    /// A command works on the data folder, and no bridge runs.
+    Offline,
 }
 
 impl Principal {
     /// The user who runs this process.
-    pub(crate) fn local(name: String, via: String) -> Self {
+    pub(crate) fn offline() -> Self {
+        let who = Self::user(geteuid().as_raw(), ClientAccess::Offline);
+        who.with_sudo(std::env::var("SUDO_USER").ok().as_deref())
+    }
+
+    /// The user `uid` at the socket; `None` unless this is root or the user of this process.
+    pub(crate) fn of_socket(uid: u32) -> Option<Self> {
+        [0, geteuid().as_raw()]
+            .contains(&uid)
+            .then(|| Self::user(uid, ClientAccess::Socket))
+    }
+
+    /// Adds the user who has called `sudo`, as the command reports it.
+    pub(crate) fn with_sudo(mut self, caller: Option<&str>) -> Self {
+        self.via
+            .extend(caller.map(|caller| format!(", sudo by {caller:.64}")));
+        self
+    }
+
+    fn user(uid: u32, access: ClientAccess) -> Self {
+        let name = match uid {
+            0 => "root".to_owned(),
+            _ => whoami::username().unwrap_or_else(|_| format!("user {uid}")),
+        };
         let peer = Peer {
             address: SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0),
             encrypted: true,
@@ -54,9 +86,9 @@ impl Principal {
         Self {
             name,
             role: AccessRole::Admin,
-            via,
+            via: format!("uid {uid}"),
             peer,
-            is_local: true,
+            access,
         }
     }
 
@@ -65,9 +97,9 @@ impl Principal {
         Actor {
             name: self.name.clone(),
             via: self.via.clone(),
-            role: (!self.is_local).then(|| self.role.to_string()),
-            peer: (!self.is_local).then(|| self.peer.address.ip().to_string()),
-            offline: self.is_local,
+            role: (self.access == ClientAccess::Token).then(|| self.role.to_string()),
+            peer: (self.access == ClientAccess::Token).then(|| self.peer.address.ip().to_string()),
+            offline: self.access == ClientAccess::Offline,
         }
     }
 
@@ -155,7 +187,7 @@ impl Credential {
             role: self.settings.role,
             via,
             peer,
-            is_local: false,
+            access: ClientAccess::Token,
         }
     }
 }
@@ -211,7 +243,7 @@ impl Auth {
             let token = format!("token {}", credential.token.current().fingerprint());
             *name == who.name && *role == who.role && who.via.ends_with(&token)
         };
-        who.is_local || self.credentials.lock().iter().any(is_theirs)
+        who.access != ClientAccess::Token || self.credentials.lock().iter().any(is_theirs)
     }
 
     /// Opens a page session for a client that knows a token.

@@ -34,6 +34,9 @@ const BATCH_TIME: Duration = Duration::from_secs(60);
 /// The time that the store may need to write one message.
 const WRITE_TIME: Duration = Duration::from_secs(15);
 
+/// In this header, a command tells the socket of a bridge who has started it with `sudo`.
+pub const SUDO_HEADER: &str = "bridge-sudo-user";
+
 /// A request whose response is a `T` in JSON.
 #[derive(Debug, Clone)]
 pub struct Call<T> {

@@ -18,6 +18,7 @@ use tracing::{error, warn};
 use crate::api::SESSION;
 use crate::app::AppState;
 use crate::auth::Principal;
+use crate::client::SUDO_HEADER;
 use crate::listener::Peer;
 use crate::problem::{Problem, ProblemKind};
 
@@ -59,14 +60,14 @@ pub(crate) fn with_login(routes: Router<Arc<AppState>>, app: &Arc<AppState>) -> 
         .with_state(app.clone())
 }
 
-/// Like `around`, but every request comes from `who`.
+/// Like [`with_login`], but every request comes from `who`.
 pub(crate) fn without_login(
     routes: Router<Arc<AppState>>,
     app: &Arc<AppState>,
     who: Principal,
 ) -> Router {
     with_fallbacks(routes)
-        .layer(from_fn_with_state(who, as_client))
+        .layer(from_fn_with_state((app.clone(), who), as_client))
         .layer(from_fn(secure_response))
         .with_state(app.clone())
 }
@@ -89,7 +90,17 @@ async fn wrong_method() -> Problem {
 }
 
 /// Sets `who` as the client of every request.
-async fn as_client(State(who): State<Principal>, mut request: Request, next: Next) -> Response {
+async fn as_client(
+    State((app, who)): State<(Arc<AppState>, Principal)>,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    // The monitor's routes say this in their own way.
+    if app.bridge.is_stopping() && request.uri().path().starts_with("/api") {
+        return Problem::stopping().into_response();
+    }
+    let caller = request.headers().get(SUDO_HEADER);
+    let who = who.with_sudo(caller.and_then(|value| value.to_str().ok()));
     request.extensions_mut().insert(who);
     next.run(request).await
 }

@@ -14,6 +14,7 @@
 //!                                 └─► audit   who changed or read what
 //! ```
 //!
+//! [`AdminSocket`] has the same API for commands on the machine of the bridge.
 //! If no bridge is running, [`OfflineApi`] answers the calls that do not need one, within its own
 //! process.
 //!
@@ -41,6 +42,7 @@ mod problem;
 mod rates;
 mod request;
 mod settings;
+mod socket;
 pub mod types;
 
 pub use admin::{Admin, AdminOptions};
@@ -55,4 +57,5 @@ pub use local::OfflineApi;
 pub use monitor::Monitor;
 pub use openapi::openapi;
 pub use settings::{AdminAccess, AdminSecret, AdminSection, MonitorSection};
+pub use socket::AdminSocket;
 pub use types::{PlannedBinding, PlannedSession, ReloadPlan};

@@ -2,13 +2,16 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::pin::pin;
 use std::sync::Arc;
 
 use axum::Router;
 use bridge_net::http::ServerLimits;
 use bridge_net::keys::{ClientCertificate, ServerCertificate, Tls};
+use hyper::Request;
+use hyper::body::Incoming;
 use hyper::server::conn::http1;
-use hyper::service::Service as _;
+use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -87,11 +90,26 @@ pub(crate) async fn serve(
     serving.await;
 }
 
-/// Answers a client in the same process, without deadlines.
-pub(crate) async fn answer(stream: impl AsyncRead + AsyncWrite + Unpin, routes: Router) {
-    let builder = http1::Builder::new();
+/// Answers a client on this machine, without deadlines. After `stop`, its running request is the last.
+pub(crate) async fn answer(
+    stream: impl AsyncRead + AsyncWrite + Unpin,
+    routes: Router,
+    stop: CancellationToken,
+) {
     let routes = TowerToHyperService::new(routes);
-    if let Err(failure) = builder.serve_connection(TokioIo::new(stream), routes).await {
+    let handler = service_fn(|mut request: Request<Incoming>| {
+        request.extensions_mut().insert(ShutdownToken(stop.clone()));
+        routes.call(request)
+    });
+    let mut connection =
+        pin!(http1::Builder::new().serve_connection(TokioIo::new(stream), handler));
+    let ended = if let Some(ended) = stop.run_until_cancelled(connection.as_mut()).await {
+        ended
+    } else {
+        connection.as_mut().graceful_shutdown();
+        connection.await
+    };
+    if let Err(failure) = ended {
         debug!(event = "connection_ended", error = %failure);
     }
 }

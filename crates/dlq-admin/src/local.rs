@@ -7,14 +7,14 @@ use bridge_core::Clock;
 use bridge_runtime::{Control, RuntimeStatus};
 use prometheus::proto::MetricFamily;
 use tokio::io::DuplexStream;
+use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::api;
 use crate::app::AppState;
 use crate::auth::{Auth, Principal};
 use crate::bridge::{BridgeInfo, LeaseStatus, ManagedBridge};
-use crate::guard;
 use crate::listener::answer;
+use crate::{api, guard};
 
 /// The size of the buffer between the client and the API, in bytes.
 const PIPE: usize = 64 << 10;
@@ -29,22 +29,16 @@ pub struct OfflineApi {
 }
 
 impl OfflineApi {
-    /// `control` works on the data folder. Actions are recorded with the name of `user`, and
-    /// with `via`, which says how that name is known.
+    /// `control` works on the data folder. Actions are recorded with the name of the user of this process.
     /// `described` has no routes if the configuration of the folder is not known.
-    pub fn new(
-        (user, via): (String, String),
-        described: BridgeInfo,
-        control: Control,
-        clock: Arc<dyn Clock>,
-    ) -> Self {
+    pub fn new(described: BridgeInfo, control: Control, clock: Arc<dyn Clock>) -> Self {
         let auth = Arc::new(Auth::closed(clock.clone()));
         let has_configuration = !described.routes.is_empty();
         let bridge = Arc::new(StoppedBridge(Arc::new(described)));
         let mut app = AppState::new(bridge, control, auth, clock);
         app.has_configuration = has_configuration;
         let app = Arc::new(app);
-        let routes = guard::without_login(api::offline().0, &app, Principal::local(user, via));
+        let routes = guard::without_login(api::offline().0, &app, Principal::offline());
         Self {
             app,
             routes,
@@ -55,7 +49,11 @@ impl OfflineApi {
     /// Opens a connection for HTTP/1.1.
     pub fn connect(&self) -> DuplexStream {
         let (ours, theirs) = tokio::io::duplex(PIPE);
-        self.connections.spawn(answer(theirs, self.routes.clone()));
+        self.connections.spawn(answer(
+            theirs,
+            self.routes.clone(),
+            CancellationToken::new(),
+        ));
         ours
     }
 

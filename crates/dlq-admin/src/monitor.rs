@@ -77,14 +77,18 @@ impl Monitor {
         messages: Handle,
         stop: CancellationToken,
     ) {
-        let routes = Router::new()
-            .route("/livez", get(move || livez(messages.clone())))
-            .route("/readyz", get(readyz))
-            .route("/metrics", get(metrics))
-            .fallback(|| async { (StatusCode::NOT_FOUND, PATHS) })
-            .with_state(bridge);
+        let routes = routes(bridge, messages).fallback(|| async { (StatusCode::NOT_FOUND, PATHS) });
         serve(self.0, None, routes, LIMITS, stop).await;
     }
+}
+
+/// The probes and the metrics. `messages` is the runtime that carries the messages.
+pub(crate) fn routes<S>(bridge: Arc<dyn ManagedBridge>, messages: Handle) -> Router<S> {
+    Router::new()
+        .route("/livez", get(move || livez(messages.clone())))
+        .route("/readyz", get(readyz))
+        .route("/metrics", get(metrics))
+        .with_state(bridge)
 }
 
 /// Checks whether the threads that carry messages still run a new task.

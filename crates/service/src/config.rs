@@ -12,12 +12,12 @@ mod two_way;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::types::{FilePath, Sections, duration, or_off};
-use bridge_config::{Cursor, References, Schema};
+use bridge_config::{ConfigErrors, Cursor, References, Schema, read_section};
 use bridge_core::{BindingKey, MemoryBudget, Name};
 use bridge_dlq_admin::{AdminOptions, AdminSection, MonitorSection};
 use bridge_lease::{InvalidOwner, LeaseConfig, LeaseLocation, LeaseOwner, LeaseSection};
@@ -189,6 +189,14 @@ pub(crate) struct RoutedBinding<'a> {
 }
 
 impl Config {
+    /// `data_dir` of the file at `path`, even if other parts of the file are wrong; `None` if it has none.
+    ///
+    /// # Errors
+    /// The file cannot be read, or the field is wrong.
+    pub fn read_data_dir(path: &Path) -> Result<Option<PathBuf>, ConfigErrors> {
+        read_section(path, "data_dir", |field| Some(field.parse::<FilePath>()?.0))
+    }
+
     /// The id of a session, which is its name by default.
     pub fn session_id<'a>(&'a self, name: &'a Name) -> &'a Name {
         self.session_ids.get(name).unwrap_or(name)

@@ -24,6 +24,8 @@ pub struct Environment {
     /// The runtime for HTTP requests, so that they do not delay messages. The default is the
     /// runtime that starts the service.
     pub listeners: Option<Handle>,
+    /// Whether commands on this machine can reach the bridge at a socket in its data folder.
+    pub has_socket: bool,
     /// The log of the program, for the operator's page.
     pub log: Option<Arc<dyn Log>>,
     /// Exports a span for each message.

@@ -6,12 +6,13 @@ pub(crate) mod listener;
 pub(crate) mod run;
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
 use bridge_core::{Backoff, BoxFuture, Clock, StateStore, Store, process_task};
-use bridge_dlq_admin::{Admin, Auditor, Monitor, ReloadError, ReloadPlan};
+use bridge_dlq_admin::{Admin, AdminSocket, Auditor, Monitor, ReloadError, ReloadPlan};
 use bridge_files::StateFolder;
 use bridge_runtime::{Control, QueueNames, QueueRecorder, Runtime, RuntimeParts, ShutdownReport};
 use bridge_trail::{AuditOptions, SigningKey, Trail, TrailFolder, TrailThread};
@@ -151,6 +152,12 @@ impl Service {
             }
             None => None,
         };
+        let socket = if environment.has_socket {
+            let folder = config.data_dir.clone();
+            handle.spawn_blocking(move || bind_socket(&folder)).await?
+        } else {
+            None
+        };
         let (trail, trail_keeper) = open_trail(config, &*storage, &clock).await?;
         storage.use_trail(&trail);
         let folder = || Arc::new(StateFolder::of_data_dir(&config.data_dir)) as _;
@@ -239,7 +246,7 @@ impl Service {
         if let Some(replica) = service.storage.replica() {
             replica.begin();
         }
-        service.listen(config, admin, monitor)?;
+        service.listen(config, admin, socket, monitor)?;
         // The first checkpoint is sent at once, so its binding has to run by now.
         service.checkpoints = config.audit.checkpoints.clone().map(|settings| {
             let bridge = config.bridge_id.clone();
@@ -270,15 +277,20 @@ impl Service {
     fn listen(
         &mut self,
         config: &Config,
-        admin: Option<Admin>,
+        mut admin: Option<Admin>,
+        socket: Option<AdminSocket>,
         monitor: Option<Monitor>,
     ) -> io::Result<()> {
         let handle = self.listeners();
-        if let Some(admin) = admin {
-            let address = admin.address()?;
-            let options = config.admin.as_ref();
-            let encrypted = options.is_some_and(|admin| admin.tls.is_some());
+        if let Some((admin, options)) = admin.as_ref().zip(config.admin.as_ref()) {
+            let (address, encrypted) = (admin.address()?, options.tls.is_some());
             info!(event = "admin_listening", %address, encrypted, "the admin API listens");
+        }
+        if let Some(socket) = socket {
+            let listening = admin.unwrap_or_else(|| Admin::closed(self.clock.clone()));
+            admin = Some(listening.with_socket(socket, Handle::current()));
+        }
+        if let Some(admin) = admin {
             let serve = |stop| admin.serve(self.observer(), self.control(), stop);
             let task = ListenerTask::spawn("admin", ADMIN_GRACE, &handle, serve);
             self.listeners.push(task);
@@ -510,6 +522,20 @@ impl fmt::Debug for Service {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Service({})", self.observer.config().bridge_id)
     }
+}
+
+/// The bridge also runs without its socket.
+fn bind_socket(data_dir: &Path) -> Option<AdminSocket> {
+    let bound = AdminSocket::bind(data_dir).inspect_err(|error| {
+        warn!(
+            event = "socket_failed",
+            path = %AdminSocket::path(data_dir).display(),
+            %error,
+            "cannot make the socket for commands on this machine; they need the sections `admin` \
+             and `monitor`"
+        );
+    });
+    bound.ok()
 }
 
 fn log_start(config: &Config) {

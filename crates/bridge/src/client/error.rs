@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 use std::{fmt, io};
 
+use bridge_dlq_admin::AdminSocket;
 use serde::Deserialize;
 
 use super::token::TokenSource;
@@ -15,6 +16,8 @@ use crate::client::listener_url::ListenerUrl;
 pub(crate) enum Target {
     /// A running bridge.
     Bridge(ListenerUrl),
+    /// The running bridge that uses this data folder.
+    Socket(PathBuf),
     /// A data folder, read or changed by this process.
     Folder(PathBuf),
 }
@@ -23,7 +26,7 @@ impl Target {
     fn place(&self) -> String {
         match self {
             Self::Bridge(place) => place.to_string(),
-            Self::Folder(folder) => folder.display().to_string(),
+            Self::Socket(folder) | Self::Folder(folder) => folder.display().to_string(),
         }
     }
 }
@@ -32,6 +35,7 @@ impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Bridge(place) => write!(f, "the bridge at {place}"),
+            Self::Socket(folder) => write!(f, "the bridge in {}", folder.display()),
             Self::Folder(folder) => write!(f, "the data folder {}", folder.display()),
         }
     }
@@ -56,6 +60,14 @@ pub(crate) enum ClientError {
         /// The first address that was tried.
         address: SocketAddr,
         /// The error at this address.
+        error: io::Error,
+    },
+    /// The socket in a data folder is missing, does not answer, or belongs to another user.
+    #[error("cannot connect to the bridge at {}: {error}", AdminSocket::path(folder).display())]
+    Socket {
+        /// The data folder.
+        folder: PathBuf,
+        /// The error of the operating system.
         error: io::Error,
     },
     /// TLS could not be set up, for example because the certificate is not trusted.
@@ -165,6 +177,14 @@ impl ClientError {
         }
     }
 
+    /// Whether no bridge seems to run at the address.
+    pub(crate) fn is_unanswered(&self) -> bool {
+        match self {
+            Self::Socket { error, .. } => error.kind() != io::ErrorKind::PermissionDenied,
+            _ => matches!(self, Self::Connect { .. }),
+        }
+    }
+
     /// What is wrong with the request, as the bridge says it.
     pub(crate) fn detail(&self) -> Option<&str> {
         match self {
@@ -192,6 +212,10 @@ impl ClientError {
                  Without a bridge, `dead-letters` reads with --data-dir and changes with --offline"
                     .to_owned(),
             ),
+Self::Socket { .. } if self.is_unanswered() => Some(
+"does the bridge run, and with this `data_dir`? Without a bridge, `dead-letters` reads with \
+                 --data-dir and changes with --offline".to_owned()),
+Self::Socket { .. } => Some("run this as the user of the bridge, or with sudo".to_owned()),
             Self::Tls { place, .. } => Some(format!(
                 "for a certificate of your own, use --ca-file; the certificate has to contain the \
                  name `{}`. If `admin` has no `tls`, use http://",
@@ -216,8 +240,7 @@ impl ClientError {
                     .to_owned(),
             ),
             Self::Locked { .. } => Some(
-                "leave out --offline to ask this bridge: --url, or `admin` in its configuration, \
-                 has the address"
+                "leave out --offline to ask this bridge"
                     .to_owned(),
             ),
             Self::OtherStore(_) => None,

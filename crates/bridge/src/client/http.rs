@@ -7,7 +7,8 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_dlq_admin::OfflineApi;
+use bridge_dlq_admin::client::SUDO_HEADER;
+use bridge_dlq_admin::{AdminSocket, OfflineApi};
 use bridge_net::dial::{DialError, DialTarget, RESOLVING, TcpDialer};
 use bridge_net::http::{HttpConnection, HttpError};
 use bridge_net::keys::{FileContents, Tls, Trust, client_config};
@@ -18,6 +19,7 @@ use hyper::header::{self, HeaderValue};
 use hyper::{HeaderMap, Method, Request, Response, StatusCode};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
+use tokio::net::UnixStream;
 use tokio::time::timeout;
 
 use super::error::{ClientError, ProblemResponse, Target};
@@ -48,6 +50,8 @@ enum ApiTarget {
         tls: Option<Box<Tls>>,
         dialer: TcpDialer,
     },
+    /// To the socket of the bridge that uses this data folder.
+    Socket(PathBuf),
     /// To the admin API inside this process, which works on a data folder.
     InProcess(Arc<OfflineApi>),
 }
@@ -101,6 +105,15 @@ impl ApiConnection {
                 token,
                 tls: tls.map(Box::new),
             },
+            time_limit,
+        }
+    }
+
+    /// A client for the bridge that runs with the data folder `folder`.
+    pub(super) fn at_socket(folder: PathBuf, time_limit: Duration) -> Self {
+        Self {
+            target: Target::Socket(folder.clone()),
+            way: ApiTarget::Socket(folder),
             time_limit,
         }
     }
@@ -196,6 +209,11 @@ impl ApiConnection {
                 headers.insert(header::AUTHORIZATION, bearer);
             }
         }
+        if let (ApiTarget::Socket(_), Ok(caller)) = (&self.way, std::env::var("SUDO_USER"))
+            && let Ok(caller) = HeaderValue::try_from(caller)
+        {
+            headers.insert(SUDO_HEADER, caller);
+        }
         request
     }
 
@@ -220,10 +238,7 @@ impl ApiConnection {
         time_limit: Duration,
         changing: bool,
     ) -> Result<ApiReply, ClientError> {
-        let mut connection = self
-            .connect()
-            .await
-            .map_err(|error| self.broken(error, false))?;
+        let mut connection = self.connect().await?;
         let response = connection.send(request, time_limit).await;
         let response = response.map_err(|error| self.broken(error, changing))?;
         let status = response.status();
@@ -254,7 +269,7 @@ impl ApiConnection {
         problem.retry_after = after.and_then(|value| value.to_str().ok()?.parse().ok());
         let token = match &self.way {
             ApiTarget::Network { token, .. } => Some(token.source.clone()),
-            ApiTarget::InProcess(_) => None,
+            ApiTarget::Socket(_) | ApiTarget::InProcess(_) => None,
         };
         Ok(ClientError::Refused {
             target: self.target.clone(),
@@ -302,8 +317,11 @@ impl ApiConnection {
         }
     }
 
-    async fn connect(&self) -> Result<HttpConnection, HttpError> {
-        match &self.way {
+    async fn connect(&self) -> Result<HttpConnection, ClientError> {
+        let connection = match &self.way {
+            ApiTarget::Socket(folder) => {
+                HttpConnection::over(socket(folder).await?, "localhost").await
+            }
             ApiTarget::InProcess(offline) => {
                 HttpConnection::over(offline.connect(), "localhost").await
             }
@@ -318,7 +336,8 @@ impl ApiConnection {
                 };
                 HttpConnection::open(dialer, target).await
             }
-        }
+        };
+        connection.map_err(|error| self.broken(error, false))
     }
 
     fn broken(&self, error: HttpError, changing: bool) -> ClientError {
@@ -373,6 +392,15 @@ impl ResponseStream<'_> {
     pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, ClientError> {
         self.client.next(&mut self.reply.body, false).await
     }
+}
+
+/// Connects to the bridge that runs with the data folder `folder`.
+async fn socket(folder: &Path) -> Result<UnixStream, ClientError> {
+    let connected = AdminSocket::connect(folder).await;
+    connected.map_err(|error| ClientError::Socket {
+        folder: folder.to_owned(),
+        error,
+    })
 }
 
 fn unreachable(place: ListenerUrl, error: DialError) -> ClientError {

@@ -50,8 +50,7 @@ pub(crate) fn read_or_connect<T>(
     }
 }
 
-/// Like [`read_or_connect`], but reads the data folder of the configuration if the bridge does not run
-/// or has no admin API.
+/// Like [`read_or_connect`], but reads the data folder of the configuration if the bridge does not run.
 pub(crate) fn read_or_ask<T>(
     args: &SourceArgs,
     command: impl AsyncFn(&AdminClient) -> anyhow::Result<T>,
@@ -60,13 +59,10 @@ pub(crate) fn read_or_ask<T>(
         return search(folder, None, command);
     }
     remote::connect(&args.connection, &command).or_else(|error| {
-        let why = if matches!(error.downcast_ref(), Some(ClientError::Connect { .. })) {
-            "the bridge does not answer, so new messages may wait at their source brokers"
-        } else if error.is::<remote::AdminNotConfigured>() {
-            "the configuration has no `admin`, so the bridge cannot be asked"
-        } else {
+        if !error.downcast_ref().is_some_and(ClientError::is_unanswered) {
             return Err(error);
-        };
+        }
+        let why = "the bridge does not answer, so new messages may wait at their source brokers";
         let file = remote::config_file_in_use(&args.connection).ok_or(error)?;
         let (config, _) = registry().load(&file)?;
         let place = match config.shared_queue() {
@@ -195,7 +191,6 @@ impl LocalServer<'_> {
             at_rest.control().search_peers(messages);
         }
         let api = Arc::new(OfflineApi::new(
-            user(),
             self.described,
             at_rest.control(),
             self.clock,
@@ -218,14 +213,6 @@ impl LocalServer<'_> {
         flushed.context("the journal could not be flushed")?;
         Ok(value)
     }
-}
-
-/// The name of the user who runs this command, and how it is known.
-fn user() -> (String, String) {
-    let uid = rustix::process::geteuid().as_raw();
-    let name = whoami::username().unwrap_or_else(|_| format!("user {uid}"));
-    let sudo = std::env::var("SUDO_USER").map(|caller| format!(", sudo by {caller}"));
-    (name, format!("uid {uid}{}", sudo.unwrap_or_default()))
 }
 
 /// Refuses a configuration whose messages wait in a database, unless there still is a journal.

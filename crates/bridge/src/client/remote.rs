@@ -8,6 +8,7 @@ use anyhow::{anyhow, bail};
 use bridge_config::file;
 use bridge_dlq_admin::{AdminAccess, AdminSecret};
 use bridge_net::keys::Secret;
+use bridge_service::Config;
 
 use super::admin::{AdminClient, block_on};
 use super::http::{ApiConnection, tls};
@@ -19,11 +20,6 @@ use crate::exit::UsageError;
 const URL: &str = "BRIDGE_ADMIN_URL";
 /// The largest token file that is read, in bytes. A longer token does not fit into an HTTP header.
 const MAX_TOKEN_FILE_BYTES: u64 = 4096;
-
-/// The configuration file has no `admin` section, so the bridge has no admin API.
-#[derive(Debug, thiserror::Error)]
-#[error("{} has no `admin`, so the bridge cannot be asked: add `admin: {{ token_file: FILE }}` and restart the bridge, or use --url", .0.display())]
-pub(crate) struct AdminNotConfigured(PathBuf);
 
 /// Calls `command` with a client for the bridge that the options choose.
 pub(crate) fn connect<T>(
@@ -42,7 +38,21 @@ pub(crate) fn config_file_in_use(args: &ConnectionArgs) -> Option<PathBuf> {
 }
 
 fn client(args: &ConnectionArgs) -> anyhow::Result<ApiConnection> {
-    let (place, from_config) = place(args)?;
+    let (place, from_config) = if let Some((url, from)) = url(args)? {
+        (of_url(&url, from)?, None)
+    } else {
+        let path = args.config_file_or(&format!("--url or --config, or set {URL} or"))?;
+        // Whoever brings a token wants to act with its name and its role.
+        let has_token = args.token_file.is_some() || variable(TOKEN)?.is_some();
+        match AdminAccess::read(&path)?.filter(|it| has_token || it.token.is_some()) {
+            Some(access) => of_config(path, access)?,
+            None if args.token_file.is_some() => bail!(UsageError(format!(
+                "{} has no `admin`, so its bridge takes no token: leave out --token-file, or use --url",
+                path.display()
+            ))),
+            None => return Ok(ApiConnection::at_socket(data_dir(&path)?, args.timeout)),
+        }
+    };
     let token = token(args, &place, from_config)?;
     let tls = match (place.encrypted, &args.ca_file) {
         (true, ca) => Some(tls(ca.as_deref())?),
@@ -70,17 +80,23 @@ fn url(args: &ConnectionArgs) -> anyhow::Result<Option<(String, &'static str)>> 
     Ok(variable(URL)?.map(|url| (url, URL)))
 }
 
-fn place(args: &ConnectionArgs) -> anyhow::Result<(ListenerUrl, FromConfig)> {
-    if let Some((url, from)) = url(args)? {
-        return Ok((of_url(&url, from)?, None));
-    }
-    let path = args.config_file_or(&format!("--url or --config, or set {URL} or"))?;
-    let access = AdminAccess::read(&path)?;
+/// The data folder in the configuration file at `path`.
+pub(crate) fn data_dir(path: &Path) -> anyhow::Result<PathBuf> {
+    let folder = Config::read_data_dir(path)?;
+    folder.ok_or_else(|| {
+        anyhow!(
+            "{} has no `data_dir`, so its bridge cannot be found",
+            path.display()
+        )
+    })
+}
+
+fn of_config(path: PathBuf, access: AdminAccess) -> anyhow::Result<(ListenerUrl, FromConfig)> {
     let AdminAccess {
         listen,
         encrypted,
         token,
-    } = access.ok_or_else(|| AdminNotConfigured(path.clone()))?;
+    } = access;
     if listen.port() == 0 {
         bail!(
             "{} lets the operating system choose the port of the admin API: use --url",

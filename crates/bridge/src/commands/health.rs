@@ -1,4 +1,4 @@
-//! `mqtt-bridge health`: asks the monitor listener of a running bridge. This is the health check for
+//! `mqtt-bridge health`: asks a running bridge whether it is ready. This is the health check for
 //! containers whose image has no HTTP client.
 
 mod exchange;
@@ -11,16 +11,17 @@ use anyhow::{Context as _, anyhow, bail};
 use bridge_dlq_admin::MonitorSection;
 use clap::{Args, ValueEnum};
 
-use self::exchange::ProbeResponse;
+use self::exchange::{ProbeResponse, ProbeTarget};
 use crate::args::{ConfigArgs, parse_timeout};
 use crate::client::listener_url::ListenerUrl;
+use crate::client::remote;
 use crate::output;
 
 /// The arguments of `mqtt-bridge health`.
 #[derive(Debug, Args)]
 pub(crate) struct HealthArgs {
     /// The address of the monitor listener, such as `http://127.0.0.1:9090`. The default is the
-    /// address of `monitor` in the configuration file
+    /// address of `monitor` in the configuration file, or else the socket in its data folder
     #[arg(long, value_name = "URL")]
     url: Option<String>,
     #[command(flatten)]
@@ -49,13 +50,13 @@ enum ReadinessLevel {
 /// Asks the monitor. The exit status is 0 if the bridge is ready at that level, else 1.
 pub(crate) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
     let monitor = match &args.url {
-        Some(url) => of_url(url)?,
+        Some(url) => ProbeTarget::Monitor(of_url(url)?),
         None => of_config(args, MonitorSection::read_address(&args.config.path())?)?,
     };
     let level = args.level.to_possible_value().unwrap_or_default();
     let path = format!("/readyz?level={}", level.get_name());
     let ProbeResponse { status, body } = exchange::get(&monitor, &path, args.timeout)
-        .with_context(|| format!("no answer from the bridge at {}", monitor.address))?;
+        .with_context(|| format!("no answer from the bridge at {monitor}"))?;
     if status == 200 {
         return output::print(format!("{body}\n"));
     }
@@ -69,16 +70,18 @@ pub(crate) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::FAILURE)
 }
 
-fn of_config(args: &HealthArgs, listen: Option<SocketAddr>) -> anyhow::Result<ListenerUrl> {
+fn of_config(args: &HealthArgs, listen: Option<SocketAddr>) -> anyhow::Result<ProbeTarget> {
     let path = args.config.path();
     let file = path.display();
     let Some(listen) = listen else {
-        bail!("{file} has no `monitor`, so the bridge cannot be asked: add it, or use --url");
+        return Ok(ProbeTarget::Socket(remote::data_dir(&path)?));
     };
     if listen.port() == 0 {
         bail!("{file} lets the operating system choose the port of the monitor: use --url");
     }
-    Ok(ListenerUrl::of_listener(listen, false))
+    Ok(ProbeTarget::Monitor(ListenerUrl::of_listener(
+        listen, false,
+    )))
 }
 
 /// The monitor speaks HTTP without TLS.

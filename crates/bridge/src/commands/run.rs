@@ -59,6 +59,7 @@ pub(super) fn run(args: RunArgs) -> anyhow::Result<ExitCode> {
     bridge_service::log_warnings(&warnings);
     let environment = Environment {
         file: Some(file),
+        has_socket: true,
         log: Some(Arc::new(ProcessLog {
             set_filter: Some(set_log).filter(|_| by_file),
         })),

@@ -341,7 +341,7 @@ fn the_file_in_the_current_folder_is_used_if_no_other_one_is_named() {
         assert!(output.status.success(), "{}", said(&output));
     }
     let answer = said(&bridge(folder.path(), &["status"]));
-    assert!(answer.contains("bridge.yaml has no `admin`"), "{answer}");
+    assert!(answer.contains("admin.sock"), "{answer}");
     let answer = said(&bridge(folder.path(), &["check", "-c", "option.yaml"]));
     assert!(answer.contains("option.yaml"), "{answer}");
     let output = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))

@@ -101,7 +101,7 @@ async fn a_health_check_that_cannot_ask_says_what_is_missing() {
     let file = file.to_str().unwrap();
     for (text, why) in [
         (None, "the file cannot be read"),
-        (Some("bridge: { id: x }\n"), "has no `monitor`"),
+        (Some("bridge: { id: x }\n"), "has no `data_dir`"),
         (
             Some("monitor: { listen: \"127.0.0.1:0\" }\n"),
             "lets the operating system choose the port of the monitor",

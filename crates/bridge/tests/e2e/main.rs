@@ -50,6 +50,7 @@ mod scale_out;
 mod second_chance;
 mod setup;
 mod shutdown;
+mod socket;
 mod sources;
 mod steps;
 mod suspicion;

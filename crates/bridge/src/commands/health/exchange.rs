@@ -1,13 +1,15 @@
 //! Sends one GET request of HTTP/1.1. The time and the size of the answer are limited, because
 //! another service may answer.
 
-use std::io;
+use std::path::PathBuf;
 use std::time::Duration;
+use std::{fmt, io};
 
+use bridge_dlq_admin::AdminSocket;
 use bridge_net::dial::{DialError, DialTarget, TcpDialer};
 use bridge_net::http::{HttpConnection, HttpError, read_body};
 use bytes::Bytes;
-use hyper::{Request, header};
+use hyper::Request;
 
 use crate::client::listener_url::ListenerUrl;
 
@@ -15,6 +17,14 @@ use crate::client::listener_url::ListenerUrl;
 const MAX_BYTES: usize = 256 << 10;
 /// How many characters of a body are shown.
 const SHOWN: usize = 4_000;
+
+/// Where a bridge answers probes.
+#[derive(Debug)]
+pub(super) enum ProbeTarget {
+    Monitor(ListenerUrl),
+    /// The socket in this data folder.
+    Socket(PathBuf),
+}
 
 /// An answer.
 #[derive(Debug, PartialEq, Eq)]
@@ -29,6 +39,8 @@ pub(super) struct ProbeResponse {
 pub(super) enum ProbeError {
     #[error(transparent)]
     Connect(DialError),
+    #[error(transparent)]
+    Socket(io::Error),
     #[error("the connection failed: {0}")]
     Broken(HttpError),
     #[error("cannot start the request: {0}")]
@@ -39,6 +51,36 @@ pub(super) enum ProbeError {
     TooLarge,
     #[error("the answer is not HTTP: something else listens there")]
     NotHttp,
+}
+
+impl ProbeTarget {
+    async fn connect(&self, timeout: Duration) -> Result<HttpConnection, ProbeError> {
+        Ok(match self {
+            Self::Monitor(monitor) => {
+                let target = DialTarget {
+                    address: &monitor.address,
+                    tls: None,
+                    proxy: None,
+                    timeout,
+                };
+                let dialer = TcpDialer::with_addresses(monitor.known_addresses.clone());
+                HttpConnection::open(&dialer, target).await?
+            }
+            Self::Socket(folder) => {
+                let stream = AdminSocket::connect(folder).await;
+                HttpConnection::over(stream.map_err(ProbeError::Socket)?, "localhost").await?
+            }
+        })
+    }
+}
+
+impl fmt::Display for ProbeTarget {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Monitor(monitor) => monitor.address.fmt(f),
+            Self::Socket(folder) => AdminSocket::path(folder).display().fmt(f),
+        }
+    }
 }
 
 impl From<HttpError> for ProbeError {
@@ -54,28 +96,21 @@ impl From<HttpError> for ProbeError {
     }
 }
 
-/// Gets `path` from the first address of `monitor` that accepts a connection. The `timeout` is for the
+/// Gets `path` from `target`. The `timeout` is for the
 /// whole exchange, so that a server that sends slowly cannot take for ever.
 pub(super) fn get(
-    monitor: &ListenerUrl,
+    target: &ProbeTarget,
     path: &str,
     timeout: Duration,
 ) -> Result<ProbeResponse, ProbeError> {
     let exchange = async {
         let request = Request::get(path)
-            .header(header::HOST, monitor.address.to_string())
-            .body(Bytes::new())?;
-        let target = DialTarget {
-            address: &monitor.address,
-            tls: None,
-            proxy: None,
-            timeout,
-        };
-        let dialer = TcpDialer::with_addresses(monitor.known_addresses.clone());
-        let mut connection = HttpConnection::open(&dialer, target).await?;
+            .body(Bytes::new())
+            .map_err(HttpError::from)?;
+        let mut connection = target.connect(timeout).await?;
         let (mut response, mut body) = (connection.send(request, Duration::MAX).await?, Vec::new());
         read_body(response.body_mut(), &mut body, MAX_BYTES).await?;
-        Ok::<_, HttpError>(ProbeResponse {
+        Ok(ProbeResponse {
             status: response.status().as_u16(),
             body: shown(&String::from_utf8_lossy(&body)),
         })
@@ -86,7 +121,7 @@ pub(super) fn get(
     let answer = runtime
         .map_err(ProbeError::Runtime)?
         .block_on(async { tokio::time::timeout(timeout, exchange).await });
-    Ok(answer.map_err(|_| ProbeError::Timeout(timeout))??)
+    answer.map_err(|_| ProbeError::Timeout(timeout))?
 }
 
 fn shown(body: &str) -> String {
@@ -120,11 +155,11 @@ mod tests {
         (address, task)
     }
 
-    fn at(addresses: &[SocketAddr]) -> ListenerUrl {
-        ListenerUrl {
+    fn at(addresses: &[SocketAddr]) -> ProbeTarget {
+        ProbeTarget::Monitor(ListenerUrl {
             known_addresses: addresses.to_vec(),
             ..ListenerUrl::of_listener(addresses[0], false)
-        }
+        })
     }
 
     fn ask(
