@@ -7,7 +7,7 @@
 # messages that wait on their own volumes.
 #
 # More than two replicas also work; the additional ones wait. Before you reduce the number, check which messages wait
-# on the volumes of the replicas that you remove (`mqtt-bridge queue status --data-dir /var/lib/bridge`). These messages
+# on the volumes of the replicas that you remove (`mqtt-bridge status --data-dir /var/lib/bridge`). These messages
 # stay there and are not sent.
 apiVersion: apps/v1
 kind: StatefulSet

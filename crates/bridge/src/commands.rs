@@ -47,6 +47,14 @@ use crate::registry::registry;
 /// The name of the executable.
 const NAME: &str = "mqtt-bridge";
 
+/// The commands of earlier builds, each with its successor.
+const REMOVED: [([&str; 2], &str); 4] = [
+    (["bindings", "list"], "status"),
+    (["jobs", "list"], "jobs show"),
+    (["journal", "inspect"], "journal verify"),
+    (["queue", "status"], "status"),
+];
+
 /// A durable MQTT bridge that can answer, for every message, where it is and why.
 #[derive(Debug, Parser)]
 #[command(name = NAME, version, about, arg_required_else_help = true, after_help = help::EXAMPLES)]
@@ -79,7 +87,7 @@ enum Command {
     /// Tell a running bridge to read its configuration file again and to apply the changes
     #[command(after_help = exit::HELP)]
     Reload(reload::ReloadArgs),
-    /// Show the state of a running bridge: its configuration, sessions and bindings
+    /// Show the state of a bridge: what is wrong, its sessions, and what waits at each binding
     #[command(after_help = exit::HELP)]
     Status(status::StatusArgs),
     /// Find messages by topic, time, id, key or payload, and say what became of them
@@ -98,10 +106,10 @@ enum Command {
     Explain(explain::ExplainArgs),
     /// Check whether a running bridge is ready, for example in a container; exit status 1 if not
     Health(health::HealthArgs),
-    /// Show or check the journal of a data folder, also while a bridge uses the folder
+    /// Check the journal of a data folder, also while a bridge uses the folder
     #[command(subcommand)]
     Journal(journal::JournalCommand),
-    /// Show how many messages wait; show, try or give up one of them; move all of them between the
+    /// Show, try or give up a waiting message; move all of them between the
     /// journal and PostgreSQL
     #[command(subcommand)]
     Queue(Box<queue::QueueCommand>),
@@ -111,7 +119,7 @@ enum Command {
     /// Show or cancel jobs, which redrive or delete many dead letters
     #[command(subcommand)]
     Jobs(jobs::JobsCommand),
-    /// List, pause or resume the bindings of a running bridge
+    /// Pause or resume the bindings of a running bridge
     #[command(subcommand)]
     Bindings(bindings::BindingsCommand),
     /// Let a session that is not connected try again now, without waiting for its back-off
@@ -143,6 +151,11 @@ enum Command {
 
 /// Runs the command of the command line.
 pub(crate) fn main() -> ExitCode {
+    let given: Vec<_> = std::env::args_os().skip(1).take(2).collect();
+    if let Some((old, new)) = REMOVED.iter().find(|(old, _)| given == old) {
+        let message = format!("`{}` no longer exists: use `{NAME} {new}`\n", old.join(" "));
+        clap::Error::raw(clap::error::ErrorKind::InvalidSubcommand, message).exit();
+    }
     let matches = help::with_groups(Cli::command()).get_matches();
     let Cli { command } = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let fallback = command.error_status();

@@ -1,27 +1,21 @@
-//! `mqtt-bridge bindings`: lists, pauses and resumes the bindings of a running bridge.
+//! `mqtt-bridge bindings`: pauses and resumes the bindings of a running bridge.
 
 use std::process::ExitCode;
-use std::time::Duration;
 
 use bridge_core::BindingKey;
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{BindingView, PauseResponse};
+use bridge_dlq_admin::types::PauseResponse;
 use clap::{Args, Subcommand};
-use serde_json::json;
 
 use crate::args::RemoteArgs;
 use crate::client::{ClientError, remote};
 use crate::exit;
-use crate::output::{self, Column, Text, format};
+use crate::output::{self};
 
 /// The commands of `mqtt-bridge bindings`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum BindingsCommand {
-    /// List the bindings of a running bridge: what waits at each, and why some do not send
-    #[command(after_help = exit::HELP)]
-    List(RemoteArgs),
     /// Pause a binding: its messages wait in the queue until `resume`, also across restarts
-    /// if replicas do not share the queue
     #[command(after_help = exit::HELP)]
     Pause(BindingArgs),
     /// Let a paused binding send again, beginning with its queue
@@ -49,51 +43,9 @@ pub(super) fn parse_binding(text: &str) -> Result<BindingKey, String> {
 /// Runs the command.
 pub(super) fn run(command: &BindingsCommand) -> anyhow::Result<ExitCode> {
     match command {
-        BindingsCommand::List(args) => remote::connect(&args.connection, async |client| {
-            let bindings = client.call(api::bindings()).await?.items;
-            let mut conditions = client.call(api::conditions()).await?.items;
-            conditions.retain(|condition| !condition.bindings.is_empty());
-            if args.json {
-                return output::print_json(
-                    &json!({ "conditions": conditions, "bindings": bindings }),
-                );
-            }
-            let mut text = Text::default();
-            text.conditions(&conditions);
-            add_table(&mut text, &bindings);
-            output::print(text)
-        }),
         BindingsCommand::Pause(args) => set_paused(args, true),
         BindingsCommand::Resume(args) => set_paused(args, false),
     }
-}
-
-/// Adds the table of the bindings.
-pub(super) fn add_table(text: &mut Text, bindings: &[BindingView]) {
-    let columns = [
-        Column::Left("binding"),
-        Column::Left("state"),
-        Column::Right("queued"),
-        Column::Right("oldest"),
-        Column::Right("deferred"),
-        Column::Right("dead letters"),
-        Column::Right("delivered/s"),
-    ];
-    text.table(columns, bindings.iter().map(row));
-}
-
-fn row(view: &BindingView) -> [String; 7] {
-    let oldest = Duration::from_secs(view.oldest_seconds);
-    let rate = view.rates.as_ref().map(|rates| rates.delivered);
-    [
-        format!("{}/{}", view.route, view.binding),
-        view.state.clone(),
-        view.queue.entries.to_string(),
-        format::or_dash((view.queue.entries > 0).then(|| format::age(oldest))),
-        view.deferred.entries.to_string(),
-        view.dead_letters.entries.to_string(),
-        format::or_dash(rate.map(|rate| format!("{rate:.1}"))),
-    ]
 }
 
 fn set_paused(args: &BindingArgs, paused: bool) -> anyhow::Result<ExitCode> {
@@ -109,7 +61,7 @@ fn set_paused(args: &BindingArgs, paused: bool) -> anyhow::Result<ExitCode> {
             Err(error) if error.downcast_ref().and_then(ClientError::status) == Some(404) => {
                 let target = client.target();
                 output::fail(&format!(
-                    "{target} has no binding {binding}: see `mqtt-bridge bindings list`"
+                    "{target} has no binding {binding}: see `mqtt-bridge status`"
                 ))
             }
             result => result,

@@ -23,16 +23,16 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The commands of `mqtt-bridge jobs`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum JobsCommand {
-    /// List the latest jobs of a running bridge, the newest first
-    #[command(after_help = exit::HELP)]
-    List(RemoteArgs),
-    /// Show the progress of a job
+    /// Show the progress of a job, or without an id the latest jobs, the newest first
     #[command(after_help = exit::HELP)]
     Show {
+        /// The id of the job
+        #[arg(value_parser = parse_job_id)]
+        id: Option<MessageId>,
         #[command(flatten)]
-        job: JobArgs,
+        remote: RemoteArgs,
         /// Wait until the job ends, and show its progress on standard error
-        #[arg(long)]
+        #[arg(long, requires = "id")]
         follow: bool,
     },
     /// Stop a job; what it has already done is not undone
@@ -43,7 +43,7 @@ pub(crate) enum JobsCommand {
 /// The arguments that choose a job.
 #[derive(Debug, Args)]
 pub(crate) struct JobArgs {
-    /// The id of the job, as `list` shows it
+    /// The id of the job, as `show` shows it
     #[arg(value_parser = parse_job_id)]
     id: MessageId,
     #[command(flatten)]
@@ -52,25 +52,27 @@ pub(crate) struct JobArgs {
 
 fn parse_job_id(text: &str) -> Result<MessageId, String> {
     text.parse()
-        .map_err(|_| "this is not the id of a job: see `mqtt-bridge jobs list`".to_owned())
+        .map_err(|_| "this is not the id of a job: see `mqtt-bridge jobs show`".to_owned())
 }
 
 /// Runs the command.
 pub(super) fn run(command: &JobsCommand) -> anyhow::Result<ExitCode> {
     match command {
-        JobsCommand::List(args) => remote::connect(&args.connection, async |client| {
-            list(client, args.json).await
+        JobsCommand::Show {
+            id,
+            remote: args,
+            follow,
+        } => remote::connect(&args.connection, async |client| {
+            let Some(id) = id else {
+                return list(client, args.json).await;
+            };
+            let job = client.call(api::job(&id.to_string())).await?;
+            if *follow {
+                return follow_to_end(client, job, args.json).await;
+            }
+            print_details(&job, args.json)?;
+            Ok(exit_status(&job))
         }),
-        JobsCommand::Show { job: args, follow } => {
-            remote::connect(&args.remote.connection, async |client| {
-                let job = client.call(api::job(&args.id.to_string())).await?;
-                if *follow {
-                    return follow_to_end(client, job, args.remote.json).await;
-                }
-                print_details(&job, args.remote.json)?;
-                Ok(exit_status(&job))
-            })
-        }
         JobsCommand::Cancel(args) => remote::connect(&args.remote.connection, async |client| {
             let job = cancel(client, &args.id.to_string()).await?;
             print_details(&job, args.remote.json)?;

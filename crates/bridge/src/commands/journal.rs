@@ -1,10 +1,10 @@
-//! `mqtt-bridge journal`: shows the files of the journal and the waiting messages, and finds damage.
+//! `mqtt-bridge journal`: shows the files of the journal, and finds damage.
 
 use std::process::ExitCode;
 
 use bridge_config::ColorMode;
 use bridge_core::View;
-use bridge_queue::{CorruptEntry, Damage, Inspection, JournalSnapshot, Verification, ViewInfo};
+use bridge_queue::{CorruptEntry, Damage, Inspection, JournalSnapshot, Verification};
 use clap::Subcommand;
 use serde_json::{Value, json};
 
@@ -19,40 +19,29 @@ the command line is wrong, 3 if the folder could not be read.";
 /// The commands of `mqtt-bridge journal`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum JournalCommand {
-    /// Show the files of the journal, the waiting messages and any damage. Changes nothing
-    #[command(after_help = exit::FOLDER_HELP)]
-    Inspect(InspectArgs),
-    /// Read every record and every stored message, and report any damage. Changes nothing
+    /// Show the files of the journal, read every stored message, and report any damage. Changes nothing
     #[command(after_help = VERIFY_HELP)]
     Verify(InspectArgs),
 }
 
 /// Runs the command.
-pub(super) fn run(command: &JournalCommand) -> anyhow::Result<ExitCode> {
-    let (JournalCommand::Inspect(args) | JournalCommand::Verify(args)) = command;
+pub(super) fn run(JournalCommand::Verify(args): &JournalCommand) -> anyhow::Result<ExitCode> {
     let mut snapshot = local::snapshot(&args.folder)?;
-    let paint = output::paint_stdout();
-    match command {
-        JournalCommand::Inspect(_) if args.json => {
-            output::print_json(&to_json(&snapshot, &snapshot.inspection()))
-        }
-        JournalCommand::Inspect(_) => output::print(render(&snapshot, paint)),
-        JournalCommand::Verify(_) => {
-            let verification = snapshot.verify();
-            if args.json {
-                output::print_json(&verification_json(&snapshot, &verification))?;
-            } else {
-                output::print(render_verification(&snapshot, &verification, paint))?;
-            }
-            Ok(exit::status(verification.is_clean()))
-        }
+    let verification = snapshot.verify();
+    if args.json {
+        output::print_json(&verification_json(&snapshot, &verification))?;
+    } else {
+        output::print(render_verification(
+            &snapshot,
+            &verification,
+            output::paint_stdout(),
+        ))?;
     }
+    Ok(exit::status(verification.is_clean()))
 }
 
-fn render(snapshot: &JournalSnapshot, paint: ColorMode) -> Text {
-    let inspection = snapshot.inspection();
-    let mut out = FolderStatus::of(snapshot).header();
-    heading(&mut out, paint, "segments");
+fn render_segments(out: &mut Text, inspection: &Inspection, paint: ColorMode) {
+    heading(out, paint, "segments");
     let mut rows = Vec::new();
     let (mut bytes, mut live) = (0, 0);
     for segment in &inspection.segments {
@@ -79,46 +68,6 @@ fn render(snapshot: &JournalSnapshot, paint: ColorMode) -> Text {
         Column::Right("bytes"),
         Column::Right("live"),
         Column::Right("dead"),
-    ];
-    out.table(columns, rows);
-    out.line("");
-    render_views(&mut out, &inspection, paint);
-    out.line("");
-    render_damage(&mut out, &inspection, paint);
-    render_quarantine(&mut out, &inspection, paint);
-    out
-}
-
-fn render_views(out: &mut Text, inspection: &Inspection, paint: ColorMode) {
-    if inspection.bindings.is_empty() {
-        out.raw("nothing waits at any binding\n");
-        return;
-    }
-    heading(out, paint, "bindings");
-    let mut rows = Vec::new();
-    for info in &inspection.bindings {
-        for (name, view) in [
-            ("queue", info.queue),
-            ("deferred", info.deferred),
-            ("dead letters", info.dead_letters),
-        ] {
-            if view.quantity.entries > 0 {
-                rows.push([
-                    info.binding.to_string(),
-                    name.to_owned(),
-                    view.quantity.entries.to_string(),
-                    format::size(view.quantity.bytes),
-                    format::or_dash(view.oldest),
-                ]);
-            }
-        }
-    }
-    let columns = [
-        Column::Left("binding"),
-        Column::Left("view"),
-        Column::Right("entries"),
-        Column::Right("bytes"),
-        Column::Left("oldest received"),
     ];
     out.table(columns, rows);
 }
@@ -167,6 +116,9 @@ fn render_verification(
 ) -> Text {
     let inspection = &verification.inspection;
     let mut out = FolderStatus::of(snapshot).header();
+    render_segments(&mut out, inspection, paint);
+    render_quarantine(&mut out, inspection, paint);
+    out.line("");
     out.raw(format!(
         "read {} in {}, and {}\n",
         format::count(inspection.report.records, "record"),
@@ -226,26 +178,6 @@ fn to_json(snapshot: &JournalSnapshot, inspection: &Inspection) -> Value {
             })
         })
         .collect();
-    let view = |view: &ViewInfo| {
-        json!({
-            "entries": view.quantity.entries,
-            "bytes": view.quantity.bytes,
-            "oldest": view.oldest.map(|oldest| oldest.to_string()),
-        })
-    };
-    let bindings: Vec<Value> = inspection
-        .bindings
-        .iter()
-        .map(|info| {
-            json!({
-                "route": info.binding.route.as_str(),
-                "binding": info.binding.binding.as_str(),
-                "queue": view(&info.queue),
-                "deferred": view(&info.deferred),
-                "dead_letters": view(&info.dead_letters),
-            })
-        })
-        .collect();
     let quarantine: Vec<Value> = inspection
         .quarantine
         .iter()
@@ -257,7 +189,6 @@ fn to_json(snapshot: &JournalSnapshot, inspection: &Inspection) -> Value {
         "records": inspection.report.records,
         "lost_records": inspection.report.lost_records(),
         "segments": segments,
-        "bindings": bindings,
         "damage": damage,
         "quarantine": quarantine,
     })

@@ -1,8 +1,7 @@
-//! `mqtt-bridge queue`: shows how many messages wait, and shows, tries or gives up one of them. It also
+//! `mqtt-bridge queue`: shows, tries or gives up a waiting message. It also
 //! moves all of them to another store, and reassigns or purges the queue of a removed binding.
 
 mod migrate;
-mod status;
 mod unbound;
 
 use std::process::ExitCode;
@@ -14,7 +13,7 @@ use bridge_runtime::EntryId;
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use crate::args::{InspectArgs, RemoteArgs, parse_wait};
+use crate::args::{RemoteArgs, parse_wait};
 use crate::client::remote;
 use crate::exit;
 use crate::output::{self, Text, format};
@@ -22,10 +21,6 @@ use crate::output::{self, Text, format};
 /// The commands of `mqtt-bridge queue`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum QueueCommand {
-    /// Show how many messages wait at each binding and for how long, and how many dead letters it
-    /// has
-    #[command(after_help = exit::FOLDER_HELP)]
-    Status(InspectArgs),
     /// Show a queued or deferred message, with its payload
     #[command(after_help = exit::HELP)]
     Show(EntryArgs),
@@ -71,7 +66,6 @@ pub(crate) struct TryArgs {
 /// Runs the command.
 pub(super) fn run(command: &QueueCommand) -> anyhow::Result<ExitCode> {
     match command {
-        QueueCommand::Status(args) => status::run(args),
         QueueCommand::Show(args) => remote::connect(&args.remote.connection, async |client| {
             client
                 .print(api::message(&args.entry), args.remote.json, |message| {

@@ -1,16 +1,18 @@
-//! `mqtt-bridge status`: shows the state of a running bridge.
+//! `mqtt-bridge status`: shows the state of a running bridge, or what waits in a data folder.
+
+mod folder;
 
 use std::io::IsTerminal as _;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{BridgeView, ConnectionView, RouteView, SessionView};
+use bridge_dlq_admin::types::{BindingView, BridgeView, ConnectionView, RouteView, SessionView};
+use bridge_queue::JournalSnapshot;
 use clap::Args;
 use serde_json::json;
 
-use super::bindings;
-use crate::args::RemoteArgs;
+use crate::args::SourceArgs;
 use crate::client::{AdminClient, ClientError, remote};
 use crate::output::{self, Column, Text, format};
 
@@ -24,17 +26,37 @@ const MAX_ROWS_ON_SCREEN: usize = 100;
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
     #[command(flatten)]
-    remote: RemoteArgs,
-    /// Show the state again every two seconds
+    source: SourceArgs,
+    /// Answer in JSON
     #[arg(long)]
+    json: bool,
+    /// Show the state again every two seconds
+    #[arg(long, conflicts_with = "data_dir")]
     watch: bool,
 }
 
-/// Shows the conditions, the sessions, the routes and the bindings.
+/// Asks the bridge. If none answers, shows what waits in its data folder, and still fails.
 pub(super) fn run(args: &StatusArgs) -> anyhow::Result<ExitCode> {
-    remote::connect(&args.remote.connection, async |client| {
+    if let Some(folder) = &args.source.data_dir {
+        return folder::print(&JournalSnapshot::of(folder)?, args.json);
+    }
+    ask(args).or_else(|error| {
+        if error.downcast_ref().is_some_and(ClientError::is_unanswered)
+            && let Some(file) = remote::config_file_in_use(&args.source.connection)
+            && let Ok(folder) = remote::data_dir(&file)
+            && JournalSnapshot::exists(&folder)
+        {
+            folder::print(&JournalSnapshot::of(&folder)?, args.json)?;
+        }
+        Err(error)
+    })
+}
+
+/// Shows the conditions, the sessions, the routes and the bindings.
+fn ask(args: &StatusArgs) -> anyhow::Result<ExitCode> {
+    remote::connect(&args.source.connection, async |client| {
         if !args.watch {
-            return print_status(client, args.remote.json, "").await;
+            return print_status(client, args.json, "").await;
         }
         let clear = if std::io::stdout().is_terminal() {
             "\x1b[H\x1b[2J"
@@ -42,7 +64,7 @@ pub(super) fn run(args: &StatusArgs) -> anyhow::Result<ExitCode> {
             "\n"
         };
         loop {
-            if let Err(error) = print_status(client, args.remote.json, clear).await {
+            if let Err(error) = print_status(client, args.json, clear).await {
                 // Continue if the bridge did not answer, because it may start again.
                 let failure = error.downcast_ref::<ClientError>();
                 if failure.is_none_or(|failure| failure.status().is_some()) {
@@ -84,14 +106,14 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
     text.line("");
     add_routes(&mut text, &routes);
     text.line("");
-    bindings::add_table(&mut text, &bindings);
+    add_bindings(&mut text, &bindings);
     for replica in replicas {
         text.line("");
         text.line(format!(
             "replica {}, seen at {}",
             replica.name, replica.seen
         ));
-        bindings::add_table(&mut text, &client.decode::<Vec<_>>(&replica.bindings)?);
+        add_bindings(&mut text, &client.decode::<Vec<_>>(&replica.bindings)?);
     }
     if bindings.len() > MAX_ROWS_ON_SCREEN && !conditions.is_empty() {
         text.line("");
@@ -153,4 +175,32 @@ fn add_routes(text: &mut Text, routes: &[RouteView]) {
         ]
     });
     text.table(["route", "source", "last received"].map(Column::Left), rows);
+}
+
+/// Adds the table of the bindings.
+fn add_bindings(text: &mut Text, bindings: &[BindingView]) {
+    let columns = [
+        Column::Left("binding"),
+        Column::Left("state"),
+        Column::Right("queued"),
+        Column::Right("oldest"),
+        Column::Right("deferred"),
+        Column::Right("dead letters"),
+        Column::Right("delivered/s"),
+    ];
+    text.table(columns, bindings.iter().map(row));
+}
+
+fn row(view: &BindingView) -> [String; 7] {
+    let oldest = Duration::from_secs(view.oldest_seconds);
+    let rate = view.rates.as_ref().map(|rates| rates.delivered);
+    [
+        format!("{}/{}", view.route, view.binding),
+        view.state.clone(),
+        view.queue.entries.to_string(),
+        format::or_dash((view.queue.entries > 0).then(|| format::age(oldest))),
+        view.deferred.entries.to_string(),
+        view.dead_letters.entries.to_string(),
+        format::or_dash(rate.map(|rate| format!("{rate:.1}"))),
+    ]
 }

@@ -17,11 +17,9 @@ fn every_command_says_what_it_takes_and_what_its_exit_status_means() {
         "dead-letters export",
         "dead-letters import",
         "jobs",
-        "jobs list",
         "jobs show",
         "jobs cancel",
         "bindings",
-        "bindings list",
         "bindings pause",
         "reconnect",
         "resync",
@@ -77,6 +75,11 @@ fn errors_say_what_to_do() {
         "bindings pause nobinding",
         "bindings pause route/",
         "jobs show 1",
+        "jobs list",
+        "bindings list --json",
+        "journal inspect",
+        "queue status --data-dir .",
+        "status --config plant.yaml --token-file empty",
         "inject route topic/# x",
     ] {
         let args: Vec<&str> = command.split(' ').collect();

@@ -373,13 +373,7 @@ fn the_version_is_the_crates() {
 
 #[test]
 fn only_commands_that_log_have_log_options() {
-    for command in [
-        "check",
-        "explain",
-        "queue status",
-        "dead-letters list",
-        "schema",
-    ] {
+    for command in ["check", "explain", "status", "dead-letters list", "schema"] {
         let mut args: Vec<&str> = command.split(' ').collect();
         args.push("--help");
         let help = said(&bridge(Path::new("/"), &args));

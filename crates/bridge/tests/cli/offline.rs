@@ -156,7 +156,7 @@ fn asked(folder: &Path, commands: &[&str]) -> String {
     for command in commands {
         let args: Vec<&str> = command.split(' ').collect();
         let mut answer = said(&bridge(folder, &args));
-        if *command == "queue status --data-dir data" {
+        if *command == "status --data-dir data" {
             // The width of the columns depends on the ages.
             let words = answer
                 .lines()
@@ -184,9 +184,8 @@ async fn what_is_in_a_folder_is_shown_to_people() {
     let answers = asked(
         folder.path(),
         &[
-            "journal inspect --data-dir data",
             "journal verify --data-dir data",
-            "queue status --data-dir data",
+            "status --data-dir data",
             "find sensors/# --data-dir data",
             "find --contains BOILER/2 --data-dir data --limit 1",
             "find --contains BOILER/1 --data-dir data --limit 1",
@@ -215,8 +214,8 @@ async fn what_is_in_a_folder_is_shown_to_scripts() {
     let answers = asked(
         folder.path(),
         &[
-            "journal inspect --data-dir data --json",
-            "queue status --data-dir data --json",
+            "journal verify --data-dir data --json",
+            "status --data-dir data --json",
             "find sensors/boiler/2 --data-dir data --json",
             "dead-letters list --data-dir data --json --limit 2",
             &format!("dead-letters show --data-dir data {} --json", id(20)),
@@ -260,7 +259,7 @@ async fn the_book_names_every_field_of_the_answers_to_scripts() {
     let mut all = BTreeSet::new();
     for command in [
         "journal verify --data-dir data --json",
-        "queue status --data-dir data --json",
+        "status --data-dir data --json",
         "dead-letters list --data-dir data --json",
         &format!("dead-letters show --data-dir data {} --json", id(20)),
     ] {
@@ -285,7 +284,6 @@ async fn damage_is_told_with_its_place_and_what_was_there() {
         &[
             "journal verify --data-dir data",
             "journal verify --data-dir data --json",
-            "journal inspect --data-dir data",
         ],
     );
     insta::assert_snapshot!("offline_damaged", answers);
@@ -321,11 +319,7 @@ async fn a_dead_letter_that_is_damaged_is_not_just_said_to_be_absent() {
 #[tokio::test]
 async fn a_bridge_at_work_is_looked_at_and_not_disturbed() {
     let (folder, journal) = a_folder().await;
-    for command in [
-        "journal inspect --data-dir data",
-        "journal verify --data-dir data",
-        "queue status --data-dir data",
-    ] {
+    for command in ["journal verify --data-dir data", "status --data-dir data"] {
         let args: Vec<&str> = command.split(' ').collect();
         let answer = said(&bridge(folder.path(), &args));
         let holder = format!("a bridge is running here (process {}", std::process::id());
@@ -354,9 +348,9 @@ fn a_folder_that_cannot_be_looked_into_is_exit_3() {
     let answers = asked(
         folder.path(),
         &[
-            "journal inspect --data-dir nowhere",
+            "journal verify --data-dir nowhere",
             "journal verify --data-dir empty",
-            "queue status --data-dir empty",
+            "status --data-dir empty",
             "dead-letters list --data-dir empty",
         ],
     );
@@ -381,8 +375,8 @@ routes:
     let answers = asked(
         folder.path(),
         &[
-            "queue status --config bridge.yaml",
-            "journal inspect --config bridge.yaml",
+            "status --config bridge.yaml",
+            "journal verify --config bridge.yaml",
             "dead-letters delete --all --yes --offline --config bridge.yaml",
             "find sensors/boiler/1 --config bridge.yaml",
         ],
@@ -396,7 +390,7 @@ async fn what_is_missing_from_an_answer_is_said() {
     journal.close();
     std::fs::remove_file(folder.path().join("data/journal/0000000000000001.log")).unwrap();
     for command in [
-        "queue status --data-dir data",
+        "status --data-dir data",
         "dead-letters list --data-dir data",
     ] {
         let mut args: Vec<&str> = command.split(' ').collect();
@@ -416,9 +410,9 @@ async fn an_answer_that_cannot_be_written_is_not_taken_for_damage() {
     journal.close();
     let id = id(20).to_string();
     for args in [
-        &["journal", "inspect"][..],
+        &["journal", "verify"][..],
         &["journal", "verify", "--json"],
-        &["queue", "status"],
+        &["status", "--json"],
         &["dead-letters", "list"],
         &["dead-letters", "show", "--raw", &id],
     ] {

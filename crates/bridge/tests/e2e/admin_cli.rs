@@ -147,7 +147,7 @@ async fn a_large_redrive_is_a_job_that_is_followed_to_its_end() {
     let topics: Vec<&str> = topics.iter().map(String::as_str).collect();
     site.refused(&topics).await;
     assert_eq!(
-        site.ask("jobs list").await.out,
+        site.ask("jobs show").await.out,
         "no jobs since the bridge was started\n"
     );
     site.destination.reload(GRANTING).await;
@@ -158,7 +158,7 @@ async fn a_large_redrive_is_a_job_that_is_followed_to_its_end() {
         format!("redrive of all dead letters: done; {MANY} of {MANY} moved\n")
     );
     assert!(redriven.err.contains("100 %"), "{}", redriven.err);
-    let jobs = site.ask("jobs list --json").await.json();
+    let jobs = site.ask("jobs show --json").await.json();
     let id = jobs["jobs"][0]["id"].as_str().unwrap();
     let shown = site.ask(&format!("jobs show {id}")).await;
     assert_eq!(shown.code, 0, "{}", shown.all());
@@ -215,7 +215,7 @@ async fn who_stops_watching_a_job_does_not_stop_it() {
     assert_eq!(watching.wait().await.unwrap().code(), Some(1));
 
     let job = wait_for("the job has filled the queue", TIMEOUT, async || {
-        let jobs = site.ask("jobs list --json").await.json();
+        let jobs = site.ask("jobs show --json").await.json();
         let job = &jobs["jobs"][0];
         (job["done"] == 5 && job["held_up"] != json!([])).then(|| job.clone())
     })
@@ -276,7 +276,7 @@ async fn a_binding_is_paused_and_a_test_message_waits_until_it_is_resumed() {
     let injected = site.ask("inject all good/t hello --wait 1s").await;
     assert_eq!(injected.code, 0, "{}", injected.all());
     assert!(injected.out.contains("all/out  queued"), "{}", injected.out);
-    let listed = site.ask("bindings list").await;
+    let listed = site.ask("status").await;
     assert!(listed.out.contains("paused"), "{}", listed.out);
     let resumed = site.ask("bindings resume all/out").await;
     assert_eq!(resumed.out, "all/out sends\n");

@@ -233,7 +233,7 @@ async fn connections_that_stop_in_the_tls_handshake_do_not_starve_an_operator() 
     let token = site.installation.config_path().with_file_name("token");
     std::fs::write(&token, TOKEN).unwrap();
     let command = format!(
-        "jobs list --url https://127.0.0.1:{} --token-file {} --ca-file {}",
+        "jobs show --url https://127.0.0.1:{} --token-file {} --ca-file {}",
         site.admin.port(),
         token.display(),
         authority.certificate().display()

@@ -48,7 +48,7 @@ async fn i02_behind_what_an_acl_denies_8404_messages_arrive_in_the_same_pass() {
     let log = destination.log();
     assert_eq!(log.matches(" as bridge-cloud ").count(), 1);
     assert_eq!(log.matches("Denied PUBLISH from bridge-cloud ").count(), 1);
-    let status = asked(&installation, "queue status DATA").await;
+    let status = asked(&installation, "status DATA").await;
     assert_eq!(status["bindings"][0]["deferred"]["entries"], 1, "{status}");
     let metrics = bridge.metrics().await;
     assert_eq!(metrics.whole("bridge_queue_blocked", &[]), Some(0));

@@ -211,7 +211,7 @@ async fn what_waits_at_a_removed_binding_is_kept_and_sent_when_the_binding_retur
     // No binding takes these messages.
     publish(site.source.port(), (50..60).map(|n| numbered("t", n, 64))).await;
     site.destination.restart().await;
-    let kept = crate::setup::asked(&site.installation, "queue status DATA").await;
+    let kept = crate::setup::asked(&site.installation, "status DATA").await;
     assert_eq!(kept["bindings"][0]["queue"]["entries"], 50, "{kept}");
     site.reload(&with, true).await;
     collector.until(50, TIMEOUT).await;

@@ -14,9 +14,9 @@ fn deferring(config: TestConfig, window: &str) -> TestConfig {
     ))
 }
 
-/// The answer of `mqtt-bridge queue status` for the only binding.
+/// The answer of `mqtt-bridge status` for the only binding.
 async fn binding(judged: &Judged) -> Value {
-    asked(&judged.installation, "queue status DATA").await["bindings"][0].clone()
+    asked(&judged.installation, "status DATA").await["bindings"][0].clone()
 }
 
 fn entries(binding: &Value) -> [u64; 3] {

@@ -67,7 +67,7 @@ async fn the_commands_tell_the_whole_story_of_what_was_refused() {
     .await;
     judged.bridge.kill().await;
 
-    let status = asked(&judged.installation, "queue status DATA").await;
+    let status = asked(&judged.installation, "status DATA").await;
     assert_eq!(status["bridge"]["running"], false, "{status}");
     let binding = &status["bindings"][0];
     assert_eq!(

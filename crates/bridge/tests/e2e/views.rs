@@ -99,14 +99,14 @@ async fn i12_idle_held_and_blocked_differ_in_every_view() {
             .then_some(())
     })
     .await;
-    let status = asked(&judged.installation, "queue status DATA").await;
+    let status = asked(&judged.installation, "status DATA").await;
     assert_eq!(status["bindings"][0]["queue"]["entries"], 2, "{status}");
     quota.give();
     until_drained(&judged.bridge, 2).await;
     until_seen(&judged, "idle again", state(1, 0, 0, 0, &[])).await;
     // The journal may record deliveries a little later.
     wait_for("nothing waits in the folder", TIMEOUT, async || {
-        let status = asked(&judged.installation, "queue status DATA").await;
+        let status = asked(&judged.installation, "status DATA").await;
         status["bindings"]
             .as_array()
             .unwrap()

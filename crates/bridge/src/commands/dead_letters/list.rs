@@ -2,8 +2,7 @@
 
 use std::process::ExitCode;
 
-use bridge_core::Clock as _;
-use bridge_core::SystemClock;
+use bridge_core::{Clock as _, SystemClock};
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{DeadLetterQuery, DeadLetterTotal, DeadLetterView};
 use clap::Args;
@@ -136,7 +135,7 @@ fn footer(
         // The name may be mistyped. It is not an error, because a removed binding keeps its dead letters.
         text.line(match (&query.route, &query.binding) {
             (None, None) => "no dead letters",
-            _ => "no dead letters match; `mqtt-bridge queue status` shows the names of the bindings that have some",
+            _ => "no dead letters match; `mqtt-bridge status` shows the names of the bindings that have some",
         });
     } else if total.total > shown as u64 {
         let least = if total.total_is_exact {

@@ -1,24 +1,19 @@
-//! `mqtt-bridge queue status`: shows how many messages wait at each binding of a data folder.
+//! Shows how many messages wait at each binding of a data folder.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
-use bridge_core::Clock as _;
-use bridge_core::SystemClock;
-use bridge_core::Timestamp;
-use bridge_queue::{BindingInfo, ViewInfo};
+use bridge_core::{Clock as _, SystemClock, Timestamp};
+use bridge_queue::{BindingInfo, JournalSnapshot, ViewInfo};
 use serde_json::{Value, json};
 
-use crate::args::InspectArgs;
-use crate::client::local;
 use crate::output::{self, Column, FolderStatus, format};
 
 /// Shows how many messages wait at each binding of a data folder.
-pub(super) fn run(args: &InspectArgs) -> anyhow::Result<ExitCode> {
-    let snapshot = local::snapshot(&args.folder)?;
-    let (folder, bindings) = (FolderStatus::of(&snapshot), snapshot.inspection().bindings);
+pub(super) fn print(snapshot: &JournalSnapshot, json: bool) -> anyhow::Result<ExitCode> {
+    let (folder, bindings) = (FolderStatus::of(snapshot), snapshot.inspection().bindings);
     let now = SystemClock::new().wall();
-    if args.json {
+    if json {
         let bindings: Vec<_> = bindings.iter().map(|info| to_json(info, now)).collect();
         return output::print_json(&json!({
             "bridge": folder.holder_json(),
