@@ -1,11 +1,11 @@
-# The service alone: one binary, a C library and the certificates that vouch for brokers.
+# The service alone: one binary, its libraries and the certificates that vouch for brokers.
 #
 #   docker build -t bridge:0.1.0 .
 #   docker run --read-only -v ./bridge.yaml:/etc/bridge/bridge.yaml:ro -v bridge:/var/lib/bridge bridge:0.1.0
 
 FROM rust:1.89-slim-bookworm AS build
 # For librdkafka.
-RUN apt-get update && apt-get install --yes --no-install-recommends g++ libssl-dev make pkg-config
+RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates g++ libssl-dev make pkg-config
 WORKDIR /src
 COPY . .
 # The caches are no part of a layer, so the binary is moved out of them in the same step. Names stay
@@ -14,26 +14,28 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
     cargo build --release --locked --package bridge --no-default-features --features http,kafka,kubernetes,otlp,redis \
         --config 'profile.release.strip = "debuginfo"' \
-    && mkdir -p /out/data \
-    && cp target/release/mqtt-bridge /out/mqtt-bridge
+    && sh xtask/src/dist/files.sh target/release/mqtt-bridge LICENSE /out
 
-# No shell, no package manager. What the binary needs beside libc is in it: libgcc, OpenSSL, the
-# certificates of public authorities.
-FROM gcr.io/distroless/cc-debian12:nonroot
-COPY --from=build /out/mqtt-bridge /usr/local/bin/mqtt-bridge
+# `cargo xtask dist` replaces this stage by the files for a program that it has built.
+FROM scratch AS files
+COPY --from=build /out/ /
+
+# No shell, no package manager.
+FROM scratch
+COPY --from=files /root/ /
 # A new volume takes owner and mode from the folder that it is put over.
-COPY --from=build --chown=65532:65532 --chmod=0750 /out/data /var/lib/bridge
+COPY --from=files --chown=65532:65532 --chmod=0750 /data /var/lib/bridge
 # In digits, so that Kubernetes can tell that it is not root (runAsNonRoot).
 USER 65532:65532
 # All that is ever written. The root file system can be read-only.
 VOLUME ["/var/lib/bridge"]
 # Huge pages would make the memory grow in steps of 2 MiB.
-ENV MIMALLOC_ALLOW_THP=0
+ENV MIMALLOC_ALLOW_THP=0 PATH=/usr/bin
 EXPOSE 9090
 # Whether the process serves, and not whether the brokers are there: a container that is replaced for
-# being unhealthy does not bring a broker back. Needs `monitor` in the configuration.
+# being unhealthy does not bring a broker back.
 HEALTHCHECK --interval=10s --timeout=6s --start-period=30s --retries=3 \
-    CMD ["/usr/local/bin/mqtt-bridge", "health", "--level", "live"]
-ENTRYPOINT ["/usr/local/bin/mqtt-bridge"]
+    CMD ["/usr/bin/mqtt-bridge", "health", "--level", "live"]
+ENTRYPOINT ["/usr/bin/mqtt-bridge"]
 # Reads /etc/bridge/bridge.yaml. SIGTERM, which Docker stops with, is an orderly stop.
 CMD ["run"]

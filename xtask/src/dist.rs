@@ -245,23 +245,23 @@ fn documents(builds: &[Build]) -> Result<Documents> {
 
 /// An archive for machines without Debian packages.
 fn archive(build: &Build, documents: &Documents, licences: &str, name: &str) -> Result<Vec<u8>> {
-    let mut files = Tree::default();
-    files.program("mqtt-bridge", build.program.clone());
+    let files = Tree::new()?;
+    files.program("mqtt-bridge", build.program.as_slice())?;
     for document in ["README.md", "CHANGELOG.md"] {
-        files.file(document, read(&root().join(document))?);
+        files.file(document, read(&root().join(document))?)?;
     }
-    files.file("LICENSE", licences);
+    files.file("LICENSE", licences)?;
     // The README links to both.
     files.copy(&root().join("docs/src"), "docs/src")?;
     files.copy(&root().join("config"), "config")?;
     for (page, text) in &documents.manual {
-        files.file(&format!("man/{page}"), text.clone());
+        files.file(&format!("man/{page}"), text)?;
     }
     for (path, script) in &documents.completions {
         let name = path.rsplit('/').next().unwrap_or_default();
-        files.file(&format!("completions/{name}"), script.clone());
+        files.file(&format!("completions/{name}"), script)?;
     }
-    gzip(&files.tar(&format!("{name}/"))?)
+    gzip(&files.tar(name)?)
 }
 
 /// Builds the static program of the packages for this machine, and returns its path.

@@ -1,61 +1,59 @@
-//! A package for Debian and Ubuntu (`man 5 deb`): two archives inside an archive.
+//! A package for Debian and Ubuntu, built by `dpkg-deb`.
+
+use std::path::Path;
+use std::process::Command;
 
 use anyhow::Result;
 
-use super::tree::{Tree, gzip};
+use super::tree::{Tree, gzip, read};
 use super::{Build, VERSION};
+use crate::step::output;
 
 /// The package with the program of `build`, and `shared`: what is the same on all machines.
 pub(super) fn package(build: &Build, shared: &Documents, licences: &str) -> Result<Vec<u8>> {
-    let mut data = Tree::default();
-    data.program("usr/bin/mqtt-bridge", build.program.clone());
+    let data = Tree::new()?;
+    data.program("usr/bin/mqtt-bridge", build.program.as_slice())?;
     data.file(
         "usr/lib/systemd/system/bridge.service",
         include_str!("../../../config/systemd/bridge.service"),
-    );
+    )?;
     data.file(
         "usr/lib/sysusers.d/bridge.conf",
         include_str!("../../../config/debian/sysusers.conf"),
-    );
-    data.private_folder("etc/bridge", 0);
+    )?;
+    data.private_folder("etc/bridge")?;
     for (name, page) in &shared.manual {
-        data.file(&format!("usr/share/man/man1/{name}.gz"), gzip(page)?);
+        data.file(&format!("usr/share/man/man1/{name}.gz"), gzip(page)?)?;
     }
     for (path, script) in &shared.completions {
-        data.file(path, script.clone());
+        data.file(path, script)?;
     }
-    data.file("usr/share/doc/bridge/copyright", licences);
+    data.file("usr/share/doc/bridge/copyright", licences)?;
     let root = crate::step::root();
     data.copy(&root.join("docs/src"), "usr/share/doc/bridge/docs/src")?;
     data.file(
         "usr/share/doc/bridge/changelog.gz",
         gzip(include_bytes!("../../../CHANGELOG.md"))?,
-    );
+    )?;
     data.copy(&root.join("config"), "usr/share/doc/bridge/config")?;
 
-    let mut control = Tree::default();
-    control.file("control", description(build, data.size()));
-    control.program("postinst", include_str!("../../../config/debian/postinst"));
-    control.program("prerm", include_str!("../../../config/debian/prerm"));
-    control.program("postrm", include_str!("../../../config/debian/postrm"));
+    data.file("DEBIAN/control", description(build, data.path())?)?;
+    data.program(
+        "DEBIAN/postinst",
+        include_str!("../../../config/debian/postinst"),
+    )?;
+    data.program("DEBIAN/prerm", include_str!("../../../config/debian/prerm"))?;
+    data.program(
+        "DEBIAN/postrm",
+        include_str!("../../../config/debian/postrm"),
+    )?;
 
-    let mut package = b"!<arch>\n".to_vec();
-    for (name, bytes) in [
-        ("debian-binary", b"2.0\n".to_vec()),
-        ("control.tar.gz", gzip(&control.tar("./")?)?),
-        ("data.tar.gz", gzip(&data.tar("./")?)?),
-    ] {
-        let (owner, mode, length) = (0, "100644", bytes.len());
-        let header = format!(
-            "{name:<16}{:<12}{owner:<6}{owner:<6}{mode:<8}{length:<10}`\n",
-            0
-        );
-        package.extend(header.into_bytes());
-        package.extend(bytes);
-        // Each part begins at an even byte.
-        package.extend(vec![b'\n'; length % 2]);
-    }
-    Ok(package)
+    let package = tempfile::NamedTempFile::new()?;
+    let mut dpkg = Command::new("dpkg-deb");
+    dpkg.args(["--build", "--root-owner-group", "-Zgzip", "-z6"])
+        .env("SOURCE_DATE_EPOCH", "0");
+    output(dpkg.arg(data.path()).arg(package.path()))?;
+    read(package.path())
 }
 
 /// The manual pages and completion scripts.
@@ -67,13 +65,14 @@ pub(super) struct Documents {
     pub(super) completions: Vec<(&'static str, Vec<u8>)>,
 }
 
-fn description(build: &Build, size: usize) -> String {
+fn description(build: &Build, files: &Path) -> Result<String> {
+    let usage = String::from_utf8(output(Command::new("du").arg("-sk").arg(files))?.stdout)?;
     let libraries = if build.libraries.is_empty() {
         ""
     } else {
         "libc6, libgcc-s1, "
     };
-    format!(
+    Ok(format!(
         "Package: bridge\n\
          Version: {VERSION}\n\
          Architecture: {architecture}\n\
@@ -86,6 +85,6 @@ fn description(build: &Build, size: usize) -> String {
          It keeps messages on disk while a broker is unavailable, delivers them in order,\n \
          keeps refused ones with the reason, and can tell where each message is.\n",
         architecture = build.architecture(),
-        kilobytes = size.div_ceil(1024),
-    )
+        kilobytes = usage.split_whitespace().next().unwrap_or_default(),
+    ))
 }

@@ -1,104 +1,55 @@
-//! A container image in the layout of the Open Container Initiative, made without a container engine:
-//! `docker load`, `podman load` and `skopeo copy oci-archive:…` read it.
+//! The container image as an archive that `docker load` and `podman load` read. `Dockerfile` defines
+//! it; only its stage `files` is replaced, by a program that is already built.
 
-use std::path::Path;
+use std::fs;
+use std::process::Command;
 
-use anyhow::{Context as _, Result};
-use serde_json::{Value, json};
+use anyhow::Result;
 
-use super::tree::{Tree, gzip, read};
-use super::{Build, VERSION, sha256};
+use super::tree::read;
+use super::{Build, VERSION};
+use crate::step::{output, root};
 
-/// The user of the Kubernetes manifests and of `docker-compose.yml`.
-const USER: u32 = 65532;
-const CERTIFICATES: &str = "etc/ssl/certs/ca-certificates.crt";
-const INDEX: &str = "application/vnd.oci.image.index.v1+json";
-const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
-const CONFIG: &str = "application/vnd.oci.image.config.v1+json";
-const LAYER: &str = "application/vnd.oci.image.layer.v1.tar+gzip";
-
-/// The image for one architecture, as an archive.
+/// The image for one architecture.
 pub(super) fn image(build: &Build, licences: &str) -> Result<Vec<u8>> {
-    let name = format!("bridge:{VERSION}");
-    let files = files(build, licences)?.tar("")?;
-    let config = json!({
-        "os": "linux",
-        "architecture": build.architecture(),
-        "rootfs": { "type": "layers", "diff_ids": [format!("sha256:{}", sha256(&files))] },
-        "config": {
-            "User": format!("{USER}:{USER}"),
-            "Env": ["PATH=/usr/bin", "MIMALLOC_ALLOW_THP=0"],
-            "Entrypoint": ["/usr/bin/mqtt-bridge"],
-            "Cmd": ["run"],
-            "ExposedPorts": { "9090/tcp": {} },
-            "Volumes": { "/var/lib/bridge": {} },
-        },
-    });
-    let mut archive = Tree::default();
-    let (config, config_path) = part(&mut archive, CONFIG, config.to_string().into_bytes());
-    let (layer, layer_path) = part(&mut archive, LAYER, gzip(&files)?);
-    let manifest = json!({
-        "schemaVersion": 2,
-        "mediaType": MANIFEST,
-        "config": config,
-        "layers": [layer],
-    });
-    let (mut manifest, _) = part(&mut archive, MANIFEST, manifest.to_string().into_bytes());
-    if let Value::Object(manifest) = &mut manifest {
-        let names = json!({
-            "org.opencontainers.image.ref.name": VERSION,
-            "io.containerd.image.name": format!("docker.io/library/{name}"),
-        });
-        manifest.insert("annotations".to_owned(), names);
-    }
-    let index = json!({
-        "schemaVersion": 2,
-        "mediaType": INDEX,
-        "manifests": [manifest],
-    });
-    archive.file("oci-layout", r#"{"imageLayoutVersion":"1.0.0"}"#);
-    archive.file("index.json", index.to_string());
-    // `docker load` reads this file, and not the index, unless Docker stores images in containerd.
-    let docker = json!([{ "Config": config_path, "RepoTags": [name], "Layers": [layer_path] }]);
-    archive.file("manifest.json", docker.to_string());
-    archive.tar("")
-}
-
-/// Adds a part of the image under its digest. Returns the reference to it, and its path.
-fn part(archive: &mut Tree, media_type: &str, bytes: Vec<u8>) -> (Value, String) {
-    let digest = sha256(&bytes);
-    let reference = json!({
-        "mediaType": media_type,
-        "digest": format!("sha256:{digest}"),
-        "size": bytes.len(),
-    });
-    let path = format!("blobs/sha256/{digest}");
-    archive.file(&path, bytes);
-    (reference, path)
-}
-
-/// The whole file system of the image.
-fn files(build: &Build, licences: &str) -> Result<Tree> {
-    let mut files = Tree::default();
-    files.program("usr/bin/mqtt-bridge", build.program.clone());
-    for library in &build.libraries {
-        files.program(library.trim_start_matches('/'), read(Path::new(library))?);
-    }
-    files.file("usr/share/doc/bridge/copyright", licences);
-    // Only public authorities: this machine may trust others as well.
-    let authorities = Path::new("/usr/share/ca-certificates/mozilla");
-    let mut certificates = Vec::new();
-    let entries = authorities.read_dir();
-    for entry in entries.context("the image needs the package ca-certificates on this machine")? {
-        certificates.push(read(&entry?.path())?);
-    }
-    certificates.sort();
-    files.file(CERTIFICATES, certificates.concat());
-    files.file(
-        "etc/passwd",
-        format!("bridge:x:{USER}:{USER}::/var/lib/bridge:/sbin/nologin\n"),
+    let folder = tempfile::tempdir()?;
+    let [files, licence, archive, empty] =
+        ["files", "licence", "image.tar", "empty"].map(|it| folder.path().join(it));
+    fs::write(&licence, licences)?;
+    fs::create_dir(&empty)?;
+    let mut collect = Command::new("sh");
+    collect.arg(root().join("xtask/src/dist/files.sh"));
+    output(collect.args([&build.path, &licence, &files]))?;
+    let podman = || {
+        let mut podman = Command::new("podman");
+        podman
+            .args(["--storage-driver=vfs", "--root"])
+            .arg(folder.path().join("root"));
+        podman.arg("--runroot").arg(folder.path().join("run"));
+        podman
+    };
+    let name = format!("docker.io/library/bridge:{VERSION}");
+    // Only Docker's format has a health check.
+    let options = [
+        "build",
+        "--format=docker",
+        "--layers=false",
+        "--timestamp=0",
+        "--tag",
+        &name,
+    ];
+    let built = output(
+        podman()
+            .args(options)
+            .args(["--arch", build.architecture()])
+            .arg(format!("--build-context=files={}", files.display()))
+            .arg("--file")
+            .arg(root().join("Dockerfile"))
+            .arg(empty),
     );
-    // A new volume takes its owner from the folder in the image.
-    files.private_folder("var/lib/bridge", USER);
-    Ok(files)
+    let saved =
+        built.and_then(|_| output(podman().args(["save", &name, "--output"]).arg(&archive)));
+    // Without root, only podman can delete the files of other users in its store.
+    output(podman().args(["rmi", "--all", "--force"]))?;
+    saved.and_then(|_| read(&archive))
 }

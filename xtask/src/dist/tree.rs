@@ -1,116 +1,76 @@
-//! The files of a package, with owners and modes that do not depend on the machine that builds it.
+//! The files of a package in a temporary folder, with modes that do not depend on the machine.
 
+use std::fs::{self, Permissions};
 use std::io::Write as _;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use flate2::{Compression, GzBuilder};
-use tar::{Builder, EntryType, Header};
+use tempfile::TempDir;
 
-/// Files and folders, in the order in which they are written.
-#[derive(Debug, Default)]
-pub(super) struct Tree {
-    entries: Vec<Entry>,
-}
-
+/// The files of a package.
 #[derive(Debug)]
-struct Entry {
-    path: String,
-    mode: u32,
-    owner: u32,
-    content: Content,
-}
-
-#[derive(Debug)]
-enum Content {
-    Folder,
-    File(Vec<u8>),
-}
+pub(super) struct Tree(TempDir);
 
 impl Tree {
+    pub(super) fn new() -> Result<Self> {
+        let tree = Self(tempfile::tempdir()?);
+        fs::set_permissions(tree.path(), Permissions::from_mode(0o755))?;
+        Ok(tree)
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        self.0.path()
+    }
+
     /// Adds a file that everyone can read.
-    pub(super) fn file(&mut self, path: &str, bytes: impl Into<Vec<u8>>) {
-        self.add(path, 0o644, 0, Content::File(bytes.into()));
+    pub(super) fn file(&self, path: &str, bytes: impl AsRef<[u8]>) -> Result<()> {
+        self.add(path, 0o644, Some(bytes.as_ref()))
     }
 
     /// Adds a file that everyone can run.
-    pub(super) fn program(&mut self, path: &str, bytes: impl Into<Vec<u8>>) {
-        self.add(path, 0o755, 0, Content::File(bytes.into()));
+    pub(super) fn program(&self, path: &str, bytes: impl AsRef<[u8]>) -> Result<()> {
+        self.add(path, 0o755, Some(bytes.as_ref()))
     }
 
-    /// Adds a folder that only `owner` can write to and others cannot read.
-    pub(super) fn private_folder(&mut self, path: &str, owner: u32) {
-        self.add(path, 0o750, owner, Content::Folder);
+    /// Adds a folder that only its owner and its group can read.
+    pub(super) fn private_folder(&self, path: &str) -> Result<()> {
+        self.add(path, 0o750, None)
     }
 
     /// Adds a copy of each file below `folder`, with the same names below `path`.
-    pub(super) fn copy(&mut self, folder: &Path, path: &str) -> Result<()> {
-        let entries = folder
-            .read_dir()
-            .with_context(|| format!("cannot read {}", folder.display()))?;
-        let mut names = entries
-            .map(|entry| Ok(entry?.file_name()))
-            .collect::<Result<Vec<_>>>()?;
-        names.sort();
-        for name in names {
-            let from = folder.join(&name);
-            let to = format!("{path}/{}", name.to_string_lossy());
+    pub(super) fn copy(&self, folder: &Path, path: &str) -> Result<()> {
+        let entries = folder.read_dir();
+        for entry in entries.with_context(|| format!("cannot read {}", folder.display()))? {
+            let name = entry?.file_name();
+            let (from, to) = (folder.join(&name), format!("{path}/{}", name.display()));
             if from.is_dir() {
                 self.copy(&from, &to)?;
             } else {
-                self.file(&to, read(&from)?);
+                self.file(&to, read(&from)?)?;
             }
         }
         Ok(())
     }
 
-    fn add(&mut self, path: &str, mode: u32, owner: u32, content: Content) {
-        // Extracting creates missing folders with the umask of the person who does it, so each
-        // folder has an entry of its own.
+    /// Adds a file, or a folder if there is no content.
+    fn add(&self, path: &str, mode: u32, content: Option<&[u8]>) -> Result<()> {
         if let Some((folder, _)) = path.rsplit_once('/')
-            && !self.entries.iter().any(|entry| entry.path == folder)
+            && !self.path().join(folder).exists()
         {
-            self.add(folder, 0o755, 0, Content::Folder);
+            self.add(folder, 0o755, None)?;
         }
-        self.entries.push(Entry {
-            path: path.to_owned(),
-            mode,
-            owner,
-            content,
-        });
+        let path = self.path().join(path);
+        content.map_or_else(|| fs::create_dir(&path), |bytes| fs::write(&path, bytes))?;
+        Ok(fs::set_permissions(path, Permissions::from_mode(mode))?)
     }
 
-    /// The size of all files in bytes.
-    pub(super) fn size(&self) -> usize {
-        let sizes = self.entries.iter().map(|entry| match &entry.content {
-            Content::File(bytes) => bytes.len(),
-            Content::Folder => 0,
-        });
-        sizes.sum()
-    }
-
-    /// An archive whose paths begin with `prefix`.
-    pub(super) fn tar(&self, prefix: &str) -> Result<Vec<u8>> {
-        let mut tar = Builder::new(Vec::new());
-        for entry in &self.entries {
-            let mut header = Header::new_gnu();
-            header.set_mode(entry.mode);
-            header.set_uid(entry.owner.into());
-            header.set_gid(entry.owner.into());
-            header.set_mtime(0);
-            let path = format!("{prefix}{}", entry.path);
-            match &entry.content {
-                Content::Folder => {
-                    header.set_entry_type(EntryType::Directory);
-                    header.set_size(0);
-                    tar.append_data(&mut header, format!("{path}/"), [].as_slice())?;
-                }
-                Content::File(bytes) => {
-                    header.set_size(bytes.len() as u64);
-                    tar.append_data(&mut header, path, bytes.as_slice())?;
-                }
-            }
-        }
+    /// An archive with the files in the folder `name`.
+    pub(super) fn tar(&self, name: &str) -> Result<Vec<u8>> {
+        let mut tar = tar::Builder::new(Vec::new());
+        tar.mode(tar::HeaderMode::Deterministic);
+        tar.append_dir_all(name, self.path())?;
         Ok(tar.into_inner()?)
     }
 }

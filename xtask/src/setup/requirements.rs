@@ -267,7 +267,7 @@ pub(crate) const CHECKS: &[Requirement] = &[
     },
     Requirement {
         name: "podman",
-        why: "it tries the image",
+        why: "it builds and tries the image",
         origin: Origin::Apt("podman"),
         is_met: || has("podman"),
         only_for: None,

@@ -23,11 +23,11 @@ fn the_image_is_built_with_the_oldest_rust_that_the_workspace_takes_and_keeps_no
     let version = manifest.split("rust-version = \"").nth(1).unwrap();
     let version = version.split('"').next().unwrap();
     let stages = instructions("FROM");
-    assert_eq!(stages.len(), 2, "{stages:?}");
+    assert_eq!(stages[1..], ["scratch AS files", "scratch"]);
     assert_eq!(stages[0], format!("rust:{version}-slim-bookworm AS build"));
     for copied in &instructions("COPY")[1..] {
-        let from_build = copied.starts_with("--from=build ") && copied.contains(" /out/");
-        assert!(from_build, "{copied}");
+        let is_collected = copied.starts_with("--from=files ") || copied == "--from=build /out/ /";
+        assert!(is_collected, "{copied}");
     }
 }
 
@@ -59,10 +59,10 @@ fn the_build_gets_what_it_reads_and_no_secrets_or_history() {
         .filter(|line| !line.is_empty() && !line.starts_with('#'))
         .collect();
     assert_eq!(rules[0], "**", "all that is not named is left out");
-    for needed in ["Cargo.toml", "Cargo.lock", "crates", "xtask"] {
+    for needed in ["Cargo.toml", "Cargo.lock", "LICENSE", "crates", "xtask"] {
         assert!(rules.contains(&format!("!{needed}").as_str()), "{needed}");
         assert!(root().join(needed).exists(), "{needed}");
     }
     assert!(rules.contains(&"**/target"), "gigabytes");
-    assert_eq!(rules.iter().filter(|rule| rule.starts_with('!')).count(), 4);
+    assert_eq!(rules.iter().filter(|rule| rule.starts_with('!')).count(), 5);
 }
