@@ -14,10 +14,6 @@ pub(crate) const HELP: &str = "Exit status: 0 if everything was done, 1 if somet
 done or does not exist, 2 if the command line is wrong, 3 if the bridge could not be asked, for \
 example because the token is wrong or the connection was lost.";
 
-/// The end of `--help` for commands that read a data folder.
-pub(crate) const FOLDER_HELP: &str = "Exit status: 0 if the folder could be read, 2 if the \
-command line is wrong, 3 if the folder could not be read.";
-
 /// 0 if `succeeded`, else [`FAILED`].
 pub(crate) fn status(succeeded: bool) -> ExitCode {
     ExitCode::from(if succeeded { 0 } else { FAILED })

@@ -1,15 +1,14 @@
 //! A headless Chromium, controlled with `WebDriver`: it sees and does what a person sees and does
 //! on a page.
 //!
-//! The protocol (<https://www.w3.org/TR/webdriver2/>) is JSON over HTTP, and the tests need a dozen
-//! of its commands. Each command waits for its answer. For changes that a page makes later, use
-//! [`Browser::until`].
+//! For changes that a page makes later, use [`Browser::until`].
 
 mod driver;
 mod keys;
 
 use std::time::Duration;
 
+use fantoccini::Locator;
 use serde_json::{Value, json};
 
 use self::driver::Driver;
@@ -37,10 +36,7 @@ pub struct Browser {
 
 /// An element of a page. It is valid as long as the page keeps it.
 #[derive(Debug, Clone)]
-pub struct Element<'a> {
-    browser: &'a Browser,
-    id: String,
-}
+pub struct Element(fantoccini::elements::Element);
 
 impl Browser {
     /// Starts a browser.
@@ -54,18 +50,22 @@ impl Browser {
 
     /// Opens a URL and waits until it is loaded.
     pub async fn open(&self, url: &str) {
-        self.driver.post("/url", json!({ "url": url })).await;
+        self.driver.client.goto(url).await.expect(url);
     }
 
     /// The URL in the address bar.
     pub async fn url(&self) -> String {
-        text(&self.driver.get("/url").await)
+        self.driver.client.current_url().await.unwrap().into()
     }
 
     /// Runs `script`, the body of a function, in the page with `arguments`, and returns its result.
     pub async fn run(&self, script: &str, arguments: Value) -> Value {
-        let body = json!({ "script": script, "args": arguments });
-        self.driver.post("/execute/sync", body).await
+        let arguments = arguments.as_array().cloned().unwrap_or_default();
+        self.driver
+            .client
+            .execute(script, arguments)
+            .await
+            .expect(script)
     }
 
     /// Whether the expression is true in the page.
@@ -108,16 +108,18 @@ impl Browser {
     ///
     /// # Panics
     /// If there is none in time.
-    pub async fn find(&self, xpath: &str) -> Element<'_> {
+    pub async fn find(&self, xpath: &str) -> Element {
         wait_for(xpath, TIMEOUT, async || {
-            let using = json!({ "using": "xpath", "value": xpath });
-            let found = self.driver.post("/elements", using).await;
-            for element in found.as_array().into_iter().flatten() {
-                let id = element.as_object()?.values().next()?.as_str()?.to_owned();
-                let element = Element { browser: self, id };
+            for element in self
+                .driver
+                .client
+                .find_all(Locator::XPath(xpath))
+                .await
+                .expect(xpath)
+            {
                 // An element that has just disappeared is not displayed.
-                if element.ask("/displayed").await == Ok(json!(true)) {
-                    return Some(element);
+                if element.is_displayed().await.unwrap_or(false) {
+                    return Some(Element(element));
                 }
             }
             None
@@ -128,7 +130,7 @@ impl Browser {
     /// Presses the keys one after the other. The focused element gets them.
     pub async fn press(&self, keys: &str) {
         let actions = keys::actions(keys);
-        self.driver.post("/actions", actions).await;
+        self.driver.client.perform_actions(actions).await.unwrap();
     }
 
     /// Sets the colour scheme and the window size. Also sets "reduced motion", so that no
@@ -151,18 +153,18 @@ impl Browser {
 
     /// A screenshot of the window as PNG in base64.
     pub async fn screenshot(&self) -> String {
-        text(&self.driver.get("/screenshot").await)
+        data_encoding::BASE64.encode(&self.driver.client.screenshot().await.unwrap())
     }
 
     /// All cookies, including those that scripts cannot read.
     pub async fn cookies(&self) -> Vec<Value> {
-        let cookies = self.driver.get("/cookie").await;
-        cookies.as_array().cloned().unwrap_or_default()
+        let answer = self.devtools("Network.getCookies", json!({})).await;
+        answer["cookies"].as_array().cloned().unwrap_or_default()
     }
 
     /// Deletes all cookies.
     pub async fn forget_cookies(&self) {
-        self.driver.delete("/cookie").await;
+        self.driver.client.delete_all_cookies().await.unwrap();
     }
 
     /// The console messages since the last call: those of the page's scripts, and those of the
@@ -170,7 +172,7 @@ impl Browser {
     pub async fn console(&self) -> Vec<String> {
         let entries = self
             .driver
-            .post("/se/log", json!({ "type": "browser" }))
+            .extension("se/log", json!({ "type": "browser" }))
             .await;
         let entries = entries.as_array().cloned().unwrap_or_default();
         entries
@@ -194,34 +196,24 @@ impl Browser {
     /// Sends a command of the `DevTools` protocol.
     async fn devtools(&self, command: &str, parameters: Value) -> Value {
         let body = json!({ "cmd": command, "params": parameters });
-        self.driver.post("/goog/cdp/execute", body).await
+        self.driver.extension("goog/cdp/execute", body).await
     }
 }
 
-impl Element<'_> {
+impl Element {
     /// Clicks the element as with a mouse: an element on top of it gets the click.
     pub async fn click(&self) {
-        self.tell("/click", json!({})).await;
+        self.0.click().await.unwrap();
     }
 
     /// Types into the element, after the existing text.
     pub async fn type_in(&self, keys: &str) {
-        self.tell("/value", json!({ "text": keys })).await;
+        self.0.send_keys(keys).await.unwrap();
     }
 
     /// The text of the element.
     pub async fn text(&self) -> String {
-        text(&self.ask("/text").await.unwrap_or_default())
-    }
-
-    async fn ask(&self, what: &str) -> Result<Value, String> {
-        let path = format!("/element/{}{what}", self.id);
-        self.browser.driver.try_get(&path).await
-    }
-
-    async fn tell(&self, what: &str, body: Value) {
-        let path = format!("/element/{}{what}", self.id);
-        self.browser.driver.post(&path, body).await;
+        self.0.text().await.unwrap_or_default()
     }
 }
 

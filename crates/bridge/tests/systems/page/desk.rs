@@ -88,7 +88,7 @@ impl Desk {
     }
 
     /// The field with this name.
-    pub(crate) async fn field(&self, name: &str) -> Element<'_> {
+    pub(crate) async fn field(&self, name: &str) -> Element {
         self.browser.find(&format!("//*[@name='{name}']")).await
     }
 

@@ -1,6 +1,6 @@
 //! Special keys, and how they are pressed.
 
-use serde_json::{Value, json};
+use fantoccini::actions::{InputSource as _, KeyAction, KeyActions};
 
 /// The tab key: moves to the next control.
 pub const TAB: &str = "\u{e004}";
@@ -18,17 +18,16 @@ pub const SPACE: &str = " ";
 const SHIFT: char = '\u{e008}';
 
 /// Presses and releases each key. Shift stays pressed until the end.
-pub(super) fn actions(keys: &str) -> Value {
-    let mut steps = Vec::new();
-    let shifted = keys.contains(SHIFT);
-    for key in keys.chars() {
-        steps.push(json!({ "type": "keyDown", "value": key.to_string() }));
-        if key != SHIFT {
-            steps.push(json!({ "type": "keyUp", "value": key.to_string() }));
+pub(super) fn actions(keys: &str) -> KeyActions {
+    let mut actions = KeyActions::new("keyboard".to_owned());
+    for value in keys.chars() {
+        actions = actions.then(KeyAction::Down { value });
+        if value != SHIFT {
+            actions = actions.then(KeyAction::Up { value });
         }
     }
-    if shifted {
-        steps.push(json!({ "type": "keyUp", "value": SHIFT.to_string() }));
+    if keys.contains(SHIFT) {
+        actions = actions.then(KeyAction::Up { value: SHIFT });
     }
-    json!({ "actions": [{ "type": "key", "id": "keyboard", "actions": steps }] })
+    actions
 }
