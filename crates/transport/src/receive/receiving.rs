@@ -120,6 +120,14 @@ impl DeliveryHandler {
                 .is_redundant(&message.topic, identifiers)
     }
 
+    /// Whether a message without identifiers is a copy for a fetch that is ending. Each live
+    /// subscription has an identifier, which the broker has to send (MQTT 5 §3.3.4).
+    fn is_late_fetch_copy(&self, message: &Message) -> bool {
+        message.qos == QoS::AtMostOnce
+            && !message.retain
+            && self.shared.retained.lock().is_unsubscribing
+    }
+
     /// Who gets a message of a fetch; `None` if it is no value to forward.
     fn classify_fetched(&self, message: &Message, identifier: u32) -> Option<RetainedReplay> {
         let shared = &self.shared;
@@ -306,7 +314,8 @@ impl MessageHandler for DeliveryHandler {
             }
         };
         if publish.subscription_ids.is_empty()
-            && self.shared.drop_counter.take(&self.shared, &message)
+            && (self.shared.drop_counter.take(&self.shared, &message)
+                || self.is_late_fetch_copy(&message))
         {
             return receipt.settled();
         }

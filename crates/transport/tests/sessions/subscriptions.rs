@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use bridge_core::{Backoff, QoS, ReasonCode, Source, SourceState};
 use bridge_testkit::{
-    Behaviour, RawAckKind, RawPacket, RawProperty, RawPublish, ScriptedBroker, wait_until,
+    Behaviour, RawAckKind, RawPacket, RawProperty, RawPublish, RawSubAck, ScriptedBroker,
+    wait_until,
 };
 use bridge_transport::{MqttReader, ReaderTuning};
 
@@ -221,4 +222,38 @@ async fn a_packet_larger_than_declared_ends_the_connection_and_is_not_read() {
     let reader = reader(config(broker.port(), "r"), "t");
     assert_eq!(take(&reader).await.payload, "x");
     assert_eq!(reader.stats().connection_losses, 1);
+}
+
+/// RabbitMQ 4 looks up the identifiers of a message only when it sends the message.
+#[tokio::test]
+async fn a_copy_for_a_fetch_that_comes_after_its_unsuback_is_not_forwarded() {
+    let broker = ScriptedBroker::start(|mut connection| async move {
+        connection.accept(&[]).await;
+        while let Some(packet) = connection.read_packet().await {
+            match packet {
+                RawPacket::Subscribe(it) => {
+                    connection.suback(it.id, &vec![0; it.filters.len()]).await;
+                }
+                RawPacket::PingReq => connection.send_packet(&RawPacket::PingResp).await,
+                RawPacket::Unsubscribe(it) => {
+                    let answer = RawSubAck {
+                        id: it.id,
+                        properties: Vec::new(),
+                        codes: vec![0; it.filters.len()],
+                    };
+                    connection.send_packet(&RawPacket::UnsubAck(answer)).await;
+                    connection
+                        .publish(RawPublish::new("t", "copy").qos(0))
+                        .await;
+                    connection
+                        .publish(RawPublish::new("t", "live").qos(1).id(1))
+                        .await;
+                }
+                _ => {}
+            }
+        }
+    })
+    .await;
+    let reader = reader(config(broker.port(), "r"), "t");
+    assert_eq!(take(&reader).await.payload, "live");
 }

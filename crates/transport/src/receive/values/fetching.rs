@@ -2,7 +2,7 @@
 //! `docs/adr/0054-retained-values-have-a-subscription-of-their-own.md`.
 //!
 //! ```text
-//!   SUBSCRIBE (other spelling, QoS 0) ─► values ─► PINGRESP ─► UNSUBSCRIBE
+//!   SUBSCRIBE (other spelling, QoS 0) ─► values ─► PINGRESP ─► UNSUBSCRIBE ─► PINGRESP
 //!        └─ impossible, refused, or no value ─► the live subscription is made again
 //! ```
 
@@ -101,6 +101,9 @@ pub(in crate::receive) struct FetcherState {
     pub(in crate::receive) skips_own_values: bool,
     /// The queued messages of a resumed session may still come before a SUBACK.
     is_resuming: bool,
+    /// The subscriptions of a fetch are ending. RabbitMQ still sends the copies that it had made for
+    /// them, but without their identifier.
+    pub(in crate::receive) is_unsubscribing: bool,
     /// The fetches that are not over, by identifier.
     fetches: BTreeMap<u32, Fetch>,
     fetch_number: u8,
@@ -239,6 +242,7 @@ impl RetainedFetcher {
         let mut state = self.lock();
         state.tracker.disconnected();
         state.was_slow = false;
+        state.is_unsubscribing = false;
         let is_interrupted = |fetch: &Fetch| fetch.ended.is_none() && fetch.values > 0;
         state.interruptions += u32::from(state.fetches.values().any(is_interrupted));
         state
@@ -536,7 +540,12 @@ impl FetchRunner<'_, '_> {
             sleep(QUEUE_PAUSE).await;
             await_ping(shared, shared.acks.line.ping()).await?;
         }
+        retained.lock().is_unsubscribing = !granted.is_empty();
         self.stale.end_temporary(shared).await?;
+        if !granted.is_empty() {
+            await_ping(shared, shared.acks.line.ping()).await?;
+            retained.lock().is_unsubscribing = false;
+        }
         let is_fetched = |filter: &TopicFilter| {
             respelled(filter).is_some_and(|all| all.iter().all(|it| granted.contains(it)))
         };
