@@ -36,7 +36,7 @@ const ENDED: usize = 1_024;
 const WAITING: usize = 4_096;
 /// At most this many spans go in one request. Even with the longest texts, a request is smaller than the 20 MiB that an
 /// OpenTelemetry Collector accepts.
-const MOST: usize = 512;
+const MAX_SPANS_PER_REQUEST: usize = 512;
 /// How long the first span of a request waits for others.
 const PAUSE: Duration = Duration::from_secs(1);
 /// How long a stop waits for the collector.
@@ -171,7 +171,7 @@ async fn export_spans(
     while let Some(first) = spans.recv().await {
         let mut batch = vec![first];
         let until = Instant::now() + PAUSE;
-        while batch.len() < MOST
+        while batch.len() < MAX_SPANS_PER_REQUEST
             && let Ok(Some(span)) = timeout_at(until, spans.recv()).await
         {
             batch.push(span);

@@ -278,7 +278,7 @@ pub type AnswerFuture = BoxFuture<'static, Answer>;
 pub enum Answer {
     /// A destination without MQTT reason codes has accepted the message.
     Accepted,
-    /// A destination without MQTT reason codes has refused the message, with these words.
+    /// A destination without MQTT reason codes has refused the message, with this explanation.
     Refused(Refusal, String),
     /// The address of the message takes nothing at present, or refuses the login. Other addresses of
     /// the destination may work. This says nothing about the message.
@@ -286,7 +286,7 @@ pub enum Answer {
     /// Like [`Answer::Unavailable`], because of the load or of a quota.
     Overloaded {
         /// What the destination has said.
-        words: String,
+        detail: String,
         /// The pause that the destination asks for.
         retry_after: Option<Duration>,
     },
@@ -322,11 +322,11 @@ impl Answer {
     }
 
     /// What the destination has said about the message.
-    pub const fn words_mut(&mut self) -> Option<&mut String> {
+    pub const fn detail_mut(&mut self) -> Option<&mut String> {
         match self {
-            Self::Refused(_, words) | Self::Unavailable(words) | Self::Overloaded { words, .. } => {
-                Some(words)
-            }
+            Self::Refused(_, detail)
+            | Self::Unavailable(detail)
+            | Self::Overloaded { detail, .. } => Some(detail),
             Self::Failed { detail, .. } => detail.as_mut(),
             Self::Answered { reason_string, .. } => reason_string.as_mut(),
             Self::Accepted | Self::Unanswered(_) => None,

@@ -159,20 +159,20 @@ pub(crate) struct NewSession {
 /// Decides who may use the API.
 #[derive(Debug)]
 pub(crate) struct Auth {
-    credentials: Mutex<Vec<Arc<Credential>>>,
+    credentials: Mutex<Vec<Arc<TokenEntry>>>,
     clock: Arc<dyn Clock>,
     throttle: Throttle,
 }
 
 /// A token, and the page sessions that were opened with it.
 #[derive(Debug)]
-struct Credential {
+struct TokenEntry {
     settings: NamedToken,
     token: Reloading<Token, FileError>,
     sessions: Mutex<PageSessions>,
 }
 
-impl Credential {
+impl TokenEntry {
     fn open(settings: &NamedToken) -> Result<Arc<Self>, FileError> {
         Ok(Arc::new(Self {
             settings: settings.clone(),
@@ -196,7 +196,7 @@ impl Auth {
     /// Accepts these tokens. If two of them are the same, the first one counts.
     pub(crate) fn open(tokens: &[NamedToken], clock: Arc<dyn Clock>) -> Result<Self, FileError> {
         let auth = Self::closed(clock);
-        let credentials = tokens.iter().map(Credential::open);
+        let credentials = tokens.iter().map(TokenEntry::open);
         *auth.credentials.lock() = credentials.collect::<Result<_, _>>()?;
         Ok(auth)
     }
@@ -238,7 +238,7 @@ impl Auth {
 
     /// Whether the token of a client that was identified earlier is still valid, with the same role.
     pub(crate) fn still_accepts(&self, who: &Principal) -> bool {
-        let is_theirs = |credential: &Arc<Credential>| {
+        let is_theirs = |credential: &Arc<TokenEntry>| {
             let NamedToken { name, role, .. } = &credential.settings;
             let token = format!("token {}", credential.token.current().fingerprint());
             *name == who.name && *role == who.role && who.via.ends_with(&token)
@@ -287,7 +287,7 @@ impl Auth {
                 .find(|credential| credential.settings == *token)
                 .cloned();
             kept.or_else(|| {
-                let opened = Credential::open(token);
+                let opened = TokenEntry::open(token);
                 let log = |why: &FileError| {
                     error!(
                         event = "admin_token_unusable",
@@ -332,7 +332,7 @@ impl Auth {
         &self,
         presented: &str,
         peer: Peer,
-    ) -> Result<(Arc<Credential>, Arc<Token>), AuthError> {
+    ) -> Result<(Arc<TokenEntry>, Arc<Token>), AuthError> {
         let look = || {
             self.credentials.lock().iter().find_map(|credential| {
                 let token = credential.token.current();

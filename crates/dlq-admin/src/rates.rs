@@ -7,7 +7,7 @@ use bridge_core::BindingKey;
 use prometheus::proto::MetricFamily;
 
 /// The number of readings that are kept. A rate covers the time from the first to the last one.
-const LOOKS: usize = 6;
+const SAMPLES: usize = 6;
 
 /// What a binding has done so far.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -43,7 +43,7 @@ pub(crate) struct RateWindow(VecDeque<(Duration, Sample)>);
 impl RateWindow {
     /// Adds a reading. Returns how many messages all bindings together have received and delivered.
     pub(crate) fn sample(&mut self, now: Duration, metrics: &[MetricFamily]) -> (u64, u64) {
-        if self.0.len() >= LOOKS {
+        if self.0.len() >= SAMPLES {
             self.0.pop_front();
         }
         let sample = counts(metrics);

@@ -289,7 +289,7 @@ impl MqttSession {
             }
             side.work(broker).await
         };
-        let telling = async {
+        let reporting = async {
             if let Some(status) = status {
                 status
                     .repeat_birth(config, line, &window_permits, &limits)
@@ -325,7 +325,7 @@ impl MqttSession {
                 return (disconnect_reason, facts);
             }
             close_reason = working => close_reason,
-            () = telling => CloseReason::Closing,
+            () = reporting => CloseReason::Closing,
             () = pass.revoked() => CloseReason::SteppingDown,
             close_reason = renewal => close_reason,
             () = cancel.cancelled() => CloseReason::Closing,

@@ -123,9 +123,9 @@ pub(crate) async fn list(
         let gap = "the trail cannot say now who has redriven, deleted or given up a message";
         page.gaps.push(gap.to_owned());
     }
-    for (item, words) in page.items.iter_mut().zip(attributed.unwrap_or_default()) {
-        if let Some(words) = words {
-            item.whereabouts = words;
+    for (item, whereabouts) in page.items.iter_mut().zip(attributed.unwrap_or_default()) {
+        if let Some(whereabouts) = whereabouts {
+            item.whereabouts = whereabouts;
         }
     }
     if !who.reads_content() {

@@ -15,7 +15,7 @@ pub struct TopicDigest(u64);
 /// The times of as many topics as the budget allows. The oldest ones are forgotten first, and
 /// the database is asked for them.
 #[derive(Debug, Default)]
-pub(crate) struct NewestValues {
+pub(crate) struct NewestValueCache {
     times: HashMap<TopicDigest, Timestamp>,
     /// The latest time that was removed from `times`.
     forgotten: Timestamp,
@@ -31,7 +31,7 @@ impl TopicDigest {
     }
 }
 
-impl NewestValues {
+impl NewestValueCache {
     pub(crate) fn max_topics(&self) -> u64 {
         (self.budget.retained_topics() / TOPIC_BYTES).max(1)
     }
@@ -69,9 +69,9 @@ mod tests {
 
     #[test]
     fn i34_the_oldest_topics_are_forgotten() {
-        let mut newest = NewestValues {
+        let mut newest = NewestValueCache {
             budget: MemoryBudget::new(0),
-            ..NewestValues::default()
+            ..NewestValueCache::default()
         };
         let (last, at) = (3 * newest.max_topics(), Timestamp::from_millis);
         for number in 10..=last {

@@ -25,7 +25,7 @@ use crate::database::{
     CommitResult, MovedEntry, NewMessage, RedrivenDeadLetter, RemovedDeadLetter, RetainedUpdates,
     SettledRange, TransactionBatch, block_of, numbers_of,
 };
-use crate::newest::{NewestValues, TopicDigest};
+use crate::newest::{NewestValueCache, TopicDigest};
 
 /// The most requests, and the most bytes of messages, that are written together.
 const MAX_BATCH: (usize, u64) = (4_096, 4 << 20);
@@ -138,7 +138,7 @@ pub(crate) struct QueueState {
     active_block: Option<ActiveBlock>,
     /// The `since` for the next query of retained messages: see [`RetainedUpdates::next`].
     unknown_retained: Option<u64>,
-    pub(crate) newest: NewestValues,
+    pub(crate) newest: NewestValueCache,
     requests: VecDeque<StoreRequest>,
     /// The number of the latest batch.
     batch: u64,

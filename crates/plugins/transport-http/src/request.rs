@@ -28,14 +28,14 @@ const IN_PATH: &AsciiSet = &IN_WORD
     .remove(b'=');
 
 /// Servers accept about 100 headers, and the library panics at about 25,000.
-const MOST_HEADERS: usize = 1_000;
+const MAX_HEADERS: usize = 1_000;
 
 /// Why a message cannot become a request.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RequestBuildError {
     #[error("not sent: with a level `.` or `..`, the path could leave the URL of the session")]
     DotLevel,
-    #[error("not sent: the message has more than {MOST_HEADERS} headers")]
+    #[error("not sent: the message has more than {MAX_HEADERS} headers")]
     TooManyHeaders,
     #[error("not sent: {0}")]
     Invalid(#[from] hyper::http::Error),
@@ -54,7 +54,7 @@ pub(crate) fn of(
     settings: &HttpSettings,
     outgoing: &Outgoing,
 ) -> Result<Request<Bytes>, RequestBuildError> {
-    if outgoing.message.properties.user_properties.len() > MOST_HEADERS {
+    if outgoing.message.properties.user_properties.len() > MAX_HEADERS {
         return Err(RequestBuildError::TooManyHeaders);
     }
     let mut request = of_session(settings)

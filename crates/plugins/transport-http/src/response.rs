@@ -17,18 +17,21 @@ pub(crate) fn answer(response: &Response<Vec<u8>>, outgoing: &Outgoing, now: Tim
     let usual = || usual_meaning(status, retry_after.is_some());
     let refusal = match configured_meaning(outgoing, status).unwrap_or_else(usual) {
         StatusMeaning::Accepted => return Answer::Accepted,
-        StatusMeaning::Failed => return failed(words(response)),
-        StatusMeaning::Unavailable => return Answer::Unavailable(words(response)),
+        StatusMeaning::Failed => return failed(describe(response)),
+        StatusMeaning::Unavailable => return Answer::Unavailable(describe(response)),
         StatusMeaning::Overloaded => {
-            let words = words(response);
-            return Answer::Overloaded { words, retry_after };
+            let detail = describe(response);
+            return Answer::Overloaded {
+                detail,
+                retry_after,
+            };
         }
         StatusMeaning::Rejected => Refusal::Rejected,
         StatusMeaning::TooLarge => Refusal::TooLarge,
         StatusMeaning::NotFound => Refusal::NotFound,
         StatusMeaning::Forbidden => Refusal::Forbidden,
     };
-    Answer::Refused(refusal, words(response))
+    Answer::Refused(refusal, describe(response))
 }
 
 const fn usual_meaning(status: u16, has_retry_after: bool) -> StatusMeaning {
@@ -61,15 +64,15 @@ pub(crate) const fn is_of_a_gateway(status: u16) -> bool {
 }
 
 /// An answer that may spend one attempt of the message.
-pub(crate) const fn failed(words: String) -> Answer {
+pub(crate) const fn failed(detail: String) -> Answer {
     Answer::Failed {
         reason: Reason::DestinationFailed,
-        detail: Some(words),
+        detail: Some(detail),
     }
 }
 
 /// The status and the body, on one line.
-fn words(response: &Response<Vec<u8>>) -> String {
+fn describe(response: &Response<Vec<u8>>) -> String {
     let status = response.status();
     if response.headers().contains_key(LOCATION) && status.is_redirection() {
         return format!("HTTP {status}: the bridge follows no redirects; correct `url` or `path`");
@@ -125,10 +128,10 @@ mod tests {
                 .chain(500..600)
                 .any(|status| answer_to(status, &[]).is_final())
         );
-        let words = "HTTP 403 Forbidden: no way".to_owned();
+        let detail = "HTTP 403 Forbidden: no way".to_owned();
         assert_eq!(
             answer_to(403, &[]),
-            Answer::Refused(Refusal::Forbidden, words)
+            Answer::Refused(Refusal::Forbidden, detail)
         );
     }
 

@@ -23,7 +23,7 @@ pub(crate) struct HttpSender {
     authorization: Authorization,
     hmac_key: HmacKey,
     /// When a new token last got a 401. For a while, further ones are no reason to renew it.
-    renewed_in_vain: Mutex<Option<Instant>>,
+    new_token_refused_at: Mutex<Option<Instant>>,
     idle: Mutex<Vec<PooledConnection>>,
     /// Each request with a message has a clone while it waits for its response.
     running: Arc<()>,
@@ -36,7 +36,7 @@ impl HttpSender {
             settings,
             authorization: Authorization::default(),
             hmac_key: HmacKey::default(),
-            renewed_in_vain: Mutex::default(),
+            new_token_refused_at: Mutex::default(),
             idle: Mutex::default(),
             running: Arc::default(),
         };
@@ -63,8 +63,8 @@ impl HttpSender {
     async fn deliver(&self, outgoing: &Outgoing) -> Result<Answer, LinkFault> {
         let login = self.authorization.get(&self.settings, None).await?;
         let (answer, unauthorized) = self.attempt(outgoing, login.clone()).await?;
-        let in_vain = || self.renewed_in_vain.lock();
-        if !unauthorized || in_vain().is_some_and(|at| at.elapsed() < READ_AGAIN) {
+        let refused_at = || self.new_token_refused_at.lock();
+        if !unauthorized || refused_at().is_some_and(|at| at.elapsed() < READ_AGAIN) {
             return Ok(answer);
         }
         let renewed = self
@@ -75,7 +75,7 @@ impl HttpSender {
             return Ok(answer);
         }
         let (answer, unauthorized) = self.attempt(outgoing, renewed).await?;
-        *in_vain() = unauthorized.then(Instant::now);
+        *refused_at() = unauthorized.then(Instant::now);
         Ok(answer)
     }
 
@@ -152,7 +152,7 @@ impl HttpSender {
             return Err(fault);
         }
         let answer = Answer::Overloaded {
-            words: format!("the server takes no further connection: {fault}"),
+            detail: format!("the server takes no further connection: {fault}"),
             retry_after: None,
         };
         Ok((answer, false))

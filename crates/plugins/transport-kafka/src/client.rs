@@ -219,8 +219,8 @@ impl ClientErrors {
 }
 
 impl ClientContext for ClientErrors {
-    fn log(&self, _: RDKafkaLogLevel, facility: &str, words: &str) {
-        debug!(event = "librdkafka", session = %self.settings.name, facility, words);
+    fn log(&self, _: RDKafkaLogLevel, facility: &str, detail: &str) {
+        debug!(event = "librdkafka", session = %self.settings.name, facility, detail);
     }
 
     fn error(&self, error: KafkaError, reason: &str) {

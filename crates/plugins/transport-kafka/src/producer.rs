@@ -104,7 +104,7 @@ impl KafkaProducer {
 
     /// Why the producer has stopped, if it has.
     pub(crate) fn stopped(&self) -> Option<String> {
-        self.client().fatal_error().map(|(_, words)| words)
+        self.client().fatal_error().map(|(_, detail)| detail)
     }
 
     pub(crate) fn retire(&self) {
@@ -242,8 +242,8 @@ impl PendingReports {
 }
 
 impl ClientContext for ReportContext {
-    fn log(&self, level: RDKafkaLogLevel, facility: &str, words: &str) {
-        self.0.log(level, facility, words);
+    fn log(&self, level: RDKafkaLogLevel, facility: &str, detail: &str) {
+        self.0.log(level, facility, detail);
     }
 
     fn error(&self, error: KafkaError, reason: &str) {

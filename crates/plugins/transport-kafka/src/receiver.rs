@@ -187,11 +187,12 @@ impl KafkaReceiver {
                 continue;
             }
             let polled = consumer.poll(ROUND);
-            for words in context.take_resets() {
-                error!(event = "offset_reset", session = %self.settings.name, words, "Kafka does not have the next record any more, so records may be lost; raise the retention of the topic");
+            for detail in context.take_resets() {
+                error!(event = "offset_reset", session = %self.settings.name, detail, "Kafka does not have the next record any more, so records may be lost; raise the retention of the topic");
                 inbox.count_deleted(1);
                 gaps.extend(
-                    reset_position(&words).map(|(partition, at)| (partition, at.saturating_add(1))),
+                    reset_position(&detail)
+                        .map(|(partition, at)| (partition, at.saturating_add(1))),
                 );
             }
             match polled {
@@ -318,12 +319,12 @@ impl GroupContext {
 }
 
 impl ClientContext for GroupContext {
-    fn log(&self, level: RDKafkaLogLevel, facility: &str, words: &str) {
+    fn log(&self, level: RDKafkaLogLevel, facility: &str, detail: &str) {
         if facility == "OFFSET" && matches!(level, RDKafkaLogLevel::Warning) {
             let mut resets = self.resets.lock();
-            resets.push(words.to_owned());
+            resets.push(detail.to_owned());
         } else {
-            self.errors.log(level, facility, words);
+            self.errors.log(level, facility, detail);
         }
     }
 
@@ -376,8 +377,8 @@ impl ConsumerContext for GroupContext {
 
 /// The partition and the offset in `topic [3]: offset reset (at offset 17 …`. librdkafka reports them
 /// only in its log. With another text, the whole gap counts as one record.
-fn reset_position(words: &str) -> Option<((String, i32), i64)> {
-    let (place, rest) = words.split_once("]: offset reset (at offset ")?;
+fn reset_position(detail: &str) -> Option<((String, i32), i64)> {
+    let (place, rest) = detail.split_once("]: offset reset (at offset ")?;
     let (topic, partition) = place.rsplit_once(" [")?;
     let topic = topic.rsplit(' ').next()?.to_owned();
     let offset = rest.split([' ', ',']).next()?.parse().ok()?;

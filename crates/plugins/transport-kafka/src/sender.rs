@@ -2,7 +2,7 @@
 //!
 //! A call has the records of one topic. Healthy topics share one producer, and their calls follow each
 //! other without waiting. A refused batch stops that producer; the other topics go on with a new one.
-//! The topic with the trouble then uses an isolated producer, and sends smaller parts one at a time.
+//! The topic of that batch then uses an isolated producer, and sends smaller parts one at a time.
 //!
 //! librdkafka repeats a request after a lost connection or a new leader, and Kafka recognises the
 //! repeat. Only after `answer_timeout` do the messages go back to their lanes.
@@ -23,7 +23,7 @@ use crate::producer::{KafkaProducer, KeyState, PendingReports};
 use crate::turn::{TopicTurn, TopicTurns};
 use crate::{KafkaSettings, record};
 
-/// How many topics with trouble can be served at a time. Each producer has its own threads.
+/// How many throttled topics can be served at a time. Each producer has its own threads.
 const ISOLATED: usize = 8;
 
 pub(crate) struct KafkaSender {
@@ -136,8 +136,8 @@ impl KafkaSender {
             };
             match after {
                 AfterPart::GoOn => {}
-                AfterPart::Stopped(words) if is_isolated => {
-                    return Err(LinkFault::Unavailable(words));
+                AfterPart::Stopped(detail) if is_isolated => {
+                    return Err(LinkFault::Unavailable(detail));
                 }
                 // Probably another topic was to blame.
                 AfterPart::Stopped(_) => is_isolated = true,
@@ -278,7 +278,7 @@ impl KafkaSender {
             return Ok(AfterPart::GoOn);
         }
         match (stopped, fault) {
-            (Some(words), _) => Ok(AfterPart::Stopped(words)),
+            (Some(detail), _) => Ok(AfterPart::Stopped(detail)),
             (None, fault) => {
                 Err(fault.unwrap_or_else(|| LinkFault::unavailable("the records were purged")))
             }
@@ -402,7 +402,7 @@ fn set_answer(batch: &mut [BatchSlot], index: usize, answer: Answer) {
 
 /// What the error of a record means. Only its code decides this (I01).
 fn answer(code: Code) -> Result<Answer, LinkFault> {
-    let words = code.to_string();
+    let detail = code.to_string();
     let refusal = match code {
         Code::TopicAuthorizationFailed => Refusal::Forbidden,
         // With the last two codes, the topic takes no record at all (I35).
@@ -419,15 +419,15 @@ fn answer(code: Code) -> Result<Answer, LinkFault> {
         | Code::PolicyViolation => Refusal::Rejected,
         // These are about one partition, so the other topics go on (I35).
         Code::KafkaStorageError | Code::NotEnoughReplicas | Code::NotEnoughReplicasAfterAppend => {
-            return Ok(Answer::Unavailable(words));
+            return Ok(Answer::Unavailable(detail));
         }
         Code::QueueFull | Code::ThrottlingQuotaExceeded => {
             return Err(LinkFault::Overloaded {
-                words,
+                detail,
                 retry_after: None,
             });
         }
-        _ => return Err(LinkFault::Unavailable(words)),
+        _ => return Err(LinkFault::Unavailable(detail)),
     };
-    Ok(Answer::Refused(refusal, words))
+    Ok(Answer::Refused(refusal, detail))
 }

@@ -1,4 +1,4 @@
-//! Keeps the calls for one topic in their order, and remembers which topics have trouble. No I/O.
+//! Keeps the calls for one topic in their order, and remembers which topics are throttled. No I/O.
 
 use std::collections::HashMap;
 
@@ -16,12 +16,12 @@ pub(crate) struct TopicTurns(Mutex<HashMap<Topic, TopicCalls>>);
 struct TopicCalls {
     running: usize,
     latest: Option<EarlierCall>,
-    trouble: Option<TopicTrouble>,
+    throttle: Option<TopicThrottle>,
 }
 
 /// Kafka has refused a batch of the topic, or has not answered.
 #[derive(Debug, Clone, Copy)]
-struct TopicTrouble {
+struct TopicThrottle {
     /// How many bytes may be sent at a time.
     limit: u64,
     /// Whether a batch was refused and no single record was to blame, so the topic may limit the size
@@ -91,15 +91,15 @@ impl TopicTurn<'_> {
         let _ = self.ended.take().map(|next| next.send(answer));
     }
 
-    /// How many bytes may be sent at a time; `None` if the topic has no trouble.
+    /// How many bytes may be sent at a time; `None` if the topic is not throttled.
     pub(crate) fn limit(&self) -> Option<u64> {
-        Some(self.turns.0.lock().get(&self.topic)?.trouble?.limit)
+        Some(self.turns.0.lock().get(&self.topic)?.throttle?.limit)
     }
 
-    /// The topic has trouble with more than `limit` bytes.
+    /// The topic fails with more than `limit` bytes.
     pub(crate) fn reduce(&self, limit: u64, grows_slowly: bool) {
         if let Some(calls) = self.turns.0.lock().get_mut(&self.topic) {
-            calls.trouble = Some(TopicTrouble {
+            calls.throttle = Some(TopicThrottle {
                 limit,
                 grows_slowly,
             });
@@ -109,13 +109,13 @@ impl TopicTurn<'_> {
     /// Kafka has stored records in good time.
     pub(crate) fn grow(&self) {
         if let Some(calls) = self.turns.0.lock().get_mut(&self.topic) {
-            let grown = calls.trouble.map(|trouble| TopicTrouble {
-                limit: trouble.limit
-                    + trouble.limit / if trouble.grows_slowly { 32 } else { 2 }
+            let grown = calls.throttle.map(|throttle| TopicThrottle {
+                limit: throttle.limit
+                    + throttle.limit / if throttle.grows_slowly { 32 } else { 2 }
                     + 64,
-                ..trouble
+                ..throttle
             });
-            calls.trouble = grown.filter(|trouble| trouble.limit < HEALTHY_BYTES);
+            calls.throttle = grown.filter(|throttle| throttle.limit < HEALTHY_BYTES);
         }
     }
 }
@@ -129,7 +129,7 @@ impl Drop for TopicTurn<'_> {
         calls.running -= 1;
         if calls.running == 0 {
             calls.latest = None;
-            if calls.trouble.is_none() {
+            if calls.throttle.is_none() {
                 topics.remove(&self.topic);
             }
         }

@@ -194,7 +194,7 @@ pub struct BatchSlot {
     pub outgoing: Outgoing,
     /// The answer of the destination, as soon as it is known.
     pub answer: Option<Answer>,
-    /// A message of its key has lately spoilt a batch. Such a call has only suspects, and no other
+    /// A message of its key has recently made a batch fail. Such a call has only suspects, and no other
     /// call has their keys. So a sender should not let other calls wait for it.
     pub is_suspect: bool,
     /// The server has refused this message, or has failed on it, when it was sent alone.
@@ -238,10 +238,10 @@ pub enum LinkFault {
     #[error("{0}")]
     Unavailable(String),
     /// The server is full, or limits the rate. The session keeps its [`Sender`], and pauses.
-    #[error("{words}")]
+    #[error("{detail}")]
     Overloaded {
         /// What the server has said.
-        words: String,
+        detail: String,
         /// The pause that the server asks for.
         retry_after: Option<Duration>,
     },

@@ -17,7 +17,7 @@ pub(crate) fn of_rows(
     rows: usize,
 ) -> Result<Answer, LinkFault> {
     let error = of_statement(error)?;
-    let (code, words) = (error.code(), words(error));
+    let (code, detail) = (error.code(), describe(error));
     // A missing partition has the code of a check, but no constraint. It may be missing for all rows,
     // and so may the value of a column that the binding does not write.
     let is_unwritten = |column| !layout.columns.iter().any(|name| name == column);
@@ -30,17 +30,17 @@ pub(crate) fn of_rows(
     let sequence_has_failed = *code == SqlState::SEQUENCE_GENERATOR_LIMIT_EXCEEDED
         || (*code == SqlState::UNIQUE_VIOLATION && error.constraint().is_some_and(is_of_sequence));
     Ok(match class(code) {
-        _ if is_contention(code) || sequence_has_failed => Answer::Unavailable(words),
+        _ if is_contention(code) || sequence_has_failed => Answer::Unavailable(detail),
         // After this fault, the batches are smaller.
-        _ if *code == SqlState::QUERY_CANCELED && rows > 1 => return Err(overloaded(words)),
+        _ if *code == SqlState::QUERY_CANCELED && rows > 1 => return Err(overloaded(detail)),
         // Data exception, integrity constraint, the check option of a view, RAISE in a trigger.
-        "22" | "23" | "44" | "P0" if !may_be_general => Answer::Refused(Refusal::Rejected, words),
+        "22" | "23" | "44" | "P0" if !may_be_general => Answer::Refused(Refusal::Rejected, detail),
         // Program limit exceeded: a value is too large for its index, or is nested too deeply.
-        "54" if !may_be_general => Answer::Refused(Refusal::TooLarge, words),
+        "54" if !may_be_general => Answer::Refused(Refusal::TooLarge, detail),
         // For example a policy for rows, or a trigger with a mistake.
         _ => Answer::Failed {
             reason: Reason::DestinationFailed,
-            detail: Some(words),
+            detail: Some(detail),
         },
     })
 }
@@ -48,14 +48,14 @@ pub(crate) fn of_rows(
 /// The answer for all rows of a table, after a statement without rows has failed.
 pub(crate) fn of_table(error: &Error) -> Result<Answer, LinkFault> {
     let error = of_statement(error)?;
-    let (code, words) = (error.code(), words(error));
+    let (code, detail) = (error.code(), describe(error));
     Ok(
         if is_contention(code) || *code == SqlState::QUERY_CANCELED {
-            Answer::Unavailable(words)
+            Answer::Unavailable(detail)
         } else if *code == SqlState::INSUFFICIENT_PRIVILEGE {
-            Answer::Refused(Refusal::Forbidden, words)
+            Answer::Refused(Refusal::Forbidden, detail)
         } else {
-            Answer::Refused(Refusal::NotFound, words)
+            Answer::Refused(Refusal::NotFound, detail)
         },
     )
 }
@@ -70,13 +70,13 @@ fn of_statement(error: &Error) -> Result<&DbError, LinkFault> {
     let needs_connection = error.parsed_severity() != Some(Severity::Error)
         || *code == SqlState::READ_ONLY_SQL_TRANSACTION;
     // A trigger can raise these errors too, and quote a value. Viewers do not see a quotation.
-    let words = |error| format!("“{}”", words(error));
+    let quoted = |error| format!("“{}”", describe(error));
     match class(code) {
-        _ if needs_connection => Err(LinkFault::Unavailable(words(error))),
+        _ if needs_connection => Err(LinkFault::Unavailable(quoted(error))),
         // Connection exception, system error.
-        "08" | "58" => Err(LinkFault::Unavailable(words(error))),
+        "08" | "58" => Err(LinkFault::Unavailable(quoted(error))),
         // Insufficient resources: the disk or the memory is full.
-        "53" => Err(overloaded(words(error))),
+        "53" => Err(overloaded(quoted(error))),
         _ => Ok(error),
     }
 }
@@ -91,13 +91,13 @@ fn class(code: &SqlState) -> &str {
 }
 
 /// The detail of an error is left out, because it may repeat the whole row.
-fn words(error: &DbError) -> String {
+fn describe(error: &DbError) -> String {
     format!("{} (SQLSTATE {})", error.message(), error.code().code())
 }
 
-const fn overloaded(words: String) -> LinkFault {
+const fn overloaded(detail: String) -> LinkFault {
     LinkFault::Overloaded {
-        words,
+        detail,
         retry_after: None,
     }
 }

@@ -28,10 +28,10 @@ pub(crate) struct ConnectionPool<C> {
 /// could overtake the messages of this one (I08).
 pub(crate) struct TakenConnection<'a, C> {
     pub(crate) connection: C,
-    guard: CloseGuard<'a, C>,
+    guard: PoolCloseGuard<'a, C>,
 }
 
-struct CloseGuard<'a, C>(Option<&'a ConnectionPool<C>>);
+struct PoolCloseGuard<'a, C>(Option<&'a ConnectionPool<C>>);
 
 impl<C> ConnectionPool<C> {
     pub(crate) fn new(first: C) -> Self {
@@ -93,7 +93,7 @@ impl<C> ConnectionPool<C> {
         };
         Some(TakenConnection {
             connection,
-            guard: CloseGuard(Some(self)),
+            guard: PoolCloseGuard(Some(self)),
         })
     }
 
@@ -114,7 +114,7 @@ impl<C> TakenConnection<'_, C> {
     }
 }
 
-impl<C> Drop for CloseGuard<'_, C> {
+impl<C> Drop for PoolCloseGuard<'_, C> {
     fn drop(&mut self) {
         if let Some(pool) = self.0 {
             pool.available.close();

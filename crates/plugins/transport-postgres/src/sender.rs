@@ -144,7 +144,7 @@ impl Sender for RowSender {
             Ok(Some(TableReport {
                 name: layout.table,
                 problem: state.err().map(|answer| match answer {
-                    Answer::Refused(_, words) | Answer::Unavailable(words) => words,
+                    Answer::Refused(_, detail) | Answer::Unavailable(detail) => detail,
                     other => format!("{other:?}"),
                 }),
                 definition: row::create_table(test).filter(|_| is_unfit),
@@ -249,8 +249,8 @@ impl RowConnection {
     /// Asks the database whether the table takes these rows. This changes nothing.
     async fn read_table(&self, layout: &RowLayout) -> Result<TableState, LinkFault> {
         let Some(name) = crate::binding::quoted_table(&layout.table) else {
-            let words = format!("not sent: this is not the name of a table: {NAME_RULE}");
-            return Ok(Err(Answer::Refused(Refusal::Rejected, words)));
+            let detail = format!("not sent: this is not the name of a table: {NAME_RULE}");
+            return Ok(Err(Answer::Refused(Refusal::Rejected, detail)));
         };
         let parameters: [SqlParameter<'_>; 2] =
             [(&name, Type::TEXT), (&layout.id_column, Type::TEXT)];
@@ -261,7 +261,7 @@ impl RowConnection {
         };
         let insert = match InsertStatement::new(layout, &name, &columns) {
             Ok(insert) => insert,
-            Err((refusal, words)) => return Ok(Err(Answer::Refused(refusal, words))),
+            Err((refusal, detail)) => return Ok(Err(Answer::Refused(refusal, detail))),
         };
         // The planner finds all other reasons, for example a view that takes no rows.
         match self.execute("EXPLAIN ", &insert, &[]).await? {

@@ -133,7 +133,7 @@ fn compare<'a>(
     table: &str,
     columns: &'a [TableColumn],
 ) -> Result<Vec<&'a TableColumn>, (Refusal, String)> {
-    let unfit = |words| Err((Refusal::NotFound, words));
+    let unfit = |detail| Err((Refusal::NotFound, detail));
     if columns.is_empty() {
         return unfit(format!(
             "the table {table} does not exist; `mqtt-bridge check --connect` prints a CREATE TABLE"
@@ -193,8 +193,8 @@ fn check_rights(
     };
     let grants = grants.iter().map(|it| format!("GRANT {it} TO {user};"));
     let grants = grants.collect::<Vec<_>>().join(" ");
-    let words = format!("the user {user} lacks a right: {grants}");
-    Err((Refusal::Forbidden, words))
+    let detail = format!("the user {user} lacks a right: {grants}");
+    Err((Refusal::Forbidden, detail))
 }
 
 fn list<'a>(columns: impl Iterator<Item = &'a TableColumn>) -> String {

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use redis::{Cmd, FromRedisValue, Value, cmd};
 
 use crate::RedisSettings;
-use crate::resp::{self, packed, words};
+use crate::resp::{self, describe, packed};
 use crate::socket::RedisSocket;
 
 /// Why a check fails for a node of a cluster. A run still uses it, for the keys that it has.
@@ -62,7 +62,7 @@ impl RedisConnection {
     pub(crate) async fn ping(&self) -> Result<(), LinkFault> {
         match self.call(&cmd("PING")).await? {
             Value::ServerError(error) if error.code() != "NOPERM" => {
-                Err(LinkFault::Unavailable(words(&error)))
+                Err(LinkFault::Unavailable(describe(&error)))
             }
             Value::ServerError(_) | Value::SimpleString(_) => Ok(()),
             _ => Err(unexpected()),
@@ -101,7 +101,7 @@ impl RedisConnection {
     /// Sends a command that has to succeed.
     pub(crate) async fn ask<T: FromRedisValue>(&self, command: &Cmd) -> Result<T, LinkFault> {
         match self.call(command).await? {
-            Value::ServerError(error) => Err(LinkFault::Unavailable(words(&error))),
+            Value::ServerError(error) => Err(LinkFault::Unavailable(describe(&error))),
             value => T::from_redis_value(value).map_err(|_| unexpected()),
         }
     }

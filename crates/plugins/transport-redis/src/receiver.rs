@@ -21,7 +21,7 @@ use crate::RedisSettings;
 use crate::connection::{CLUSTER_NODE, RedisConnection, unexpected};
 use crate::entry::StreamEntry;
 use crate::gaps::{GapDetector, InfoReply, field, is_only_reader};
-use crate::resp::{packed, words};
+use crate::resp::{describe, packed};
 
 /// The longest wait for new entries or for room. Acknowledgements wait as long.
 const WAIT: Duration = Duration::from_millis(50);
@@ -138,11 +138,12 @@ impl Receiver for RedisReceiver {
 impl Member<'_> {
     /// Reads and acknowledges until the inbox is closed.
     async fn work(&self, streams: &mut [StreamState]) -> Result<(), LinkFault> {
-        let [mut next_upkeep, mut next_gap_check] = [Instant::now(); 2];
+        let [mut next_maintenance, mut next_gap_check] = [Instant::now(); 2];
         loop {
-            if next_upkeep <= Instant::now() {
-                self.upkeep(streams).await?;
-                next_upkeep = Instant::now() + (self.claim_after / 3).min(Duration::from_secs(10));
+            if next_maintenance <= Instant::now() {
+                self.maintain(streams).await?;
+                next_maintenance =
+                    Instant::now() + (self.claim_after / 3).min(Duration::from_secs(10));
             }
             if next_gap_check <= Instant::now() {
                 self.report_gaps(streams).await?;
@@ -172,7 +173,7 @@ impl Member<'_> {
     }
 
     /// Joins the groups, keeps others from claiming the open entries, and plans the next claim.
-    async fn upkeep(&self, streams: &mut [StreamState]) -> Result<(), LinkFault> {
+    async fn maintain(&self, streams: &mut [StreamState]) -> Result<(), LinkFault> {
         let mut refused = Vec::new();
         for stream in streams {
             match stream.step {
@@ -239,8 +240,8 @@ impl Member<'_> {
         match error.code() {
             // Another replica has just created the group.
             "BUSYGROUP" => Ok(None),
-            "NOPERM" | "WRONGTYPE" | "OOM" => Ok(Some(words(&error))),
-            _ => Err(LinkFault::Unavailable(words(&error))),
+            "NOPERM" | "WRONGTYPE" | "OOM" => Ok(Some(describe(&error))),
+            _ => Err(LinkFault::Unavailable(describe(&error))),
         }
     }
 
@@ -258,7 +259,7 @@ impl Member<'_> {
             }
             if let Some(error) = self.report_gap(stream).await? {
                 stream.gaps = None;
-                warn!(event = "gaps_not_watched", session = %self.redis.settings.name, stream = %stream.key, reason = words(&error), "the bridge cannot see whether Redis deletes unread entries; allow `+xinfo +xgroup`");
+                warn!(event = "gaps_not_watched", session = %self.redis.settings.name, stream = %stream.key, reason = describe(&error), "the bridge cannot see whether Redis deletes unread entries; allow `+xinfo +xgroup`");
             }
         }
         Ok(())
@@ -525,7 +526,7 @@ async fn why_refused(redis: &RedisConnection, key: &Topic) -> Result<Option<Stri
     if let Value::ServerError(error) = redis.call(&read_nothing(NOBODY, NOBODY, key)).await?
         && error.code() != "NOGROUP"
     {
-        return Ok(Some(words(&error)));
+        return Ok(Some(describe(&error)));
     }
     let group = (key.as_str(), NOBODY);
     let others = vec![
@@ -540,7 +541,7 @@ async fn why_refused(redis: &RedisConnection, key: &Topic) -> Result<Option<Stri
     Ok(error.map(|error| {
         format!(
             "{}; allow `+xgroup +xack +xclaim +xautoclaim +xinfo`",
-            words(&error)
+            describe(&error)
         )
     }))
 }

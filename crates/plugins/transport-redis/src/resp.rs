@@ -41,7 +41,7 @@ pub(crate) struct ReplyDecoder {
     arrays: Vec<(usize, Vec<Value>)>,
 }
 
-enum Token {
+enum ReplyToken {
     Value(Value),
     /// The beginning of an array with this many values, at least one.
     Array(usize),
@@ -69,9 +69,9 @@ impl Decoder for ReplyDecoder {
         while let Some((token, size)) = first_token(bytes)? {
             bytes.advance(size);
             match token {
-                Token::Array(_) if self.arrays.len() >= MAX_DEPTH => return Err(invalid()),
-                Token::Array(length) => self.arrays.push((length, Vec::new())),
-                Token::Value(value) => {
+                ReplyToken::Array(_) if self.arrays.len() >= MAX_DEPTH => return Err(invalid()),
+                ReplyToken::Array(length) => self.arrays.push((length, Vec::new())),
+                ReplyToken::Value(value) => {
                     if let Some(reply) = self.add(value) {
                         return Ok(Some(reply));
                     }
@@ -88,7 +88,7 @@ impl Decoder for ReplyDecoder {
 }
 
 /// The first token and its size in bytes; `None` if it is not complete.
-fn first_token(bytes: &[u8]) -> io::Result<Option<(Token, usize)>> {
+fn first_token(bytes: &[u8]) -> io::Result<Option<(ReplyToken, usize)>> {
     let (kind, rest) = match bytes {
         [] => return Ok(None),
         [kind @ (b'+' | b'-' | b':' | b'$' | b'*'), rest @ ..] => (kind, rest),
@@ -114,7 +114,7 @@ fn first_token(bytes: &[u8]) -> io::Result<Option<(Token, usize)>> {
             (_, Err(_)) => Value::Nil,
             (b'*', Ok(0)) => Value::Array(Vec::new()),
             (b'*', Ok(length)) => {
-                return Ok(Some((Token::Array(length), bytes.len() - rest.len())));
+                return Ok(Some((ReplyToken::Array(length), bytes.len() - rest.len())));
             }
             (_, Ok(length)) => {
                 let Some((string, after @ [_, _, ..])) = rest.split_at_checked(length) else {
@@ -125,7 +125,7 @@ fn first_token(bytes: &[u8]) -> io::Result<Option<(Token, usize)>> {
             }
         },
     };
-    Ok(Some((Token::Value(value), bytes.len() - rest.len())))
+    Ok(Some((ReplyToken::Value(value), bytes.len() - rest.len())))
 }
 
 /// The error for a reply that is not valid. It omits the reply, which may contain a payload.
@@ -134,7 +134,7 @@ pub(crate) fn invalid() -> io::Error {
 }
 
 /// An error as the server has sent it.
-pub(crate) fn words(error: &ServerError) -> String {
+pub(crate) fn describe(error: &ServerError) -> String {
     format!("{} {}", error.code(), error.details().unwrap_or_default())
 }
 

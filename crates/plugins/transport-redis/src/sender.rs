@@ -17,7 +17,7 @@ use redis::{Cmd, Value, cmd};
 use tokio::sync::oneshot;
 
 use crate::connection::{CLUSTER_NODE, RedisConnection, unexpected};
-use crate::resp::{packed, words};
+use crate::resp::{describe, packed};
 use crate::{RedisSettings, entry};
 
 /// The time between two pings, which find a lost connection while no message is sent.
@@ -275,7 +275,7 @@ impl RedisSender {
             (Some(fault), _) => Err(fault),
             (None, _) if answered => Ok(()),
             // The server became full or read-only after the last command.
-            (None, Value::ServerError(error)) => Err(LinkFault::Unavailable(words(error))),
+            (None, Value::ServerError(error)) => Err(LinkFault::Unavailable(describe(error))),
             (None, _) => Err(unexpected()),
         }
     }
@@ -287,7 +287,7 @@ impl RedisSender {
         let transaction = vec![packed(&cmd("MULTI")), packed(&cmd("EXEC"))];
         for reply in self.redis.call_all(transaction, 0).await? {
             if let Value::ServerError(error) = reply {
-                return Ok(Some(format!("{}; allow `+multi +exec`", words(&error))));
+                return Ok(Some(format!("{}; allow `+multi +exec`", describe(&error))));
             }
         }
         // No entry can have this id. Redis checks the permission before the id.
@@ -297,7 +297,7 @@ impl RedisSender {
             .await?
             && error.code() == "NOPERM"
         {
-            return Ok(Some(words(&error)));
+            return Ok(Some(describe(&error)));
         }
         Ok(match self.redis.call(cmd("TYPE").arg(stream)).await? {
             Value::SimpleString(kind) if kind != "stream" && kind != "none" => {
@@ -370,7 +370,7 @@ fn confirmed(reply: &Value, needed: usize) -> Result<(), LinkFault> {
         Value::Int(count) => Err(LinkFault::Unavailable(format!(
             "only {count} of {needed} replicas confirm the entries; a failover may be running"
         ))),
-        Value::ServerError(error) => Err(LinkFault::Unavailable(words(error))),
+        Value::ServerError(error) => Err(LinkFault::Unavailable(describe(error))),
         _ => Err(unexpected()),
     }
 }
@@ -383,24 +383,24 @@ fn answer(reply: &Value, size: u64) -> Result<Option<Answer>, LinkFault> {
         Value::ServerError(error) => error,
         _ => return Ok(None),
     };
-    let words = words(error);
+    let detail = describe(error);
     match error.code() {
-        "NOPERM" => Ok(Some(Answer::Refused(Refusal::Forbidden, words))),
+        "NOPERM" => Ok(Some(Answer::Refused(Refusal::Forbidden, detail))),
         // Redis takes any fields, so these errors are about the key, and not about the message (I35).
-        "WRONGTYPE" => Ok(Some(Answer::Refused(Refusal::NotFound, words))),
-        "ERR" => Ok(Some(Answer::Unavailable(words))),
+        "WRONGTYPE" => Ok(Some(Answer::Refused(Refusal::NotFound, detail))),
+        "ERR" => Ok(Some(Answer::Unavailable(detail))),
         // There may be room for all other messages (I35).
         "OOM" if size > SMALLEST_LIMIT => Ok(Some(Answer::Unavailable(format!(
-            "no room for a message of {size} bytes: {words}"
+            "no room for a message of {size} bytes: {detail}"
         )))),
         "OOM" | "BUSY" | "MISCONF" | "NOREPLICAS" | "TRYAGAIN" => Err(LinkFault::Overloaded {
-            words,
+            detail,
             retry_after: None,
         }),
         "MOVED" | "ASK" | "CROSSSLOT" => Err(LinkFault::Unavailable(format!(
-            "{words}; the bridge does not support Redis Cluster"
+            "{detail}; the bridge does not support Redis Cluster"
         ))),
         // For example READONLY: a new connection may reach the new primary.
-        _ => Err(LinkFault::Unavailable(words)),
+        _ => Err(LinkFault::Unavailable(detail)),
     }
 }

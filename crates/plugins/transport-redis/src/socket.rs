@@ -11,7 +11,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::codec::FramedRead;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::resp::{self, ReplyDecoder, words};
+use crate::resp::{self, ReplyDecoder, describe};
 
 /// The size of the buffer in each direction.
 const BUFFER_BYTES: usize = 64 << 10;
@@ -75,7 +75,7 @@ impl<R: AsyncRead + Unpin> ReplyReader<R> {
 
     fn fault(&self, error: &io::Error) -> LinkFault {
         LinkFault::Unavailable(match &self.last_error {
-            Some(last) => format!("{error}; its last answer was: {}", words(last)),
+            Some(last) => format!("{error}; its last answer was: {}", describe(last)),
             None if self.has_replies => error.to_string(),
             None => format!("{error}; is this the port of Redis, and does it need rediss://?"),
         })
@@ -100,7 +100,7 @@ async fn serve(
             // A reply without a command would be taken for the reply to the next one.
             reply = reader.next() => {
                 return Some(match reply {
-                    Ok(Value::ServerError(error)) => LinkFault::Unavailable(words(&error)),
+                    Ok(Value::ServerError(error)) => LinkFault::Unavailable(describe(&error)),
                     Ok(_) => reader.fault(&resp::invalid()),
                     Err(error) => reader.fault(&error),
                 });

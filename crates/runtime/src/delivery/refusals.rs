@@ -57,7 +57,7 @@ impl fmt::Display for Refusals {
             write!(f, " (0x{:02x})", code.get())?;
         }
         match &self.reason_string {
-            Some(words) => write!(f, ", “{words}”"),
+            Some(detail) => write!(f, ", “{detail}”"),
             None => Ok(()),
         }
     }

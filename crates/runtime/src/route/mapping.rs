@@ -68,11 +68,11 @@ pub(crate) fn outgoing(
     let context = TemplateContext::of(stored, route);
     let topic = topic.map_or_else(|| binding.topic.render_topic(&context), Ok);
     let topic = topic.map_err(|error| {
-        let words = match error {
+        let detail = match error {
             RenderError::MissingValue => format!("not sent: {error}: {}", binding.topic),
             _ => format!("not sent: {error}"),
         };
-        MappingError::Template(Reason::TopicInvalid, words)
+        MappingError::Template(Reason::TopicInvalid, detail)
     })?;
     let qos = if limits.retain_available && limits.maximum_qos > QoS::AtMostOnce {
         binding.qos_of(&stored.message)

@@ -236,8 +236,8 @@ async fn i19_a_message_that_fails_without_a_verdict_is_given_up_on_after_max_att
         let dead = fixture.view(0, View::DeadLetters).await;
         let info = dead[0].dead_letter.as_ref().unwrap();
         assert_eq!((info.reason, info.attempts), (Reason::RetriesExhausted, 5));
-        let words = info.reason_string.as_deref();
-        assert_eq!(words, Some("destination_failed: 503"));
+        let detail = info.reason_string.as_deref();
+        assert_eq!(detail, Some("destination_failed: 503"));
         assert!(info.first_refusal < info.last_refusal);
         wait_until("no count outlives its message", || {
             fixture.metric("counted_attempts", 0, None) == 0

@@ -134,13 +134,13 @@ impl<'a> Iterator for PropertyIter<'a> {
 pub(crate) fn lossy_text(text: &[u8], flawed: &mut bool) -> String {
     *flawed |= std::str::from_utf8(text).is_err();
     let shown = text.get(..MAX_REASON_STRING).unwrap_or(text);
-    let mut words = String::from_utf8_lossy(shown).into_owned();
+    let mut detail = String::from_utf8_lossy(shown).into_owned();
     if shown.len() < text.len() {
         // The cut may have split a character.
-        words.truncate(words.trim_end_matches(char::REPLACEMENT_CHARACTER).len());
-        words.push('…');
+        detail.truncate(detail.trim_end_matches(char::REPLACEMENT_CHARACTER).len());
+        detail.push('…');
     }
-    words
+    detail
 }
 
 #[cfg(test)]

@@ -180,7 +180,7 @@ impl SimServer {
         };
         let missing = Answer::Refused(Refusal::NotFound, "404".to_owned());
         let overloaded = |seconds: Option<u64>| Answer::Overloaded {
-            words: "429".to_owned(),
+            detail: "429".to_owned(),
             retry_after: seconds.map(Duration::from_secs),
         };
         let mut answer = Answer::Accepted;

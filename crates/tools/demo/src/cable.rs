@@ -61,7 +61,7 @@ impl Cable {
             speed,
             state: CableState::Cut(socket),
         };
-        cable.mend()?;
+        cable.reconnect()?;
         Ok(cable)
     }
 
@@ -84,7 +84,7 @@ impl Cable {
     }
 
     /// Makes the cable whole again.
-    pub(crate) fn mend(&mut self) -> io::Result<()> {
+    pub(crate) fn reconnect(&mut self) -> io::Result<()> {
         match std::mem::replace(&mut self.state, CableState::Broken) {
             CableState::Cut(socket) => {
                 let listener = socket.listen(16)?;
@@ -201,7 +201,7 @@ mod tests {
         let refused = TcpStream::connect(address).await.unwrap_err();
         assert_eq!(refused.kind(), io::ErrorKind::ConnectionRefused);
 
-        cable.mend().unwrap();
+        cable.reconnect().unwrap();
         let mut after = TcpStream::connect(address).await.unwrap();
         says(&mut after, b"pong").await;
         server.abort();

@@ -100,7 +100,7 @@ async fn perform(args: DemoArgs, folder: &mut TempDir) -> anyhow::Result<ExitCod
     // Listen for signals from the beginning, so that no signal is lost.
     let mut signals = InterruptSignals::listen()?;
     log_to(&folder.path().join("bridge.log"))?;
-    let pace = if args.fast { Pace::FAST } else { Pace::CALM };
+    let pace = if args.fast { Pace::FAST } else { Pace::NORMAL };
     let mut screen = Screen::open(TerminalInfo::look());
 
     let props = Props::fetch().await?;

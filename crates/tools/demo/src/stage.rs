@@ -208,7 +208,7 @@ impl Stage {
         match cue {
             Cue::TakeAway => self.cable.cut().await.context("cannot cut the cable")?,
             Cue::Restart => self.restart().await.context("cannot restart the bridge")?,
-            Cue::GiveBack => self.cable.mend().context("cannot mend the cable")?,
+            Cue::GiveBack => self.cable.reconnect().context("cannot mend the cable")?,
             Cue::PublishRefused => self.published.want_audits(REFUSED_MESSAGES),
             Cue::Redrive => self.redrive().await.context("cannot redrive")?,
             Cue::StopPublishing => self.stop_sensors.cancel(),

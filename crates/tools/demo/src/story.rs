@@ -68,7 +68,7 @@ impl Chapter {
     }
 
     /// What happens in the chapter.
-    pub(crate) const fn telling(self) -> &'static str {
+    pub(crate) const fn narration(self) -> &'static str {
         match self {
             Self::Live => "each message is delivered as it arrives",
             Self::Away => "the cloud is gone: messages wait on disk",
@@ -135,7 +135,7 @@ pub(crate) struct Pace {
 
 impl Pace {
     /// Slow enough for people to follow.
-    pub(crate) const CALM: Self = Self {
+    pub(crate) const NORMAL: Self = Self {
         live: Duration::from_secs(5),
         away: Duration::from_secs(6),
         restart: Duration::from_secs(3),
@@ -437,7 +437,7 @@ mod tests {
 
     #[test]
     fn the_demo_ends_within_a_minute_even_if_no_condition_becomes_true() {
-        let mut story = Story::new(Pace::CALM);
+        let mut story = Story::new(Pace::NORMAL);
         let mut ends = None;
         for tenth in 0..600 {
             let now = Snapshot {
@@ -450,6 +450,6 @@ mod tests {
             }
         }
         assert!(ends.unwrap() < Duration::from_secs(46), "{ends:?}");
-        assert!(Pace::CALM.total() < Duration::from_secs(30));
+        assert!(Pace::NORMAL.total() < Duration::from_secs(30));
     }
 }

@@ -84,7 +84,7 @@ fn chapters(story: &Story) -> impl Iterator<Item = TextLine> + '_ {
                 None if chapter == story.chapter() => TextLine::new()
                     .with(Style::Waiting, "  ▸ ")
                     .with(Style::Strong, title)
-                    .with(Style::Plain, chapter.telling()),
+                    .with(Style::Plain, chapter.narration()),
                 None => TextLine::new().with(Style::Quiet, format!("    {title}")),
             }
         })
@@ -247,7 +247,12 @@ pub(crate) fn plain_chapter(story: &Story) -> Vec<TextLine> {
     if let Some(chapter) = Chapter::ALL.get(told) {
         lines.push(TextLine::new().with(
             Style::Plain,
-            format!("▸ {} {}: {}", told + 1, chapter.title(), chapter.telling()),
+            format!(
+                "▸ {} {}: {}",
+                told + 1,
+                chapter.title(),
+                chapter.narration()
+            ),
         ));
     }
     lines

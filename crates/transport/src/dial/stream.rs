@@ -103,7 +103,7 @@ impl Drop for BrokerStream {
         let channel = match &mut self.layers {
             Layers::Bare(channel) => channel,
             Layers::Framed(framed) => {
-                framed.say_goodbye(&mut cx);
+                framed.send_close_frame(&mut cx);
                 framed.get_mut()
             }
             Layers::None => return,

@@ -129,7 +129,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Framed<S> {
     }
 
     /// Sends a close frame if this is possible without waiting, and does not wait for the answer.
-    pub(super) fn say_goodbye(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn send_close_frame(&mut self, cx: &mut Context<'_>) {
         let _ = Pin::new(&mut self.socket).poll_close(cx);
     }
 }

@@ -475,16 +475,16 @@ fn millis(delay: Duration) -> u64 {
 
 /// Logs the features that the protocol does not support for the `reader` or the `writer`.
 pub(crate) fn log_protocol(config: &SessionConfig, client_id: &str, role: &'static str) {
-    let unsaid = config.protocol.unsupported_features().iter();
-    let unsaid: Vec<_> = unsaid
-        .filter(|unsaid| match role {
-            "writer" => unsaid.writing,
-            _ => unsaid.reading,
+    let unsupported = config.protocol.unsupported_features().iter();
+    let unsupported: Vec<_> = unsupported
+        .filter(|unsupported| match role {
+            "writer" => unsupported.writing,
+            _ => unsupported.reading,
         })
-        .map(|unsaid| unsaid.name)
+        .map(|unsupported| unsupported.name)
         .filter(|name| !(config.bridge_bit && matches!(*name, "retain_as_published" | "no_local")))
         .collect();
-    if unsaid.is_empty() {
+    if unsupported.is_empty() {
         return;
     }
     warn!(
@@ -492,7 +492,7 @@ pub(crate) fn log_protocol(config: &SessionConfig, client_id: &str, role: &'stat
         session = %config.name,
         role,
         protocol = %config.protocol,
-        without = unsaid.join(","),
+        without = unsupported.join(","),
         "the session's protocol does not support some features that the bridge uses; the \
          chapter \"MQTT 3.1.1\" of the book explains each one"
     );

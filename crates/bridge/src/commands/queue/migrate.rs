@@ -60,7 +60,7 @@ is wrong, 3 if not. If the command was interrupted, run it again: no message is 
 pub(crate) struct MoveArgs {
     /// Where the messages wait from now on
     #[arg(long, value_enum, value_name = "STORE")]
-    to: StoreKind,
+    to: StoreChoice,
     /// Answer in JSON
     #[arg(long)]
     json: bool,
@@ -70,7 +70,7 @@ pub(crate) struct MoveArgs {
 
 /// A place where messages wait.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum StoreKind {
+enum StoreChoice {
     /// The database in `store.postgres`
     Postgres,
     /// The journal in `data_dir`
@@ -107,9 +107,9 @@ pub(super) fn run(args: &MoveArgs) -> anyhow::Result<ExitCode> {
 }
 
 /// Opens the journal in the data folder. If messages go there, it may be missing.
-fn open(config: &Config, to: StoreKind) -> anyhow::Result<Journal> {
+fn open(config: &Config, to: StoreChoice) -> anyhow::Result<Journal> {
     let (folder, options) = (&config.data_dir, bridge_service::journal_options(config));
-    let opened = if to == StoreKind::Journal && !folder.join("lock").exists() {
+    let opened = if to == StoreChoice::Journal && !folder.join("lock").exists() {
         refuse_root(folder).and_then(|()| Journal::open(folder, options))
     } else {
         Journal::open_existing(folder, options)
@@ -147,7 +147,7 @@ impl<'a> Migration<'a> {
         config: &'a Config,
         queue: &'a SharedQueue,
         journal: &Journal,
-        to: StoreKind,
+        to: StoreChoice,
     ) -> anyhow::Result<MovedCounts> {
         let mut moving = Self {
             config,
@@ -164,12 +164,12 @@ impl<'a> Migration<'a> {
     async fn resume_and_move(
         &mut self,
         journal: &Journal,
-        to: StoreKind,
+        to: StoreChoice,
     ) -> anyhow::Result<MovedCounts> {
         if let Some(side) = self.finish().await? {
             let place = match side {
-                StoreKind::Postgres => "database",
-                StoreKind::Journal => "journal",
+                StoreChoice::Postgres => "database",
+                StoreChoice::Journal => "journal",
             };
             output::eprint(format!(
                 "an earlier move was interrupted; its messages are in the {place}\n"
@@ -180,8 +180,8 @@ impl<'a> Migration<'a> {
             place: self.queue.database.to_string(),
         };
         let moved = match to {
-            StoreKind::Postgres => self.copy_to_postgres(journal, &begun).await,
-            StoreKind::Journal => self.copy_to_journal(journal, &begun).await,
+            StoreChoice::Postgres => self.copy_to_postgres(journal, &begun).await,
+            StoreChoice::Journal => self.copy_to_journal(journal, &begun).await,
         };
         let side = self.finish().await?;
         moved.map_err(|failure| {
@@ -194,7 +194,7 @@ impl<'a> Migration<'a> {
     }
 
     /// Does the rest of a move, or undoes it. Returns where its messages are.
-    async fn finish(&self) -> anyhow::Result<Option<StoreKind>> {
+    async fn finish(&self) -> anyhow::Result<Option<StoreChoice>> {
         let Some(begun) = self.folder.begun()? else {
             self.folder.end()?;
             return Ok(None);
@@ -212,13 +212,13 @@ impl<'a> Migration<'a> {
                 "the messages are in the journal, but their copy in the database could not be \
                  deleted; run the command again later",
             )?;
-            StoreKind::Journal
+            StoreChoice::Journal
         } else {
             self.database.give(&hidden).await.context(
                 "the messages are in the database, but no replica sees them yet; run the command \
                  again",
             )?;
-            StoreKind::Postgres
+            StoreChoice::Postgres
         };
         let ended = self.folder.end();
         ended.with_context(|| self.not_written())?;
@@ -251,7 +251,7 @@ impl<'a> Migration<'a> {
         bindings: &[BindingKey],
         hidden: &StagingOwners,
     ) -> anyhow::Result<MovedCounts> {
-        let names = self.copy_record(StoreKind::Postgres).await?;
+        let names = self.copy_record(StoreChoice::Postgres).await?;
         let is_exclusive = |key: &BindingKey| self.is_exclusive(names.owner(key).unwrap_or(key));
         let (exclusive, ordinary): (Vec<_>, Vec<_>) =
             bindings.iter().cloned().partition(is_exclusive);
@@ -288,7 +288,7 @@ impl<'a> Migration<'a> {
         if copied.is_empty() {
             return Ok(copied);
         }
-        self.copy_record(StoreKind::Journal).await?;
+        self.copy_record(StoreChoice::Journal).await?;
         aside.close();
         journal.close();
         let replaced = self.folder.put_journal_in_place().await;
@@ -333,16 +333,16 @@ impl<'a> Migration<'a> {
 
     /// Gives the other store the reassigned queues, and returns all names. The database may
     /// already have the record of other replicas, but the record of an empty journal is out of date.
-    async fn copy_record(&self, to: StoreKind) -> anyhow::Result<QueueNames> {
+    async fn copy_record(&self, to: StoreChoice) -> anyhow::Result<QueueNames> {
         let folder: Arc<dyn StateStore> = Arc::new(StateFolder::of_data_dir(&self.config.data_dir));
         let database = bridge_service::state_of(self.config);
         let (source, target) = match to {
-            StoreKind::Postgres => (folder, database),
-            StoreKind::Journal => (database, folder),
+            StoreChoice::Postgres => (folder, database),
+            StoreChoice::Journal => (database, folder),
         };
         let [source, target] = [source, target].map(|state| QueueRecorder::new(state, true));
         let edit = |known: &mut QueueRecord| {
-            if matches!(to, StoreKind::Journal) {
+            if matches!(to, StoreChoice::Journal) {
                 *known = QueueRecord::default();
             }
             for (from, to) in source.record().reassigned() {
@@ -421,12 +421,12 @@ fn print_result(
         Table::new(columns).render(rows)
     };
     let next = match args.to {
-        StoreKind::Postgres => format!(
+        StoreChoice::Postgres => format!(
             "The messages wait in {}. Start the replicas with this configuration; replicas that \
              run already take the messages over.\n",
             queue.database
         ),
-        StoreKind::Journal => format!(
+        StoreChoice::Journal => format!(
             "The messages wait in the journal in {}. Remove `store` from the configuration, and \
              start the bridge.\n",
             config.data_dir.display()

@@ -379,14 +379,14 @@ impl BindingQueue {
         for (slot, (key, reply)) in batch.slots.into_iter().zip(batch.replies) {
             let interrupted = Answer::Unanswered(Unanswered::Interrupted);
             let mut answer = slot.answer.unwrap_or(interrupted);
-            answer.words_mut().into_iter().for_each(shorten);
+            answer.detail_mut().into_iter().for_each(shorten);
             if let Some(traffic) = self.keys.get_mut(key) {
                 traffic.in_calls = traffic.in_calls.saturating_sub(1);
                 traffic.is_broken =
                     traffic.in_calls > 0 && (traffic.is_broken || !answer.is_final());
                 if slot.spoils_batch && limits(batching, &slot.outgoing).max_messages > 1 {
                     self.suspects.add(slot.outgoing.key());
-                    self.limits.batch_spoilt();
+                    self.limits.batch_failed();
                     cleared = 0;
                     let was_suspect = std::mem::replace(&mut traffic.is_suspect, true);
                     broken.extend((!was_suspect && traffic.is_full()).then_some(key));

@@ -101,7 +101,7 @@ impl CallLimits {
         self.bytes.grow(self.bytes.get());
     }
 
-    pub(super) fn batch_spoilt(&mut self) {
+    pub(super) fn batch_failed(&mut self) {
         self.suspects.restart(1);
     }
 
@@ -153,7 +153,7 @@ mod tests {
     #[test]
     fn a_batch_of_suspects_has_one_message_after_a_bad_one_and_then_doubles() {
         let mut limits = CallLimits::default();
-        limits.batch_spoilt();
+        limits.batch_failed();
         for messages in [1, 2, 4] {
             assert!(limits.is_full_of_suspects(messages));
             assert!(!limits.is_full_of_suspects(messages - 1));

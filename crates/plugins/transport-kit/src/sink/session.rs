@@ -154,9 +154,9 @@ async fn why_not_accepted(sender: &dyn Sender, outgoing: Outgoing) -> Option<Str
     let [BatchSlot { answer, .. }] = batch;
     match answer {
         Some(Answer::Accepted) => None,
-        mut other => Some(other.as_mut().and_then(Answer::words_mut).map_or_else(
+        mut other => Some(other.as_mut().and_then(Answer::detail_mut).map_or_else(
             || "no answer arrived".to_owned(),
-            |words| words.chars().take(200).collect(),
+            |detail| detail.chars().take(200).collect(),
         )),
     }
 }

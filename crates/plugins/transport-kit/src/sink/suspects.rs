@@ -1,4 +1,4 @@
-//! The keys whose messages have lately spoilt a batch (I35).
+//! The keys whose messages have recently made a batch fail (I35).
 //!
 //! Finding one bad message among 1,000 takes about 20 requests. A device that has sent one usually
 //! sends more, so its messages get batches of their own until enough of them are accepted in a row.
@@ -28,7 +28,7 @@ impl SuspectKeys {
         !self.accepted.is_empty() && self.accepted.contains_key(&self.hasher.hash_one(key))
     }
 
-    /// A message of `key` has spoilt a request.
+    /// A message of `key` has made a request fail.
     pub(super) fn add(&mut self, key: &Topic) {
         if self.accepted.len() >= MAX_KEYS {
             self.accepted.clear();

@@ -15,11 +15,11 @@ use crate::{LinkFault, SessionSettings, SessionStats};
 const STABLE: Duration = Duration::from_secs(5);
 /// An overload is logged again only after this time without one. A server that limits the rate is
 /// overloaded every second.
-const CALM: Duration = Duration::from_secs(120);
+const OVERLOAD_LOG_INTERVAL: Duration = Duration::from_secs(120);
 /// The bounds of a pause that a server asks for.
 const PAUSE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(3_600));
-/// How many characters of a server's words are kept.
-const WORDS: usize = 500;
+/// How many characters of a server's explanation are kept.
+const MAX_DETAIL_CHARS: usize = 500;
 
 #[derive(Debug)]
 pub(crate) struct Health {
@@ -117,7 +117,7 @@ impl Health {
         if let LinkFault::Overloaded { retry_after, .. } = fault {
             delay = retry_after.map_or(delay, |asked| asked.clamp(PAUSE.0, PAUSE.1));
             let latest = history.overloaded.replace(now + delay);
-            if latest.is_none_or(|end| now.saturating_sub(end) >= CALM) {
+            if latest.is_none_or(|end| now.saturating_sub(end) >= OVERLOAD_LOG_INTERVAL) {
                 warn!(event = "session_overloaded", %session, role, address, reason, "the server accepts no messages for now; they wait, and spend no attempt");
             }
         } else {
@@ -147,11 +147,11 @@ impl Health {
     }
 }
 
-/// Limits the length of a server's words.
-pub(crate) fn shorten(words: &mut String) {
-    if let Some((end, _)) = words.char_indices().nth(WORDS) {
-        words.truncate(end);
-        words.push('…');
+/// Limits the length of a server's explanation.
+pub(crate) fn shorten(detail: &mut String) {
+    if let Some((end, _)) = detail.char_indices().nth(MAX_DETAIL_CHARS) {
+        detail.truncate(end);
+        detail.push('…');
     }
 }
 

@@ -238,7 +238,7 @@ impl fmt::Display for MessageLocation {
                     info.last_refusal, info.reason
                 )?;
                 match &info.reason_string {
-                    Some(words) => write!(f, ", “{words}”"),
+                    Some(detail) => write!(f, ", “{detail}”"),
                     None => Ok(()),
                 }
             }

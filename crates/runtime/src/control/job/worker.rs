@@ -214,7 +214,7 @@ impl JobWorker {
         let outcomes = join_all(begun).await;
         let batch: Vec<_> = progress.pending.drain(..outcomes.len()).collect();
         let mut held_up = batch.is_empty().then_some(EntryOutcome::QueueFull);
-        let (mut came, mut again) = (Vec::new(), VecDeque::new());
+        let (mut results, mut again) = (Vec::new(), VecDeque::new());
         for ((id, facts), outcome) in batch.into_iter().zip(outcomes) {
             if outcome.is_transient() {
                 again.push_back((id, facts));
@@ -222,14 +222,14 @@ impl JobWorker {
             } else if outcome == EntryOutcome::Stopping {
                 self.cancelled.cancel();
             } else {
-                came.push(EntryResult { id, outcome });
+                results.push(EntryResult { id, outcome });
             }
         }
         // Keep the order of the entries.
         again.append(&mut progress.pending);
         progress.pending = again;
-        if !came.is_empty() {
-            self.on_results(came);
+        if !results.is_empty() {
+            self.on_results(results);
             self.moved(progress);
         }
         let Some(by) = held_up else {

@@ -21,7 +21,7 @@ use crate::telemetry::ages::AgeTracker;
 use crate::telemetry::tap::TapEventKind;
 
 /// A fault of an address is logged again only after this time without one.
-const UNAVAILABLE_CALM: Duration = Duration::from_secs(120);
+const UNAVAILABLE_LOG_INTERVAL: Duration = Duration::from_secs(120);
 
 /// What a binding currently does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -170,10 +170,10 @@ impl Reporter {
 
     fn refused(&mut self, reason: Reason, reason_string: Option<&str>, time: &AgeTracker) {
         let (now, earlier) = (time.now().wall, self.activity.refusals.as_ref());
-        // A message that is deferred behind a refused one has no words of its own.
+        // A message that is deferred behind a refused one has no reason string of its own.
         let same = earlier.filter(|earlier| earlier.reason == reason);
-        let words = reason_string.or_else(|| same?.reason_string.as_deref());
-        let refusals = Refusals::with_refusal(earlier, reason, words.map(str::to_owned), now, now);
+        let detail = reason_string.or_else(|| same?.reason_string.as_deref());
+        let refusals = Refusals::with_refusal(earlier, reason, detail.map(str::to_owned), now, now);
         self.activity.refusals = Some(refusals);
     }
 
@@ -331,11 +331,11 @@ impl Reporter {
         fault: &DestinationFault,
         time: &AgeTracker,
     ) {
-        let (reason, words) = (fault.reason, fault.words.as_deref());
+        let (reason, detail) = (fault.reason, fault.detail.as_deref());
         match (fault.kind, reason) {
-            (FaultKind::Failure, _) => self.attempt_failed(entry, reason, words, time),
+            (FaultKind::Failure, _) => self.attempt_failed(entry, reason, detail, time),
             (_, Reason::Broker(_)) => self.refused_for_now(entry, reason, time),
-            _ => self.address_unavailable(entry, reason, words, time),
+            _ => self.address_unavailable(entry, reason, detail, time),
         }
     }
 
@@ -374,19 +374,20 @@ impl Reporter {
         &mut self,
         entry: &LaneEntry,
         reason: Reason,
-        words: Option<&str>,
+        detail: Option<&str>,
         time: &AgeTracker,
     ) {
         // Such a fault often affects all topics, so it is logged for the binding.
         let now = time.now().monotonic;
         let before = self.unavailable.replace((reason, now));
-        if before.is_none_or(|(known, at)| known != reason || now >= at + UNAVAILABLE_CALM) {
+        if before.is_none_or(|(known, at)| known != reason || now >= at + UNAVAILABLE_LOG_INTERVAL)
+        {
             warn!(
                 event = "address_unavailable",
                 binding = %self.config.key,
                 topic = %entry.message.message.topic,
                 %reason,
-                reason_string = words,
+                reason_string = detail,
                 "the destination does not take messages of this binding for now; they wait, and \
                  spend no attempt"
             );

@@ -41,13 +41,13 @@ impl Lane {
         };
         let attempt = &mut OfferAttempt::new(handle, entry, offer);
         let secrets = &self.config.spec.envelope.secrets;
-        if let Some(words) = answer.as_mut().ok().and_then(Answer::words_mut)
+        if let Some(detail) = answer.as_mut().ok().and_then(Answer::detail_mut)
             && !secrets.is_empty()
         {
-            *words = mask(words, secrets.iter().map(String::as_str));
+            *detail = mask(detail, secrets.iter().map(String::as_str));
         }
         let failed =
-            |kind, words| DestinationFault::new(kind, Reason::DestinationFailed, Some(words));
+            |kind, detail| DestinationFault::new(kind, Reason::DestinationFailed, Some(detail));
         match answer {
             Ok(Answer::Accepted) => self.accepted(attempt, MessageOutcome::Delivered),
             Ok(Answer::Answered {
@@ -64,23 +64,26 @@ impl Lane {
                 Reason::Broker(code),
                 reason_string,
             ),
-            Ok(Answer::Refused(refusal @ (Refusal::Forbidden | Refusal::NotFound), words)) => {
+            Ok(Answer::Refused(refusal @ (Refusal::Forbidden | Refusal::NotFound), detail)) => {
                 let (kind, reason) = (FaultKind::Address, Reason::Refused(refusal));
-                self.fault(attempt, DestinationFault::new(kind, reason, Some(words)));
+                self.fault(attempt, DestinationFault::new(kind, reason, Some(detail)));
             }
-            Ok(Answer::Refused(refusal, words)) => {
+            Ok(Answer::Refused(refusal, detail)) => {
                 self.apply_verdict(
                     attempt,
                     refusal.into(),
                     Reason::Refused(refusal),
-                    Some(words),
+                    Some(detail),
                 );
             }
-            Ok(Answer::Unavailable(words)) => {
-                self.fault(attempt, failed(FaultKind::Address, words));
+            Ok(Answer::Unavailable(detail)) => {
+                self.fault(attempt, failed(FaultKind::Address, detail));
             }
-            Ok(Answer::Overloaded { words, retry_after }) => {
-                let mut fault = failed(FaultKind::Overload, words);
+            Ok(Answer::Overloaded {
+                detail,
+                retry_after,
+            }) => {
+                let mut fault = failed(FaultKind::Overload, detail);
                 fault.retry_after = retry_after;
                 self.fault(attempt, fault);
             }
@@ -144,7 +147,7 @@ impl Lane {
         // This comes first, because it ends the pause of the window that the policy may want to keep.
         for blamed in self.blame.take_bypassed(&attempt.offer) {
             if blamed.entry(&self.entries).is_some() {
-                self.give_up(blamed.handle, Reason::RetriesExhausted, Some(blamed.words));
+                self.give_up(blamed.handle, Reason::RetriesExhausted, Some(blamed.detail));
             }
         }
         let is_proof = outcome == MessageOutcome::Delivered;
@@ -235,7 +238,7 @@ impl Lane {
             || attempt.offer.kind == OfferKind::Retry
             || self.head.held().is_none();
         if let Some(at) = at.filter(|_| is_head && !attempt.is_deferred) {
-            (self.head).refused(attempt.id, fault.reason, fault.words, self.time.now(), at);
+            (self.head).refused(attempt.id, fault.reason, fault.detail, self.time.now(), at);
         }
     }
 
@@ -269,9 +272,9 @@ impl Lane {
                 self.step_aside(handle);
                 self.scheduler.back_off(key, pause.until, pause.in_bursts);
             }
-            BlameDecision::Defer(reason, words) => self.refused_by_policy(attempt, reason, words),
+            BlameDecision::Defer(reason, detail) => self.refused_by_policy(attempt, reason, detail),
             BlameDecision::DeferOversized => self.seems_too_large(handle),
-            BlameDecision::GiveUp(reason, words) => self.give_up(handle, reason, Some(words)),
+            BlameDecision::GiveUp(reason, detail) => self.give_up(handle, reason, Some(detail)),
         }
     }
 

@@ -176,7 +176,7 @@ pub(crate) struct OfferAttempt {
 pub(crate) struct DestinationFault {
     pub(crate) kind: FaultKind,
     pub(crate) reason: Reason,
-    pub(crate) words: Option<String>,
+    pub(crate) detail: Option<String>,
     /// The pause that the destination asks for.
     pub(crate) retry_after: Option<Duration>,
 }
@@ -239,11 +239,11 @@ impl OfferAttempt {
 }
 
 impl DestinationFault {
-    pub(crate) const fn new(kind: FaultKind, reason: Reason, words: Option<String>) -> Self {
+    pub(crate) const fn new(kind: FaultKind, reason: Reason, detail: Option<String>) -> Self {
         Self {
             kind,
             reason,
-            words,
+            detail,
             retry_after: None,
         }
     }

@@ -69,7 +69,7 @@ pub(crate) struct BypassedMessage {
     pub(crate) handle: EntryHandle,
     pub(super) id: MessageId,
     /// Its latest failure.
-    pub(crate) words: String,
+    pub(crate) detail: String,
 }
 
 impl BypassedMessage {

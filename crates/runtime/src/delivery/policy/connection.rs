@@ -218,7 +218,7 @@ impl Blame for ConnectionBlame {
         cx: &mut BlameContext<'_>,
     ) -> BlameDecision {
         if fault.refuses_address() {
-            return BlameDecision::Defer(fault.reason, fault.words.clone());
+            return BlameDecision::Defer(fault.reason, fault.detail.clone());
         }
         let (key, offer, now, settings) = (&attempt.key, attempt.offer, cx.now(), cx.settings);
         let (window, may_step_aside) = (&mut *cx.window, settings.mode.stores_waiting);

@@ -50,7 +50,7 @@ impl RequestBlame {
             }
         }
         if attempt.is_stored() || !can_store {
-            return BlameDecision::Defer(fault.reason, fault.words.clone());
+            return BlameDecision::Defer(fault.reason, fault.detail.clone());
         }
         let delay = |n| settings.overload_delay(n);
         BlameDecision::DeferWhenStored(KeyBackOff {
@@ -74,8 +74,8 @@ impl RequestBlame {
         let Some(failures) = self.count_failure(attempt, FaultKind::Failure, cx) else {
             return self.wait(attempt, fault, cx);
         };
-        let words = match &fault.words {
-            Some(words) => format!("{}: {words}", fault.reason),
+        let detail = match &fault.detail {
+            Some(detail) => format!("{}: {detail}", fault.reason),
             None => fault.reason.to_string(),
         };
         let is_exhausted = failures.spent.saturating_add(failures.unproven) >= max_attempts;
@@ -94,13 +94,13 @@ impl RequestBlame {
                 let next = failures.of_next_message(spent, cx.time.now().wall);
                 cx.scheduler.inherit_failures(&attempt.key, next);
             }
-            return BlameDecision::GiveUp(Reason::RetriesExhausted, words);
+            return BlameDecision::GiveUp(Reason::RetriesExhausted, detail);
         }
         let (handle, id) = (attempt.handle, attempt.id);
         let is_bypassed = is_exhausted
             && failures.unproven >= MIN_FAILURES_TO_BYPASS
             && (cx.scheduler.next_after(&attempt.key, attempt.position)).is_some()
-            && (self.breaker).bypass(BypassedMessage { handle, id, words }, &offer, now);
+            && (self.breaker).bypass(BypassedMessage { handle, id, detail }, &offer, now);
         let decision = self.wait(attempt, fault, cx);
         if is_bypassed {
             cx.window.resume();
@@ -149,7 +149,7 @@ impl RequestBlame {
             refusals: Refusals::with_refusal(
                 self.breaker.hold().map(|hold| &hold.refusals),
                 fault.reason,
-                fault.words.clone(),
+                fault.detail.clone(),
                 now.wall,
                 now.wall.after(until.saturating_sub(now.monotonic)),
             ),

@@ -78,7 +78,7 @@ impl Connection {
         match reply.strip_suffix('\n') {
             Some("OK") => Ok(Answer::Accepted),
             Some("FULL") => Err(LinkFault::Overloaded {
-                words: "FULL".into(),
+                detail: "FULL".into(),
                 retry_after: None,
             }),
             Some("MISSING") => Ok(Answer::Refused(Refusal::NotFound, "MISSING".into())),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// Plays the story with plausible numbers for `tenths` tenths of a second.
 fn played(tenths: u64) -> (Snapshot, Story, Trend) {
-    let (mut story, mut trend) = (Story::new(Pace::CALM), Trend::default());
+    let (mut story, mut trend) = (Story::new(Pace::NORMAL), Trend::default());
     let mut now = Snapshot::default();
     for tenth in 0..=tenths {
         let chapter = story.chapter();
@@ -148,7 +148,7 @@ fn the_panel_has_the_same_height_throughout() {
 #[test]
 fn the_opening_shows_the_configuration() {
     let config = "bridge: { id: demo }\nsessions: {}\n";
-    insta::assert_snapshot!(text(&opening(Pace::CALM.total(), config), 80, false));
+    insta::assert_snapshot!(text(&opening(Pace::NORMAL.total(), config), 80, false));
 }
 
 #[test]

@@ -528,7 +528,7 @@ impl<'a> StaleSubscriptions<'a> {
                 .granted(answer, shared.config.answer_timeout)
                 .await?
                 .answer;
-            let words = answer.reason_string;
+            let reason_string = answer.reason_string;
             // On MQTT 3.1.1 an UNSUBACK has no codes and always means success.
             let done = std::iter::repeat(ReasonCode::SUCCESS);
             for (filter, code) in batch.iter().zip(answer.codes.into_iter().chain(done)) {
@@ -538,7 +538,7 @@ impl<'a> StaleSubscriptions<'a> {
                         event = "leftover_subscription_ended",
                         session = %shared.config.name,
                         filter,
-                        reason_string = words,
+                        reason_string = reason_string,
                         "unsubscribed from a topic filter that no route uses any more"
                     );
                 } else if code != NO_SUBSCRIPTION_EXISTED {
@@ -549,7 +549,7 @@ impl<'a> StaleSubscriptions<'a> {
                             session = %shared.config.name,
                             filter,
                             reason = %code,
-                            reason_string = words,
+                            reason_string = reason_string,
                             "the broker does not end a subscription of an earlier configuration; \
                              retrying from time to time, and dropping its messages"
                         );

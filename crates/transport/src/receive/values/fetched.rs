@@ -38,9 +38,9 @@ pub(in crate::receive) struct Fetch {
     fetched: HashMap<u64, u64>,
     live: HashMap<u64, u64>,
     /// A value was left out, because a different live one had arrived first.
-    was_beaten: bool,
+    was_superseded: bool,
     /// In a repetition, the live values to check.
-    doubtful: Option<HashMap<u64, u64>>,
+    to_verify: Option<HashMap<u64, u64>>,
 }
 
 impl Fetch {
@@ -74,10 +74,10 @@ impl Fetch {
         remember(&mut self.fetched, (topic, payload));
         self.values += 1;
         let differs = |all: &HashMap<_, _>| all.get(&topic).is_some_and(|it| *it != payload);
-        let is_beaten = differs(&self.live);
-        self.was_beaten |= is_beaten;
+        let is_superseded = differs(&self.live);
+        self.was_superseded |= is_superseded;
         let bindings = self.receivers.clone();
-        (!is_beaten && self.doubtful.as_ref().is_none_or(differs))
+        (!is_superseded && self.to_verify.as_ref().is_none_or(differs))
             .then_some(RetainedReplay { bindings, qos })
     }
 
@@ -88,12 +88,12 @@ impl Fetch {
     }
 
     pub(in crate::receive) const fn is_repetition(&self) -> bool {
-        self.doubtful.is_some()
+        self.to_verify.is_some()
     }
 
     /// Whether an older message can have won over a value.
     pub(in crate::receive) const fn needs_check(&self) -> bool {
-        (self.passed_backlog || self.was_beaten) && self.values > 0 && !self.is_repetition()
+        (self.passed_backlog || self.was_superseded) && self.values > 0 && !self.is_repetition()
     }
 
     pub(in crate::receive) fn is_over(&self, now: Duration) -> bool {
@@ -102,15 +102,15 @@ impl Fetch {
 
     /// The fetch that checks the live values that differ from the fetched ones, if there are any.
     pub(in crate::receive) fn repetition(&self, granted: &[Subscription]) -> Option<Self> {
-        let mut doubtful = self.live.clone();
-        doubtful.retain(|topic, live| self.fetched.get(topic).is_some_and(|it| it != live));
+        let mut to_verify = self.live.clone();
+        to_verify.retain(|topic, live| self.fetched.get(topic).is_some_and(|it| it != live));
         let found = self
             .found
             .iter()
             .filter_map(|at| self.subscriptions.get(*at));
         let found = found.filter(|asked| granted.contains(asked)).cloned();
-        (!doubtful.is_empty()).then(|| Self {
-            doubtful: Some(doubtful),
+        (!to_verify.is_empty()).then(|| Self {
+            to_verify: Some(to_verify),
             skips_known: self.skips_known.clone(),
             ..Self::new(found.collect(), self.receivers.clone())
         })

@@ -17,7 +17,7 @@ const PAGE: ReadLimit = ReadLimit {
     bytes: 1 << 20,
 };
 /// The most messages, and the most bytes, that are being stored at the same time.
-const COMING: (usize, u64) = (8_192, 32 << 20);
+const MAX_IN_FLIGHT: (usize, u64) = (8_192, 32 << 20);
 
 /// How many messages a binding has: in its queue, deferred, and dead letters.
 pub(super) type Counts = [u64; 3];
@@ -142,7 +142,7 @@ pub(super) async fn copy(
         let size = message.message.size();
         bytes += size;
         coming.push_back((size, to.put(message, destinations)));
-        while coming.len() > COMING.0 || bytes > COMING.1 {
+        while coming.len() > MAX_IN_FLIGHT.0 || bytes > MAX_IN_FLIGHT.1 {
             let Some((size, put)) = coming.pop_front() else {
                 break;
             };

@@ -229,7 +229,7 @@ impl Database {
             exclusive,
         } = hidden;
         let bridge = self.bridge.as_str();
-        let heir = match &self.exclusive {
+        let new_owner = match &self.exclusive {
             Some(keeper) => match keeper.now() {
                 Permission::Granted { token, .. } => QueueOwner {
                     name: bridge.to_owned(),
@@ -243,10 +243,10 @@ impl Database {
             None => ordinary.clone(),
         };
         self.begin(ordinary).await?;
-        self.begin(&heir).await?;
+        self.begin(&new_owner).await?;
         self.hand_over(exclusive, &exclusive.bridge, Some(bridge))
             .await?;
-        self.adopt(&heir, &exclusive.name).await?;
+        self.adopt(&new_owner, &exclusive.name).await?;
         // An owner without waiting messages is not needed.
         let left = self.sql.leave(ordinary).await;
         left.map_err(TransactionError::into_error)?;

@@ -103,7 +103,7 @@ fn a_key_cannot_fill_the_window_of_its_binding() {
 fn the_number_of_requests_grows_with_success_and_halves_once_for_each_overload() {
     let dispatcher = &mut open(Batching::Parallel);
     let overloaded = Answer::Overloaded {
-        words: String::new(),
+        detail: String::new(),
         retry_after: None,
     };
     for key in ('a'..='z').chain('A'..='Z') {

@@ -250,7 +250,8 @@ fn longest_waiting<T>(waiting: Vec<(IpAddr, Instant, T)>) -> Option<(IpAddr, Ins
         *counts.entry(*peer).or_default() += 1;
     }
     let fewest = waiting.len().checked_div(2 * counts.len())?;
-    let crowd = waiting.into_iter();
-    let crowd = crowd.filter(|(peer, ..)| counts.get(peer).is_some_and(|count| *count >= fewest));
-    crowd.min_by_key(|(_, since, _)| *since)
+    let candidates = waiting.into_iter();
+    let candidates =
+        candidates.filter(|(peer, ..)| counts.get(peer).is_some_and(|count| *count >= fewest));
+    candidates.min_by_key(|(_, since, _)| *since)
 }
