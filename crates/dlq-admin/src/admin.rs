@@ -173,8 +173,8 @@ async fn watch(app: Arc<AppState>, certificates: Option<Arc<ServerCertificate>>)
             let metrics = app.bridge.metrics();
             let totals = app.rates().sample(now, &metrics);
             if let Some(status) = app.bridge.status() {
-                let now = (now, app.clock.wall());
-                app.history().record(now, totals, &status);
+                let at = app.clock.wall();
+                app.history().record(now, at, totals, &status);
             }
             if let Some(tokens) = changed {
                 app.auth.set_tokens(&tokens);

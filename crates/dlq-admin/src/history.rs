@@ -38,7 +38,8 @@ impl History {
     /// the start.
     pub(crate) fn record(
         &mut self,
-        (now, at): (Duration, Timestamp),
+        now: Duration,
+        at: Timestamp,
         totals: (u64, u64),
         status: &RuntimeStatus,
     ) {
@@ -91,7 +92,8 @@ mod tests {
         for second in (0..=60).step_by(2) {
             let now = Duration::from_secs(second);
             history.record(
-                (now, Timestamp::default()),
+                now,
+                Timestamp::default(),
                 (1_000 + 3 * second, 2 * second),
                 &status,
             );
@@ -104,7 +106,7 @@ mod tests {
         for hour in 1..10 {
             for step in 0..120 {
                 let now = Duration::from_secs(hour * 3_600 + step * 30);
-                history.record((now, Timestamp::default()), (0, 0), &status);
+                history.record(now, Timestamp::default(), (0, 0), &status);
             }
         }
         assert_eq!(history.points().count(), KEPT);

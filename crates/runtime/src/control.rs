@@ -189,7 +189,8 @@ pub(crate) struct ControlShared {
 impl ControlShared {
     pub(crate) fn new(
         topology: SharedTopology,
-        (store, budget): (Arc<dyn Store>, MemoryBudget),
+        store: Arc<dyn Store>,
+        budget: MemoryBudget,
         clock: Arc<dyn Clock>,
         metrics: RuntimeMetrics,
         trail: Trail,

@@ -14,7 +14,7 @@ use std::time::Duration;
 use bridge_core::{
     Backoff, Clock, Delivery, DeliveryStore, DiscardReason, DiscardedMessage, FilterTrie,
     MarkOwnedError, Message, MessageId, MessageIds, MessageStage, Name, ReadLimit, Source,
-    SourceWindow, Store, StoredMessage, Subscription, Topic, TopicFilter, UnsettledMessages,
+    SourceWindow, StoredMessage, Subscription, Topic, TopicFilter, UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use parking_lot::{RwLock, RwLockReadGuard};
@@ -307,7 +307,7 @@ impl Intake {
                 opened.0
             };
             if let Some(rest) = rest {
-                fan_out = fan_out.max(self.take(&routes, (rest, bindings), share, &mut state));
+                fan_out = fan_out.max(self.take(&routes, rest, bindings, share, &mut state));
             }
             // A run is given to the bindings without any wait, so no stop and no left message can come
             // in between. Steps and bundles may have to wait.
@@ -404,7 +404,8 @@ impl Intake {
     fn urgency(
         &self,
         state: &mut IntakeState,
-        (id, message): (MessageId, &Message),
+        id: MessageId,
+        message: &Message,
         to: &[Arc<RunningBinding>],
     ) -> Urgency {
         let is_short = self.is_short_of_memory();
@@ -424,7 +425,8 @@ impl Intake {
     fn take(
         &self,
         routes: &RouteTable,
-        (mut delivery, mut bindings): (Delivery, Vec<Arc<RunningBinding>>),
+        mut delivery: Delivery,
+        mut bindings: Vec<Arc<RunningBinding>>,
         mut share: tokio::sync::OwnedSemaphorePermit,
         state: &mut IntakeState,
     ) -> usize {
@@ -448,7 +450,7 @@ impl Intake {
             let key = routes.trail_key.clone();
             self.trail.with_key(key).record(message, record);
         }
-        let urgency = self.urgency(state, (id, &delivery.message), &bindings);
+        let urgency = self.urgency(state, id, &delivery.message, &bindings);
         if let Some(replay) = &delivery.replay {
             delivery.message.qos = replay.qos;
             if routes.keep_receivers(replay, &mut bindings) {

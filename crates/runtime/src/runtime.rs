@@ -134,7 +134,8 @@ impl Runtime {
         let metrics = RuntimeMetrics::register(&parts.registry)?;
         let control = ControlShared::new(
             SharedTopology::default(),
-            (parts.store, parts.memory),
+            parts.store,
+            parts.memory,
             parts.clock.clone(),
             metrics,
             parts.trail,

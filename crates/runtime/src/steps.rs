@@ -220,7 +220,8 @@ impl StepTrial {
     /// at the time `now`. Use one trial for one binding.
     pub fn run(
         &self,
-        (route, binding): (&RouteSpec, &BindingSpec),
+        route: &RouteSpec,
+        binding: &BindingSpec,
         count: usize,
         stored: &StoredMessage,
         now: Duration,

@@ -110,8 +110,10 @@ impl Service {
         };
         let started = async {
             let storage = environment.registry.store(&config)?.open(&context).await?;
-            let (clocks, parts) = ((clock.clone(), tracked), (storage.clone(), lease.clone()));
-            let started = Box::pin(Self::start_parts(&config, environment, clocks, parts)).await;
+            let (clock, lease) = (clock.clone(), lease.clone());
+            let parts =
+                Self::start_parts(&config, environment, clock, tracked, storage.clone(), lease);
+            let started = Box::pin(parts).await;
             if started.is_err() {
                 OptionFuture::from(storage.replica().map(Replica::hand_over)).await;
                 // The error of the start says more than a store that does not close.
@@ -130,8 +132,10 @@ impl Service {
     async fn start_parts(
         config: &Config,
         environment: Environment,
-        (clock, tracked): (Arc<dyn Clock>, Option<Arc<TrackedClock>>),
-        (storage, lease): (Arc<dyn OpenStore>, Option<Arc<Lease>>),
+        clock: Arc<dyn Clock>,
+        tracked: Option<Arc<TrackedClock>>,
+        storage: Arc<dyn OpenStore>,
+        lease: Option<Arc<Lease>>,
     ) -> Result<Self, ServiceError> {
         let handle = environment.listeners.clone();
         let handle = handle.unwrap_or_else(Handle::current);

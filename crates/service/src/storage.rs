@@ -10,10 +10,10 @@ use std::fmt;
 use std::sync::Arc;
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::{BoxFuture, Clock, PeerQueues, Permit, PluginSettings, StateStore, Store};
+use bridge_core::{BoxFuture, Clock, Permit, PluginSettings, StateStore, Store};
 use bridge_files::StateFolder;
 use bridge_runtime::ServiceFacts;
-use bridge_trail::{Trail, TrailStorage};
+use bridge_trail::Trail;
 
 use self::shared::Replica;
 use crate::config::Config;

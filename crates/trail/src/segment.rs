@@ -298,7 +298,7 @@ impl<'a> BlockReader<'a> {
                 NextBlock::Block { at, chain } => {
                     let before = summary.chain;
                     if let (true, Ok(block)) = (self.follows(before, chain), self.block()) {
-                        summary.add((at, self.at), chain, &block);
+                        summary.add(at, self.at, chain, &block);
                         last = Some(LastBlock {
                             at,
                             before,
@@ -329,7 +329,7 @@ impl<'a> BlockReader<'a> {
             match self.next()? {
                 NextBlock::Block { at, chain } => {
                     let read = self.block().and_then(|block| {
-                        summary.add((at, self.at), chain, &block);
+                        summary.add(at, self.at, chain, &block);
                         each(at, &block)
                     });
                     summary.damaged += u64::from(read.is_err());

@@ -34,7 +34,7 @@ pub struct SegmentSummary {
 
 impl SegmentSummary {
     /// Adds the block between the positions `at` and `end`.
-    pub(crate) fn add(&mut self, (at, end): (u64, u64), chain: ChainHash, block: &TrailBlock<'_>) {
+    pub(crate) fn add(&mut self, at: u64, end: u64, chain: ChainHash, block: &TrailBlock<'_>) {
         (self.length, self.chain, self.stamp) = (end, chain, block.stamp);
         match &block.content {
             BlockContent::Records(records) => {

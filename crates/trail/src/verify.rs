@@ -264,7 +264,7 @@ impl Verifier<'_> {
             (*last, self.report.chain, summary.chain) = (Some(chain), chain, chain);
             match blocks.block() {
                 Ok(block) => {
-                    summary.add((at, blocks.at), chain, &block);
+                    summary.add(at, blocks.at, chain, &block);
                     retention.extend(self.count(&block));
                 }
                 Err(_) => self.block_problem(number, at, IntegrityErrorKind::Changed),

@@ -15,13 +15,12 @@ use crate::block::{BlockEncoder, TrailBlock};
 use crate::chain::ChainHash;
 use crate::chain_event::{ChainEvent, RetentionRecord};
 use crate::gap::{GapCause, TrailGap};
-use crate::key_filter;
 use crate::record::TrailRecord;
 use crate::segment::{self, BlockReader, HEADER};
 use crate::signing::{Checkpoint, SigningKey};
-use crate::spool;
 use crate::storage::{TrailCatalog, TrailSegment, TrailStorage};
 use crate::summary::SegmentSummary;
+use crate::{key_filter, spool};
 
 /// A chain is split into about this many segments, so that its oldest part can be deleted.
 const TARGET_SEGMENT_COUNT: u32 = 16;
@@ -170,8 +169,8 @@ impl CurrentSegment {
         }
         let (bytes, chain) = segment::frame(summary.chain, &body)?;
         let block = TrailBlock::read(&body).map_err(io::Error::other)?;
-        let place = (summary.length, summary.length + bytes.len() as u64);
-        summary.add(place, chain, &block);
+        let end = summary.length + bytes.len() as u64;
+        summary.add(summary.length, end, chain, &block);
         Ok((bytes, summary))
     }
 }

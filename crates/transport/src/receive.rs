@@ -269,7 +269,8 @@ impl MqttReader {
             run(
                 Arc::clone(&shared),
                 session,
-                (state, values_file),
+                state,
+                values_file,
                 is_exclusive,
                 cancel,
             )
@@ -493,7 +494,8 @@ impl ReaderShared {
 async fn run(
     shared: Arc<ReaderShared>,
     session: MqttSession,
-    (state, values_file): (SessionState, Option<PathBuf>),
+    state: SessionState,
+    values_file: Option<PathBuf>,
     is_exclusive: bool,
     cancel: CancellationToken,
 ) {

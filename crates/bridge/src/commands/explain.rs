@@ -445,7 +445,7 @@ impl<'a> RouteMatch<'a> {
             .filter(|binding| !binding.retired)
             .map(|binding| BindingMatch {
                 binding,
-                steps: StepResult::all((route, binding), message),
+                steps: StepResult::all(route, binding, message),
                 topic: binding
                     .topic
                     .render_topic(&context)

@@ -81,7 +81,8 @@ impl HttpEndpoint {
         settings: Arc<HttpSettings>,
         filters: &[TopicFilter],
         inbox: SourceInbox,
-        (keys, saves): (KnownKeys, mpsc::Sender<SaveRequest>),
+        keys: KnownKeys,
+        saves: mpsc::Sender<SaveRequest>,
     ) -> Self {
         Self {
             settings,

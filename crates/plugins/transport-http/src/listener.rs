@@ -137,7 +137,8 @@ impl HttpListener {
             self.settings.clone(),
             &self.filters,
             inbox.clone(),
-            (keys, saves),
+            keys,
+            saves,
         ));
         let saving = self.save_keys(log, endpoint.clone(), waiting, inbox);
         inbox.subscribed(&Vec::new());

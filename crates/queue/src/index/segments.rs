@@ -312,7 +312,8 @@ impl SegmentTable {
     /// unneeded, it may write seven times as much.
     pub(crate) fn compaction_candidate(
         &self,
-        (slack, most): (u64, u64),
+        slack: u64,
+        most: u64,
         but: impl Fn(u32) -> bool,
     ) -> Option<&SegmentState> {
         let eighths = match self.unneeded_bytes() {

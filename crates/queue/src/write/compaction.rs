@@ -137,8 +137,8 @@ impl JournalWriter {
     fn candidate<'a>(&self, state: &'a JournalState) -> Option<&'a SegmentState> {
         let (index, stuck) = (&state.index, &self.compaction.stuck);
         let most = index.space.max_unneeded(self.options.segment_bytes);
-        let limits = (self.options.slack_bytes, most);
-        (index.segments).compaction_candidate(limits, |id| stuck.contains(&id))
+        (index.segments)
+            .compaction_candidate(self.options.slack_bytes, most, |id| stuck.contains(&id))
     }
 
     /// Does the compaction between two batches.

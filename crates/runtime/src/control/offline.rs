@@ -80,7 +80,8 @@ impl OfflineRuntime {
         let topology = SharedTopology::default();
         let shared = ControlShared::new(
             topology.clone(),
-            (store, MemoryBudget::default()),
+            store,
+            MemoryBudget::default(),
             clock,
             metrics,
             found_in,

@@ -134,7 +134,8 @@ impl BindingQueues {
     fn read_merged(
         &self,
         binding: &BindingKey,
-        (from, limit): (ReadFrom, ReadLimit),
+        from: ReadFrom,
+        limit: ReadLimit,
         read: impl FnMut(&BindingKey) -> StoreFuture<Vec<StoredEntry>>,
     ) -> StoreFuture<Vec<StoredEntry>> {
         match <[_; 1]>::try_from(self.each(binding, read)) {
@@ -190,7 +191,7 @@ impl DeliveryStore for BindingQueues {
         limit: ReadLimit,
     ) -> StoreFuture<Vec<StoredEntry>> {
         let read = |name: &BindingKey| self.store.read(name, view, after, limit);
-        self.read_merged(binding, (ReadFrom::After(after), limit), read)
+        self.read_merged(binding, ReadFrom::After(after), limit, read)
     }
 
     fn usage(&self, binding: &BindingKey) -> StoreUsage {
@@ -259,7 +260,7 @@ impl Store for BindingQueues {
         limit: ReadLimit,
     ) -> StoreFuture<Vec<StoredEntry>> {
         let read = |name: &BindingKey| self.store.read_dead_letters(name, which, from, limit);
-        self.read_merged(binding, (from, limit), read)
+        self.read_merged(binding, from, limit, read)
     }
 
     fn count_dead_letters(

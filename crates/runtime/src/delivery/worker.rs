@@ -278,8 +278,8 @@ impl<'a> BindingWorker<'a> {
                     }
                 }
                 Some(LaneEffect::Acknowledge(token)) => settled.push(token),
-                Some(LaneEffect::Retained(value, token)) => {
-                    self.retained(&mut lane, value, token);
+                Some(LaneEffect::Retained((topic, received), token)) => {
+                    self.retained(&mut lane, topic, received, token);
                 }
                 Some(LaneEffect::Leave(token)) => {
                     // The source may reconnect for this message, so it gets the acknowledgements first.
@@ -429,7 +429,8 @@ impl<'a> BindingWorker<'a> {
     fn retained(
         &mut self,
         lane: &mut Lane,
-        (topic, received): (Topic, Timestamp),
+        topic: Topic,
+        received: Timestamp,
         token: Option<SettlementToken>,
     ) {
         let (store, key) = (&self.binding.store, &self.binding.queue_key);

@@ -25,8 +25,10 @@ impl ResponseTopic {
     /// The response topics that `filter` carries back with `template`. There are none unless the
     /// template ends with all levels that the wildcards of the filter match, in their order.
     pub(crate) fn of(
-        (session, route): (&Name, &Name),
-        (filter, except): (&TopicFilter, &[TopicFilter]),
+        session: &Name,
+        route: &Name,
+        filter: &TopicFilter,
+        except: &[TopicFilter],
         template: &Template,
     ) -> impl Iterator<Item = Self> {
         let pattern = filter.pattern();
@@ -110,7 +112,7 @@ mod tests {
         ] {
             let filter = TopicFilter::parse(filter).unwrap();
             let template = Template::parse_topic(template).unwrap();
-            let mut topics = ResponseTopic::of((name, name), (&filter, &except), &template);
+            let mut topics = ResponseTopic::of(name, name, &filter, &except, &template);
             let mapped = topics.find_map(|topics| topics.map(original));
             assert_eq!(mapped.as_ref().map(Topic::as_str), expected, "{filter}");
             if let Some(topic) = &mapped {

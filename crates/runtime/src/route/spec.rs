@@ -109,8 +109,13 @@ impl RouteSpec {
     /// The response topics that `binding` of this route carries, for requests that go the other way.
     pub fn response_topics(&self, binding: &BindingSpec) -> impl Iterator<Item = ResponseTopic> {
         self.filters().flat_map(|filter| {
-            let names = (&self.source, &self.name);
-            ResponseTopic::of(names, (filter, &self.except), &binding.topic)
+            ResponseTopic::of(
+                &self.source,
+                &self.name,
+                filter,
+                &self.except,
+                &binding.topic,
+            )
         })
     }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BindingKey, Clock, DeliveryStore, ManualClock, Name, QoS, ReadLimit, Sink, Source,
-    Store, StoredEntry, Subscription, SystemClock, Template, TopicFilter, View,
+    StoredEntry, Subscription, SystemClock, Template, TopicFilter, View,
 };
 use bridge_runtime::{
     BindingSpec, BindingStatus, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode,

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use bridge_core::{
     DeadLetterInfo, DeliveryStore, Message, MessageId, MessageStage, Placement, PutTarget, Reason,
-    ReasonCode, Store, StoredMessage, Timestamp, Topic, TopicFilter,
+    ReasonCode, StoredMessage, Timestamp, Topic, TopicFilter,
 };
 use bridge_runtime::{DeadLetterFilter, DeliveryMode, JobKind, JobState, MatchCount};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_core::{
     DeadLetterInfo, DeliveryStore, Message, MessageId, MessageStage, Placement, PutTarget, Reason,
-    ReasonCode, Seq, Store, StoredMessage, Timestamp, Topic, TopicFilter,
+    ReasonCode, Seq, StoredMessage, Timestamp, Topic, TopicFilter,
 };
 use bridge_runtime::{
     DeadLetterFilter, DeliveryMode, EntryId, JobKind, JobState, MatchCount, RedriveOptions,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use bridge_core::{DeliveryStore, Store, SystemClock, View};
+use bridge_core::{DeliveryStore, SystemClock, View};
 use bridge_queue::{Journal, JournalOptions};
 use bridge_runtime::{
     DeadLetterFilter, DeliveryMode, EntryOutcome, JobKind, JobState, JobStatus, OfflineRuntime,

@@ -216,7 +216,7 @@ fn payloads_at(
             received,
             message: message.clone(),
         };
-        let run = trial.run((route, binding), usize::MAX, &stored, *now);
+        let run = trial.run(route, binding, usize::MAX, &stored, *now);
         got.extend(run.payloads.iter().map(|it| Ok(it.bytes().clone())));
         got.extend(run.failure.map(Err));
     }

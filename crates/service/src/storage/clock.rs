@@ -8,7 +8,7 @@
 //! while the bridge was down, or just before it was killed.
 
 use std::fs::{self};
-use std::io::{self, Write as _};
+use std::io::{self};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError, SyncSender};

@@ -294,7 +294,8 @@ impl ImportedRoute<'_> {
         &self,
         yaml: &mut YamlWriter,
         name: &str,
-        (local, remote): (&str, &str),
+        local: &str,
+        remote: &str,
         remote_has_no_local: bool,
         outgoing: &OutgoingOptions,
     ) {

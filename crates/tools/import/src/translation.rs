@@ -106,7 +106,8 @@ pub fn translate(
             route.write(
                 &mut all_routes,
                 &format!("{name}-{direction}-{number}"),
-                (&local, &remote),
+                &local,
+                &remote,
                 has_no_local,
                 &outgoing,
             );

@@ -20,7 +20,8 @@ pub(super) struct StepResult {
 impl StepResult {
     /// All steps of `binding`. Steps with state take the message for their first one.
     pub(super) fn all(
-        (route, binding): (&RouteSpec, &BindingSpec),
+        route: &RouteSpec,
+        binding: &BindingSpec,
         message: Option<&(Message, Timestamp)>,
     ) -> Vec<Self> {
         let after = |count| {
@@ -35,7 +36,8 @@ impl StepResult {
             };
             let trial = StepTrial::default();
             Some(outputs(trial.run(
-                (route, binding),
+                route,
+                binding,
                 count,
                 &stored,
                 Duration::ZERO,

@@ -143,7 +143,8 @@ impl LaneConfig {
         &self,
         stored: &Arc<StoredMessage>,
         at: Timestamp,
-        (took, queued): (Duration, Option<Duration>),
+        took: Duration,
+        queued: Option<Duration>,
         event: TapEventKind,
     ) {
         self.taps.show(&TapRecord {
@@ -165,7 +166,9 @@ impl LaneConfig {
         &self,
         stored: &StoredMessage,
         sent_to: Option<Topic>,
-        (outcome, entry, ended): (MessageOutcome, Option<Seq>, Timestamp),
+        outcome: MessageOutcome,
+        entry: Option<Seq>,
+        ended: Timestamp,
         took: Duration,
     ) {
         self.trail.record(&stored.message, || {

@@ -311,11 +311,10 @@ impl Reporter {
         );
         if self.config.taps.are_open() {
             let event = TapEventKind::Ended(outcome);
-            self.config
-                .show(message, now, (Duration::ZERO, None), event);
+            self.config.show(message, now, Duration::ZERO, None, event);
         }
         self.config
-            .record(message, None, (outcome, None, now), Duration::ZERO);
+            .record(message, None, outcome, None, now, Duration::ZERO);
     }
 
     /// A message that came at the monotonic time `since` is left with its source.
@@ -435,7 +434,8 @@ impl Reporter {
             self.config.show(
                 message,
                 time.now().wall,
-                (age, Some(age)),
+                age,
+                Some(age),
                 TapEventKind::Deferred(reason),
             );
         }
@@ -499,19 +499,17 @@ impl Reporter {
         time: &AgeTracker,
     ) {
         self.show(entry, TapEventKind::Ended(end.0), time);
-        let (took, _) = durations(entry, time);
+        let ((outcome, seq, ended), (took, _)) = (end, durations(entry, time));
+        let topic = entry.topic.clone();
         self.config
-            .record(&entry.message, entry.topic.clone(), end, took);
+            .record(&entry.message, topic, outcome, seq, ended, took);
     }
 
     fn show(&self, entry: &LaneEntry, event: TapEventKind, time: &AgeTracker) {
         if self.config.taps.are_open() {
-            self.config.show(
-                &entry.message,
-                time.now().wall,
-                durations(entry, time),
-                event,
-            );
+            let (took, queued) = durations(entry, time);
+            self.config
+                .show(&entry.message, time.now().wall, took, queued, event);
         }
     }
 

@@ -105,8 +105,15 @@ pub async fn serve<H, F, B, E>(
                 }
                 let (certificate, stop) = (certificate.clone(), stop.clone());
                 slots.spawn(peer.ip(), |slot| {
-                    let client = (stream, peer, slot);
-                    exchange(client, certificate, limits, stop, handler.clone())
+                    exchange(
+                        stream,
+                        peer,
+                        slot,
+                        certificate,
+                        limits,
+                        stop,
+                        handler.clone(),
+                    )
                 });
             }
             Err(error) => {
@@ -130,7 +137,9 @@ pub async fn serve<H, F, B, E>(
 
 /// Exchanges requests and answers until one side closes the connection.
 async fn exchange<H, F, B, E>(
-    (stream, peer, slot): (TcpStream, SocketAddr, ConnectionSlot),
+    stream: TcpStream,
+    peer: SocketAddr,
+    slot: ConnectionSlot,
     certificate: Option<Arc<ServerCertificate>>,
     limits: ServerLimits,
     stop: CancellationToken,
