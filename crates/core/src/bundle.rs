@@ -14,9 +14,9 @@ use crate::{Message, PayloadFormat, QoS, Timestamp, Topic, UserProperties};
 /// The [parameter](crate::Envelope::parameters) of a binding that has the topic of its bundles.
 pub const TOPIC_PARAMETER: &str = "batch.topic";
 /// The largest size of the contents in bytes. A message of the default `max_packet_size` fits in.
-pub const MAX_CONTENTS: usize = 5 << 20;
+pub(crate) const MAX_CONTENTS: usize = 5 << 20;
 /// The highest number of messages in a bundle.
-pub const MAX_MESSAGES: usize = 30_000;
+pub(crate) const MAX_MESSAGES: usize = 30_000;
 
 const MAGIC: [u8; 3] = *b"MQB";
 const VERSION: u8 = 1;
@@ -112,7 +112,7 @@ pub fn pack<'a>(
 }
 
 /// The payload of a bundle with these contents, whether they are valid or not.
-pub fn compress(contents: &[u8]) -> Vec<u8> {
+pub(crate) fn compress(contents: &[u8]) -> Vec<u8> {
     let length = u32::try_from(contents.len()).unwrap_or(u32::MAX);
     let stream = compress_to_vec_zlib(contents, LEVEL);
     [&MAGIC[..], &[VERSION], &length.to_le_bytes(), &stream].concat()

@@ -91,7 +91,7 @@ impl JsonPath {
     ///
     /// # Errors
     /// The payload is not exactly one object or array.
-    pub fn find<'a>(&self, payload: &'a [u8]) -> Result<Option<JsonText<'a>>, NotJson> {
+    pub(crate) fn find<'a>(&self, payload: &'a [u8]) -> Result<Option<JsonText<'a>>, NotJson> {
         self.search(payload, true)
     }
 
@@ -152,7 +152,7 @@ impl PathLevel {
 
 impl InvalidJsonPath {
     /// The error for a JSON pointer (RFC 6901), for `$.a`, or for names without a dot in front.
-    pub fn of_other_spelling(text: &str) -> Self {
+    pub(crate) fn of_other_spelling(text: &str) -> Self {
         let level = |name: &str| match PathLevel::word(name) {
             Some((_, "")) => format!(".{name}"),
             _ if name.parse::<usize>().is_ok() => format!("[{name}]"),

@@ -221,7 +221,7 @@ impl InvalidStep {
 
 impl StepId {
     /// An id keeps so many bytes of the name of a kind of step.
-    pub const MAX_KIND_BYTES: usize = 20;
+    pub(crate) const MAX_KIND_BYTES: usize = 20;
 
     /// The step at `position` in the list of a route or a binding; the first one has position 1.
     pub fn new(of_binding: bool, position: u8, name: &str) -> Self {

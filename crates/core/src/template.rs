@@ -211,11 +211,6 @@ impl Template {
         self.fields().any(TemplateField::reads_message)
     }
 
-    /// Whether the result may contain text of the template itself, which may be a secret.
-    pub fn has_literal(&self) -> bool {
-        self.masked("").parts != self.parts
-    }
-
     /// A template to show results with: it has `mask` in the place of each literal text.
     pub fn masked(&self, mask: &str) -> Self {
         let parts = self.parts.iter().map(|part| match part {

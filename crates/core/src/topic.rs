@@ -79,7 +79,7 @@ impl Topic {
     }
 
     /// Whether it begins with `$`: such topics belong to the broker, MQTT 5 §4.7.2.
-    pub fn is_reserved(&self) -> bool {
+    pub(crate) fn is_reserved(&self) -> bool {
         self.0.starts_with('$')
     }
 }

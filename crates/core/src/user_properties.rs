@@ -53,7 +53,7 @@ impl UserProperties {
     }
 
     /// The size in bytes, with [`Self::PAIR_OVERHEAD`].
-    pub fn size(&self) -> u64 {
+    pub(crate) fn size(&self) -> u64 {
         let text = self.0.as_ref().map_or(0, |pairs| pairs.text.len());
         text as u64 + self.len() as u64 * Self::PAIR_OVERHEAD
     }

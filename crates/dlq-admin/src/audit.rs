@@ -226,7 +226,7 @@ impl AuditGuard {
     }
 
     /// Records the end, with its outcome. Only the first call counts.
-    pub fn ended(&mut self, outcome: impl Display) {
+    pub(crate) fn ended(&mut self, outcome: impl Display) {
         if self.if_dropped.take().is_none() {
             return;
         }

@@ -20,6 +20,6 @@ pub use queues::*;
 pub use state::*;
 
 /// The largest `limit` of a page.
-pub const MAX_PAGE_SIZE: u64 = 1_000;
+pub(crate) const MAX_PAGE_SIZE: u64 = 1_000;
 /// The largest `wait` for the results of a call, in seconds.
 pub const MAX_WAIT_SECONDS: u64 = 60;

@@ -90,7 +90,7 @@ impl FileLease {
     }
 
     /// The path of the record.
-    pub fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         self.shared.volume.record()
     }
 

@@ -36,7 +36,7 @@ pub enum InvalidOwner {
 
 impl LeaseOwner {
     /// The longest name in bytes, which is that of a host name.
-    pub const LONGEST: usize = 253;
+    pub(crate) const LONGEST: usize = 253;
 
     /// A new owner with this replica name and a new boot id.
     ///
@@ -68,7 +68,7 @@ impl LeaseOwner {
     }
 
     /// The id of this process; no other process has it.
-    pub const fn boot(&self) -> Uuid {
+    pub(crate) const fn boot(&self) -> Uuid {
         self.boot
     }
 }

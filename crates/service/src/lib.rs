@@ -47,7 +47,7 @@ pub use sessions::value_recorder::{RecordValuesError, record_values};
 pub use storage::clock::TrackedClock;
 pub use storage::disk::DiskBudget;
 pub use storage::journal::journal_options;
-pub use storage::postgres::{shared_messages, shared_state, shared_trail};
+pub use storage::postgres::{shared_messages, shared_trail};
 pub use storage::shared::{Replica, SharedDatabase};
 pub use storage::{OpenStore, StoreContext, StoreProvider, TRAIL, state_of};
 pub use telemetry::metrics::Samples;

@@ -82,7 +82,7 @@ pub enum OutcomeKind {
 
 impl MessageOutcome {
     /// The outcome without its reason.
-    pub const fn end(self) -> OutcomeKind {
+    pub(crate) const fn end(self) -> OutcomeKind {
         match self {
             Self::Delivered | Self::Sent => OutcomeKind::Delivered,
             Self::DeadLetter(_) => OutcomeKind::DeadLetter,

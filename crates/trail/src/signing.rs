@@ -94,7 +94,7 @@ impl SigningKey {
     ///
     /// # Errors
     /// It is not such a key.
-    pub fn parse(text: &[u8]) -> Result<Self, TrailKeyError> {
+    pub(crate) fn parse(text: &[u8]) -> Result<Self, TrailKeyError> {
         let pair = pem::parse(text).ok();
         let pair =
             pair.and_then(|pem| Ed25519KeyPair::from_pkcs8_maybe_unchecked(pem.contents()).ok());

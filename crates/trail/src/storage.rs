@@ -136,7 +136,7 @@ pub struct ReplicaProgress {
 
 impl TrailCatalog {
     /// The segments of each chain, the oldest first. No chain is empty.
-    pub fn chains(&self) -> Vec<Vec<&TrailSegment>> {
+    pub(crate) fn chains(&self) -> Vec<Vec<&TrailSegment>> {
         let mut chains = BTreeMap::<&str, Vec<_>>::new();
         for segment in &self.segments {
             chains.entry(&segment.chain).or_default().push(segment);

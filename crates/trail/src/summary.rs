@@ -55,7 +55,7 @@ impl SegmentSummary {
     }
 
     /// Nothing in the segment is later than this.
-    pub fn end(&self) -> Timestamp {
+    pub(crate) fn end(&self) -> Timestamp {
         let written = Timestamp::from_millis(self.stamp);
         self.span.map_or(written, |(_, latest)| latest.max(written))
     }

@@ -38,7 +38,7 @@ pub(super) fn image(build: &Build, licences: &str) -> Result<Vec<u8>> {
         "--tag",
         &name,
     ];
-    let built = output(
+    let result = output(
         podman()
             .args(options)
             .args(["--arch", build.architecture()])
@@ -48,7 +48,7 @@ pub(super) fn image(build: &Build, licences: &str) -> Result<Vec<u8>> {
             .arg(empty),
     );
     let saved =
-        built.and_then(|_| output(podman().args(["save", &name, "--output"]).arg(&archive)));
+        result.and_then(|_| output(podman().args(["save", &name, "--output"]).arg(&archive)));
     // Without root, only podman can delete the files of other users in its store.
     output(podman().args(["rmi", "--all", "--force"]))?;
     saved.and_then(|_| read(&archive))

@@ -144,8 +144,6 @@ fn a_masked_template_shows_no_text_of_its_own() {
         .masked("*")
         .render(&TemplateContext::of(&stored, &route));
     assert_eq!(shown.unwrap(), "**a.b");
-    let has_literal = |text| Template::parse(text).unwrap().has_literal();
-    assert!(has_literal("{header[x]|default('pw')}") && !has_literal("{topic}{id}"));
 }
 
 #[test]

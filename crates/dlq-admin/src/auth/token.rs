@@ -1,7 +1,7 @@
 //! The tokens of the admin API, of which only digests are kept.
 
 use std::fmt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use bridge_net::keys::Reloading;
 use ring::digest::{Context, SHA256, digest};
@@ -81,18 +81,9 @@ impl Token {
 
     /// The name of the token in the audit log. It is too short to find the token, but long enough
     /// to tell two tokens apart.
-    pub fn fingerprint(&self) -> String {
+    pub(crate) fn fingerprint(&self) -> String {
         let [a, b, c] = self.fingerprint;
         format!("{a:02x}{b:02x}{c:02x}")
-    }
-
-    /// Reads the token in the file at `path`.
-    ///
-    /// # Errors
-    /// If the file cannot be read, is too large, or contains no valid token.
-    pub fn read(path: &Path) -> Result<Self, FileError> {
-        let origin = TokenOrigin::File(path.to_owned());
-        origin.open().map(|token| (*token.current()).clone())
     }
 }
 

@@ -21,7 +21,7 @@ pub const fn block_of(number: u64) -> u64 {
 }
 
 /// The numbers of a block.
-pub const fn numbers_of(block: u64) -> std::ops::Range<u64> {
+pub(crate) const fn numbers_of(block: u64) -> std::ops::Range<u64> {
     block << BLOCK_BITS..(block + 1) << BLOCK_BITS
 }
 

@@ -115,11 +115,6 @@ impl JournalSnapshot {
         })
     }
 
-    /// The data folder.
-    pub fn folder(&self) -> &Path {
-        self.layout.root()
-    }
-
     /// The process that worked in the folder.
     pub const fn holder(&self) -> &LockHolder {
         &self.holder
@@ -173,7 +168,7 @@ impl JournalSnapshot {
     }
 
     /// All bindings that the journal knows, by name, also those without messages.
-    pub fn bindings(&self) -> Vec<BindingKey> {
+    pub(crate) fn bindings(&self) -> Vec<BindingKey> {
         let keys = self.found.index.keys();
         let mut keys: Vec<BindingKey> = keys.map(|(_, key)| key.clone()).collect();
         keys.sort_unstable();

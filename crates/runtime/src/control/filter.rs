@@ -48,7 +48,7 @@ impl DeadLetterFilter {
     }
 
     /// The part of the filter that a store can check without reading the messages.
-    pub const fn given_up(&self) -> DeadLetterSelector {
+    pub(crate) const fn given_up(&self) -> DeadLetterSelector {
         DeadLetterSelector {
             reason: self.reason,
             since: self.since,
@@ -57,7 +57,7 @@ impl DeadLetterFilter {
     }
 
     /// Whether the messages have to be read to check the filter.
-    pub const fn reads_messages(&self) -> bool {
+    pub(crate) const fn reads_messages(&self) -> bool {
         !self.topics.is_empty() || self.message_id.is_some()
     }
 
@@ -68,7 +68,7 @@ impl DeadLetterFilter {
 
     /// Whether the filter matches the dead letter of `stored`. The caller has already checked the
     /// binding.
-    pub fn matches(&self, stored: &StoredMessage, info: &DeadLetterInfo) -> bool {
+    pub(crate) fn matches(&self, stored: &StoredMessage, info: &DeadLetterInfo) -> bool {
         self.message_id.is_none_or(|id| id == stored.id)
             && self.given_up().matches(info)
             && self.topics.matches_either(&stored.message.topic, None)

@@ -279,7 +279,7 @@ impl<'a> BindingWorker<'a> {
                 }
                 Some(LaneEffect::Acknowledge(token)) => settled.push(token),
                 Some(LaneEffect::Retained((topic, received), token)) => {
-                    self.retained(&mut lane, topic, received, token);
+                    self.retained(&mut lane, &topic, received, token);
                 }
                 Some(LaneEffect::Leave(token)) => {
                     // The source may reconnect for this message, so it gets the acknowledgements first.
@@ -429,12 +429,12 @@ impl<'a> BindingWorker<'a> {
     fn retained(
         &mut self,
         lane: &mut Lane,
-        topic: Topic,
+        topic: &Topic,
         received: Timestamp,
         token: Option<SettlementToken>,
     ) {
         let (store, key) = (&self.binding.store, &self.binding.queue_key);
-        let shared = store.retained(key, &topic, received);
+        let shared = store.retained(key, topic, received);
         self.store.flush.take_if(|flush| flush.peek().is_some());
         match (token, shared, &self.store.flush) {
             (None, ..) => return,

@@ -72,7 +72,7 @@ impl ResponseTopic {
 
     /// The topic to which the responder has to publish, so that the response arrives on `topic`.
     /// `None` if this route carries nothing to `topic`.
-    pub fn map(&self, topic: &str) -> Option<Topic> {
+    pub(crate) fn map(&self, topic: &str) -> Option<Topic> {
         let rest = topic.strip_prefix(&self.source)?;
         let mapped = Topic::parse(&format!("{}{rest}", self.destination)).ok()?;
         let is_excluded = self.except.iter().any(|filter| filter.matches(&mapped));

@@ -85,7 +85,7 @@ impl RouteSpec {
     }
 
     /// Whether `binding` gets the messages that the route takes.
-    pub fn feeds(&self, binding: &BindingSpec) -> bool {
+    pub(crate) fn feeds(&self, binding: &BindingSpec) -> bool {
         !binding.retired || self.bindings.iter().all(|other| other.retired)
     }
 
@@ -278,7 +278,7 @@ pub enum RetainPolicy {
 
 impl RetainPolicy {
     /// The flag to publish `message` with.
-    pub const fn apply(self, message: &Message) -> bool {
+    pub(crate) const fn apply(self, message: &Message) -> bool {
         match self {
             Self::Keep => message.retain,
             Self::Always => true,
@@ -314,7 +314,7 @@ impl QueueBounds {
     /// Whether one more message of `size` bytes fits in beside `waiting`. An empty queue accepts
     /// even a message that is larger than the bound, because otherwise that message could never be
     /// sent.
-    pub const fn have_room(&self, waiting: &Quantity, size: u64) -> bool {
+    pub(crate) const fn have_room(&self, waiting: &Quantity, size: u64) -> bool {
         have_room(self.max_entries, self.max_bytes, waiting, size)
     }
 
@@ -348,7 +348,7 @@ pub struct DeferralSpec {
 
 impl DeferralSpec {
     /// Whether one more message of `size` bytes fits in beside `deferred`.
-    pub const fn have_room(&self, deferred: &Quantity, size: u64) -> bool {
+    pub(crate) const fn have_room(&self, deferred: &Quantity, size: u64) -> bool {
         have_room(self.max_entries, self.max_bytes, deferred, size)
     }
 }
@@ -366,7 +366,7 @@ pub struct DeadLetterBounds {
 
 impl DeadLetterBounds {
     /// Whether one more dead letter of `size` bytes fits in beside `kept`.
-    pub const fn have_room(&self, kept: &Quantity, size: u64) -> bool {
+    pub(crate) const fn have_room(&self, kept: &Quantity, size: u64) -> bool {
         have_room(self.max_entries, self.max_bytes, kept, size)
     }
 }

@@ -15,8 +15,10 @@ pub(crate) const JOURNAL: &str = "journal";
 pub(crate) struct StoreKind {
     pub(crate) name: &'static str,
     pub(crate) schema: Schema,
-    pub(crate) read: Arc<dyn Fn(&Cursor<'_>) -> Option<PluginSettings>>,
+    pub(crate) read: Arc<ReadSettings>,
 }
+
+type ReadSettings = dyn Fn(&Cursor<'_>) -> Option<PluginSettings>;
 
 /// The store that a configuration names. The default is the journal.
 #[derive(Debug, Clone, PartialEq)]

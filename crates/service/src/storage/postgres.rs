@@ -137,7 +137,7 @@ pub fn shared_trail(config: &Config) -> io::Result<Option<Arc<dyn TrailStorage>>
 
 /// The documents of the bridge in the database of the shared queue, for commands without a running
 /// bridge; `None` without a shared queue. Loading a document needs only the right to read.
-pub fn shared_state(config: &Config) -> Option<Arc<dyn StateStore>> {
+pub(crate) fn shared_state(config: &Config) -> Option<Arc<dyn StateStore>> {
     let settings = config.shared_queue()?.database.clone();
     Some(Arc::new(PostgresState::of_bridge(
         settings,

@@ -176,11 +176,6 @@ impl ColorMode {
         self.with("1;32", text)
     }
 
-    /// The text in blue.
-    pub fn blue(self, text: &str) -> String {
-        self.with("1;34", text)
-    }
-
     /// The text in bold letters.
     pub fn bold(self, text: &str) -> String {
         self.with("1", text)

@@ -37,7 +37,7 @@ impl StateFolder {
     ///
     /// # Errors
     /// The file cannot be read.
-    pub fn read(&self, name: &str) -> Result<Option<String>, StoreError> {
+    pub(crate) fn read(&self, name: &str) -> Result<Option<String>, StoreError> {
         read(&self.path.join(name)).map_err(|error| self.error("read", name, &error))
     }
 

@@ -785,7 +785,7 @@ impl<C> Client<C> {
     }
 
     /// Forgets the state of the session, because another client may use it from now on.
-    pub fn reset_session(&mut self) {
+    pub(crate) fn reset_session(&mut self) {
         self.releasing.clear();
         self.outbound.reset();
     }

@@ -25,7 +25,7 @@ impl OutputBuffer {
     }
 
     /// How many bytes there are to write.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.length + self.last.len()
     }
 

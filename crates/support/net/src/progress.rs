@@ -73,7 +73,7 @@ impl Activity {
 impl<S: Unpin> MonitoredStream<S> {
     /// Reports only writes, so that a peer cannot extend a timeout by sending single bytes.
     #[must_use]
-    pub const fn writes_only(mut self) -> Self {
+    pub(crate) const fn writes_only(mut self) -> Self {
         self.counts_reads = false;
         self
     }

@@ -16,7 +16,7 @@ use crate::keys::{Password, Secret};
 use crate::url::{UrlError, UrlParts};
 
 /// What to do about [`UrlError::UserInfo`].
-pub const USER_INFO_REMEDY: &str = "put them into `username` and `password_file` (or `password: \
+pub(crate) const USER_INFO_REMEDY: &str = "put them into `username` and `password_file` (or `password: \
                                     ${NAME}`); write an @ in a path as %40";
 
 /// A user name and a password.

@@ -149,13 +149,13 @@ impl PostgresSettings {
     }
 
     /// Trusts the authorities in this PEM file instead of those that the machine trusts.
-    pub fn with_ca_file(mut self, path: impl Into<PathBuf>) -> Self {
+    pub(crate) fn with_ca_file(mut self, path: impl Into<PathBuf>) -> Self {
         self.tls.trust = Trust::File(path.into());
         self
     }
 
     /// Shows this certificate to the database. Its files are read for each connection.
-    pub fn with_client_certificate(mut self, certificate: ClientCertificate) -> Self {
+    pub(crate) fn with_client_certificate(mut self, certificate: ClientCertificate) -> Self {
         self.tls.client = Some(certificate);
         self
     }
@@ -248,7 +248,7 @@ impl PostgresSettings {
 
     /// Whether a password would be sent unencrypted to another machine. Only the author of the
     /// configuration may allow this.
-    pub fn sends_password_in_plain(&self) -> bool {
+    pub(crate) fn sends_password_in_plain(&self) -> bool {
         !self.is_encrypted() && self.password != DatabasePassword::None && !is_local(&self.config)
     }
 }

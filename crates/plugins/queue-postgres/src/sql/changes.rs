@@ -32,7 +32,7 @@ pub(super) async fn put(client: &Client, new: &[NewMessage]) -> Result<(), Error
     let payloads: Vec<&[u8]> = all().map(|stored| &stored.message.payload[..]).collect();
     let qos: Vec<i16> = all().map(|stored| stored.message.qos as i16).collect();
     let retain: Vec<bool> = all().map(|stored| stored.message.retain).collect();
-    let properties = all().map(|stored| message::properties(stored));
+    let properties = all().map(message::properties);
     let properties: Vec<Option<String>> = properties.collect();
     let sizes = all().map(|stored| i32::try_from(stored.message.size()).unwrap_or(i32::MAX));
     let sizes: Vec<i32> = sizes.collect();

@@ -41,7 +41,7 @@ pub struct QueueRecorder {
 
 impl QueueRecord {
     /// The queues that an operator has paused.
-    pub fn paused(&self) -> impl Iterator<Item = BindingKey> {
+    pub(crate) fn paused(&self) -> impl Iterator<Item = BindingKey> {
         self.paused.iter().filter_map(|queue| queue.parse().ok())
     }
 
@@ -67,7 +67,7 @@ impl QueueRecord {
     }
 
     /// Gives each binding the queue with its ids, even if that was reassigned.
-    pub fn claim(&mut self, routes: &[RouteSpec]) {
+    pub(crate) fn claim(&mut self, routes: &[RouteSpec]) {
         for spec in routes.iter().flat_map(|route| &route.bindings) {
             self.reassigned.remove(&spec.queue_key.to_string());
         }
