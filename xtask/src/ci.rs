@@ -49,10 +49,11 @@ pub(crate) fn run(keep_going: bool, skip_quick: bool) -> Result<()> {
 
 fn lints(report: &mut Report) -> Result<()> {
     report.run(TaskStep::cargo("format", "fmt --all --check"))?;
-    // `--all-targets` would leave out the test programs that need servers.
-    let targets = "--lib --bins --examples --benches --tests --test *";
-    let all = format!("clippy --workspace --all-features --locked {targets} -- -D warnings");
-    report.run(TaskStep::cargo("lints", &all))?;
+    // `--all-targets` leaves out the test programs that need servers, even with `--test *`.
+    for (name, targets) in [("lints", "--all-targets"), ("lints, tests", "--test *")] {
+        let all = format!("clippy --workspace --all-features --locked {targets} -- -D warnings");
+        report.run(TaskStep::cargo(name, &all))?;
+    }
     // The smallest build: only MQTT, without the demo and without traces.
     let smallest = "clippy -p bridge --no-default-features --locked -- -D warnings";
     report.run(TaskStep::cargo("lints, service", smallest))?;
