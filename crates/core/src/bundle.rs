@@ -112,7 +112,7 @@ pub fn pack<'a>(
 }
 
 /// The payload of a bundle with these contents, whether they are valid or not.
-pub(crate) fn compress(contents: &[u8]) -> Vec<u8> {
+pub fn compress(contents: &[u8]) -> Vec<u8> {
     let length = u32::try_from(contents.len()).unwrap_or(u32::MAX);
     let stream = compress_to_vec_zlib(contents, LEVEL);
     [&MAGIC[..], &[VERSION], &length.to_le_bytes(), &stream].concat()

@@ -68,7 +68,7 @@ impl LeaseOwner {
     }
 
     /// The id of this process; no other process has it.
-    pub(crate) const fn boot(&self) -> Uuid {
+    pub const fn boot(&self) -> Uuid {
         self.boot
     }
 }

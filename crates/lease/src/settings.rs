@@ -68,7 +68,7 @@ impl LeaseSettings {
     }
 
     /// How long before the end of the lease the sessions begin to close.
-    pub(crate) const fn step_down_grace(self) -> Duration {
+    pub const fn step_down_grace(self) -> Duration {
         self.step_down_grace
     }
 

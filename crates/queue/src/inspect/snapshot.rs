@@ -168,7 +168,7 @@ impl JournalSnapshot {
     }
 
     /// All bindings that the journal knows, by name, also those without messages.
-    pub(crate) fn bindings(&self) -> Vec<BindingKey> {
+    pub fn bindings(&self) -> Vec<BindingKey> {
         let keys = self.found.index.keys();
         let mut keys: Vec<BindingKey> = keys.map(|(_, key)| key.clone()).collect();
         keys.sort_unstable();

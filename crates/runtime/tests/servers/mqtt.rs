@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, Name, QoS, ReadLimit, Reason, ReasonCode, Sink, Source, SourceState,
-    Store as _, StoreError, Subscription, SystemClock, Template, TopicFilter, View,
+    Backoff, BindingKey, DeliveryStore as _, Name, QoS, ReadLimit, Reason, ReasonCode, Sink,
+    Source, SourceState, Store as _, StoreError, Subscription, SystemClock, Template, TopicFilter,
+    View,
 };
 use bridge_runtime::{
     BindingSpec, BindingStatus, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode,

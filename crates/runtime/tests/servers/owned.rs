@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, MessageId, MessageStage, Placement, PutTarget, Reason, Source,
-    Store, StoredMessage,
+    BindingKey, DeadLetterInfo, DeliveryStore as _, MessageId, MessageStage, Placement, PutTarget,
+    Reason, Source, StoredMessage,
 };
 use bridge_runtime::DeliveryMode;
 use bridge_testkit::memory_broker::{MemoryBroker, MemoryBrokerOptions};

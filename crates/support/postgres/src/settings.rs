@@ -149,13 +149,13 @@ impl PostgresSettings {
     }
 
     /// Trusts the authorities in this PEM file instead of those that the machine trusts.
-    pub(crate) fn with_ca_file(mut self, path: impl Into<PathBuf>) -> Self {
+    pub fn with_ca_file(mut self, path: impl Into<PathBuf>) -> Self {
         self.tls.trust = Trust::File(path.into());
         self
     }
 
     /// Shows this certificate to the database. Its files are read for each connection.
-    pub(crate) fn with_client_certificate(mut self, certificate: ClientCertificate) -> Self {
+    pub fn with_client_certificate(mut self, certificate: ClientCertificate) -> Self {
         self.tls.client = Some(certificate);
         self
     }

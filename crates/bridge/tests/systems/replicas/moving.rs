@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, Message, MessageId, MessageStage, Name, Placement, PutTarget,
-    Reason, ReasonCode, RedriveOrigin, Store as _, StoredMessage, Timestamp, Topic, View,
+    DeadLetterInfo, DeferInfo, DeliveryStore as _, Message, MessageId, MessageStage, Name,
+    Placement, PutTarget, Reason, ReasonCode, RedriveOrigin, Store as _, StoredMessage, Timestamp,
+    Topic, View,
 };
 use bridge_queue::{Journal, JournalOptions, JournalSnapshot};
 use bridge_testkit::{

@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, Clock, DeadLetterInfo, Message, MessageId, MessageStage, Move, MoveResult, Name,
-    Permission, Placement, PutTarget, Reason, Seq, Store, StoredMessage, SystemClock, Timestamp,
-    Topic,
+    BindingKey, Clock, DeadLetterInfo, DeliveryStore as _, Message, MessageId, MessageStage, Move,
+    MoveResult, Name, Permission, Placement, PutTarget, Reason, Seq, Store, StoredMessage,
+    SystemClock, Timestamp, Topic,
 };
 use bridge_postgres::{DatabasePassword, PostgresSettings};
 use bridge_queue_postgres::{PostgresDatabase, QueueOwner, SharedStore};

@@ -15,8 +15,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    BindingKey, Clock, Message, MessageId, MessageStage, Name, Placement, PutTarget, ReadLimit,
-    Store, StoredMessage, SystemClock, Timestamp, Topic, View,
+    BindingKey, Clock, DeliveryStore as _, Message, MessageId, MessageStage, Name, Placement,
+    PutTarget, ReadLimit, StoredMessage, SystemClock, Timestamp, Topic, View,
 };
 use bridge_postgres::PostgresSettings;
 use bridge_queue_postgres::{PostgresDatabase, QueueOwner, SharedStore};
