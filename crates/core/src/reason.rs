@@ -165,7 +165,7 @@ pub enum Reason {
     InvalidBundle,
 }
 
-/// All reasons that are not reason codes of a broker.
+/// The names of all reasons that are not reason codes of a broker. A new reason needs a line here.
 const LOCAL: [(Reason, &str); 18] = [
     // The broker's code 0x95 has the same name on purpose: cause and remedy are the same.
     (Reason::PacketTooLarge, "packet_too_large"),
@@ -189,6 +189,11 @@ const LOCAL: [(Reason, &str); 18] = [
 ];
 
 impl Reason {
+    /// All reasons that are not reason codes of a broker.
+    pub fn local() -> impl Iterator<Item = Self> {
+        LOCAL.iter().map(|(reason, _)| *reason)
+    }
+
     /// The name in `snake_case`, as shown in metrics, logs and the API.
     pub fn as_str(&self) -> Cow<'static, str> {
         if let Self::Broker(code) = self {

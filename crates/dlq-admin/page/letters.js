@@ -12,7 +12,7 @@ const TIMES = [['', 'any time'], ['15m', 'the last 15 min'], ['1h', 'the last ho
     typed. */
 const REASONS = [
   'not_authorized', 'payload_format_invalid', 'topic_name_invalid', 'quota_exceeded', 'packet_too_large', 'implementation_specific_error',
-  'unspecified_error', 'topic_invalid', 'retain_unavailable', 'suspected_refusal', 'suspected_too_large', 'expired', 'step_failed', 'retries_exhausted', 'binding_removed', 'too_many_hops', 'invalid_bundle',
+  'unspecified_error', 'topic_invalid', 'retain_unavailable', 'qos_unavailable', 'suspected_refusal', 'suspected_too_large', 'expired', 'step_failed', 'retries_exhausted', 'binding_removed', 'too_many_hops', 'invalid_bundle',
   'forbidden', 'not_found', 'too_large', 'rejected', 'given_up_by_operator',
 ];
 const COLUMNS = [['Select', 'unseen'], ['Topic'], ['Reason'], ['Binding'], ['Given up'], ['Attempts', 'num'], ['Size', 'num']];

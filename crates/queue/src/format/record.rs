@@ -314,56 +314,41 @@ fn encode_refusals(
     last: Timestamp,
     attempts: u32,
 ) {
-    let (tag, code) = match reason {
-        Reason::Broker(code) => (0, code.get()),
-        Reason::PacketTooLarge => (1, 0),
-        Reason::TopicInvalid => (2, 0),
-        Reason::RetainUnavailable => (3, 0),
-        Reason::QosUnavailable => (4, 0),
-        Reason::SuspectedRefusal => (5, 0),
-        Reason::Expired => (6, 0),
-        Reason::StepFailed => (7, 0),
-        Reason::RetriesExhausted => (8, 0),
-        Reason::BindingRemoved => (9, 0),
-        Reason::TooManyHops => (10, 0),
-        Reason::GivenUpByOperator => (11, 0),
-        Reason::Refused(Refusal::Forbidden) => (12, 0),
-        Reason::Refused(Refusal::NotFound) => (13, 0),
-        Reason::Refused(Refusal::TooLarge) => (14, 0),
-        Reason::Refused(Refusal::Rejected) => (15, 0),
-        Reason::DestinationFailed => (16, 0),
-        Reason::InvalidBundle => (17, 0),
-        Reason::SuspectedTooLarge => (18, 0),
-    };
+    let [tag, code] = encode_reason(reason);
     out.extend_from_slice(&[tag | flags, code]);
     out.extend_from_slice(&first.as_millis().to_le_bytes());
     out.extend_from_slice(&last.as_millis().to_le_bytes());
     out.extend_from_slice(&attempts.to_le_bytes());
 }
 
+const fn encode_reason(reason: Reason) -> [u8; 2] {
+    match reason {
+        Reason::Broker(code) => [0, code.get()],
+        Reason::PacketTooLarge => [1, 0],
+        Reason::TopicInvalid => [2, 0],
+        Reason::RetainUnavailable => [3, 0],
+        Reason::QosUnavailable => [4, 0],
+        Reason::SuspectedRefusal => [5, 0],
+        Reason::Expired => [6, 0],
+        Reason::StepFailed => [7, 0],
+        Reason::RetriesExhausted => [8, 0],
+        Reason::BindingRemoved => [9, 0],
+        Reason::TooManyHops => [10, 0],
+        Reason::GivenUpByOperator => [11, 0],
+        Reason::Refused(Refusal::Forbidden) => [12, 0],
+        Reason::Refused(Refusal::NotFound) => [13, 0],
+        Reason::Refused(Refusal::TooLarge) => [14, 0],
+        Reason::Refused(Refusal::Rejected) => [15, 0],
+        Reason::DestinationFailed => [16, 0],
+        Reason::InvalidBundle => [17, 0],
+        Reason::SuspectedTooLarge => [18, 0],
+    }
+}
+
 fn decode_reason([tag, code]: [u8; 2]) -> Result<Reason, DecodeError> {
-    Ok(match tag {
-        0 => Reason::Broker(ReasonCode::new(code)),
-        1 => Reason::PacketTooLarge,
-        2 => Reason::TopicInvalid,
-        3 => Reason::RetainUnavailable,
-        4 => Reason::QosUnavailable,
-        5 => Reason::SuspectedRefusal,
-        6 => Reason::Expired,
-        7 => Reason::StepFailed,
-        8 => Reason::RetriesExhausted,
-        9 => Reason::BindingRemoved,
-        10 => Reason::TooManyHops,
-        11 => Reason::GivenUpByOperator,
-        12 => Reason::Refused(Refusal::Forbidden),
-        13 => Reason::Refused(Refusal::NotFound),
-        14 => Reason::Refused(Refusal::TooLarge),
-        15 => Reason::Refused(Refusal::Rejected),
-        16 => Reason::DestinationFailed,
-        17 => Reason::InvalidBundle,
-        18 => Reason::SuspectedTooLarge,
-        _ => return Err(DecodeError("the reason is unknown")),
-    })
+    let mut all = std::iter::once(Reason::Broker(ReasonCode::new(code))).chain(Reason::local());
+    all.find(|reason| matches!(encode_reason(*reason), [it, _] if it == tag))
+        .ok_or(DecodeError("the reason is unknown"))
 }
 
 /// Combines the numbers into as few ranges as possible, in ascending order.

@@ -68,17 +68,7 @@ session: Name::parse("plant").unwrap(),
 fn any_reason() -> impl Strategy<Value = Reason> {
     prop_oneof![
         any::<u8>().prop_map(|code| Reason::Broker(ReasonCode::new(code))),
-        prop::sample::select(vec![
-            Reason::PacketTooLarge,
-            Reason::TopicInvalid,
-            Reason::RetainUnavailable,
-            Reason::QosUnavailable,
-            Reason::SuspectedRefusal,
-            Reason::SuspectedTooLarge,
-            Reason::Expired,
-            Reason::StepFailed,
-            Reason::RetriesExhausted,
-        ]),
+        prop::sample::select(Reason::local().collect::<Vec<_>>()),
     ]
 }
 
