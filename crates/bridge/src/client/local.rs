@@ -169,6 +169,7 @@ impl LocalServer<'_> {
         } else {
             trail
         };
+        let stored = self.store.bindings();
         let at_rest = OfflineRuntime::open(
             &self.described.routes,
             self.store,
@@ -178,7 +179,7 @@ impl LocalServer<'_> {
         let folder = || Arc::new(StateFolder::of_data_dir(self.folder)) as _;
         let state = self.config.map_or_else(folder, bridge_service::state_of);
         let recorder = Arc::new(QueueRecorder::new(state, true));
-        match recorder.read(&self.described.routes).await {
+        match recorder.read(&self.described.routes, &stored).await {
             Ok(()) => {}
             // A search says by itself that it cannot read the database.
             Err(_) if self.config.and_then(Config::shared_queue).is_some() => {}

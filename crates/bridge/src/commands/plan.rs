@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use bridge_config::{ConfigErrors, SourceFile};
-use bridge_core::{Clock as _, SystemClock};
+use bridge_core::{Clock as _, Store as _, SystemClock};
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::ReloadPlan;
 use bridge_queue::{JournalSnapshot, ReadOnlyStore};
@@ -175,7 +175,7 @@ fn compare(old: &Config, new: &Config) -> anyhow::Result<ReloadPlan> {
         }
         let store = ReadOnlyStore::new(JournalSnapshot::of(&old.data_dir)?);
         let recorder = QueueRecorder::new(bridge_service::state_of(old), false);
-        let read = recorder.read(&new.routes).await;
+        let read = recorder.read(&new.routes, &store.bindings()).await;
         read.context("cannot read the record of the reassigned queues")?;
         let stored = StoredQueues {
             store: &store,

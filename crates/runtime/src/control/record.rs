@@ -104,7 +104,10 @@ impl ControlShared {
     /// Reads the record now. Another replica may just have given a queue to a binding.
     pub(super) async fn refresh_names(&self) -> Result<(), ControlError> {
         if let Some(recorder) = self.recorder.get().filter(|it| it.is_shared()) {
-            recorder.read(&self.topology.current().routes).await?;
+            let stored = self.queues.store.bindings();
+            recorder
+                .read(&self.topology.current().routes, &stored)
+                .await?;
             self.use_names(&self.topology.current().routes);
         }
         Ok(())

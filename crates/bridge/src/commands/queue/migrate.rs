@@ -350,7 +350,7 @@ impl<'a> Migration<'a> {
             }
         };
         let copied = async {
-            source.read(&self.config.routes).await?;
+            source.read(&self.config.routes, &[]).await?;
             target.edit(&edit).await
         };
         copied

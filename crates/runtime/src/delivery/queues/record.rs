@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, StateStore, StoreError};
+use bridge_core::{BindingKey, QueueId, StateStore, StoreError};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Mutex, watch};
 use tokio::time::timeout;
@@ -66,10 +66,21 @@ impl QueueRecord {
         self.reassigned.insert(from, to);
     }
 
-    /// Gives each binding the queue with its ids, even if that was reassigned.
-    pub(crate) fn claim(&mut self, routes: &[RouteSpec]) {
+    /// Gives each binding the queue with its ids, even if that was reassigned. Of the `stored` keys,
+    /// those of older versions have no session; they go to the binding with their id, once.
+    fn claim(&mut self, routes: &[RouteSpec], stored: &[BindingKey]) {
+        let old: BTreeSet<_> = stored
+            .iter()
+            .filter(|it| QueueId::of(it).is_none())
+            .collect();
         for spec in routes.iter().flat_map(|route| &route.bindings) {
-            self.reassigned.remove(&spec.queue_key.to_string());
+            let queue = spec.queue_key.to_string();
+            if let Some(old) = old.get(&QueueId::binding_of(&spec.queue_key)) {
+                self.reassigned
+                    .entry(old.to_string())
+                    .or_insert_with(|| queue.clone());
+            }
+            self.reassigned.remove(&queue);
         }
     }
 
@@ -113,14 +124,18 @@ impl QueueRecorder {
         self.known.borrow().clone()
     }
 
-    /// Reads the record and [claims](QueueRecord::claim) the queues of `routes`, but writes nothing.
+    /// Reads the record and gives the bindings of `routes` their queues, but writes nothing.
     ///
     /// # Errors
     /// The store has failed or has not answered.
-    pub async fn read(&self, routes: &[RouteSpec]) -> Result<(), StoreError> {
+    pub async fn read(
+        &self,
+        routes: &[RouteSpec],
+        stored: &[BindingKey],
+    ) -> Result<(), StoreError> {
         self.call(STORE_TIMEOUT, async {
             let mut record = QueueRecord::parse(self.state.load(DOCUMENT).await?.as_deref());
-            record.claim(routes);
+            record.claim(routes, stored);
             Ok(record)
         })
         .await
@@ -137,7 +152,7 @@ impl QueueRecorder {
     ) -> Result<(), StoreError> {
         let update = self.state.update(DOCUMENT, |text| {
             let mut record = QueueRecord::parse(text);
-            record.claim(routes);
+            record.claim(routes, stored);
             // Other replicas may have other bindings and other messages.
             if !self.is_shared {
                 let specs = || routes.iter().flat_map(|route| &route.bindings);
