@@ -314,10 +314,12 @@ impl MessageHandler for DeliveryHandler {
             }
         };
         if publish.subscription_ids.is_empty()
-            && (self.shared.drop_counter.take(&self.shared, &message)
-                || self.is_late_fetch_copy(&message))
+            && self.shared.drop_counter.take(&self.shared, &message)
         {
             return receipt.settled();
+        }
+        if publish.subscription_ids.is_empty() && self.is_late_fetch_copy(&message) {
+            return self.shared.counters.overlap_copies.add(1);
         }
         let is_own = self.shared.writer.order().unmark(&mut message);
         // Without a fetch, a replay of our own value looks like an echo. A restore needs it.
