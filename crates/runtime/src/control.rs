@@ -155,8 +155,6 @@ pub(crate) struct ControlShared {
     store: Arc<dyn Store>,
     pub(crate) queues: Arc<BindingQueues>,
     recorder: OnceLock<Arc<QueueRecorder>>,
-    /// The queues of the bindings that the record had as paused when it was last followed.
-    recorded_pauses: Mutex<BTreeSet<BindingKey>>,
     clock: Arc<dyn Clock>,
     metrics: RuntimeMetrics,
     /// Records what became of each message.
@@ -205,7 +203,6 @@ impl ControlShared {
         Arc::new(Self {
             queues: store.clone(),
             recorder: OnceLock::new(),
-            recorded_pauses: Mutex::default(),
             status: StatusReader::new(
                 topology.clone(),
                 store.clone(),

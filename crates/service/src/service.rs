@@ -189,7 +189,7 @@ impl Service {
             warn!(
                 event = "queue_record_unavailable",
                 %error,
-                "cannot read or write the record of the queues; retrying; until then, reassigned queues may wait"
+                "cannot read or write the record of the queues; retrying; until then, paused bindings may send, and reassigned queues may wait"
             );
         }
 
@@ -245,7 +245,6 @@ impl Service {
         service.start_missing(config)?;
         service.start_drains(config);
         service.start_background();
-        // Now the bindings exist, and those with a recorded pause must not send.
         control.use_record(&service.recorder);
         if let Some(replica) = service.storage.replica() {
             replica.begin();

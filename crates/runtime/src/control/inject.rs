@@ -146,7 +146,7 @@ impl Control {
     /// was running before.
     ///
     /// A pause ends with [`Control::resume`], or with the process unless
-    /// [`Control::record_pause`] is called too.
+    /// [`Control::record_pauses`] is called too.
     ///
     /// # Errors
     ///
@@ -170,7 +170,11 @@ impl Control {
         let shared = self.running()?;
         let served = shared.topology.binding(binding);
         let served = served.ok_or(ControlError::NoSuchBinding)?;
-        Ok(served.pause(paused))
+        let apply = |paused| served.pause(paused);
+        Ok(match shared.recorder.get() {
+            Some(recorder) => recorder.with_pause(&served.queue_key, Some(paused), apply),
+            None => apply(paused),
+        })
     }
 }
 

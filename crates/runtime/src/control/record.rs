@@ -1,6 +1,5 @@
 //! What operators change in the record of the queues: pauses, and the binding of a queue.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +8,7 @@ use tokio::time::timeout;
 use tracing::info;
 
 use super::{Control, ControlError, ControlShared};
+use crate::delivery::binding::RunningBinding;
 use crate::{QueueNames, QueueRecord, QueueRecorder, RouteSpec};
 
 /// How long a move waits until a removed binding has ended.
@@ -21,7 +21,9 @@ impl Control {
         if let Ok(shared) = self.running() {
             shared.recorder.get_or_init(|| recorder.clone());
             shared.use_names(&shared.topology.current().routes);
-            shared.follow_pauses(&recorder.record());
+            for binding in shared.topology.current().bindings.values() {
+                shared.follow_pause(binding);
+            }
         }
     }
 
@@ -31,20 +33,18 @@ impl Control {
         shared.map_or_else(|| name.clone(), |shared| shared.queues.queue_key(name))
     }
 
-    /// Makes a pause or its end last beyond a restart, and reach the replicas that share the store.
+    /// Makes the pauses and their ends last beyond a restart, and reach the replicas that share the store.
     ///
     /// # Errors
     ///
     /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::NotRecorded`].
-    pub async fn record_pause(&self, key: &BindingKey, paused: bool) -> Result<(), ControlError> {
-        let (shared, queue) = (self.running()?, self.queue_key(key));
-        if let Some(recorder) = shared.recorder.get() {
-            let edit = |record: &mut QueueRecord| record.set_paused(&queue, paused);
+    /// They then hold in this process, and the next write of the record saves them.
+    pub async fn record_pauses(&self) -> Result<(), ControlError> {
+        if let Some(recorder) = self.running()?.recorder.get() {
             recorder
-                .edit(&edit)
+                .edit(&|_| {})
                 .await
                 .map_err(ControlError::NotRecorded)?;
-            shared.follow_pauses(&recorder.record());
         }
         Ok(())
     }
@@ -81,23 +81,19 @@ impl Control {
 }
 
 impl ControlShared {
-    /// Pauses and resumes the bindings whose entries in `record` have changed since the last call. So a
-    /// pause that could not be recorded stays.
-    fn follow_pauses(&self, record: &QueueRecord) {
-        let (mut followed, topology) = (self.recorded_pauses.lock(), self.topology.current());
-        let recorded: BTreeSet<_> = record.paused().collect();
-        let before = std::mem::take(&mut *followed);
-        for (name, binding) in &topology.bindings {
-            let paused = recorded.contains(&binding.queue_key);
-            followed.extend(paused.then(|| binding.queue_key.clone()));
-            if paused != before.contains(&binding.queue_key) && binding.pause(paused) {
-                info!(
-                    event = "pause_followed",
-                    binding = %name,
-                    paused,
-                    "an operator has asked another replica or an earlier run for this"
-                );
-            }
+    /// Pauses or resumes `binding`, as the record says.
+    pub(crate) fn follow_pause(&self, binding: &RunningBinding) {
+        let Some(recorder) = self.recorder.get() else {
+            return;
+        };
+        let follow = |paused| binding.pause(paused).then_some(paused);
+        if let Some(paused) = recorder.with_pause(&binding.queue_key, None, follow) {
+            info!(
+                event = "pause_followed",
+                binding = %binding.config().key,
+                paused,
+                "an operator has asked another replica or an earlier run for this"
+            );
         }
     }
 

@@ -167,6 +167,7 @@ impl Runtime {
         let (store, clock) = (self.store.clone(), self.overview.clock.clone());
         let binding = RunningBinding::new(config, sink.clone(), share, wake, store, clock.clone());
         let binding = Arc::new(binding);
+        self.control.follow_pause(&binding);
         let work = worker::run(binding.clone(), self.stop_workers.clone());
         self.workers.spawn(process_task(clock, work));
         binding

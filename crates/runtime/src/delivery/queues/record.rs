@@ -33,6 +33,8 @@ pub struct QueueRecorder {
     state: Arc<dyn StateStore>,
     is_shared: bool,
     known: watch::Sender<QueueRecord>,
+    /// The pauses and resumes of this process that the store does not have yet.
+    unsaved_pauses: parking_lot::Mutex<BTreeMap<BindingKey, bool>>,
     /// Held during each call, so that an older result never replaces a newer one.
     calling: Mutex<()>,
 }
@@ -40,12 +42,7 @@ pub struct QueueRecorder {
 // === impl QueueRecord ===
 
 impl QueueRecord {
-    /// The queues that an operator has paused.
-    pub(crate) fn paused(&self) -> impl Iterator<Item = BindingKey> {
-        self.paused.iter().filter_map(|queue| queue.parse().ok())
-    }
-
-    pub(crate) fn set_paused(&mut self, queue: &BindingKey, is_paused: bool) {
+    fn set_paused(&mut self, queue: &BindingKey, is_paused: bool) {
         self.paused.remove(&queue.to_string());
         self.paused.extend(is_paused.then(|| queue.to_string()));
     }
@@ -110,6 +107,7 @@ impl QueueRecorder {
             state,
             is_shared,
             known: watch::Sender::default(),
+            unsaved_pauses: parking_lot::Mutex::default(),
             calling: Mutex::default(),
         }
     }
@@ -122,6 +120,20 @@ impl QueueRecorder {
     /// The record as it was last read.
     pub fn record(&self) -> QueueRecord {
         self.known.borrow().clone()
+    }
+
+    /// Calls `apply` with whether `queue` is paused, after setting that to `wanted`. No other call
+    /// comes in between. The change holds at once, and each write saves it until one succeeds.
+    pub(crate) fn with_pause<T>(
+        &self,
+        queue: &BindingKey,
+        wanted: Option<bool>,
+        apply: impl FnOnce(bool) -> T,
+    ) -> T {
+        let mut unsaved = self.unsaved_pauses.lock();
+        unsaved.extend(wanted.map(|paused| (queue.clone(), paused)));
+        let recorded = || self.known.borrow().paused.contains(&queue.to_string());
+        apply(unsaved.get(queue).copied().unwrap_or_else(recorded))
     }
 
     /// Reads the record and gives the bindings of `routes` their queues, but writes nothing.
@@ -150,8 +162,7 @@ impl QueueRecorder {
         routes: &[RouteSpec],
         stored: &[BindingKey],
     ) -> Result<(), StoreError> {
-        let update = self.state.update(DOCUMENT, |text| {
-            let mut record = QueueRecord::parse(text);
+        let edit = |record: &mut QueueRecord| {
             record.claim(routes, stored);
             // Other replicas may have other bindings and other messages.
             if !self.is_shared {
@@ -164,14 +175,13 @@ impl QueueRecorder {
                     .retain(|from, _| from.parse().is_ok_and(|it| stored.contains(&it)));
             }
             self.known.send_replace(record.clone());
-            (record.to_text(), record)
-        });
+        };
         let limit = if self.is_shared {
             STORE_TIMEOUT
         } else {
             DISK_TIMEOUT
         };
-        self.call(limit, update).await
+        self.call(limit, self.update(&edit)).await
     }
 
     /// Changes the record, and saves it.
@@ -179,12 +189,27 @@ impl QueueRecorder {
     /// # Errors
     /// The store has failed or has not answered.
     pub async fn edit(&self, edit: &(dyn Fn(&mut QueueRecord) + Sync)) -> Result<(), StoreError> {
+        self.call(STORE_TIMEOUT, self.update(edit)).await
+    }
+
+    async fn update(
+        &self,
+        edit: &(dyn Fn(&mut QueueRecord) + Sync),
+    ) -> Result<QueueRecord, StoreError> {
+        let pauses = self.unsaved_pauses.lock().clone();
         let update = self.state.update(DOCUMENT, |text| {
             let mut record = QueueRecord::parse(text);
+            for (queue, paused) in &pauses {
+                record.set_paused(queue, *paused);
+            }
             edit(&mut record);
             (record.to_text(), record)
         });
-        self.call(STORE_TIMEOUT, update).await
+        let record = update.await?;
+        let mut unsaved = self.unsaved_pauses.lock();
+        self.known.send_replace(record.clone());
+        unsaved.retain(|queue, paused| pauses.get(queue) != Some(paused));
+        Ok(record)
     }
 
     async fn call(
