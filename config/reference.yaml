@@ -98,7 +98,7 @@ threads: 1
 log_level: info
 
 # The admin API and the operator's page. They show the state of the bridge and manage dead letters. Without this
-# section, both are off.
+# section, only commands on the same machine reach the bridge.
 admin:
   # Address and port. If other machines can reach it, use `tls`, or a proxy in front of it that encrypts.
   listen: 127.0.0.1:8080

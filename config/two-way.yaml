@@ -2,7 +2,6 @@
 # The recipe docs/src/two-way.md explains it.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
-# `status`, `dead-letters` and `reload` need a section `admin`, as in the README.
 
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7-sync }

@@ -1,7 +1,6 @@
 # Sends one message to a chat when a temperature rises above 80 °C. The recipe docs/src/alarms.md explains it.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
-# `status`, `dead-letters` and `reload` need a section `admin`, as in the README.
 
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7-alarms }

@@ -41,13 +41,15 @@ impl AdminSocket {
         data_dir.join(FILE)
     }
 
-    /// Listens in `data_dir`. The caller has locked the folder, so an existing socket is that of a
-    /// killed bridge.
+    /// Listens in `data_dir`. The socket of a killed bridge is replaced.
     ///
     /// # Errors
-    /// The folder cannot be written, or its file system has no sockets.
+    /// The folder cannot be written, its file system has no sockets, or another bridge listens there.
     pub fn bind(data_dir: &Path) -> io::Result<Self> {
         let (path, address) = (Self::path(data_dir), SocketAddress::of(data_dir)?);
+        if std::os::unix::net::UnixStream::connect(&address.path).is_ok() {
+            return Err(io::ErrorKind::AddrInUse.into());
+        }
         match fs::remove_file(&path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
@@ -134,5 +136,19 @@ impl SocketAddress {
             path: format!("/proc/self/fd/{}/{FILE}", folder.as_raw_fd()).into(),
             _folder: Some(folder),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn the_socket_of_a_running_bridge_is_not_taken() {
+        let folder = tempfile::tempdir().unwrap();
+        let _first = AdminSocket::bind(folder.path()).unwrap();
+        let second = AdminSocket::bind(folder.path()).unwrap_err();
+        assert_eq!(second.kind(), io::ErrorKind::AddrInUse);
+        AdminSocket::connect(folder.path()).await.unwrap();
     }
 }

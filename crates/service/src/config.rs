@@ -148,7 +148,7 @@ struct RootSection {
     #[serde(rename = "tests")]
     _tests: Option<Sections>,
     /// The admin API and the operator's page, which show the state of the bridge and manage dead
-    /// letters; without this section, both are off.
+    /// letters; without this section, only commands on the same machine reach the bridge.
     admin: Option<AdminSection>,
     /// The lease that sessions with `session_mode: exclusive` need: one of several replicas holds it
     /// at a time, and only this replica connects these sessions.

@@ -66,7 +66,14 @@ pub(super) struct Documents {
 }
 
 fn description(build: &Build, files: &Path) -> Result<String> {
-    let usage = String::from_utf8(output(Command::new("du").arg("-sk").arg(files))?.stdout)?;
+    let usage = String::from_utf8(
+        output(
+            Command::new("du")
+                .args(["-sk", "--apparent-size"])
+                .arg(files),
+        )?
+        .stdout,
+    )?;
     let libraries = if build.libraries.is_empty() {
         ""
     } else {

@@ -10,6 +10,10 @@ install -D --mode=644 "$2" "$root/usr/share/doc/bridge/copyright"
 # ldd names no file for a static program.
 for library in $(ldd "$1" 2>/dev/null | grep -o '/[^ ]*'); do
     install -D "$library" "$root$library"
+    # The licence of the Debian package that has this library.
+    package=$(dpkg-query --search "*/${library##*/}" | head -1 | cut -d: -f1)
+    notice=/usr/share/doc/$package/copyright
+    [ ! -f "$notice" ] || install -D --mode=644 "$notice" "$root$notice"
 done
 mkdir -p "$root/etc/ssl/certs" "$root/var/lib" "$3/data"
 # Only public authorities: this machine may trust others as well.

@@ -70,7 +70,18 @@ impl Tree {
     pub(super) fn tar(&self, name: &str) -> Result<Vec<u8>> {
         let mut tar = tar::Builder::new(Vec::new());
         tar.mode(tar::HeaderMode::Deterministic);
-        tar.append_dir_all(name, self.path())?;
+        // In the order of the names, so that equal files give an equal archive.
+        let mut paths = vec![self.path().to_owned()];
+        while let Some(path) = paths.pop() {
+            let inner = Path::new(name).join(path.strip_prefix(self.path())?);
+            tar.append_path_with_name(&path, inner)?;
+            if path.is_dir() {
+                for entry in path.read_dir()? {
+                    paths.push(entry?.path());
+                }
+                paths.sort_by(|a, b| b.cmp(a));
+            }
+        }
         Ok(tar.into_inner()?)
     }
 }

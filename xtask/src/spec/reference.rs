@@ -66,7 +66,7 @@ pub(super) fn chapter(schema: &Value) -> Result<String> {
     // A setting that several groups have is explained in the first of them.
     let mut explained: Vec<(Setting<'_>, &str)> = Vec::new();
     let groups = groups(schema)?;
-    lines.push("\n## The twenty that most files need\n".to_owned());
+    lines.push("\n## Common settings\n".to_owned());
     lines.extend(usual(&groups)?);
     lines.push("\nThe rest of this page has all settings. Most of the others are for other protocols, for replicas, or for tuning.".to_owned());
     for group in &groups {

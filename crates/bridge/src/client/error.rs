@@ -212,10 +212,14 @@ impl ClientError {
                  Without a bridge, `dead-letters` reads with --data-dir and changes with --offline"
                     .to_owned(),
             ),
-Self::Socket { .. } if self.is_unanswered() => Some(
-"does the bridge run, and with this `data_dir`? Without a bridge, `dead-letters` reads with \
-                 --data-dir and changes with --offline".to_owned()),
-Self::Socket { .. } => Some("run this as the user of the bridge, or with sudo".to_owned()),
+            Self::Socket { .. } if self.is_unanswered() => Some(
+                "does the bridge run, and with this `data_dir`? Without a bridge, `dead-letters` reads with \
+                 --data-dir and changes with --offline"
+                    .to_owned(),
+            ),
+            Self::Socket { .. } => {
+                Some("run this as the user of the bridge, or with sudo".to_owned())
+            }
             Self::Tls { place, .. } => Some(format!(
                 "for a certificate of your own, use --ca-file; the certificate has to contain the \
                  name `{}`. If `admin` has no `tls`, use http://",

@@ -42,12 +42,12 @@ fn client(args: &ConnectionArgs) -> anyhow::Result<ApiConnection> {
         (of_url(&url, from)?, None)
     } else {
         let path = args.config_file_or(&format!("--url or --config, or set {URL} or"))?;
-        // Whoever brings a token wants to act with its name and its role.
+        // With a token, use the network API, so that its name and its role apply.
         let has_token = args.token_file.is_some() || variable(TOKEN)?.is_some();
         match AdminAccess::read(&path)?.filter(|it| has_token || it.token.is_some()) {
             Some(access) => of_config(path, access)?,
-            None if args.token_file.is_some() => bail!(UsageError(format!(
-                "{} has no `admin`, so its bridge takes no token: leave out --token-file, or use --url",
+            None if has_token => bail!(UsageError(format!(
+                "{} has no `admin`, so its bridge takes no token: leave out --token-file and {TOKEN}, or use --url",
                 path.display()
             ))),
             None => return Ok(ApiConnection::at_socket(data_dir(&path)?, args.timeout)),

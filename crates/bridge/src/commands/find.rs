@@ -6,9 +6,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
-use bridge_core::Clock as _;
 use bridge_core::quantity::TimeSpec;
-use bridge_core::{MessageId, Name, SystemClock, TopicFilter};
+use bridge_core::{Clock as _, MessageId, Name, SystemClock, TopicFilter};
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{MessageQuery, MessageView};
 use bridge_runtime::{MessageState, PayloadDigest};
@@ -124,7 +123,7 @@ impl FindArgs {
     }
 }
 
-/// Asks the bridge. If the bridge does not run or has no admin API, reads its data folder or the
+/// Asks the bridge. If the bridge does not run, reads its data folder or the
 /// database of its shared queue instead.
 pub(super) fn run(args: &FindArgs) -> anyhow::Result<ExitCode> {
     let query = args.query()?;

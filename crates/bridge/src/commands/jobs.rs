@@ -43,7 +43,7 @@ pub(crate) enum JobsCommand {
 /// The arguments that choose a job.
 #[derive(Debug, Args)]
 pub(crate) struct JobArgs {
-    /// The id of the job, as `show` shows it
+    /// The id of the job; see `jobs show`
     #[arg(value_parser = parse_job_id)]
     id: MessageId,
     #[command(flatten)]

@@ -44,9 +44,15 @@ pub(super) fn run(args: &StatusArgs) -> anyhow::Result<ExitCode> {
         if error.downcast_ref().is_some_and(ClientError::is_unanswered)
             && let Some(file) = remote::config_file_in_use(&args.source.connection)
             && let Ok(folder) = remote::data_dir(&file)
-            && JournalSnapshot::exists(&folder)
+            && let Ok(snapshot) = JournalSnapshot::of(&folder)
         {
-            folder::print(&JournalSnapshot::of(&folder)?, args.json)?;
+            if !args.json {
+                crate::output::eprint(format!(
+                    "this is the journal in {}; a queue in another store is not shown\n",
+                    folder.display()
+                ))?;
+            }
+            folder::print(&snapshot, args.json)?;
         }
         Err(error)
     })

@@ -1,4 +1,4 @@
-//! The result of opening a journal, for the log, the metrics and `inspect`.
+//! The result of opening a journal, for the log, the metrics and `journal verify`.
 
 use std::fmt;
 use std::ops::Range;

@@ -108,7 +108,7 @@ pub(crate) fn head(yaml: &mut YamlWriter, id: &str, data_dir: &str) {
     yaml.comment("Messages wait in this folder while their destination is unavailable.");
     yaml.text("data_dir", Some(data_dir));
     yaml.empty_line();
-    yaml.comment("For `mqtt-bridge status` and the operator's page, and for `mqtt-bridge health` and /metrics:");
+    yaml.comment("For the operator's page, and for /metrics:");
     yaml.comment("Make the token with `openssl rand -hex 16 > admin.token`.");
     yaml.comment(r#"admin: { listen: "127.0.0.1:8080", token_file: admin.token }"#);
     yaml.comment(r#"monitor: { listen: "127.0.0.1:9090" }"#);

@@ -135,7 +135,7 @@ fn footer(
         // The name may be mistyped. It is not an error, because a removed binding keeps its dead letters.
         text.line(match (&query.route, &query.binding) {
             (None, None) => "no dead letters",
-            _ => "no dead letters match; `mqtt-bridge status` shows the names of the bindings that have some",
+            _ => "no dead letters match; `mqtt-bridge status --data-dir FOLDER` shows the names of the bindings that have some",
         });
     } else if total.total > shown as u64 {
         let least = if total.total_is_exact {
