@@ -170,6 +170,7 @@ fn build(target: &str, report: &mut Report) -> Result<Build> {
     let arguments = format!("build --locked --package bridge {features} --profile dist");
     let mut step = TaskStep::cargo("build", &format!("{arguments} --target {target}"));
     setup::provide(setup::BUILD, setup::Consent::Given)?;
+    setup::provide(&[setup::PODMAN], setup::Consent::Given)?;
     let cpu = target.split('-').next().unwrap_or_default();
     let mut compiler = "cc".to_owned();
     if cpu != std::env::consts::ARCH {

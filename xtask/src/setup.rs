@@ -10,7 +10,9 @@ use std::process::Command;
 use anyhow::{Context, Result, bail};
 use bridge_testkit::{AEDES_VERSION, aedes_folder, find_program};
 
-pub(crate) use self::requirements::{BUILD, CHECKS, SCHEMATHESIS, TESTS, schemathesis_folder};
+pub(crate) use self::requirements::{
+    BUILD, CHECKS, PODMAN, SCHEMATHESIS, TESTS, schemathesis_folder,
+};
 use crate::step::{cargo, shown, tools};
 
 /// Something that a test or a check needs.

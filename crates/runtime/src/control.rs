@@ -20,7 +20,6 @@ mod resync;
 mod scan;
 mod waiting;
 
-use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock, Weak};
 
 use bridge_core::{

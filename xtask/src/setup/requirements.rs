@@ -265,13 +265,7 @@ pub(crate) const CHECKS: &[Requirement] = &[
         is_met: || has("systemd-nspawn"),
         only_for: None,
     },
-    Requirement {
-        name: "podman",
-        why: "it builds and tries the image",
-        origin: Origin::Apt("podman"),
-        is_met: || has("podman"),
-        only_for: None,
-    },
+    PODMAN,
     Requirement {
         name: "runc",
         why: "it tries the image",
@@ -298,3 +292,12 @@ pub(crate) const SCHEMATHESIS: &[&str] = &["schemathesis==4.32.5"];
 pub(crate) fn schemathesis_folder() -> PathBuf {
     root().join("target/schemathesis")
 }
+
+/// Builds the image.
+pub(crate) const PODMAN: Requirement = Requirement {
+    name: "podman",
+    why: "it builds and tries the image",
+    origin: Origin::Apt("podman"),
+    is_met: || has("podman"),
+    only_for: None,
+};

@@ -45,6 +45,24 @@ async fn every_replica_shows_the_bindings_of_all_and_pauses_them() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_pause_during_an_outage_of_the_database_reaches_the_others_afterwards() {
+    let mut group = Group::start(2, Reading::Shared).await;
+    group.database.stop().await;
+    group.ask(0, "POST", "bindings/all/out/pause", "").await;
+    group.database.restart().await;
+    for (asked, paused) in [(1, true), (0, false)] {
+        wait_for("it follows", TIMEOUT, async || {
+            let list = group.ask(asked, "GET", "bindings", "").await;
+            (list["items"][0]["paused"] == paused).then_some(())
+        })
+        .await;
+        group
+            .ask(asked, "POST", "bindings/all/out/resume", "")
+            .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i21_what_is_redriven_on_standby_is_sent_once_by_the_active_replica() {
     const MESSAGES: usize = 20;
     let group = Group::start(2, Reading::Exclusive).await;
