@@ -1794,6 +1794,13 @@ components:
           properties:
             $ref: "#/components/schemas/PropertiesView"
             description: The MQTT 5 properties.
+          stage:
+            type:
+            - string
+            - "null"
+            description: |-
+              `before_steps` if a redrive runs the steps, `invalid_bundle` for a bundle that could not be
+              unpacked. Absent if the message can be sent as it is.
       description: One dead letter with its payload.
     DeadLetterPage:
       type: object

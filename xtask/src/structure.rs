@@ -72,10 +72,11 @@ fn imports(src: &Path) -> Imports {
     all.retain(|module, _| !["lib", "main", "bin", "testing"].contains(&module.as_str()));
     let mut owners: BTreeMap<_, _> = all.keys().map(|it| (it.clone(), it.clone())).collect();
     let library = Some(src.join("lib.rs")).filter(|it| it.exists());
+    let library = format!("\n{}", library.map(|it| code(&it)).unwrap_or_default());
     for export in library
-        .map(|it| code(&it))
-        .unwrap_or_default()
-        .split("use ")
+        .replace("\npub use ", "\nuse ")
+        .split("\nuse ")
+        .skip(1)
     {
         let statement = export.split(';').next().unwrap();
         let mut words = statement.split(|c| !is_word(c)).filter(|it| *it != "self");
@@ -122,10 +123,9 @@ fn no_crate_has_an_import_circle() {
     let mut sources = vec![root().join("xtask/src")];
     add_sources(&root().join("crates"), &mut sources);
     assert!(sources.len() > 20, "found only {sources:?}");
-    for src in sources {
-        let found = circles(imports(&src));
-        assert!(found.is_empty(), "{}: {found:#?}", src.display());
-    }
+    let found = sources.iter().map(|src| (src, circles(imports(src))));
+    let found: Vec<_> = found.filter(|(_, it)| !it.is_empty()).collect();
+    assert!(found.is_empty(), "{found:#?}");
 }
 
 #[test]

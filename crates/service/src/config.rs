@@ -194,7 +194,10 @@ impl Config {
     /// # Errors
     /// The file cannot be read, or the field is wrong.
     pub fn read_data_dir(path: &Path) -> Result<Option<PathBuf>, ConfigErrors> {
-        read_section(path, "data_dir", |field| Some(field.parse::<FilePath>()?.0))
+        read_section(path, "data_dir", |field| {
+            let path = field.value_of(&bridge_config::Schema::of::<FilePath>())?;
+            Some(serde_json::from_value::<FilePath>(path).ok()?.0)
+        })
     }
 
     /// The id of a session, which is its name by default.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{anyhow, bail};
 use bridge_config::file;
-use bridge_dlq_admin::{AdminAccess, AdminSecret};
+use bridge_dlq_admin::{AdminAccess, AdminSecret, AdminSocket};
 use bridge_net::keys::Secret;
 use bridge_service::Config;
 
@@ -44,7 +44,11 @@ fn client(args: &ConnectionArgs) -> anyhow::Result<ApiConnection> {
         let path = args.config_file_or(&format!("--url or --config, or set {URL} or"))?;
         // With a token, use the network API, so that its name and its role apply.
         let has_token = args.token_file.is_some() || variable(TOKEN)?.is_some();
-        match AdminAccess::read(&path)?.filter(|it| has_token || it.token.is_some()) {
+        let access = match AdminAccess::read(&path) {
+            Err(_) if !has_token && has_socket(&path) => None,
+            access => access?,
+        };
+        match access.filter(|it| has_token || it.token.is_some()) {
             Some(access) => of_config(path, access)?,
             None if has_token => bail!(UsageError(format!(
                 "{} has no `admin`, so its bridge takes no token: leave out --token-file and {TOKEN}, or use --url",
@@ -78,6 +82,12 @@ fn url(args: &ConnectionArgs) -> anyhow::Result<Option<(String, &'static str)>> 
         return Ok(None);
     }
     Ok(variable(URL)?.map(|url| (url, URL)))
+}
+
+/// Whether the data folder of the configuration file has a socket. It leads to the bridge also while
+/// the rest of the file cannot be read.
+pub(crate) fn has_socket(path: &Path) -> bool {
+    data_dir(path).is_ok_and(|folder| AdminSocket::path(&folder).exists())
 }
 
 /// The data folder in the configuration file at `path`.

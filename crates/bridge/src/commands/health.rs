@@ -51,7 +51,10 @@ enum ReadinessLevel {
 pub(crate) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
     let monitor = match &args.url {
         Some(url) => ProbeTarget::Monitor(of_url(url)?),
-        None => of_config(args, MonitorSection::read_address(&args.config.path())?)?,
+        None => match MonitorSection::read_address(&args.config.path()) {
+            Err(_) if remote::has_socket(&args.config.path()) => of_config(args, None)?,
+            listen => of_config(args, listen?)?,
+        },
     };
     let level = args.level.to_possible_value().unwrap_or_default();
     let path = format!("/readyz?level={}", level.get_name());

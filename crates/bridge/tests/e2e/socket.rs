@@ -68,6 +68,7 @@ async fn commands_reach_a_bridge_without_a_listener_also_in_a_deep_folder() {
     let _bridge = start(file).await;
     // A file that is being edited still leads to the bridge.
     installation.edit(|yaml| format!("{yaml}routes: [\n"));
+    assert!(run(file, "health").await.status.success());
     assert_eq!(json(file, "bindings resume all/out").await["changed"], true);
     assert_eq!(arrivals.recv(TIMEOUT).await.unwrap().text(), "waits");
     let actions = json(file, "actions").await.to_string();

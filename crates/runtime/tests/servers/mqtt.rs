@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BindingKey, DeliveryStore as _, Name, QoS, ReadLimit, Reason, ReasonCode, Sink,
-    Source, SourceState, Store as _, StoreError, Subscription, SystemClock, Template, TopicFilter,
-    View,
+    Source, SourceState, StoreError, Subscription, SystemClock, Template, TopicFilter, View,
 };
 use bridge_runtime::{
     BindingSpec, BindingStatus, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode,

@@ -32,6 +32,7 @@ pub mod broker;
 pub mod clock;
 pub mod database;
 pub mod disk;
+mod duration;
 pub mod judge;
 pub mod machine;
 pub mod network;

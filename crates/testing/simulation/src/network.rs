@@ -34,7 +34,7 @@ pub enum Direction {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Link {
     /// How long a byte takes.
-    #[serde(with = "crate::plan::scenario::duration")]
+    #[serde(with = "crate::duration")]
     pub latency: Duration,
     /// Bits per second; `None` is no limit.
     pub bandwidth: Option<u32>,

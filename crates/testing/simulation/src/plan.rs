@@ -92,7 +92,7 @@ pub struct Plan {
     /// shares this queue.
     pub shared: bool,
     /// The longest duration of a sync of the disk, or of a round trip to the database.
-    #[serde(with = "scenario::duration")]
+    #[serde(with = "crate::duration")]
     pub longest_sync: Duration,
     /// The highest size of a journal file.
     pub segment_bytes: u64,
@@ -152,10 +152,10 @@ pub struct Binding {
 #[serde(bound(deserialize = "'de: 'static"))]
 pub struct Fault {
     /// When it begins.
-    #[serde(with = "scenario::duration")]
+    #[serde(with = "crate::duration")]
     pub at: Duration,
     /// How long it lasts.
-    #[serde(with = "scenario::duration")]
+    #[serde(with = "crate::duration")]
     pub lasts: Duration,
     /// The kind of the fault.
     pub trouble: Trouble,
@@ -179,9 +179,9 @@ pub enum Trouble {
     /// A broker refuses some messages forever.
     DeniedForGood(&'static str, Rule),
     /// A broker needs this long to answer.
-    Slow(&'static str, #[serde(with = "scenario::duration")] Duration),
+    Slow(&'static str, #[serde(with = "crate::duration")] Duration),
     /// A broker answers one message after the other, and needs this long for each.
-    Throttled(&'static str, #[serde(with = "scenario::duration")] Duration),
+    Throttled(&'static str, #[serde(with = "crate::duration")] Duration),
     /// A broker takes this many messages a second, and answers the others with 0x97.
     RateLimit(&'static str, u32),
     /// A broker is halted: its connections stay open, but it answers neither them nor new ones.

@@ -24,7 +24,7 @@ fn a_message_is_found_by_its_key_and_by_its_payload() {
     let mut message = message();
     message.payload = r#"{"order": {"id": 4711}}"#.into();
     message.properties.user_properties = vec![("id".to_owned(), long.clone())].into();
-    for (n, setting) in [(0, "/order/id"), (1, "id"), (2, "other")] {
+    for (n, setting) in [(0, ".order.id"), (1, "id"), (2, "other")] {
         let trail = trail.with_key(TrailKey::parse(setting).ok());
         trail.record(&message, || record(n, "t", MessageOutcome::Delivered));
     }

@@ -42,7 +42,7 @@ fn a_removed_setting_names_its_successor() {
         (
             "the old spellings of a field",
             after(
-                BINDING,
+                "        topic: \"plants/7/{topic}\"",
                 "        headers: { site: '{json[/meta/site]}' }\n        steps: [on_change: { ignore: [/time] }]\n    trail_key: /order/id",
             ),
         ),

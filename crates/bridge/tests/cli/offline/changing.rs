@@ -86,7 +86,7 @@ async fn a_bridge_at_work_is_named_and_nothing_is_changed() {
         let holder = format!("(process {} on ", std::process::id());
         assert!(answer.contains("exit status 3"), "{answer}");
         assert!(answer.contains(&holder), "{answer}");
-        assert!(answer.contains("--url"), "{answer}");
+        assert!(answer.contains("leave out --offline"), "{answer}");
     }
     assert_eq!(files(folder.path()), before);
 }

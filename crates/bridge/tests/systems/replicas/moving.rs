@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use bridge_core::{
     DeadLetterInfo, DeferInfo, DeliveryStore as _, Message, MessageId, MessageStage, Name,
-    Placement, PutTarget, Reason, ReasonCode, RedriveOrigin, Store as _, StoredMessage, Timestamp,
-    Topic, View,
+    Placement, PutTarget, Reason, ReasonCode, RedriveOrigin, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_queue::{Journal, JournalOptions, JournalSnapshot};
 use bridge_testkit::{

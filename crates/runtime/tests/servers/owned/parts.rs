@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BindingKey, BoxFuture, Clock, Delivery, DeliveryStore as _, MarkOwnedError, Message,
-    Move, Name, Placement, QoS, ReadLimit, Sink, Source, SourceState, Store, StoreError,
-    StoredEntry, Subscription, Template, Timestamp, Topic, TopicFilter, View,
+    Move, Name, Placement, QoS, ReadLimit, Sink, Source, SourceState, StoreError, StoredEntry,
+    Subscription, Template, Timestamp, Topic, TopicFilter, View,
 };
 use bridge_runtime::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,

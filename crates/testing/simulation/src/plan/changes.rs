@@ -64,7 +64,7 @@ pub enum Activation {
     /// The process reloads it. If it refuses, the operator forces it.
     Reload,
     /// The process is killed this long after it has begun to reload.
-    KilledReload(#[serde(with = "super::scenario::duration")] Duration),
+    KilledReload(#[serde(with = "crate::duration")] Duration),
     /// The process is stopped.
     Stop,
     /// The process is killed.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
 use super::Plan;
+use crate::duration::parse_duration;
 
 /// A scenario that cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -60,7 +61,7 @@ pub(super) enum DeliveryModeDef {
     StoreAndForward,
     Outbox,
     DirectHold {
-        #[serde(with = "duration")]
+        #[serde(with = "crate::duration")]
         send_retry_budget: Duration,
     },
 }
@@ -84,24 +85,6 @@ pub(super) fn leak<'de, D: Deserializer<'de>>(from: D) -> Result<&'de [&'de str]
     Ok(Vec::deserialize(from)?.leak())
 }
 
-fn parse_duration<E: serde::de::Error>(text: &str) -> Result<Duration, E> {
-    let signed: jiff::SignedDuration = text.parse().map_err(E::custom)?;
-    signed.try_into().map_err(E::custom)
-}
-
-/// A duration such as `1.5s`.
-pub(crate) mod duration {
-    use super::{Deserialize as _, Deserializer, Duration, Serializer, parse_duration};
-
-    pub(crate) fn serialize<S: Serializer>(time: &Duration, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_str(&format_args!("{time:?}"))
-    }
-
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Duration, D::Error> {
-        parse_duration(&String::deserialize(from)?)
-    }
-}
-
 /// The limits of a batch.
 pub(super) mod batch {
     use bridge_core::BatchLimits;
@@ -113,7 +96,7 @@ pub(super) mod batch {
     struct BatchLimitsDef {
         max_messages: u16,
         max_bytes: u64,
-        #[serde(with = "super::duration")]
+        #[serde(with = "crate::duration")]
         linger: Duration,
     }
 

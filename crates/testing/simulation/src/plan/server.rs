@@ -24,7 +24,7 @@ pub struct ServerSetup {
     /// Whether all messages of a binding have one address.
     pub fixed_address: bool,
     /// The longest time for a request. The shortest is half of it.
-    #[serde(with = "super::scenario::duration")]
+    #[serde(with = "crate::duration")]
     pub latency: Duration,
     /// The server is overloaded with more requests at a time.
     pub capacity: usize,
