@@ -183,7 +183,9 @@ async fn i18_an_active_that_was_halted_past_its_lease_writes_nothing_more_with_p
 
 /// The store of the lease is away: first for a shorter time than the lease lasts, then for longer.
 async fn without_its_store(store: Store, how: Away) {
-    let mut pair = Pair::with_lease(store, Destination::Exclusive, LONG_TTL).await;
+    // A renewal fails after 24 s at the latest, and the active replica would step down after 36 s.
+    let ttl = Duration::from_secs(45);
+    let mut pair = Pair::with_lease(store, Destination::Exclusive, ttl).await;
     let active = pair.active().await;
     pair.until_logged(active, "session_connected", 2).await;
     let told = |pair: &Pair| {
@@ -191,7 +193,7 @@ async fn without_its_store(store: Store, how: Away) {
     };
     let [failed, _] = told(&pair);
     pair.store.take_away(how).await;
-    wait_until("the active misses it", TIMEOUT, || told(&pair)[0] > failed).await;
+    wait_until("the active misses it", ttl, || told(&pair)[0] > failed).await;
     pair.store.bring_back(how).await;
     wait_until("it is there again", TIMEOUT, || {
         let [failed, recovered] = told(&pair);

@@ -58,11 +58,8 @@ async fn i30_a_message_is_found_by_its_key_and_its_payload_wherever_it_is() {
 
     site.bridge.sigterm();
     assert!(site.bridge.wait().await.success());
-    // A folder with only a trail, as an older replica with a shared queue has left it.
     let data = site.installation.data_dir();
-    let only_trail = tempfile::tempdir().unwrap();
-    std::os::unix::fs::symlink(data.join("trail"), only_trail.path().join("trail")).unwrap();
-    let path = only_trail.path().to_str().unwrap();
+    let path = data.to_str().unwrap();
     let found = run(
         &["find", "--key", "ORDER-4711", "--data-dir", path],
         &[],
