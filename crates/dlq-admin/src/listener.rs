@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Router;
 use bridge_net::http::ServerLimits;
@@ -12,7 +13,7 @@ use hyper::Request;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
-use hyper_util::rt::TokioIo;
+use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
@@ -20,6 +21,9 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use crate::error::{FileError, StartError};
+
+/// How long a local client may take to begin a request. A silent one would keep its place for ever.
+const LOCAL_HEAD_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Where a certificate and its key are, in PEM.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -101,8 +105,11 @@ pub(crate) async fn answer(
         request.extensions_mut().insert(ShutdownToken(stop.clone()));
         routes.call(request)
     });
-    let mut connection =
-        pin!(http1::Builder::new().serve_connection(TokioIo::new(stream), handler));
+    let mut builder = http1::Builder::new();
+    builder
+        .timer(TokioTimer::new())
+        .header_read_timeout(LOCAL_HEAD_TIMEOUT);
+    let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), handler));
     let ended = if let Some(ended) = stop.run_until_cancelled(connection.as_mut()).await {
         ended
     } else {

@@ -151,4 +151,11 @@ mod tests {
         assert_eq!(second.kind(), io::ErrorKind::AddrInUse);
         AdminSocket::connect(folder.path()).await.unwrap();
     }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_silent_client_loses_its_connection() {
+        let (_client, server) = tokio::io::duplex(64);
+        let serving = answer(server, Router::new(), CancellationToken::new());
+        timeout(Duration::from_secs(60), serving).await.unwrap();
+    }
 }

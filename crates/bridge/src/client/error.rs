@@ -213,8 +213,8 @@ impl ClientError {
                     .to_owned(),
             ),
             Self::Socket { .. } if self.is_unanswered() => Some(
-                "does the bridge run, and with this `data_dir`? Without a bridge, `dead-letters` reads with \
-                 --data-dir and changes with --offline"
+                "start the bridge, or use the file that it runs with. `dead-letters` also works without a \
+                 bridge: it reads with --data-dir and changes with --offline"
                     .to_owned(),
             ),
             Self::Socket { .. } => {

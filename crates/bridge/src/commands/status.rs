@@ -48,7 +48,7 @@ pub(super) fn run(args: &StatusArgs) -> anyhow::Result<ExitCode> {
         {
             if !args.json {
                 crate::output::eprint(format!(
-                    "this is the journal in {}; a queue in another store is not shown\n",
+                    "the bridge does not answer; this is what waits in the journal in {}\n",
                     folder.display()
                 ))?;
             }

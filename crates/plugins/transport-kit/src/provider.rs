@@ -14,7 +14,7 @@ use bridge_core::{
 use crate::{Identity, Roles, Session};
 
 const PLACEHOLDERS: &str = "placeholders are {topic}, {topic[1]}, {topic[2..]}, {header[name]}, \
-    {.name}, {payload}, {id}, {received}, {session} and {route}";
+    {.name} for a field of the payload, {payload}, {id}, {received}, {session} and {route}";
 
 /// An entry of the registry: it reads the sessions and the bindings of one protocol. Every
 /// [`Transport`](crate::Transport) is one.

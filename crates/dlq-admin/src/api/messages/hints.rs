@@ -126,7 +126,8 @@ pub(super) fn hints(
             let without: Vec<_> = without.map(|route| route.name.as_str()).collect();
             hints.push(match without.as_slice() {
                 [] => {
-                    "a message has a key only if its route had `trail_key` at that time".to_owned()
+                    "a message has a key only if its route had `trail_key` at that time; there, `.order` is a field \
+                     of the payload, and `order` is a header".to_owned()
                 }
                 [route] => format!("route {route} has no `trail_key`, so its messages have no key"),
                 all => format!(
