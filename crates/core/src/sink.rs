@@ -244,6 +244,8 @@ pub struct Envelope {
     pub folds_header_names: bool,
     /// See [`Outgoing::settings`].
     pub settings: PluginSettings,
+    /// The fields in `settings` that are no templates, as text. Only `explain` uses them.
+    pub shown_settings: Vec<(String, String)>,
     /// The templates of [`Outgoing::parameters`].
     pub parameters: Vec<(String, Template)>,
     /// The key of a message. With `None`, as for MQTT, it is the topic at the destination, and the

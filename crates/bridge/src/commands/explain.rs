@@ -450,7 +450,9 @@ impl<'a> RouteMatch<'a> {
                     .topic
                     .render_topic(&context)
                     .map_err(|e| e.to_string()),
-                parameters: binding.envelope.parameters.iter().map(parameter).collect(),
+                parameters: (binding.envelope.shown_settings.iter().cloned())
+                    .chain(binding.envelope.parameters.iter().map(parameter))
+                    .collect(),
                 headers: binding
                     .envelope
                     .headers

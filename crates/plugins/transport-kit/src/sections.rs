@@ -397,6 +397,14 @@ fn add_parameter(envelope: &mut Envelope, name: &str, value: &Value, field: &Cur
             add_parameter(envelope, &format!("{name}.{key}"), value, &field.at(key));
         }
     }
+    let shown = match value {
+        Value::String(text) => Some(text.clone()),
+        Value::Bool(_) | Value::Number(_) => Some(value.to_string()),
+        Value::Null | Value::Array(_) | Value::Object(_) => None,
+    };
+    envelope
+        .shown_settings
+        .extend(shown.map(|text| (name.to_owned(), text)));
     let text = value.get("template").and_then(Value::as_str);
     let template = text.and_then(|text| accept_template(field, Template::parse(text)));
     envelope
