@@ -228,7 +228,9 @@ async fn a_packet_larger_than_declared_ends_the_connection_and_is_not_read() {
 #[tokio::test]
 async fn a_copy_for_a_fetch_that_comes_after_its_unsuback_is_not_forwarded() {
     let broker = ScriptedBroker::start(|mut connection| async move {
-        connection.accept(&[]).await;
+        connection
+            .accept(&[RawProperty::SubscriptionIdAvailable(1)])
+            .await;
         while let Some(packet) = connection.read_packet().await {
             match packet {
                 RawPacket::Subscribe(it) => {
