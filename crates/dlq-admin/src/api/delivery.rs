@@ -84,7 +84,7 @@ async fn set(
             } else {
                 shared.control.resume(&binding)?
             };
-            let recorded = shared.control.record_pauses().await;
+            let recorded = shared.control.record_pause(&binding).await;
             recorded.map(|()| changed)
         };
         let changed = changed.await.map_err(|error| {

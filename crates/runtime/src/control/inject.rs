@@ -146,7 +146,7 @@ impl Control {
     /// was running before.
     ///
     /// A pause ends with [`Control::resume`], or with the process unless
-    /// [`Control::record_pauses`] is called too.
+    /// [`Control::record_pause`] is called too.
     ///
     /// # Errors
     ///

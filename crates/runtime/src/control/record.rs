@@ -33,16 +33,16 @@ impl Control {
         shared.map_or_else(|| name.clone(), |shared| shared.queues.queue_key(name))
     }
 
-    /// Makes the pauses and their ends last beyond a restart, and reach the replicas that share the store.
+    /// Makes a pause or its end last beyond a restart, and reach the replicas that share the store.
     ///
     /// # Errors
     ///
     /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::NotRecorded`].
-    /// They then hold in this process, and the next write of the record saves them.
-    pub async fn record_pauses(&self) -> Result<(), ControlError> {
+    /// It then holds in this process, and the next write of the record saves it.
+    pub async fn record_pause(&self, key: &BindingKey) -> Result<(), ControlError> {
         if let Some(recorder) = self.running()?.recorder.get() {
             recorder
-                .edit(&|_| {})
+                .save_pause(&self.queue_key(key))
                 .await
                 .map_err(ControlError::NotRecorded)?;
         }

@@ -34,9 +34,16 @@ pub struct QueueRecorder {
     is_shared: bool,
     known: watch::Sender<QueueRecord>,
     /// The pauses and resumes of this process that the store does not have yet.
-    unsaved_pauses: parking_lot::Mutex<BTreeMap<BindingKey, bool>>,
+    unsaved_pauses: parking_lot::Mutex<BTreeMap<BindingKey, LocalPause>>,
     /// Held during each call, so that an older result never replaces a newer one.
     calling: Mutex<()>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct LocalPause {
+    paused: bool,
+    /// Otherwise it ends with the process.
+    should_save: bool,
 }
 
 // === impl QueueRecord ===
@@ -123,7 +130,7 @@ impl QueueRecorder {
     }
 
     /// Calls `apply` with whether `queue` is paused, after setting that to `wanted`. No other call
-    /// comes in between. The change holds at once, and each write saves it until one succeeds.
+    /// comes in between. The change holds in this process at once.
     pub(crate) fn with_pause<T>(
         &self,
         queue: &BindingKey,
@@ -131,9 +138,25 @@ impl QueueRecorder {
         apply: impl FnOnce(bool) -> T,
     ) -> T {
         let mut unsaved = self.unsaved_pauses.lock();
-        unsaved.extend(wanted.map(|paused| (queue.clone(), paused)));
+        unsaved.extend(wanted.map(|paused| {
+            (
+                queue.clone(),
+                LocalPause {
+                    paused,
+                    should_save: false,
+                },
+            )
+        }));
         let recorded = || self.known.borrow().paused.contains(&queue.to_string());
-        apply(unsaved.get(queue).copied().unwrap_or_else(recorded))
+        apply(unsaved.get(queue).map_or_else(recorded, |it| it.paused))
+    }
+
+    /// Saves the pause of `queue`, or its end. If that fails, each later write tries it again.
+    pub(crate) async fn save_pause(&self, queue: &BindingKey) -> Result<(), StoreError> {
+        if let Some(pause) = self.unsaved_pauses.lock().get_mut(queue) {
+            pause.should_save = true;
+        }
+        self.edit(&|_| {}).await
     }
 
     /// Reads the record and gives the bindings of `routes` their queues, but writes nothing.
@@ -196,11 +219,12 @@ impl QueueRecorder {
         &self,
         edit: &(dyn Fn(&mut QueueRecord) + Sync),
     ) -> Result<QueueRecord, StoreError> {
-        let pauses = self.unsaved_pauses.lock().clone();
+        let mut pauses = self.unsaved_pauses.lock().clone();
+        pauses.retain(|_, it| it.should_save);
         let update = self.state.update(DOCUMENT, |text| {
             let mut record = QueueRecord::parse(text);
-            for (queue, paused) in &pauses {
-                record.set_paused(queue, *paused);
+            for (queue, pause) in &pauses {
+                record.set_paused(queue, pause.paused);
             }
             edit(&mut record);
             (record.to_text(), record)
@@ -208,7 +232,7 @@ impl QueueRecorder {
         let record = update.await?;
         let mut unsaved = self.unsaved_pauses.lock();
         self.known.send_replace(record.clone());
-        unsaved.retain(|queue, paused| pauses.get(queue) != Some(paused));
+        unsaved.retain(|queue, pause| pauses.get(queue) != Some(pause));
         Ok(record)
     }
 
