@@ -14,9 +14,9 @@ use crate::{Message, PayloadFormat, QoS, Timestamp, Topic, UserProperties};
 /// The [parameter](crate::Envelope::parameters) of a binding that has the topic of its bundles.
 pub const TOPIC_PARAMETER: &str = "batch.topic";
 /// The largest size of the contents in bytes. A message of the default `max_packet_size` fits in.
-pub(crate) const MAX_CONTENTS: usize = 5 << 20;
+pub const MAX_CONTENTS: usize = 5 << 20;
 /// The highest number of messages in a bundle.
-pub(crate) const MAX_MESSAGES: usize = 30_000;
+pub const MAX_MESSAGES: usize = 30_000;
 
 const MAGIC: [u8; 3] = *b"MQB";
 const VERSION: u8 = 1;

@@ -18,7 +18,7 @@ pub struct MemoryBudget {
 
 impl MemoryBudget {
     /// The smallest budget in bytes.
-    pub(crate) const MIN: u64 = 64 * MIB;
+    pub const MIN: u64 = 64 * MIB;
 
     /// A budget of `bytes`, or of [`Self::MIN`] if that is more.
     pub const fn new(bytes: u64) -> Self {

@@ -36,7 +36,7 @@ pub enum InvalidOwner {
 
 impl LeaseOwner {
     /// The longest name in bytes, which is that of a host name.
-    pub(crate) const LONGEST: usize = 253;
+    pub const LONGEST: usize = 253;
 
     /// A new owner with this replica name and a new boot id.
     ///

@@ -201,7 +201,7 @@ impl Config {
     }
 
     /// The id of a session, which is its name by default.
-    pub(crate) fn session_id<'a>(&'a self, name: &'a Name) -> &'a Name {
+    pub fn session_id<'a>(&'a self, name: &'a Name) -> &'a Name {
         self.session_ids.get(name).unwrap_or(name)
     }
 

@@ -144,7 +144,7 @@ impl OfflineRuntime {
     ///
     /// # Errors
     ///
-    /// The error of [`DeliveryStore::flush`] if the store cannot make the changes durable.
+    /// The error of [`flush`](bridge_core::DeliveryStore::flush) if the store cannot make the changes durable.
     pub async fn end(mut self) -> Result<(), StoreError> {
         self.shared.stop();
         self.shared.stopped().await;
