@@ -25,7 +25,7 @@ impl OutputBuffer {
     }
 
     /// How many bytes there are to write.
-    pub(crate) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         self.length + self.last.len()
     }
 
