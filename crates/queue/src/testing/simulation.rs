@@ -7,7 +7,7 @@
 //!
 //! ```
 //! use std::time::Duration;
-//! use bridge_core::{Seq, Store as _};
+//! use bridge_core::{Seq, DeliveryStore as _};
 //! use bridge_queue::simulation::{NextWake, SimDisk};
 //! use bridge_queue::{Journal, JournalOptions};
 //!
