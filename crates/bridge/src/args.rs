@@ -1,6 +1,7 @@
 //! The options that several commands share, and the parsers of their values.
 
 pub(crate) mod filter;
+pub(crate) mod selection;
 
 use std::env;
 use std::path::{Path, PathBuf};

@@ -22,6 +22,7 @@ mod queue;
 mod reconnect;
 mod record_values;
 mod reload;
+mod resend;
 mod resync;
 mod run;
 mod status;
@@ -90,7 +91,7 @@ enum Command {
     /// Show the state of a bridge: what is wrong, its sessions, and what waits at each binding
     #[command(after_help = exit::HELP)]
     Status(status::StatusArgs),
-    /// Find messages by topic, time, id, key or payload, and say what became of them
+    /// Find messages by what they say, or by topic, time, id or key, and say what became of them
     #[command(after_help = format!("{}\n\n{}", help::FIND, find::EXIT_HELP))]
     Find(Box<find::FindArgs>),
     /// Show messages as they pass through the bridge: delivered, queued, refused or dropped
@@ -116,7 +117,10 @@ enum Command {
     /// List, show, redrive, delete, export or import the dead letters of a bridge or a data folder
     #[command(subcommand)]
     DeadLetters(Box<dead_letters::DeadLettersCommand>),
-    /// Show or cancel jobs, which redrive or delete many dead letters
+    /// Send messages of the archive to one binding again, through its present steps
+    #[command(after_help = format!("{}\n\n{}", help::RESEND, exit::HELP))]
+    Resend(Box<resend::ResendArgs>),
+    /// Show or cancel jobs, which resend messages, or redrive or delete many dead letters
     #[command(subcommand)]
     Jobs(jobs::JobsCommand),
     /// Pause or resume the bindings of a running bridge
@@ -191,6 +195,7 @@ impl Command {
             Self::Journal(command) => journal::run(&command),
             Self::Queue(command) => queue::run(&command),
             Self::DeadLetters(command) => dead_letters::run(&command),
+            Self::Resend(args) => resend::run(&args),
             Self::Jobs(command) => jobs::run(&command),
             Self::Bindings(command) => bindings::run(&command),
             Self::Reconnect(args) => reconnect::run(&args),

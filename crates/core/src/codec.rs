@@ -1,6 +1,10 @@
 //! The binary encoding of the data that the bridge keeps on disk: little-endian numbers,
 //! length-prefixed bytes, and LEB128 for numbers that are mostly small.
 
+mod properties;
+
+pub use self::properties::{decode_properties, decode_single_properties, encode_properties};
+
 /// Bytes that cannot be decoded, with the reason. The caller adds the position where it matters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("cannot decode the bytes: {0}")]

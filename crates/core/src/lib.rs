@@ -78,9 +78,9 @@ pub use step::{
 };
 pub use store::selector::DeadLetterSelector;
 pub use store::{
-    BoxFuture, DeadLetterInfo, DeferInfo, DeliveryStore, MessageStage, Move, MoveResult, Placement,
-    PutTarget, Quantity, ReadFrom, ReadLimit, RedriveOrigin, Store, StoreError, StoreFuture,
-    StoreRoom, StoreUsage, StoredEntry, StoredMessage, View,
+    BoxFuture, DeadLetterInfo, DeferInfo, DeliveryStore, MessageStage, Move, MoveResult,
+    OriginalRef, Placement, PutTarget, Quantity, ReadFrom, ReadLimit, RedriveOrigin, Store,
+    StoreError, StoreFuture, StoreRoom, StoreUsage, StoredEntry, StoredMessage, View,
 };
 pub use template::{
     InvalidTemplate, RenderError, Template, TemplateContext, TemplateProblem, TemplateValue,

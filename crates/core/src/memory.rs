@@ -62,6 +62,11 @@ impl MemoryBudget {
         self.share(12).min(64 * MIB)
     }
 
+    /// For the messages that the archive has not written yet.
+    pub fn archive(self) -> u64 {
+        self.share(2).min(32 * MIB)
+    }
+
     /// For what all bindings know about the topics that wait, and about their deferred messages.
     pub fn waiting_topics(self) -> u64 {
         self.share(12).min(self.cache_limit)
@@ -105,7 +110,7 @@ mod tests {
             let buffers = budget.sources() + budget.bindings();
             let tables = budget.waiting_topics() + budget.retained_topics() + budget.step_state();
             let index = budget.index_entries() * INDEX_ENTRY_BYTES;
-            let reserves = budget.source_reserve() + budget.trail();
+            let reserves = budget.source_reserve() + budget.trail() + budget.archive();
             assert!(buffers + reserves + tables + index < budget.bytes());
             assert!(buffers <= 72 * MIB);
         }

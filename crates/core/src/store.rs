@@ -161,6 +161,12 @@ pub trait Store: DeliveryStore {
         which: DeadLetterSelector,
     ) -> StoreFuture<u64>;
 
+    /// How many dead letters of `binding` have each reason, in any order. Cheap. It is empty if the
+    /// store would have to ask a database. A reason may be there several times.
+    fn dead_letter_reasons(&self, _binding: &BindingKey) -> Vec<(Reason, u64)> {
+        Vec::new()
+    }
+
     /// Whether [`Store::read_dead_letters`] may find something. Replicas that share a store find the
     /// dead letters of all, but count only their own in [`DeliveryStore::usage`].
     fn has_dead_letters(&self, binding: &BindingKey) -> bool {
@@ -177,8 +183,10 @@ pub trait Store: DeliveryStore {
 pub struct StoredMessage {
     /// The id that the message got when it arrived.
     pub id: MessageId,
-    /// The dead letter that this message was redriven from, if any.
+    /// The dead letter that this message was redriven from, or the message that was resent.
     pub cause: Option<RedriveOrigin>,
+    /// The received message that this one was made from. `None` if it is still as it came.
+    pub original: Option<Arc<OriginalRef>>,
     /// What still has to happen before a binding may send the message.
     pub stage: MessageStage,
     /// The session that received the message.
@@ -216,6 +224,17 @@ pub struct RedriveOrigin {
     pub id: MessageId,
     /// How often the message was redriven, including this time.
     pub redrives: u32,
+}
+
+/// Names the received message behind a result of steps or of a resend. A redrive keeps it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OriginalRef {
+    /// The id of the received message, by which the archive has it.
+    pub id: MessageId,
+    /// The value of `trail_key` in the received message; at most 128 bytes.
+    pub key: Option<String>,
+    /// Whether a resend has made the message.
+    pub is_resent: bool,
 }
 
 /// Where a put places a message.
@@ -301,6 +320,24 @@ impl DeadLetterInfo {
 }
 
 impl StoredMessage {
+    /// A message that `session` has received.
+    pub const fn new(id: MessageId, session: Name, received: Timestamp, message: Message) -> Self {
+        Self {
+            id,
+            cause: None,
+            original: None,
+            stage: MessageStage::Ready,
+            session,
+            received,
+            message,
+        }
+    }
+
+    /// The id of the received message, if steps or a resend have made this one from it.
+    pub fn original_id(&self) -> Option<MessageId> {
+        self.original.as_ref().map(|original| original.id)
+    }
+
     /// How often the message was redriven.
     pub fn redrives(&self) -> u32 {
         self.cause.map_or(0, |cause| cause.redrives)

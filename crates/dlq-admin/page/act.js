@@ -5,6 +5,8 @@ import { post, query } from './api.js';
 import { announce, field, h, pill, say, select, table } from './dom.js';
 import { local, localTimes, many, number, visible, words } from './format.js';
 import { startJob } from './jobs.js';
+import { groups, nameOf } from './model.js';
+import { offer } from './resend.js';
 
 /** More dead letters than this become a job, and the page does not wait for them. */
 const AT_ONCE = 1000;
@@ -32,8 +34,8 @@ const OUTCOMES = {
 };
 
 /** Asks for confirmation, makes the change and shows the results. Returns true if something was
-    done. `meant` has `ids`, or `filter` with `total`. It also has `letters`, as far as they are
-    known. */
+    done. `meant` has `ids`, or `filter` with `total`. It also has `letters` and their `groups`, as
+    far as they are known. */
 export function ask(what, meant) {
   return new Promise((resolve) => {
     let done = false;
@@ -86,12 +88,27 @@ function question(what, meant, close) {
       ? 'Each dead letter goes back to the end of the queue of its binding. Other bindings do not get it again.'
       : 'Deleted dead letters cannot be restored. To keep a copy, export them first: mqtt-bridge dead-letters export.'),
     which(meant),
+    redrives && offers(meant, close),
     wait && field('Wait for the results', wait),
     sure && h('p', { class: 'check' }, sure, h('label', { for: 'ask-sure' }, `Yes, delete ${text} for good`)),
     asJob(meant) && h('p', { class: 'hint' }, 'This runs as a job, which continues when you close this page.'),
     said, h('div', { class: 'buttons' }, cancel, act));
   return { form, wait, sure, said, buttons: [act, cancel] };
 }
+
+/** Offers a resend for each binding at which some of the dead letters are results of steps. */
+function offers(meant, close) {
+  if (meant.filter) return (meant.groups ?? []).map((group) => groupOffer(group, meant.filter, close));
+  const results = groups((meant.letters ?? []).filter((letter) => letter.original), nameOf);
+  return [...results].map(([binding, letters]) => {
+    const kept = letters.filter((letter) => letter.original === 'archived').map((letter) => letter.id);
+    const originals = kept.length === 0 ? 'not_kept' : kept.length < letters.length ? 'partly_archived' : 'archived';
+    return offer(originals, binding, { dead_letter_ids: kept }, close);
+  });
+}
+
+/** The offer for those dead letters of a group that match `filter`. */
+export const groupOffer = (group, filter, before) => offer(group.originals, nameOf(group), { dead_letters: { ...filter, reason: group.reason } }, before);
 
 const asJob = (meant) => meant.filter !== undefined && (meant.exact === false || meant.total > AT_ONCE);
 

@@ -1,19 +1,28 @@
-// The jobs that redrive or delete many dead letters: their progress, and how to cancel them.
+// The jobs that resend messages, or redrive or delete many dead letters: their progress, and how to
+// cancel them.
 
 import { get, post } from './api.js';
 import { announce, cell, h, keyed, pill, say, table } from './dom.js';
-import { local, many, number, visible, words } from './format.js';
+import { local, localTimes, many, number, visible, words } from './format.js';
 
-const STATES = { running: 'busy', done: 'good', cancelled: 'warn', failed: 'bad' };
+const STATES = { running: 'busy', done: 'good', cancelled: 'warn', interrupted: 'warn', failed: 'bad' };
 
 /** Starts a job for all dead letters that match `filter`. */
 export const startJob = (kind, filter) => post(`/api/v1/dead-letters/${kind}`, { filter, job: true });
+
+/** What became of the messages that a job has queued, in words. */
+export function outcomes(job) {
+  const { queued, delivered, refused, deferred, dropped } = job.outcomes;
+  if (job.dry_run) return `dry run: ${number(queued)} would be sent`;
+  const counts = { delivered, 'refused again': refused, deferred, dropped, queued: queued - delivered - refused - deferred - dropped };
+  return Object.entries(counts).filter(([, count]) => count > 0).map(([name, count]) => `${number(count)} ${name}`).join(', ');
+}
 
 export function jobs() {
   const said = h('p', { class: 'notice bad', role: 'alert', hidden: true });
   const list = h('div', { class: 'loading', 'aria-busy': 'true' }, 'Asking the bridge …');
   const root = h('section', {}, h('h1', {}, 'Jobs'),
-    h('p', { class: 'muted' }, 'A job redrives or deletes many dead letters. It continues when you close this page. A restart of the bridge clears this list.'), said, list);
+    h('p', { class: 'muted' }, 'A job resends messages of the archive, or redrives or deletes many dead letters. It continues when you close this page. Only a resend continues after a restart of the bridge.'), said, list);
 
   const cancel = async (job) => {
     try {
@@ -32,11 +41,11 @@ export function jobs() {
     list.removeAttribute('aria-busy');
     list.className = '';
     if (items.length === 0) {
-      list.replaceChildren(h('p', { class: 'empty' }, h('b', {}, 'There are no jobs.'), ' This page starts a job when you redrive or delete more than a thousand dead letters at once.'));
+      list.replaceChildren(h('p', { class: 'empty' }, h('b', {}, 'There are no jobs.'), ' This page starts a job when you resend messages, or redrive or delete more than a thousand dead letters at once.'));
       return;
     }
     if (!list.querySelector('table')) {
-      list.replaceChildren(table('Jobs, the newest first', [['Job'], ['State'], ['Progress'], ['Moved', 'num'], ['Not moved'], ['Started'], ['Actions', 'unseen']], h('tbody', {})));
+      list.replaceChildren(table('Jobs, the newest first', [['Job'], ['State'], ['Progress'], ['Moved', 'num'], ['Not moved'], ['Result'], ['Started'], ['Actions', 'unseen']], h('tbody', {})));
     }
     keyed(list.querySelector('tbody'), items, (job) => job.id, (job) => make(job, cancel), display);
   }
@@ -48,13 +57,13 @@ function make(job, cancel) {
     h('th', { scope: 'row' }, h('span', { class: 'strong' }, job.kind), h('span', { class: 'sub' }, visible(job.about))),
     cell('State', ''),
     cell('Progress', '', h('progress', { 'aria-label': `Progress of the ${job.kind}` }), h('span', { class: 'sub' })),
-    cell('Moved', 'num'), cell('Not moved', ''),
+    cell('Moved', 'num'), cell('Not moved', ''), cell('Result', '', h('span', {}), h('span', { class: 'sub' })),
     cell('Started', 'when', h('time', { datetime: job.started, title: `${job.started} (UTC)` }, local(job.started))),
     cell('Actions', 'acts', h('button', { type: 'button', class: 'small needs-operator', click: () => cancel(job) }, 'Cancel')));
 }
 
 function display(row, job) {
-  const [, state, progress, done, failed, , acts] = row.children;
+  const [, state, progress, done, failed, result, , acts] = row.children;
   if (state.dataset.is !== job.state) {
     state.dataset.is = job.state;
     state.replaceChildren(pill(STATES[job.state] ?? 'calm', job.state));
@@ -71,6 +80,8 @@ function display(row, job) {
   const left = Object.entries(job.failed);
   say(failed, left.length === 0 ? '–' : left.map(([word, count]) => `${number(count)} ${words(word)}`).join(', '));
   failed.classList.toggle('nothing', left.length === 0);
+  say(result.firstChild, outcomes(job) || '–');
+  say(result.lastChild, visible(localTimes(job.notes.join('; '))));
   acts.firstChild.hidden = job.state !== 'running';
   row.title = job.ended ? `ended ${local(job.ended)}, ${many(job.done, 'entry', 'entries')}` : '';
 }

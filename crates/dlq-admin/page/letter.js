@@ -5,6 +5,8 @@ import { get } from './api.js';
 import { announce, h, pill, say } from './dom.js';
 import { ago, bytes, fromBase64, hex, local, many, number, visible, visibleLines } from './format.js';
 import { latestList, listedLetter } from './letters.js';
+import { nameOf } from './model.js';
+import { offer } from './resend.js';
 
 /** A payload may have megabytes. Only this many bytes are shown at first. */
 const SHOWN = 16 * 1024;
@@ -49,6 +51,7 @@ function parts(whole) {
       whole.reason_string && h('blockquote', {}, h('span', { class: 'muted' }, 'Details: '), visible(whole.reason_string)),
       !whole.configured && h('p', { class: 'notice bad' }, 'The configuration no longer has this binding. You can export or delete this dead letter, but not redrive it.'),
       h('div', { class: 'buttons' }, redrive, remove)),
+    offer(whole.original, nameOf(whole), { dead_letter_ids: [whole.id] }) ?? '',
     h('div', { class: 'split' }, whole.payload === undefined ? h('p', { class: 'empty' }, `Your role does not show payloads. This one has ${bytes(whole.payload_bytes)}.`) : payload(whole), facts(whole)),
   ];
 }
@@ -142,7 +145,8 @@ function facts(whole) {
       ['QoS, retain', `${whole.qos}, ${whole.retain ? 'retained' : 'not retained'}`],
       ['Message id', code(whole.message_id)],
       ['Dead letter', code(whole.id)],
-      ['Caused by', whole.cause && [code(whole.cause.message_id), h('span', { class: 'sub' }, `redriven ${many(whole.cause.redrives, 'time')}`)]],
+      ['Original', whole.original_id && h('a', { href: `#/messages?search=${encodeURIComponent(whole.original_id)}` }, code(whole.original_id))],
+      ['Caused by', whole.cause?.redrives > 0 && [code(whole.cause.message_id), h('span', { class: 'sub' }, `redriven ${many(whole.cause.redrives, 'time')}`)]],
       ['Payload format', properties.payload_format === undefined ? undefined : ['bytes', 'UTF-8'][properties.payload_format]],
       ['Content type', properties.content_type && code(properties.content_type)],
       ['Expiry', properties.message_expiry !== undefined && `${number(properties.message_expiry)} s when it was received`],

@@ -1,12 +1,14 @@
 // The list of dead letters: search, selection, and the buttons to redrive and to delete.
 
 import { get, query } from './api.js';
-import { ask } from './act.js';
+import { ask, groupOffer } from './act.js';
 import { announce, cell, field, h, pill, say, select, table } from './dom.js';
 import { ago, bytes, local, many, number, visible } from './format.js';
 import { searched } from './messages.js';
 
 const PAGE = 50;
+/** How many of the largest groups are shown. */
+const GROUPS = 5;
 const TIMES = [['', 'any time'], ['15m', 'the last 15 min'], ['1h', 'the last hour'], ['24h', 'the last 24 hours'], ['7d', 'the last 7 days'], ['between', 'between …']];
 /** The reasons of the bridge itself, and the most frequent ones of brokers. Any other reason can be
     typed. */
@@ -33,10 +35,11 @@ export function letters(hash) {
   const count = h('p', { class: 'found', 'aria-live': 'polite' });
   const whole = h('button', { type: 'button', class: 'link', hidden: true, click: () => countAll() }, 'Count all');
   const newer = h('button', { type: 'button', class: 'link', hidden: true, click: () => again() }, 'The list has changed: load it again');
+  const summary = h('ul', { class: 'which groups', 'aria-label': 'By reason', hidden: true });
   const chosen = new Map();
   const tools = toolbar();
   const here = { cursor: undefined, before: [], page: undefined, asked: undefined, all: undefined };
-  const root = h('section', {}, h('h1', {}, 'Dead letters'), form, h('div', { class: 'list-head' }, count, whole, newer, tools.root), list, tools.paging);
+  const root = h('section', {}, h('h1', {}, 'Dead letters'), form, summary, h('div', { class: 'list-head' }, count, whole, newer, tools.root), list, tools.paging);
 
   /** The filter changes only together with the list, because "Delete all" uses it. */
   async function load(cursor, kept = here.asked) {
@@ -46,6 +49,7 @@ export function letters(hash) {
       const { now, dead_letters: known } = await get('/api/v1/bridge');
       const asked = kept ?? filterOf(wanted, now);
       const page = await get(`/api/v1/dead-letters${query({ ...asked, limit: PAGE, cursor })}`);
+      if (!cursor) here.groups = (await get(`/api/v1/dead-letters/groups${query(asked)}`)).items;
       Object.assign(here, { cursor, page, asked, known, until: asked.until ?? now });
       listed = page.items;
       newer.hidden = true;
@@ -58,6 +62,7 @@ export function letters(hash) {
       list.replaceChildren(h('p', { class: 'notice bad', role: 'alert' }, problem.field ? `${problem.field}: ${problem.detail}` : problem.message));
       say(count, '');
       whole.hidden = true;
+      summary.hidden = true;
       tools.root.hidden = true;
     } finally {
       list.removeAttribute('aria-busy');
@@ -97,7 +102,17 @@ export function letters(hash) {
       list.prepend(h('p', { class: 'notice bad' }, `${many(page.unreadable.length, 'entry', 'entries')} cannot be read, because the disk lost them: ${page.unreadable.join(', ')}. They can be deleted.`));
       for (const id of page.unreadable) list.firstChild.append(' ', h('button', { type: 'button', class: 'small needs-admin', click: () => act('delete', { ids: [id] }) }, `Delete ${id}`));
     }
+    summary.replaceChildren(...here.groups.slice(0, GROUPS).map(group));
+    summary.hidden = here.groups.length === 0;
     tools.show(page);
+  }
+
+  function group(found) {
+    const narrowed = `#/dead-letters${query({ ...wanted, route: found.route, binding: found.binding, reason: found.reason })}`;
+    const topics = found.topics.map(({ topic, count }) => `${visible(topic)} (${number(count)})`).join(', ');
+    return h('li', {}, h('a', { href: narrowed }, `${number(found.count)} × ${found.reason}`), ` at ${found.route}/${found.binding}`,
+      h('span', { class: 'sub' }, found.read < found.count ? `of the newest ${number(found.read)}: ` : '', topics),
+      groupOffer(found, { ...here.asked, until: here.until }));
   }
 
   function rows(page) {
@@ -118,7 +133,7 @@ export function letters(hash) {
       box.closest('tr').classList.toggle('chosen', box.checked);
       tools.show(here.page);
     } });
-    const again = letter.cause && h('span', { class: 'sub' }, `redriven ${many(letter.cause.redrives, 'time')} before`);
+    const again = letter.cause?.redrives > 0 && h('span', { class: 'sub' }, `redriven ${many(letter.cause.redrives, 'time')} before`);
     return h('tr', { 'data-id': letter.id },
       h('td', { class: 'box' }, box),
       h('th', { scope: 'row', class: 'topic' }, h('a', { href: `#/dead-letters/${encodeURIComponent(letter.id)}` }, visible(letter.topic)),
@@ -189,7 +204,7 @@ export function letters(hash) {
   async function act(what, selection) {
     const meant = selection ?? (chosen.size > 0
       ? { ids: [...chosen.keys()], letters: [...chosen.values()] }
-      : { filter: { ...here.asked, until: here.until }, total: here.page.total, exact: here.page.total_is_exact, letters: here.page.items });
+      : { filter: { ...here.asked, until: here.until }, total: here.page.total, exact: here.page.total_is_exact, letters: here.page.items, groups: here.groups.slice(0, GROUPS) });
     if (await ask(what, meant)) await again();
   }
 

@@ -2,12 +2,13 @@
 
 import { get, post, query } from './api.js';
 import { announce, cell, field, h, pill, say, select, table } from './dom.js';
-import { local, localTimes, many, visible, words } from './format.js';
+import { bytes, fromBase64, hex, local, localTimes, many, number, visible, visibleLines, words } from './format.js';
+import { nameOf } from './model.js';
+import { askResend } from './resend.js';
 
 const PAGE = 50;
-/** A search through a long queue needs several requests. This many are sent before the results are
-    shown. */
-const ANSWERS = 20;
+/** How many characters of a payload are shown. */
+const SHOWN = 2000;
 const MESSAGE_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 const DIGEST = /^[0-9a-f]{64}$/i;
 const TIMES = [['', 'any time'], ['10m', 'the last 10 min'], ['1h', 'the last hour'], ['24h', 'the last 24 hours'], ['7d', 'the last 7 days']];
@@ -22,61 +23,111 @@ export function searched(text) {
   return /[+#]/.test(search) ? { topic: search } : { contains: search };
 }
 
+/** The searches for what was typed, in the order in which they run. The archive does not know the
+    topics at the destination and may be off, so the search for a part of a topic follows that for a text. */
+function subjects(text) {
+  if (DIGEST.test(text)) return [{ digest: text.toLowerCase() }];
+  const subject = searched(text);
+  if (text === '' || subject.id || document.body.dataset.role === 'viewer') return [subject];
+  if (/^[.$]/.test(text) && !text.startsWith('$SYS')) return [{ where: text }];
+  return /(^|\/)[+#](\/|$)/.test(text) ? [subject] : [{ text }, { contains: text }];
+}
+
 export function messages(hash) {
   const wanted = Object.fromEntries(new URLSearchParams(hash ?? ''));
+  const text = (wanted.search ?? '').trim();
+  const narrowed = { key: wanted.key, since: wanted.since, state: wanted.state };
   const said = h('p', { class: 'found', role: 'status' });
+  const bar = h('progress', { 'aria-label': 'Progress of the search', max: 100, hidden: true });
+  const cancel = h('button', { type: 'button', class: 'small', hidden: true, click: () => { isCancelled = true; } }, 'Cancel');
+  const all = h('button', { type: 'button', class: 'needs-operator', hidden: true, click: () => askResend(undefined, { filter: { ...subjects(text)[0], ...narrowed } }) }, 'Resend all that match');
   const unsearched = h('div', { class: 'notice warn', role: 'status', hidden: true }, h('b', {}, 'This result may be incomplete:'), h('ul', {}));
   const list = h('div', {});
-  const more = h('button', { type: 'button', hidden: true, click: () => find(cursor) }, 'Continue the search');
-  const root = h('section', {}, h('h1', {}, 'Messages'), form(wanted), h('div', { class: 'list-head' }, said), unsearched, list, h('p', { class: 'paging' }, more));
-  const text = (wanted.search ?? '').trim();
-  const subject = DIGEST.test(text) ? { digest: text.toLowerCase() } : searched(text);
-  const gaps = new Set();
-  let body;
+  const more = h('button', { type: 'button', hidden: true, click: () => find() }, 'Continue the search');
+  const root = h('section', { left: () => { isCancelled = true; } }, h('h1', {}, 'Messages'), form(wanted),
+    h('div', { class: 'list-head' }, said, bar, cancel, h('div', { class: 'tools' }, all)), unsearched, list, h('p', { class: 'paging' }, more));
+  const [gaps, hints, seen] = [new Set(), new Set(), new Set()];
+  /** The part of the table for each original, by its id. */
+  const originals = new Map();
+  /** The searches that are not finished. `cursor` belongs to the first one. */
+  let left;
   let cursor;
-  let count = 0;
-  let asked = false;
+  let [count, archived] = [0, 0];
+  let isCancelled = false;
 
-  async function find(from) {
-    more.disabled = true;
+  async function find() {
+    const limit = count + PAGE;
+    [isCancelled, more.hidden, cancel.hidden] = [false, true, false];
     say(said, 'Searching …');
     try {
-      const items = [];
-      let page;
-      const notes = { gaps, hints: new Set() };
-      for (let answers = 0; answers < ANSWERS; answers += 1) {
-        page = await get(`/api/v1/messages${query({ ...subject, key: wanted.key, since: wanted.since, state: wanted.state, limit: PAGE - items.length, cursor: from })}`, { within: 60 });
-        items.push(...page.items);
-        for (const kind of ['gaps', 'hints']) page[kind].forEach((note) => notes[kind].add(note));
-        from = page.next;
-        if (items.length >= PAGE || !from) break;
+      let isComplete = true;
+      while (left.length > 0 && !isCancelled && (count < limit || !isComplete)) {
+        const page = await get(`/api/v1/messages${query({ ...left[0], ...narrowed, limit: Math.max(0, limit - count) || PAGE, cursor })}`, { within: 60 });
+        // These are more originals than were asked for, so the outcomes of the earlier ones are all there.
+        if (page.progress && count >= limit) break;
+        show(page);
+        cursor = page.next;
+        isComplete = !cursor || !(left[0].text || left[0].where) || originals.size === 0;
+        if (!cursor) left.shift();
       }
-      show({ ...page, items }, notes);
+      finish();
     } catch (problem) {
-      if (problem.status === 401) return;
-      say(said, problem.message);
+      if (problem.status !== 401) say(said, problem.message);
     } finally {
-      more.disabled = false;
+      [bar.hidden, cancel.hidden] = [true, true];
     }
   }
 
-  function show(page, { hints }) {
-    count += page.items.length;
-    cursor = page.next;
-    more.hidden = !cursor;
-    say(said, `${many(count, 'message')}${cursor ? ' so far' : ''}`);
+  function show(page) {
+    page.gaps.forEach((gap) => gaps.add(gap));
+    page.hints.forEach((hint) => hints.add(hint));
     unsearched.hidden = gaps.size === 0;
     unsearched.lastChild.replaceChildren(...[...gaps].map((gap) => h('li', {}, visible(localTimes(gap)))));
-    if (page.items.length > 0) {
-      if (!body) {
-        body = h('tbody', {});
-        list.replaceChildren(table('Messages', COLUMNS, body));
-      }
-      body.append(...page.items.map(row));
-    } else if (count === 0 && !cursor) {
-      list.replaceChildren(h('div', { class: 'empty' }, h('b', {}, 'no such message was found'), ...[...hints].map((hint) => h('p', {}, visible(localTimes(hint)))),
-        Boolean(subject.contains) && !wanted.key && h('p', { class: 'needs-reader' }, h('a', { href: `#/messages${query({ ...wanted, search: '', key: text })}` }, `Search for the key ${visible(text)}`))));
+    if (page.progress) {
+      archived += page.progress.searched;
+      Object.assign(bar, { value: page.progress.percent, hidden: false });
+      say(said, `Searching … ${many(archived, 'archived message')} so far`);
     }
+    for (const original of page.originals ?? []) {
+      originals.set(original.id, h('tbody', {}, originalRow(original)));
+      // With a state, an original is shown only when it has that state at a binding.
+      if (!wanted.state) append(originals.get(original.id));
+    }
+    for (const message of page.items) {
+      const name = `${message.id} ${nameOf(message)}`;
+      if (seen.has(name)) continue;
+      seen.add(name);
+      const body = originals.get(message.original_id ?? message.id) ?? h('tbody', {});
+      body.append(row(message));
+      if (!body.parentNode) append(body);
+    }
+  }
+
+  function append(body) {
+    if (count === 0) list.replaceChildren(table('Messages', COLUMNS));
+    list.querySelector('table').append(body);
+    count += 1;
+  }
+
+  function finish() {
+    more.hidden = left.length === 0;
+    all.hidden = count === 0 || (originals.size === 0 && Boolean(subjects(text)[0].text));
+    say(said, `${many(count, 'message')}${left.length > 0 ? ' so far' : ''}`);
+    if (count > 0 || left.length > 0) return;
+    const canBeKey = subjects(text).at(-1).contains && !wanted.key;
+    list.replaceChildren(h('div', { class: 'empty' }, h('b', {}, 'no such message was found'),
+      archived > 0 && h('p', {}, `archived messages that were searched: ${number(archived)}`), ...[...hints].map((hint) => h('p', {}, visible(localTimes(hint)))),
+      text !== '' && h('p', { class: 'viewer-only' }, 'payloads were not searched, because this needs the role reader'),
+      Boolean(canBeKey) && h('p', { class: 'needs-reader' }, h('a', { href: `#/messages${query({ ...wanted, search: '', key: text })}` }, `Search for the key ${visible(text)}`))));
+  }
+
+  function originalRow(original) {
+    const data = fromBase64(original.payload);
+    const shown = original.payload_text === undefined ? hex(data.subarray(0, SHOWN / 4)) : visibleLines(original.payload_text.slice(0, SHOWN));
+    const isCut = original.payload_text === undefined ? data.length > SHOWN / 4 : original.payload_text.length > SHOWN;
+    return h('tr', { class: 'original' }, h('th', { scope: 'rowgroup', colspan: COLUMNS.length },
+      h('span', { class: 'sub' }, `Received on ${visible(original.topic)} at ${local(original.received)} · ${bytes(data.length)}`),
+      h('code', {}, shown, isCut && ' …')));
   }
 
   function row(message) {
@@ -88,12 +139,18 @@ export function messages(hash) {
     const element = h('tr', {},
       h('th', { scope: 'row', class: 'topic' }, visible(message.topic), other && h('span', { class: 'sub' }, `→ ${visible(message.destination_topic)}`),
         message.key !== undefined && h('span', { class: 'sub' }, 'key ', h('code', {}, visible(message.key)))),
-      cell('Where it is', 'place', pill(KINDS[message.state] ?? 'calm', state), ' ', place),
+      cell('Where it is', 'place', pill(KINDS[message.state] ?? 'calm', state), ' ', place, message.resent && h('span', { class: 'sub' }, 'resent from the archive')),
       cell('Binding', '', message.binding ? `${message.route}/${message.binding}` : h('span', { class: 'nothing' }, 'none'),
         message.replica && h('span', { class: 'sub' }, `at replica ${visible(message.replica)}`)),
       cell('Received', 'when', h('time', { datetime: message.received, title: `${message.received} (UTC), message ${message.id}` }, local(message.received))),
-      cell('Actions', 'acts', actions(message, place)));
+      cell('Actions', 'acts', actions(message, place), ' ', resendButton(message)));
     return element;
+  }
+
+  function resendButton(message) {
+    const id = message.original_id ?? message.id;
+    const click = () => askResend([nameOf(message)], message.state === 'dead_letter' && message.entry ? { dead_letter_ids: [message.entry] } : { filter: { id } });
+    return originals.has(id) && message.binding && h('button', { type: 'button', class: 'small needs-operator', click }, 'Resend');
   }
 
   function actions(message, place) {
@@ -118,8 +175,8 @@ export function messages(hash) {
 
   async function refresh() {
     // Load only once, so that the list does not move while somebody reads it.
-    if (asked) return;
-    asked = true;
+    if (left) return;
+    left = subjects(text);
     await find();
   }
   return { root, title: 'Messages', refresh };
@@ -132,7 +189,7 @@ function form(wanted) {
     search(Object.fromEntries(new FormData(event.target)));
   };
   return h('form', { class: 'filters', role: 'search', 'aria-label': 'Messages', submit },
-    h('div', { class: 'wide' }, field('Topic, a part of it, or message id', h('input', { type: 'search', name: 'search', value: wanted.search ?? '', placeholder: 'boiler, sensors/+/temperature, or the id of a message', autocapitalize: 'none', spellcheck: 'false' }))),
+    h('div', { class: 'wide' }, field('A text in the message, its topic, or its id', h('input', { type: 'search', name: 'search', value: wanted.search ?? '', placeholder: '4711, sensors/+/temperature, or .order == 4711', autocapitalize: 'none', spellcheck: 'false' }))),
     h('div', { class: 'needs-reader' }, field('Key', h('input', { name: 'key', value: wanted.key ?? '', placeholder: 'ORDER-4711', autocapitalize: 'none', spellcheck: 'false' }))),
     field('Received', select('since', TIMES, wanted.since ?? '')),
     field('State', select('state', states, wanted.state ?? '')),

@@ -10,6 +10,7 @@ pub(crate) mod login;
 pub(crate) mod messages;
 pub(crate) mod queues;
 pub(crate) mod replicas;
+pub(crate) mod resend;
 pub(crate) mod state;
 pub(crate) mod tap;
 
@@ -79,6 +80,11 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
             post(delivery::resume),
         )
         .route(
+            "/api/v1/bindings/{route}/{binding}/resend",
+            Operator,
+            post(resend::resend),
+        )
+        .route(
             "/api/v1/queues/{route}/{binding}/purge",
             Admin,
             post(queues::purge),
@@ -96,6 +102,11 @@ pub(crate) fn offline() -> RoleRouter {
             "/api/v1/dead-letters/total",
             Viewer,
             get(dead_letters::total),
+        )
+        .route(
+            "/api/v1/dead-letters/groups",
+            Viewer,
+            get(dead_letters::groups),
         )
         .route("/api/v1/dead-letters/{id}", Reader, get(dead_letters::show))
         .route("/api/v1/dead-letters/export", Reader, get(export::export))

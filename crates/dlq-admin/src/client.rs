@@ -16,17 +16,18 @@ use std::marker::PhantomData;
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Name, TopicFilter};
-use bridge_runtime::EntryId;
+use bridge_runtime::{EntryId, ListCursor};
 use bytes::Bytes;
 use serde_json::{Value, json};
 
 use crate::types::{
     ActionPage, ActionQuery, BindingView, BridgeView, ConditionView, DeadLetterDetail,
-    DeadLetterPage, DeadLetterQuery, DeadLetterTotal, DeleteRequest, DeleteResponse,
-    GiveUpResponse, ImportResponse, InjectRequest, InjectResponse, JobView, List, MAX_PAGE_SIZE,
-    MessageDetail, MessagePage, MessageQuery, PauseResponse, PurgeRequest, ReassignRequest,
-    ReassignResponse, ReconnectResponse, RedriveRequest, RedriveResponse, ReloadPlan,
-    ReloadResponse, ReplicaView, ResyncResponse, RouteView, SessionView, TryResponse,
+    DeadLetterGroupList, DeadLetterPage, DeadLetterQuery, DeadLetterTotal, DeleteRequest,
+    DeleteResponse, GiveUpResponse, ImportResponse, InjectRequest, InjectResponse, JobView, List,
+    MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse, PurgeRequest,
+    ReassignRequest, ReassignResponse, ReconnectResponse, RedriveRequest, RedriveResponse,
+    ReloadPlan, ReloadResponse, ReplicaView, ResendRequest, ResyncResponse, RouteView, SessionView,
+    TryResponse,
 };
 
 /// The time that the store may need to write the changes of one call.
@@ -259,9 +260,30 @@ pub fn dead_letters(
         .page(limit, cursor)
 }
 
+/// Lists a page that has only this dead letter, or else an older one. Unlike [`dead_letter`], this
+/// reads no payload.
+pub fn dead_letter_row(id: &EntryId) -> Call<DeadLetterPage> {
+    let query = DeadLetterQuery {
+        route: Some(id.binding.route.to_string()),
+        binding: Some(id.binding.binding.to_string()),
+        ..DeadLetterQuery::default()
+    };
+    dead_letters(&query, 1, Some(&ListCursor::at(id).to_string()))
+}
+
 /// Counts dead letters.
 pub fn dead_letter_total(query: &DeadLetterQuery) -> Call<DeadLetterTotal> {
     Call::get("dead-letters/total").query(&json!(query))
+}
+
+/// Counts dead letters by binding and reason.
+pub fn dead_letter_groups(query: &DeadLetterQuery) -> Call<DeadLetterGroupList> {
+    Call::get("dead-letters/groups").query(&json!(query))
+}
+
+/// Starts a job that sends messages of the archive to a binding again.
+pub fn resend(key: &BindingKey, request: &ResendRequest) -> Call<JobView> {
+    Call::post(format!("bindings/{key}/resend"), json!(request)).taking(WRITE_TIME)
 }
 
 /// Shows a dead letter with its payload.

@@ -46,6 +46,7 @@ mod socket;
 pub mod types;
 
 pub use admin::{Admin, AdminOptions};
+pub use api::resend::resume_resends;
 pub use audit::{AuditGuard, AuditRecord, Auditor, NotRecorded};
 pub use auth::{AccessRole, NamedToken, Token, TokenOrigin};
 pub use bridge::{

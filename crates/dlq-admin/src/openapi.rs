@@ -5,7 +5,8 @@ use utoipa::{Modify, OpenApi};
 
 use crate::api::dead_letters::{self, change, export, import};
 use crate::api::{
-    actions, configuration, delivery, events, jobs, login, messages, queues, replicas, state, tap,
+    actions, configuration, delivery, events, jobs, login, messages, queues, replicas, resend,
+    state, tap,
 };
 
 #[derive(OpenApi)]
@@ -39,12 +40,14 @@ use crate::api::{
         tap::tap,
         dead_letters::list,
         dead_letters::total,
+        dead_letters::groups,
         dead_letters::show,
         export::export,
         import::import,
         change::redrive,
         change::delete,
         actions::list,
+        resend::resend,
         jobs::list,
         jobs::show,
         jobs::cancel,
@@ -64,7 +67,7 @@ use crate::api::{
         (name = "messages", description = "Where messages are, and what became of them"),
         (name = "dead letters", description = "Messages that the bridge has given up"),
         (name = "actions", description = "Who did what"),
-        (name = "jobs", description = "Redrives and deletions of many dead letters"),
+        (name = "jobs", description = "Resends, and redrives and deletions of many dead letters"),
         (name = "delivery", description = "Paused bindings and test messages"),
     ),
 )]

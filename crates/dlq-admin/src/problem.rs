@@ -34,6 +34,7 @@ pub(crate) enum ProblemKind {
     ReloadRefused,
     ClientIdInUse,
     NotResynced,
+    NotResent,
     TooLarge,
     NotJson,
     Invalid,
@@ -74,6 +75,7 @@ impl ProblemKind {
                 "Another client seems to use the client id",
             ),
             Self::NotResynced => (409, "not-resynced", "The retained values were not fetched"),
+            Self::NotResent => (409, "not-resent", "Nothing can be resent here"),
             Self::TooLarge => (413, "too-large", "The body is too large"),
             Self::NotJson => (415, "not-json", "The body has the wrong media type"),
             Self::Invalid => (422, "invalid", "The request is not valid"),
@@ -129,6 +131,10 @@ pub(crate) struct ProblemDetails {
 }
 
 impl Problem {
+    pub(crate) fn detail(&self) -> &str {
+        &self.detail
+    }
+
     pub(crate) fn new(kind: ProblemKind, detail: impl Into<String>) -> Self {
         Self {
             kind,
@@ -225,7 +231,11 @@ impl From<ControlError> for Problem {
     fn from(error: ControlError) -> Self {
         match error {
             ControlError::Stopping => Self::stopping(),
-            ControlError::TooMany { .. } => Self::new(ProblemKind::Invalid, error.to_string()),
+            ControlError::TooMany { .. } | ControlError::TooManyOriginals(_) => {
+                Self::new(ProblemKind::Invalid, error.to_string())
+            }
+            ControlError::NoArchive => Self::new(ProblemKind::NotResent, error.to_string()),
+            ControlError::Archive(_) => Self::new(ProblemKind::StoreUnavailable, error.to_string()),
             ControlError::NoSuchSession
             | ControlError::NoSuchRoute
             | ControlError::NoSuchQueue

@@ -9,8 +9,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeadLetterSelector, Placement, Quantity, ReadFrom, Seq, SeqMap,
-    Timestamp, View,
+    BindingKey, DeadLetterInfo, DeadLetterSelector, Placement, Quantity, ReadFrom, Reason, Seq,
+    SeqMap, Timestamp, View,
 };
 
 use crate::format::record::SeqRange;
@@ -397,6 +397,11 @@ impl JournalIndex {
     pub(crate) fn count_dead_letters(&self, id: SlotId, which: &DeadLetterSelector) -> u64 {
         let slot = self.slots.get(id.0);
         slot.map_or(0, |slot| slot.dead.count(which))
+    }
+
+    pub(crate) fn dead_letter_reasons(&self, id: SlotId) -> Vec<(Reason, u64)> {
+        let slot = self.slots.get(id.0);
+        slot.map_or_else(Vec::new, |slot| slot.dead.reasons())
     }
 
     /// The size of a dead letter with its refusal details; 0 if there is no such dead letter.

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, DeadLetterSelector, DeliveryStore, MessageId, Move, MoveResult, Name, Placement,
-    PutTarget, Quantity, ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture, StoreUsage,
-    StoredEntry, StoredMessage, Timestamp, Topic, View,
+    PutTarget, Quantity, ReadFrom, ReadLimit, Reason, Seq, Store, StoreError, StoreFuture,
+    StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use futures_channel::oneshot;
 use parking_lot::Mutex;
@@ -422,9 +422,10 @@ impl DeliveryStore for Journal {
         let mut state = self.shared.lock();
         let usage = Self::usage_of(&mut state, binding);
         // Only a stored message can be redriven later, or be given to this binding with the queue of
-        // another one. So live traffic alone writes nothing.
+        // another one. So without an archive, live traffic alone writes nothing.
         if usage.queue.entries + usage.deferred.entries + usage.dead_letters.entries > 0
             || state.index.has_entries()
+            || self.shared.options.keeps_retained_times
         {
             state.retained.record(binding, topic, received);
             drop(state);
@@ -475,6 +476,12 @@ impl Store for Journal {
             which,
             answer,
         })
+    }
+
+    fn dead_letter_reasons(&self, binding: &BindingKey) -> Vec<(Reason, u64)> {
+        let index = &self.shared.lock().index;
+        let slot = index.slot_of(binding);
+        slot.map_or_else(Vec::new, |slot| index.dead_letter_reasons(slot))
     }
 
     fn bindings(&self) -> Vec<BindingKey> {

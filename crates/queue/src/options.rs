@@ -24,6 +24,9 @@ pub struct JournalOptions {
     pub reserve_bytes: u64,
     /// Up to this many unneeded bytes are accepted before anything is copied to free them.
     pub slack_bytes: u64,
+    /// Whether the time of each retained value is kept also while the journal has no messages. A
+    /// resend from the archive needs these times (I08).
+    pub keeps_retained_times: bool,
 }
 
 impl Default for JournalOptions {
@@ -38,6 +41,7 @@ impl Default for JournalOptions {
             max_message_bytes: 256 << 20,
             reserve_bytes: 1 << 20,
             slack_bytes: 32 << 20,
+            keeps_retained_times: false,
         }
     }
 }

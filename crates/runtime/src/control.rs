@@ -6,6 +6,7 @@ mod dead_letter;
 mod export;
 mod filter;
 mod find;
+mod groups;
 mod import;
 mod inject;
 mod job;
@@ -38,14 +39,18 @@ pub use self::dead_letter::{DeadLetter, DeadLetterSummary, EntryId, InvalidEntry
 pub use self::export::{DeadLetterExport, Exported};
 pub use self::filter::DeadLetterFilter;
 pub use self::find::{
-    FindCursor, FoundMessage, FoundPage, InvalidCursor, MessageFilter, MessageLocation,
-    MessageState,
+    ArchiveSearch, ContentFilter, FindCursor, FoundMessage, FoundPage, InvalidCursor,
+    MessageFilter, MessageLocation, MessageState,
 };
+pub use self::groups::{DeadLetterGroup, DeadLetterGroups};
 use self::import::RecentImports;
 pub use self::import::{DeadLetterImport, Importer};
 pub use self::inject::{InjectReport, InjectTarget};
 use self::job::JobTable;
-pub use self::job::{JobId, JobKind, JobObserver, JobStall, JobState, JobStatus};
+pub use self::job::{
+    InterruptedResend, JobId, JobKind, JobObserver, JobOutcomes, JobStall, JobState, JobStatus,
+    JobTask, Resend,
+};
 pub use self::list::{ListCursor, ListPage, MatchCount};
 use self::moves::MoveTracker;
 pub use self::offline::OfflineRuntime;
@@ -141,6 +146,17 @@ pub enum ControlError {
     /// The highest number of taps is open.
     #[error("{0} taps are open, and more are not possible; close one first")]
     TooManyTaps(usize),
+    /// The configuration has no archive, or it could not be opened.
+    #[error(
+        "the bridge has no archive, so it has no originals; add `archive: {{ keep: 24h }}` to the file, and restart"
+    )]
+    NoArchive,
+    /// The archive cannot be read.
+    #[error("the archive cannot be read: {0}")]
+    Archive(String),
+    /// A resend selects too many messages by their state.
+    #[error("more than {0} messages have this state; narrow the selection, for example by time")]
+    TooManyOriginals(usize),
     /// A task has panicked.
     #[error("the call failed: {0}")]
     Failed(String),
@@ -175,6 +191,8 @@ pub(crate) struct ControlShared {
     delivering: bool,
     /// Only one search reads the trail at a time.
     searching: Arc<tokio::sync::Mutex<()>>,
+    /// Only one search reads payloads at a time.
+    searching_content: Arc<tokio::sync::Mutex<()>>,
     /// Only one call at a time reads many messages to count them.
     counting: tokio::sync::Mutex<()>,
     tasks: TaskTracker,
@@ -223,6 +241,7 @@ impl ControlShared {
             jobs: Mutex::default(),
             delivering,
             searching: Arc::default(),
+            searching_content: Arc::default(),
             counting: tokio::sync::Mutex::default(),
             tasks: TaskTracker::new(),
             stopping: CancellationToken::new(),

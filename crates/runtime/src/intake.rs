@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, Clock, Delivery, DeliveryStore, DiscardReason, DiscardedMessage, FilterTrie,
-    MarkOwnedError, Message, MessageId, MessageIds, MessageStage, Name, ReadLimit, Source,
-    SourceWindow, StoredMessage, Subscription, Topic, TopicFilter, UnsettledMessages,
+    MarkOwnedError, Message, MessageId, MessageIds, Name, ReadLimit, Source, SourceWindow,
+    StoredMessage, Subscription, Topic, TopicFilter, UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use parking_lot::{RwLock, RwLockReadGuard};
@@ -156,7 +156,7 @@ pub(crate) struct Intake {
     pub(crate) metrics: SourceMetrics,
     pub(crate) unsettled: Arc<Semaphore>,
     pub(crate) memory: Arc<RuntimeMemory>,
-    /// Records the messages that no binding gets.
+    /// Records the messages that no binding gets, and has the archive.
     pub(crate) trail: Trail,
     /// Signals that the intake has ended.
     pub(crate) _ended: DropGuard,
@@ -218,6 +218,8 @@ impl Intake {
         TrailRecord {
             id,
             cause: None,
+            original: None,
+            is_resent: false,
             message_path: MessagePath {
                 binding: None,
                 session: self.session.clone(),
@@ -450,6 +452,7 @@ impl Intake {
             let key = routes.trail_key.clone();
             self.trail.with_key(key).record(message, record);
         }
+        let archived_as = routes.archived_as(&bindings);
         let urgency = self.urgency(state, id, &delivery.message, &bindings);
         if let Some(replay) = &delivery.replay {
             delivery.message.qos = replay.qos;
@@ -463,15 +466,13 @@ impl Intake {
                 .order
                 .stamp(&delivery.message.topic, delivery.received);
         }
-        // Only the bridge may set this mark, because it moves a message to the end of its queue.
-        let stored = Arc::new(StoredMessage {
-            id,
-            cause: None,
-            stage: MessageStage::Ready,
-            session: self.session.clone(),
-            received: delivery.received,
-            message: delivery.message,
-        });
+        let (session, received) = (self.session.clone(), delivery.received);
+        let stored = Arc::new(StoredMessage::new(id, session, received, delivery.message));
+        if let Some(session) = archived_as {
+            self.trail
+                .archive()
+                .keep(&stored, session, delivery.replay.is_some());
+        }
         if routes.has_steps && bindings.iter().any(|binding| binding.steps().is_some()) {
             let is_requested = delivery.replay.is_some_and(|it| it.bindings.is_some());
             let (message, source) = ((&stored, is_requested), (delivery.acknowledge, share));
@@ -512,6 +513,8 @@ mod tests {
             ordered_by: None,
             expect_every: None,
             trail_key: None,
+            archive: crate::ArchivePolicy::Off,
+            source_id: None,
             steps: Vec::new(),
             mode: DeliveryMode::StoreAndForward,
             bindings: Vec::new(),

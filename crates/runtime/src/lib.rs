@@ -23,14 +23,18 @@ mod steps;
 mod telemetry;
 mod topology;
 
-pub use bridge_trail::{GapCause, MessageOutcome, PayloadDigest, Trail, TrailGap, TrailQuery};
+pub use bridge_trail::{
+    ArchivedMessage, GapCause, MessageOutcome, PayloadDigest, TextSearch, Trail, TrailGap,
+    TrailQuery,
+};
 pub use control::{
-    Control, ControlError, DeadLetter, DeadLetterExport, DeadLetterFilter, DeadLetterImport,
-    DeadLetterSummary, EntryId, EntryOutcome, EntryResult, Exported, FindCursor, FoundMessage,
-    FoundPage, Importer, InjectReport, InjectTarget, InvalidCursor, InvalidEntryId, JobId, JobKind,
-    JobObserver, JobStall, JobState, JobStatus, ListCursor, ListPage, MAX_PER_CALL, MatchCount,
-    MessageFilter, MessageLocation, MessageState, OfflineRuntime, RedriveOptions, RedriveVerdict,
-    Selection,
+    ArchiveSearch, ContentFilter, Control, ControlError, DeadLetter, DeadLetterExport,
+    DeadLetterFilter, DeadLetterGroup, DeadLetterGroups, DeadLetterImport, DeadLetterSummary,
+    EntryId, EntryOutcome, EntryResult, Exported, FindCursor, FoundMessage, FoundPage, Importer,
+    InjectReport, InjectTarget, InterruptedResend, InvalidCursor, InvalidEntryId, JobId, JobKind,
+    JobObserver, JobOutcomes, JobStall, JobState, JobStatus, JobTask, ListCursor, ListPage,
+    MAX_PER_CALL, MatchCount, MessageFilter, MessageLocation, MessageState, OfflineRuntime,
+    RedriveOptions, RedriveVerdict, Resend, Selection,
 };
 pub use delivery::queues::{QueueNames, QueueRecord, QueueRecorder, any_is_newer, merge_pages};
 pub use intake::subscriptions_of;
@@ -40,13 +44,14 @@ pub use route::covered_outage::{ArrivalRate, covered_outage};
 pub use route::response_topic::ResponseTopic;
 pub use route::settings::{BindingSection, RouteDirection, RouteSection, SourceSection};
 pub use route::spec::{
-    BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec, DeliveryMode,
-    OnDeadLettersFull, OnExpired, OnFull, Qos0Policy, QueueBounds, ReplayPolicy, RetainPolicy,
-    RouteSpec, StepSpec,
+    ArchivePolicy, BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec,
+    DeliveryMode, OnDeadLettersFull, OnExpired, OnFull, Qos0Policy, QueueBounds, ReplayPolicy,
+    RetainPolicy, RouteSpec, StepSpec,
 };
 pub use runtime::{Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport};
 pub use status::{BindingStatus, Budgets, RuntimeStatus, ServiceFacts, StatusReader};
 pub use steps::{StepCounts, StepRun, StepTrial};
 pub use telemetry::condition::{Condition, ConditionType, Severity, Symptom};
+pub use telemetry::events::{DEAD_LETTER_EVENTS, EVENT_FILTERS, EventHub, EventSource};
 pub use telemetry::tap::{Annotate, TapEventKind, TapFilter, TapReceiver, TapRecord};
 pub use topology::DrainStage;

@@ -1,6 +1,7 @@
 //! The status of running routes: the state of each session and binding, and the conditions.
 
 pub(crate) mod diagnosis;
+mod events;
 mod retired;
 pub(crate) mod trend;
 
@@ -26,6 +27,7 @@ use crate::status::diagnosis::{BindingFacts, SourceFacts};
 use crate::status::trend::{BindingTrend, StallWatch};
 use crate::telemetry::ages::ClockReading;
 use crate::telemetry::condition::{Condition, ConditionChange, ConditionList, Severity, Symptom};
+use crate::telemetry::events::EventHub;
 use crate::telemetry::metrics::RuntimeMetrics;
 use crate::topology::{SharedTopology, Topology};
 
@@ -37,6 +39,7 @@ pub struct StatusReader {
     pub(crate) metrics: RuntimeMetrics,
     store: Arc<BindingQueues>,
     trail: Trail,
+    events: EventHub,
     service: Arc<OnceLock<Box<dyn Fn() -> ServiceFacts + Send + Sync>>>,
     memory: Arc<Mutex<StatusMemory>>,
 }
@@ -59,9 +62,9 @@ pub struct ServiceFacts {
 pub struct Budgets {
     /// For memory.
     pub memory: Option<u64>,
-    /// For the journal and the trail; `None` if the messages wait elsewhere.
+    /// For the journal, the trail and the archive; `None` if the messages wait elsewhere.
     pub disk: Option<u64>,
-    /// What the journal and the trail take.
+    /// What these take.
     pub disk_used: Option<u64>,
 }
 
@@ -87,6 +90,8 @@ pub struct RuntimeStatus {
     pub draining_sources: BTreeSet<Name>,
     /// The budgets for memory and disk.
     pub budgets: Budgets,
+    /// How far back the archive reaches; `None` without one.
+    pub archive_begins: Option<Timestamp>,
     /// How long all destinations may be away at the present rate before a queue is full; `None` while
     /// no messages arrive.
     pub covered_outage: Option<Duration>,
@@ -141,6 +146,7 @@ impl StatusReader {
             metrics,
             store,
             trail,
+            events: EventHub::default(),
             service: Arc::default(),
             memory: Arc::default(),
         }
@@ -149,6 +155,11 @@ impl StatusReader {
     /// From now on, each check calls `facts`, which must not block. Only the first call counts.
     pub fn add_service(&self, facts: impl Fn() -> ServiceFacts + Send + Sync + 'static) {
         self.service.get_or_init(|| Box::new(facts));
+    }
+
+    /// The sources of the bridge's own events. [`Self::check`] feeds them.
+    pub const fn events(&self) -> &EventHub {
+        &self.events
     }
 
     /// The current status.
@@ -176,6 +187,9 @@ impl StatusReader {
         symptoms.extend(topology.unrouted.symptoms());
         symptoms.extend(crate::reconcile::restore::unrecognised_replays(&topology));
         symptoms.push(diagnosis::trail(self.trail.problem(), self.trail.lost()));
+        let archive = self.trail.archive();
+        symptoms.push(diagnosis::archive(archive.problem(), archive.lost()));
+        status.archive_begins = archive.begins();
         let of_service = service.symptoms.into_iter();
         let of_service =
             of_service.map(|one| diagnosis::with_bindings(one, topology.bindings.keys()));
@@ -269,6 +283,10 @@ impl StatusReader {
                 spec,
                 lane: &lane,
                 usage: &usage,
+                dead_letter_reasons: match usage.dead_letters.entries {
+                    0 => Vec::new(),
+                    _ => self.store.dead_letter_reasons(&key),
+                },
                 trend,
                 link: link.map(|link| (*link, outages.get(&spec.sink))),
                 throttled_by,
@@ -306,12 +324,24 @@ impl StatusReader {
         symptoms
     }
 
-    /// Like [`Self::status`], and logs the conditions that have begun or ended. Call it once a second:
+    /// Like [`Self::status`], and logs the conditions that have begun or ended, and makes events. Call it once a second:
     /// only several checks show that messages do not move.
     pub fn check(&self) -> RuntimeStatus {
         let status = self.status();
         let changes = self.memory().conditions.take_changes(self.now());
         changes.iter().for_each(log);
+        let sources = self.events.sources();
+        let is_events = |name: &Name| sources.iter().any(|source| source.session() == name);
+        for source in &sources {
+            let conditions = self.memory().conditions.logged();
+            events::feed(
+                source,
+                &is_events,
+                &self.topology.current(),
+                &status,
+                conditions,
+            );
+        }
         status
     }
 

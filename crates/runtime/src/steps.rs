@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Message, MessageId, MessageStage, Payload, PayloadFormat, Step, StepError, StepId, StepInput,
-    StepOutput, StoredMessage,
+    Message, MessageId, MessageStage, OriginalRef, Payload, PayloadFormat, Step, StepError, StepId,
+    StepInput, StepOutput, StoredMessage,
 };
 
 pub(crate) use self::state::{PendingMessage, StateAccess, StepMemory};
@@ -36,6 +36,8 @@ pub struct StepRun {
     pub counts: Vec<StepCounts>,
     /// The id of the step that has failed, and its error. Then no payload goes on.
     pub failure: Option<String>,
+    /// Names the received message, if the steps have changed it or have failed on it.
+    pub(crate) original: Option<Arc<OriginalRef>>,
     work: u64,
 }
 
@@ -91,6 +93,7 @@ impl StepRun {
             payloads: Rc::new([Payload::new(message.payload.clone())]),
             counts: Vec::new(),
             failure: None,
+            original: None,
             work: 0,
         }
     }
@@ -176,6 +179,7 @@ impl StepRun {
         let message = |(index, payload): (usize, &Payload)| {
             let mut stored = original.clone();
             stored.stage = MessageStage::Ready;
+            stored.original = stored.original.or_else(|| self.original.clone());
             if index > 0 {
                 stored.id = new_id();
                 renew_idempotency_key(&mut stored);
@@ -216,6 +220,11 @@ impl Default for StepTrial {
 }
 
 impl StepTrial {
+    /// A trial whose state is no larger than that of the live steps.
+    pub(crate) fn beside(live: &StepMemory) -> Self {
+        Self(StepMemory::new(live.max_bytes.min(MAX_BYTES)))
+    }
+
     /// Runs the first `count` steps that a message for `binding` goes through. The message arrives
     /// at the time `now`. Use one trial for one binding.
     pub fn run(
@@ -285,12 +294,22 @@ impl<'a> StepPass<'a> {
             self.routes.push((*generation, run.clone()));
             run
         });
-        run.through(
-            &binding.steps,
-            (*generation, steps.index + 1),
-            stored,
-            state,
-        )
+        let scope = (*generation, steps.index + 1);
+        let mut run = run.through(&binding.steps, scope, stored, state);
+        // A message that is simply dropped keeps its id and its payload.
+        let is_changed = match &*run.payloads {
+            [] => run.failure.is_some() || run.drops().nth(1).is_some(),
+            _ => !Rc::ptr_eq(&run.payloads, &self.unchanged.payloads),
+        };
+        run.original = is_changed.then(|| {
+            let key = spec.trail_key.as_ref();
+            Arc::new(OriginalRef {
+                id: stored.cause.map_or(stored.id, |cause| cause.id),
+                key: key.and_then(|key| key.of(&stored.message)),
+                is_resent: false,
+            })
+        });
+        run
     }
 
     /// Whether the message clears a retained value. Then it passes all steps, and they forget the

@@ -1,7 +1,8 @@
-//! What the runtime tells people: conditions, metrics and taps.
+//! What the runtime tells people: conditions, events, metrics and taps.
 
 pub(crate) mod ages;
 pub(crate) mod condition;
+pub(crate) mod events;
 pub(crate) mod metrics;
 pub(crate) mod tap;
 pub(crate) mod unrouted;

@@ -1,6 +1,7 @@
 //! The configuration file as a whole: its top level, and the rules between its parts. The other
 //! settings are declared in the crates that use them (decision 27).
 
+mod archive;
 mod data_dir;
 pub(crate) mod limits;
 mod loops;
@@ -26,6 +27,7 @@ use bridge_transport_kit::{BridgeContext, Identity, Mode, Session, TransportProv
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use self::archive::ArchiveSections;
 use self::limits::LimitSettings;
 use self::sessions::{SessionTable, TransportSchemas};
 use self::steps::{StepKind, TestSection};
@@ -46,6 +48,8 @@ pub struct Config {
     pub store: StoreConfig,
     /// How much of the trail is kept; `None` if the trail is off.
     pub trail: Option<bridge_trail::TrailRetention>,
+    /// How much the archive keeps; `None` if there is none.
+    pub archive: Option<bridge_trail::TrailRetention>,
     /// The other settings of the trail.
     pub audit: bridge_trail::AuditSettings,
     /// The sessions, by their names.
@@ -133,6 +137,10 @@ struct RootSection {
     /// The trail: a record of what happened to each message, without payloads; `off` turns it off.
     #[schemars(transform = or_off)]
     trail: Option<bridge_trail::TrailSection>,
+    /// The archive: each received message as it came, for `find --text` and `resend`; without this
+    /// section, only routes with a section of their own are archived.
+    #[schemars(transform = or_off)]
+    archive: Option<bridge_trail::ArchiveSection>,
     /// The connections to brokers and other systems; the scheme of `url` says which protocol a
     /// session uses.
     #[serde(rename = "sessions")]
@@ -348,7 +356,9 @@ pub(crate) fn read(
         .map(|transport| TransportSchemas::of(*transport))
         .collect();
     let mut table = SessionTable::open(&root.at("sessions"), &schemas)?;
-    let mut routes = routes::read(&root.at("routes"), &mut table, steps);
+    let mut archives = ArchiveSections::new(root, fields.archive);
+    let mut routes = routes::read(&root.at("routes"), &mut table, steps, &mut archives);
+    let archive = archives.retention(trail.is_some() || !root.at("trail").is_valid());
     let instance = Some(root.at("bridge").at("instance_id").peek()).filter(|id| !id.is_empty());
     let instance = instance.or_else(|| root.host().hostname().ok());
     let sessions = table.read(&BridgeContext {
@@ -392,6 +402,7 @@ pub(crate) fn read(
         memory: fields.limits.memory_budget(root),
         store: store?,
         trail,
+        archive,
         audit: audit.unwrap_or_default(),
         sessions: sessions
             .into_iter()

@@ -28,6 +28,7 @@ const TRANSPORTS: &[&dyn TransportProvider] = &[
     &bridge_transport_postgres::PostgresTransport,
     #[cfg(feature = "redis")]
     &bridge_transport_redis::Redis,
+    &crate::events::EventTransport,
     &bridge_transport::Mqtt,
 ];
 

@@ -3,6 +3,7 @@
 
 pub(crate) mod checkpoints;
 pub(crate) mod listener;
+mod recording;
 pub(crate) mod run;
 
 use std::collections::BTreeMap;
@@ -12,17 +13,19 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use bridge_core::{Backoff, BoxFuture, Clock, StateStore, Store, process_task};
-use bridge_dlq_admin::{Admin, AdminSocket, Auditor, Monitor, ReloadError, ReloadPlan};
+use bridge_dlq_admin::{
+    Admin, AdminSocket, Auditor, Monitor, ReloadError, ReloadPlan, resume_resends,
+};
 use bridge_files::StateFolder;
 use bridge_runtime::{Control, QueueNames, QueueRecorder, Runtime, RuntimeParts, ShutdownReport};
-use bridge_trail::{AuditOptions, SigningKey, Trail, TrailFolder, TrailThread};
+use bridge_trail::TrailThread;
 use bridge_transport_kit::Suffix;
 use futures_util::future::OptionFuture;
 use tokio::runtime::Handle;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
-use tracing::{error, info, warn};
+use tracing::{info, warn};
 
 use crate::cluster::lease::{Lease, term, term_changed};
 use crate::config::Config;
@@ -36,7 +39,7 @@ use crate::sessions::Sessions;
 use crate::sessions::drain::SourceDrain;
 use crate::storage::clock::{ClockRecorder, TrackedClock};
 use crate::storage::shared::{Replica, StoreChange};
-use crate::storage::{OpenStore, StoreContext, TRAIL};
+use crate::storage::{OpenStore, StoreContext};
 
 /// The shortest and the longest delay before the next try, for a message that was refused for now
 /// or could not be stored.
@@ -80,7 +83,7 @@ pub struct Service {
     /// Stops the export of traces.
     traces: Option<BoxFuture<'static, ()>>,
     /// These write to the data folder until they are dropped, which may block.
-    files: (Option<ClockRecorder>, Option<TrailThread>),
+    files: (Option<ClockRecorder>, Vec<TrailThread>),
 }
 
 impl Service {
@@ -162,7 +165,7 @@ impl Service {
         } else {
             None
         };
-        let (trail, trail_keeper) = open_trail(config, &*storage, &clock).await?;
+        let (trail, recording_threads) = recording::open(config, &*storage, &clock).await?;
         storage.use_trail(&trail);
         let folder = || Arc::new(StateFolder::of_data_dir(&config.data_dir)) as _;
         let state: Arc<dyn StateStore> = storage.state().unwrap_or_else(folder);
@@ -240,7 +243,7 @@ impl Service {
             lease,
             listeners: Vec::new(),
             traces,
-            files: (clock_recorder, trail_keeper),
+            files: (clock_recorder, recording_threads),
         };
         service.start_missing(config)?;
         service.start_drains(config);
@@ -248,6 +251,10 @@ impl Service {
         control.use_record(&service.recorder);
         if let Some(replica) = service.storage.replica() {
             replica.begin();
+        }
+        if config.archive.is_some() {
+            let resuming = resume_resends(control.clone(), service.clock.clone());
+            service.background.spawn_on(resuming, &handle);
         }
         service.listen(config, admin, socket, monitor)?;
         // The first checkpoint is sent at once, so its binding has to run by now.
@@ -381,8 +388,11 @@ impl Service {
     fn start_missing(&mut self, config: &Config) -> Result<(), ServiceError> {
         self.use_names(config);
         let publishing = self.storage.replica().map(Replica::publish_permit);
-        self.sessions
-            .start_missing(config, &self.clock, publishing.as_ref());
+        self.sessions.start_missing(
+            config,
+            (&self.clock, self.runtime.overview().events()),
+            publishing.as_ref(),
+        );
         let (sources, sinks) = (self.sessions.sources(), self.sessions.sinks());
         self.runtime
             .change(config.routes.clone(), &sources, sinks)?;
@@ -502,7 +512,7 @@ impl Service {
         let closing = async {
             // The store has the lock of the data folder, so it closes last.
             let closed = match self.files {
-                (None, None) => Ok(()),
+                (None, threads) if threads.is_empty() => Ok(()),
                 files => spawn_blocking(move || drop(files)).await,
             };
             self.storage.close().await;
@@ -560,64 +570,5 @@ fn log_start(config: &Config) {
             publisher_client_id = identity.publisher_client_id,
             "the session uses this client id until the process ends"
         );
-    }
-}
-
-/// Opens the trail. If this fails, the bridge runs without a trail, unless an auditor relies on it.
-async fn open_trail(
-    config: &Config,
-    store: &dyn OpenStore,
-    clock: &Arc<dyn Clock>,
-) -> Result<(Trail, Option<TrailThread>), ServiceError> {
-    let Some(limits) = config.trail else {
-        let path = config.data_dir.join(TRAIL);
-        // Without an old trail no other thread runs, so a simulated start is the same each time.
-        if path.exists()
-            && let Err(error) = spawn_blocking(move || TrailFolder::new(path).mark_off()).await?
-        {
-            warn!(
-                event = "trail_failed",
-                %error,
-                "cannot note in the old trail that it is off: later searches will not name this gap"
-            );
-        }
-        return Ok((Trail::default(), None));
-    };
-    let signing_key = match config.audit.signing_key.clone() {
-        Some(path) => {
-            let read = move || SigningKey::read(&path).map_err(ServiceError::SigningKey);
-            Some(spawn_blocking(read).await??)
-        }
-        None => None,
-    };
-    let is_required = signing_key.is_some() || config.audit.refuses_unrecorded;
-    let audit = AuditOptions {
-        signing_key,
-        data_dir: Some(config.data_dir.clone()),
-        refuses_unrecorded: config.audit.refuses_unrecorded,
-    };
-    let folder = || Arc::new(TrailFolder::new(config.data_dir.join(TRAIL))) as _;
-    let storage = store
-        .replica()
-        .and_then(Replica::trail)
-        .unwrap_or_else(folder);
-    let (inner, clock) = (storage.clone(), clock.clone());
-    let opened = spawn_blocking(move || Trail::open(inner, limits, audit, clock));
-    match opened.await.map_err(io::Error::other).flatten() {
-        Ok((trail, keeper)) => {
-            trail.limit_memory(config.memory);
-            Ok((trail, Some(keeper)))
-        }
-        Err(error) if is_required => Err(ServiceError::Trail(error)),
-        Err(error) => {
-            error!(
-                event = "trail_failed",
-                trail = %storage,
-                %error,
-                "cannot open the trail: the bridge does not record what becomes of messages until \
-                 the next start"
-            );
-            Ok((Trail::failed(&error), None))
-        }
     }
 }

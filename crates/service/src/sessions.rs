@@ -12,7 +12,7 @@ use std::time::Duration;
 use bridge_core::{
     Clock, FilterTrie, Name, Permit, QueueId, Sink, Source, StateStore, Subscription,
 };
-use bridge_runtime::{ReplayPolicy, RouteSpec, Runtime, subscriptions_of};
+use bridge_runtime::{EventHub, ReplayPolicy, RouteSpec, Runtime, subscriptions_of};
 use bridge_transport_kit::{
     DesiredSubscriptions, Roles, SessionReader, SessionState, SessionUse, SessionWriter, Side,
     SkippedBy,
@@ -21,6 +21,7 @@ use futures_util::future::join_all;
 use tokio::time::timeout;
 
 use crate::config::Config;
+use crate::events::EventSession;
 
 /// How long a reload waits for a broker to answer to changed subscriptions.
 const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -83,7 +84,7 @@ impl Sessions {
     pub(crate) fn start_missing(
         &mut self,
         config: &Config,
-        clock: &Arc<dyn Clock>,
+        (clock, events): (&Arc<dyn Clock>, &EventHub),
         publishing: Option<&Arc<dyn Permit>>,
     ) {
         for (name, session) in &config.sessions {
@@ -94,7 +95,10 @@ impl Sessions {
                     lease => (self.state.clone(), lease),
                 };
                 let state = SessionState { own, other };
-                let reader = session.start_reader(&usage, clock.clone(), permit.clone(), state);
+                let reader = match session.downcast_ref::<EventSession>() {
+                    Some(session) => Some(session.start(events, &usage, clock.clone())),
+                    None => session.start_reader(&usage, clock.clone(), permit.clone(), state),
+                };
                 self.readers
                     .extend(reader.map(|reader| (name.clone(), reader)));
             }
@@ -108,9 +112,9 @@ impl Sessions {
                 let is_ephemeral = identity.is_some_and(|it| it.mode == crate::Mode::Ephemeral);
                 let shared = permit.clone().filter(|_| !is_ephemeral);
                 let writer = reader.and_then(|reader| reader.writer(shared));
-                let writer =
-                    writer.unwrap_or_else(|| session.start_writer(&usage, clock.clone(), permit));
-                self.writers.insert(name.clone(), writer);
+                let writer = writer.or_else(|| session.start_writer(&usage, clock.clone(), permit));
+                self.writers
+                    .extend(writer.map(|writer| (name.clone(), writer)));
             }
         }
     }

@@ -23,6 +23,8 @@ use crate::telemetry::metrics::Samples;
 
 /// The folder of the trail in the data folder.
 pub const TRAIL: &str = "trail";
+/// The folder of the archive in the data folder.
+pub const ARCHIVE: &str = "archive";
 
 /// A kind of store in the [`Registry`](crate::Registry).
 pub trait StoreProvider: Send + Sync + fmt::Debug {
@@ -82,7 +84,7 @@ pub trait OpenStore: Send + Sync + fmt::Debug {
         None
     }
 
-    /// Called once with the open trail, which may share a disk with this store.
+    /// Called once with the open trail and its archive, which may share a disk with this store.
     fn use_trail(&self, trail: &Trail) {
         let _ = trail;
     }

@@ -82,6 +82,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
                 TrailRecord {
                     id: MessageId::new(at, rest),
                     cause: None,
+                    original: None,
+                    is_resent: false,
                     message_path: if n + i == 1_234_567 {
                         rare.clone()
                     } else {

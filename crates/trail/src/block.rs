@@ -2,25 +2,30 @@
 //!
 //! | field | encoding |
 //! |---|---|
-//! | kind | one byte: 0 records, 1 event, 2 close; plus 128 if the block is signed |
+//! | kind | one byte: 0 records, 1 event, 2 close, 3 messages; plus 128 if the block is signed |
 //! | when it was written | varint, in milliseconds |
 //! | stamp | varint; it counts from the time before it |
 //! | content of *records* | see [`records`] |
 //! | content of *event* | the position of the previous event in the segment or 0 (varint), and the bytes of the event |
 //! | content of *close* | whether the run ends (one byte), the number of lost records (varint), and the filter of the segment's keys |
+//! | content of *messages* | see [`messages`]; only the archive has this kind |
 //! | signature, if the block is signed | 64 bytes; see [`sign`](crate::segment::sign) |
 
+mod columns;
+pub(crate) mod messages;
 pub(crate) mod records;
 
 use bridge_core::Timestamp;
 use bridge_core::codec::{ByteReader, DecodeError, put_varint};
 
+use self::messages::{MessageBlock, MessageColumns};
 use self::records::{PathDictionary, RecordBlock};
 use crate::record::TrailRecord;
 
 const RECORDS: u8 = 0;
 const EVENT: u8 = 1;
 const CLOSE: u8 = 2;
+const MESSAGES: u8 = 3;
 /// Added to the kind of a block that ends with a signature.
 pub(crate) const SIGNED: u8 = 0x80;
 
@@ -40,6 +45,8 @@ pub(crate) struct TrailBlock<'a> {
 pub(crate) enum BlockContent<'a> {
     /// What became of messages.
     Records(RecordBlock<'a>),
+    /// Received messages.
+    Messages(MessageBlock<'a>),
     /// Something else that belongs into the chain. The trail does not look into its bytes.
     Event { previous: u64, bytes: &'a [u8] },
     /// The last block of a segment that was finished properly.
@@ -76,6 +83,7 @@ impl<'a> TrailBlock<'a> {
         let stamp = written.saturating_add(reader.varint()?);
         let content = match kind & !SIGNED {
             RECORDS => BlockContent::Records(RecordBlock::read(reader)?),
+            MESSAGES => BlockContent::Messages(MessageBlock::read(reader)?),
             EVENT => BlockContent::Event {
                 previous: reader.varint()?,
                 bytes: reader.rest(),
@@ -116,6 +124,12 @@ impl BlockEncoder {
     ) -> Vec<u8> {
         let mut out = self.begin(RECORDS);
         records::encode(&mut out, records, lost, self.now, paths);
+        out
+    }
+
+    pub(crate) fn messages(self, columns: &MessageColumns, lost: u64) -> Vec<u8> {
+        let mut out = self.begin(MESSAGES);
+        columns.encode(&mut out, lost, self.now);
         out
     }
 

@@ -34,9 +34,29 @@ pub enum GapCause {
     BeforeBeginning,
     /// Replicas did not write their records to the database.
     NotShared,
+    /// A block of the segment with this name is damaged.
+    Damaged(String),
+    /// So many entries could not be written.
+    Lost(u64),
 }
 
 impl TrailGap {
+    /// The gap in words, if it is a gap of the archive.
+    pub fn in_archive(&self) -> String {
+        let (from, to) = (self.from, self.to.unwrap_or(self.from));
+        match self.cause {
+            GapCause::Off => format!("the bridge ran without an archive after {from}"),
+            GapCause::Killed => format!(
+                "the bridge was killed after {from}: the archive may lack the messages of its last second"
+            ),
+            GapCause::Retention => format!(
+                "the archive has deleted the messages up to {to}, because of archive.keep, archive.max_bytes or the disk budget"
+            ),
+            GapCause::BeforeBeginning => format!("the archive begins at {to}"),
+            _ => format!("in the archive, {self}"),
+        }
+    }
+
     /// Everything up to `to` is missing.
     pub(crate) fn until(to: Timestamp, cause: GapCause) -> Self {
         Self {
@@ -76,6 +96,14 @@ impl fmt::Display for TrailGap {
             GapCause::Deleted(segment) => write!(
                 f,
                 "records {period} are missing, because somebody has deleted or shortened {segment}"
+            ),
+            GapCause::Damaged(segment) => write!(
+                f,
+                "a block of {segment} is damaged: its messages, from {period}, are missing"
+            ),
+            GapCause::Lost(count) => write!(
+                f,
+                "{count} messages from {period} are missing, because the disk or the database was too slow, or failed"
             ),
             GapCause::Retention => write!(
                 f,

@@ -10,7 +10,9 @@
 //! It also records what operators do ([`Trail::record_action`]), and can be signed.
 //!
 //! The trail never contains a payload, only its length, its digest, and the key that a route names.
+//! The [`Archive`] has the received messages themselves, in a chain of its own.
 
+mod archive;
 mod audit;
 mod block;
 mod chain;
@@ -30,6 +32,7 @@ mod signing;
 mod spool;
 mod storage;
 mod summary;
+mod text;
 mod verify;
 mod writer;
 #[doc(hidden)]
@@ -45,7 +48,9 @@ use std::time::Instant;
 use bridge_core::{Clock, Message, Timestamp};
 use tracing::warn;
 
+pub use self::archive::{Archive, ArchiveBlock, ArchiveQuery, ArchiveScan};
 pub use self::audit::AuditOptions;
+pub use self::block::messages::ArchivedMessage;
 pub use self::chain::{ChainHash, InvalidChainHash};
 use self::chain_event::ChainEvent;
 pub use self::chain_event::{ActionEnd, ActionEntries, Actor, OperatorAction, RetentionRecord};
@@ -60,12 +65,13 @@ pub use self::record::{
 use self::recorder::Recorder;
 pub use self::recorder::TrailThread;
 pub use self::search::{SearchResult, visit};
-pub use self::settings::{AuditSettings, CheckpointSettings, TrailSection};
+pub use self::settings::{ArchiveSection, AuditSettings, CheckpointSettings, TrailSection};
 pub use self::signing::{Checkpoint, SigningKey, TrailKeyError, VerifyingKey};
 use self::spool::SpoolWriter;
 pub use self::spool::offline_action_files;
 pub use self::storage::{ReplicaProgress, TrailCatalog, TrailSegment, TrailStorage};
 pub use self::summary::SegmentSummary;
+pub use self::text::TextSearch;
 pub use self::verify::{IntegrityError, IntegrityErrorKind, VerifyOptions, VerifyReport, verify};
 pub use self::writer::TrailRetention;
 use self::writer::TrailWriter;
@@ -84,6 +90,7 @@ pub struct Trail {
     spool: Option<Arc<SpoolWriter>>,
     /// Why the trail could not be opened.
     open_problem: Option<Arc<str>>,
+    archive: Archive,
 }
 
 /// The result of [`Trail::actions`].
@@ -124,7 +131,7 @@ impl Trail {
                  be missing"
             );
         }
-        let (recorder, thread) = TrailThread::start(writer, storage.is_shared(), clock)?;
+        let (recorder, thread) = TrailThread::start("trail", writer, storage.is_shared(), clock)?;
         let trail = Self {
             recorder: Some(recorder),
             audit: Arc::new(audit),
@@ -167,6 +174,7 @@ impl Trail {
             signing_key: None,
             data_dir: Some(data_dir.to_owned()),
             refuses_unrecorded,
+            is_archive: false,
         });
         let spool = Some(Arc::new(SpoolWriter::new(data_dir)));
         Self {
@@ -174,6 +182,17 @@ impl Trail {
             spool,
             ..self
         }
+    }
+
+    /// The same trail with an archive beside it.
+    #[must_use]
+    pub fn with_archive(self, archive: Archive) -> Self {
+        Self { archive, ..self }
+    }
+
+    /// The archive beside this trail. It may be off.
+    pub const fn archive(&self) -> &Archive {
+        &self.archive
     }
 
     /// The same trail for the messages of a route with this `trail_key`.
@@ -244,13 +263,13 @@ impl Trail {
     }
 
     /// Adds a record of `message`. `record` is called only if the trail is on. The trail sets the
-    /// digest and the key; the writer thread does this if the payload has to be read.
+    /// digest, and the key if the record has none; the writer thread does this if the payload has to be read.
     pub fn record(&self, message: &Message, record: impl FnOnce() -> TrailRecord) {
         let Some(recorder) = &self.recorder else {
             return;
         };
         let (mut record, mut path) = (record(), None);
-        match &self.key {
+        match self.key.as_ref().filter(|_| record.key.is_none()) {
             Some(TrailKey::Field(to_key)) => path = Some(to_key.clone()),
             Some(header) => record.key = header.of(message),
             None => {}

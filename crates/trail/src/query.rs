@@ -16,7 +16,7 @@ use crate::record::{MessagePath, OutcomeKind, PayloadDigest, TrailRecord};
 pub struct TrailQuery {
     /// Only messages of these topics, at the source or at the destination.
     pub topics: TopicSearch,
-    /// Only messages with these ids, and messages that were redriven from them.
+    /// Only messages with these ids, and those that steps, a redrive or a resend have made from them.
     pub ids: Vec<MessageId>,
     /// Only messages with this key.
     pub key: Option<String>,
@@ -45,11 +45,12 @@ impl TrailQuery {
         is(&self.route, &binding.route) && is(&self.binding, &binding.binding)
     }
 
-    /// Whether the query matches a message that has this id, or had it as a dead letter.
-    pub fn matches_message(&self, id: MessageId, cause: Option<MessageId>) -> bool {
+    /// Whether the query matches a message that has this id, and was made from `earlier` ones: its
+    /// cause and its original.
+    pub fn matches_message(&self, id: MessageId, earlier: [Option<MessageId>; 2]) -> bool {
         let received = id.created_at();
         let is_wanted = |id| self.ids.contains(&id);
-        (self.ids.is_empty() || is_wanted(id) || cause.is_some_and(is_wanted))
+        (self.ids.is_empty() || is_wanted(id) || earlier.into_iter().flatten().any(is_wanted))
             && self.since.is_none_or(|since| received >= since)
             && self.until.is_none_or(|until| received < until)
     }
@@ -87,14 +88,14 @@ impl TrailQuery {
     }
 
     pub(crate) fn matches(&self, record: &TrailRecord) -> bool {
-        self.matches_message(record.id, record.cause)
+        self.matches_message(record.id, [record.cause, record.original])
             && self.matches_key(record.key.as_deref())
             && self.digest.is_none_or(|digest| digest == record.digest)
             && self.end.is_none_or(|end| end == record.outcome.end())
     }
 
     /// The query matches no message that was received before this time.
-    pub(crate) fn begins(&self) -> Option<Timestamp> {
+    pub fn begins(&self) -> Option<Timestamp> {
         let first = self.ids.iter().map(|id| id.created_at()).min();
         self.since.max(first)
     }

@@ -6,7 +6,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, DiscardReason, MessageId, Name, Reason, Seq, StepId, Timestamp, Topic,
+    BindingKey, DiscardReason, MessageId, Name, Reason, Seq, StepId, StoredMessage, Timestamp,
+    Topic,
 };
 
 /// What became of one message at one binding.
@@ -14,8 +15,12 @@ use bridge_core::{
 pub struct TrailRecord {
     /// The id of the message.
     pub id: MessageId,
-    /// The id that the message had as a dead letter, if it was redriven.
+    /// The id that the message had as a dead letter, or in the archive if it was resent.
     pub cause: Option<MessageId>,
+    /// The id of the received message that it was made from, if that is another id.
+    pub original: Option<MessageId>,
+    /// Whether a resend has made it.
+    pub is_resent: bool,
     /// The binding, the session and the topics of the message.
     pub message_path: MessagePath,
     /// When the message left the binding.
@@ -35,6 +40,36 @@ pub struct TrailRecord {
 }
 
 impl TrailRecord {
+    /// The record of a message at a binding, with its topic at the destination. The trail adds the
+    /// digest, and the key unless the original has one.
+    pub fn of(
+        stored: &StoredMessage,
+        (binding, sent_to): (BindingKey, Option<Topic>),
+        outcome: MessageOutcome,
+        (ended, took): (Timestamp, Duration),
+    ) -> Self {
+        let original = stored.original.as_deref();
+        Self {
+            id: stored.id,
+            cause: stored.cause.map(|cause| cause.id),
+            original: stored.original_id().filter(|id| *id != stored.id),
+            is_resent: original.is_some_and(|it| it.is_resent),
+            message_path: MessagePath {
+                binding: Some(binding),
+                session: stored.session.clone(),
+                topic: stored.message.topic.clone(),
+                sent_to,
+            },
+            ended,
+            took,
+            outcome,
+            entry: None,
+            size: stored.message.payload.len() as u64,
+            digest: PayloadDigest::default(),
+            key: original.and_then(|it| it.key.clone()),
+        }
+    }
+
     /// When the bridge received the message.
     pub fn received(&self) -> Timestamp {
         self.id.created_at()

@@ -7,12 +7,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use bridge_core::{Clock, MemoryBudget};
+use bridge_core::{Clock, MemoryBudget, Timestamp};
 use bytes::Bytes;
 use futures_channel::oneshot;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use tracing::error;
 
+use crate::block::messages::MessageColumns;
 use crate::block::records::MAX_RECORDS;
 use crate::key;
 use crate::record::{PayloadDigest, TrailRecord};
@@ -49,6 +50,11 @@ struct RecordBuffer {
     /// Set while they take more than a third of their room: since when the writer has taken none.
     /// The rest of the room is for the messages in flight.
     behind_since: Option<Instant>,
+    /// In the archive: the blocks that are not written yet, and their size in bytes.
+    messages: VecDeque<MessageColumns>,
+    message_bytes: usize,
+    /// A copy of [`TrailWriter::begins`].
+    begins: Option<Timestamp>,
     events: VecDeque<Vec<u8>>,
     /// Their size in bytes.
     event_bytes: usize,
@@ -86,13 +92,15 @@ pub struct TrailThread {
 impl TrailThread {
     /// `is_shared` says whether other replicas wait for the heartbeats of this one.
     pub(crate) fn start(
+        name: &str,
         writer: TrailWriter,
         is_shared: bool,
         clock: Arc<dyn Clock>,
     ) -> io::Result<(Arc<Recorder>, Self)> {
         let recorder = Arc::new(Recorder::default());
+        recorder.lock().begins = writer.begins;
         let inner = recorder.clone();
-        let thread = std::thread::Builder::new().name("trail".to_owned());
+        let thread = std::thread::Builder::new().name(name.to_owned());
         let thread = Some(thread.spawn(move || {
             let _over = WriterExitGuard(&inner);
             inner.run(writer, is_shared, &*clock);
@@ -170,11 +178,14 @@ impl RecordBuffer {
             || self.problem.is_none()
                 && (self.records.len() >= MAX_RECORDS
                     || self.bytes >= self.quarter() / 2
-                    || self.record_bytes >= self.quarter() / 2)
+                    || self.record_bytes >= self.quarter() / 2
+                    || self.messages.front().is_some_and(MessageColumns::is_full)
+                    || self.message_bytes as u64 >= self.budget.archive() / 8)
     }
 
     fn is_idle(&self) -> bool {
         self.records.is_empty()
+            && self.messages.is_empty()
             && self.problem.is_none()
             && !self.has_less_space
             && !self.should_flush()
@@ -212,6 +223,32 @@ impl Recorder {
         if wakes {
             self.changed.notify_one();
         }
+    }
+
+    /// Lets `push` add a message to the archive, unless too many wait already. One message may exceed the limit.
+    pub(crate) fn add_message(&self, push: impl FnOnce(&mut MessageColumns)) {
+        let mut guard = self.lock();
+        let waiting = &mut *guard;
+        if waiting.message_bytes as u64 >= waiting.budget.archive() || waiting.has_ended {
+            waiting.lost += 1;
+            return;
+        }
+        let was_empty = waiting.messages.is_empty();
+        if waiting.messages.back().is_none_or(MessageColumns::is_full) {
+            waiting.messages.push_back(MessageColumns::default());
+        }
+        if let Some(columns) = waiting.messages.back_mut() {
+            let before = columns.bytes();
+            push(columns);
+            waiting.message_bytes += columns.bytes() - before;
+        }
+        if was_empty || waiting.should_flush() {
+            self.changed.notify_one();
+        }
+    }
+
+    pub(crate) fn begins(&self) -> Option<Timestamp> {
+        self.lock().begins
     }
 
     pub(crate) fn is_behind(&self) -> bool {
@@ -304,6 +341,7 @@ impl Recorder {
                 .retention_problem
                 .clone_from(&writer.retention_problem);
             waiting.head.clone_from(&writer.head);
+            waiting.begins = writer.begins;
             waiting.retention_limit = writer.retention_limit();
             if written.is_err() {
                 flushes.append(&mut waiting.flushes);
@@ -339,7 +377,7 @@ impl Recorder {
     ) -> io::Result<bool> {
         let (began, mut waiting) = (Instant::now(), self.lock());
         let (mut records, events) = (waiting.records.len(), waiting.events.len());
-        let closing = waiting.closing;
+        let (blocks, closing) = (waiting.messages.len(), waiting.closing);
         waiting.has_less_space = false;
         if let Some(bytes) = waiting.max_bytes {
             writer.set_max_bytes(bytes);
@@ -369,6 +407,15 @@ impl Recorder {
                 lost,
                 clock.wall(),
             )?;
+        }
+        for _ in 0..blocks {
+            let mut waiting = self.lock();
+            let columns = waiting.messages.pop_front().unwrap_or_default();
+            waiting.message_bytes -= columns.bytes();
+            let lost = std::mem::take(&mut waiting.lost);
+            waiting.lost_earlier += lost;
+            drop(waiting);
+            writer.write_messages(columns, lost, clock.wall())?;
         }
         for _ in 0..events {
             let mut waiting = self.lock();
@@ -421,6 +468,8 @@ mod tests {
         let record = TrailRecord {
             id: MessageId::new(Timestamp::default(), [0; 10]),
             cause: None,
+            original: None,
+            is_resent: false,
             message_path: MessagePath {
                 binding: None,
                 session: Name::parse("s").unwrap(),

@@ -354,7 +354,7 @@ impl ChainLink<'_> {
     }
 }
 
-const fn position(stamp: u64, segment: u64, block: u64) -> TrailPosition {
+pub(crate) const fn position(stamp: u64, segment: u64, block: u64) -> TrailPosition {
     TrailPosition {
         stamp,
         segment,
@@ -424,6 +424,7 @@ pub(crate) fn earliest(storage: &dyn TrailStorage, catalog: &TrailCatalog) -> Op
         {
             Ok(Some(block)) => match block.content {
                 BlockContent::Records(records) => Some(records.summary.earliest),
+                BlockContent::Messages(messages) => Some(messages.summary.earliest),
                 _ => None,
             },
             _ => None,

@@ -1,4 +1,4 @@
-//! The section `trail` of the configuration file.
+//! The sections `trail` and `archive` of the configuration file.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -30,6 +30,19 @@ pub struct TrailSection {
     /// What happens to an action of an operator while the trail cannot be written.
     #[schemars(extend("default" = "continue"))]
     on_audit_failure: OnAuditFailure,
+}
+
+/// The archive.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct ArchiveSection {
+    /// How long a received message is kept; it is deleted at most a sixteenth of this time, and a
+    /// minute, later.
+    #[schemars(transform = duration("1m", "3650d"), extend("default" = "24h"))]
+    pub keep: Duration,
+    /// The space for the compressed messages, on the disk or, for all replicas together, in the
+    /// database of the shared queue; the bridge deletes the oldest ones first.
+    #[schemars(transform = size("1 MiB", "1024 GiB"), extend("default" = "1 GiB"))]
+    pub max_bytes: u64,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

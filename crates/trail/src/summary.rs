@@ -3,6 +3,7 @@
 use bridge_core::Timestamp;
 use bridge_core::codec::{ByteReader, DecodeError, put_varint};
 
+use crate::block::records::BlockSummary;
 use crate::block::{BlockContent, TrailBlock};
 use crate::chain::ChainHash;
 
@@ -38,20 +39,24 @@ impl SegmentSummary {
         (self.length, self.chain, self.stamp) = (end, chain, block.stamp);
         match &block.content {
             BlockContent::Records(records) => {
-                let block = records.summary;
-                let (from, to) = self.span.unwrap_or((block.earliest, block.latest));
-                self.span = Some((from.min(block.earliest), to.max(block.latest)));
-                self.records += block.records as u64;
+                self.add_entries(records.summary);
                 self.redriven = self.redriven.saturating_add(records.redriven);
                 self.keys = self.keys.saturating_add(records.key_count);
-                self.lost = self.lost.saturating_add(block.lost);
             }
+            BlockContent::Messages(messages) => self.add_entries(messages.summary),
             BlockContent::Event { .. } => self.last_event = at,
             BlockContent::Close { lost, .. } => {
                 self.close = at;
                 self.lost = self.lost.saturating_add(*lost);
             }
         }
+    }
+
+    fn add_entries(&mut self, block: BlockSummary) {
+        let (from, to) = self.span.unwrap_or((block.earliest, block.latest));
+        self.span = Some((from.min(block.earliest), to.max(block.latest)));
+        self.records += block.records as u64;
+        self.lost = self.lost.saturating_add(block.lost);
     }
 
     /// Nothing in the segment is later than this.

@@ -56,6 +56,8 @@ fn record(n: u64, topic: &str, outcome: MessageOutcome) -> TrailRecord {
     TrailRecord {
         id: MessageId::new(received, rest),
         cause: None,
+        original: None,
+        is_resent: false,
         message_path: MessagePath {
             binding: Some(BindingKey::new(name("telemetry"), name("cloud"))),
             session: name("plant"),

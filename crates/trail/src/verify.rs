@@ -337,6 +337,7 @@ impl Verifier<'_> {
                 let (from, to) = report.span.unwrap_or((summary.earliest, summary.latest));
                 report.span = Some((from.min(summary.earliest), to.max(summary.latest)));
             }
+            BlockContent::Messages(_) => {}
             BlockContent::Close { lost, .. } => report.lost = report.lost.saturating_add(*lost),
             BlockContent::Event { bytes, .. } => match ChainEvent::from_bytes(bytes)? {
                 ChainEvent::Action(action) => report.actions += u64::from(action.part == 0),

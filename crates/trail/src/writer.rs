@@ -10,6 +10,7 @@ use bridge_core::Timestamp;
 use tracing::{error, warn};
 
 use crate::audit::AuditOptions;
+use crate::block::messages::MessageColumns;
 use crate::block::records::PathDictionary;
 use crate::block::{BlockEncoder, TrailBlock};
 use crate::chain::ChainHash;
@@ -24,6 +25,8 @@ use crate::{key_filter, spool};
 
 /// A chain is split into about this many segments, so that its oldest part can be deleted.
 const TARGET_SEGMENT_COUNT: u32 = 16;
+/// By size, the archive has more, because each page of a search reads its first segment twice.
+const ARCHIVE_SEGMENT_COUNT: u32 = 64;
 /// A search reads a whole segment before it can stop, and a database deletes it in one statement.
 const MAX_SEGMENT_BYTES: u64 = 256 << 20;
 /// The default of [`TrailWriter::max_dictionary_bytes`].
@@ -78,12 +81,16 @@ pub struct TrailWriter {
     /// A new segment begins when the paths of the current one take more memory than this. The writer
     /// and each search keep them there.
     pub(crate) max_dictionary_bytes: usize,
+    /// When the oldest segment begins, as of the latest retention.
+    pub(crate) begins: Option<Timestamp>,
 }
 
 #[derive(Debug)]
 struct CurrentSegment {
     number: u64,
     header: Vec<u8>,
+    /// How many segments fill the space.
+    segment_count: u32,
     signing_key: Option<SigningKey>,
     begun: Timestamp,
     summary: SegmentSummary,
@@ -102,6 +109,10 @@ enum PendingBlock {
         records: Vec<TrailRecord>,
         lost: u64,
     },
+    Messages {
+        columns: Box<MessageColumns>,
+        lost: u64,
+    },
     Event(Vec<u8>),
     Close {
         ends_run: bool,
@@ -115,7 +126,7 @@ impl CurrentSegment {
     }
 
     fn is_full(&self, limits: TrailRetention, max_paths: usize, now: Timestamp) -> bool {
-        let most = limits.max_bytes / u64::from(TARGET_SEGMENT_COUNT);
+        let most = limits.max_bytes / u64::from(self.segment_count);
         !self.is_empty()
             && self.attempt.is_none()
             && (self.summary.length >= most.min(MAX_SEGMENT_BYTES)
@@ -159,6 +170,7 @@ impl CurrentSegment {
                 self.key_hashes.extend(keys.map(key_filter::hash));
                 encoder.records(records, *lost, &mut self.paths)
             }
+            PendingBlock::Messages { columns, lost } => encoder.messages(columns, *lost),
             PendingBlock::Event(bytes) => encoder.event(summary.last_event, bytes),
             PendingBlock::Close { ends_run, lost } => {
                 encoder.close(*ends_run, *lost, &key_filter::build(&mut self.key_hashes))
@@ -206,6 +218,7 @@ impl TrailWriter {
             unsummarised: Vec::new(),
             was_killed: false,
             max_dictionary_bytes: MAX_DICTIONARY_BYTES,
+            begins: None,
         };
         if !writer.storage.is_shared() {
             writer.resume()?;
@@ -293,6 +306,19 @@ impl TrailWriter {
     ) -> io::Result<()> {
         self.pending
             .push_back(PendingBlock::Records { records, lost });
+        self.write_pending(now)
+    }
+
+    /// Writes received messages as one block, in the same way as [`TrailWriter::write`].
+    pub(crate) fn write_messages(
+        &mut self,
+        columns: MessageColumns,
+        lost: u64,
+        now: Timestamp,
+    ) -> io::Result<()> {
+        let columns = Box::new(columns);
+        self.pending
+            .push_back(PendingBlock::Messages { columns, lost });
         self.write_pending(now)
     }
 
@@ -407,9 +433,15 @@ impl TrailWriter {
             }
         };
         self.next_number = number.saturating_add(1);
+        self.begins.get_or_insert(now);
         self.current = Some(CurrentSegment {
             number,
             header,
+            segment_count: if self.audit.is_archive {
+                ARCHIVE_SEGMENT_COUNT
+            } else {
+                TARGET_SEGMENT_COUNT
+            },
             signing_key: self.audit.signing_key.clone(),
             begun: now,
             summary,
@@ -539,6 +571,10 @@ impl TrailWriter {
         let room = match applied {
             // Each replica may fill its share of the room before it looks again.
             Ok(catalog) => {
+                let first = catalog.segments.first();
+                self.begins = first
+                    .map(|first| Timestamp::from_millis(first.number))
+                    .max(catalog.deleted_until);
                 let writers = catalog.segments.iter().filter(|it| is_being_written(it));
                 let room = self.limits.max_bytes.saturating_sub(total_length(&catalog));
                 room / writers.count().max(1) as u64
@@ -634,13 +670,16 @@ impl TrailWriter {
         }
     }
 
-    /// `None` for a segment without blocks. Somebody else may have written the segment, and the
+    /// `None` for a segment without blocks, and in the archive. Somebody else may have written the segment, and the
     /// record gets our signature, so it says whether the segment has it too.
     fn retention_record(
         &self,
         segment: &TrailSegment,
         now: Timestamp,
     ) -> io::Result<Option<RetentionRecord>> {
+        if self.audit.is_archive {
+            return Ok(None);
+        }
         let mut blocks = BlockReader::open(&*self.storage, segment)?;
         let Some(last) = blocks.last_block()? else {
             return Ok(None);

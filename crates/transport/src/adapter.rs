@@ -90,17 +90,17 @@ impl Session for SessionConfig {
         usage: &SessionUse,
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
-    ) -> Arc<dyn SessionWriter> {
+    ) -> Option<Arc<dyn SessionWriter>> {
         let config = self.clone();
         let identity = if usage.roles.source {
             WriterIdentity::PublisherClientId
         } else {
             WriterIdentity::ClientId
         };
-        Arc::new(match permit {
+        Some(Arc::new(match permit {
             Some(permit) => MqttWriter::start_with_permit(config, identity, clock, permit),
             None => MqttWriter::start(config, identity, clock),
-        })
+        }))
     }
 
     fn probe<'a>(

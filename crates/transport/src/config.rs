@@ -231,8 +231,9 @@ pub enum RetainUnavailable {
 pub struct StatusTopic {
     /// The topic.
     pub topic: Topic,
-    /// The payload while the session is connected.
-    pub online: String,
+    /// The payload while the session is connected. With `None` there is no birth message, and the
+    /// broker does not delay the will.
+    pub online: Option<String>,
     /// The payload when the session is not connected.
     pub offline: String,
 }

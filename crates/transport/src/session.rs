@@ -225,9 +225,9 @@ impl MqttSession {
         side.ready().await;
         let limiter = &self.line.limiter;
         limiter.connect_turn().await;
-        if let Some(status) = self.lifecycle.status() {
+        if let Some(birth) = self.lifecycle.status().and_then(StatusPublisher::birth) {
             // The birth message is sent as soon as the broker has answered.
-            drop(limiter.publish_turn(&status.birth()).await);
+            drop(limiter.publish_turn(&birth).await);
         }
         let follows = self.last_broker.as_ref() == Some(self.connector.endpoint());
         let (session_expiry, resumes) = side.session_expiry(follows);

@@ -108,6 +108,9 @@ struct MqttSessionSection {
     /// Publishes whether the session is connected: a retained message at each connect, and a last
     /// will for a lost connection.
     status: Option<StatusSection>,
+    /// A retained message that is published when the connection ends, also if the bridge dies; unlike
+    /// `status`, it has no birth message, so a route of events can publish to the same topic.
+    will: Option<WillSection>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -131,6 +134,15 @@ struct StatusSection {
     /// The payload after the connection has ended.
     #[schemars(length(min = 1, max = 65_535), extend("default" = "offline"))]
     offline: String,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct WillSection {
+    /// The topic of the will, for example bridge/uplink.
+    topic: String,
+    /// Its payload.
+    #[schemars(length(min = 1, max = 65_535), extend("default" = "0"))]
+    payload: String,
 }
 
 /// The fields that only MQTT 5 has, each with the reason.
@@ -237,7 +249,17 @@ fn read_session(
     let brokers = fields.brokers.check(section, fields.connection);
     let identity = fields.identity.check(section);
     let login = fields.login.check(section);
-    let status = fields.status.and_then(|status| status.check(section));
+    if section.has("status") && section.has("will") {
+        section.key("will").error(
+            "a connection has only one will, and `status` uses it",
+            "remove one of them, or add a second session to this broker",
+        );
+    }
+    let status = fields
+        .status
+        .map(|it| (it.topic, Some(it.online), it.offline));
+    let status = status.or(fields.will.map(|it| (it.topic, None, it.payload)));
+    let status = status.and_then(|status| check_status(section, status));
     let drop_counter = fields.drop_counter.and_then(|text| {
         let topic = Topic::parse(&text).map_err(|why| format!("this is not a topic: {why}"));
         section.at("drop_counter").accept(topic, "")
@@ -311,21 +333,32 @@ fn read_session(
     })
 }
 
-impl StatusSection {
-    fn check(self, session: &Cursor<'_>) -> Option<StatusTopic> {
-        let field = session.at("status").at("topic");
-        let topic = Topic::parse(&self.topic).map_err(|why| format!("this is not a topic: {why}"));
-        let topic = field.accept(topic, "")?;
-        if !field.has_variable() && session.has("client_id_suffix") {
-            field.warn(
+/// Checks `status` or `will`.
+fn check_status(
+    session: &Cursor<'_>,
+    (topic, online, offline): (String, Option<String>, String),
+) -> Option<StatusTopic> {
+    let field = session.at(status_field(session)).at("topic");
+    let topic = Topic::parse(&topic).map_err(|why| format!("this is not a topic: {why}"));
+    let topic = field.accept(topic, "")?;
+    if !field.has_variable() && session.has("client_id_suffix") {
+        field.warn(
                 "every replica that shares this file publishes its status to the same topic",
                 r#"add something that differs between replicas, as in "bridges/${HOSTNAME}/status" (with quotes)"#,
             );
-        }
-        Some(StatusTopic {
-            topic,
-            online: self.online,
-            offline: self.offline,
-        })
+    }
+    Some(StatusTopic {
+        topic,
+        online,
+        offline,
+    })
+}
+
+/// The field of a session that has its will.
+fn status_field(session: &Cursor<'_>) -> &'static str {
+    if session.has("will") {
+        "will"
+    } else {
+        "status"
     }
 }

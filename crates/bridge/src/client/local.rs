@@ -1,6 +1,7 @@
 //! Opens a data folder, and runs the admin API on it inside this process. So the commands have the
 //! same effects, limits and answers as with a running bridge.
 
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,8 +12,8 @@ use bridge_dlq_admin::{BridgeInfo, OfflineApi};
 use bridge_files::StateFolder;
 use bridge_queue::{Journal, JournalSnapshot, LockHolder, OpenError, ReadOnlyStore};
 use bridge_runtime::{OfflineRuntime, QueueRecorder, Trail};
-use bridge_service::{Config, StoreConfig, TRAIL, TrackedClock};
-use bridge_trail::TrailFolder;
+use bridge_service::{ARCHIVE, Config, StoreConfig, TRAIL, TrackedClock};
+use bridge_trail::{Archive, TrailFolder};
 
 use super::admin::{AdminClient, block_on};
 use super::error::ClientError;
@@ -153,6 +154,22 @@ pub(crate) fn snapshot(args: &DataDirArgs) -> anyhow::Result<JournalSnapshot> {
 }
 
 impl LocalServer<'_> {
+    /// The archive for reading. It is off if neither the configuration nor the folder has one.
+    fn archive(&self, is_written: bool) -> io::Result<Archive> {
+        let (folder, config) = (self.folder.join(ARCHIVE), self.config);
+        let config = config.filter(|config| config.archive.is_some());
+        let shared = config
+            .map(bridge_service::shared_archive)
+            .transpose()?
+            .flatten();
+        let storage = shared.or_else(|| {
+            folder
+                .is_dir()
+                .then(|| Arc::new(TrailFolder::new(folder)) as _)
+        });
+        Ok(storage.map_or_else(Archive::default, |it| Archive::reading(it, is_written)))
+    }
+
     async fn serve<T>(
         self,
         command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<T>,
@@ -169,6 +186,7 @@ impl LocalServer<'_> {
         } else {
             trail
         };
+        let trail = trail.with_archive(self.archive(is_written)?);
         let stored = self.store.bindings();
         let at_rest = OfflineRuntime::open(
             &self.described.routes,

@@ -8,6 +8,7 @@ mod change;
 mod export;
 mod import;
 mod list;
+mod originals;
 mod show;
 
 use std::process::ExitCode;

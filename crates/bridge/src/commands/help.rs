@@ -26,6 +26,7 @@ pub(super) const GROUPS: [(&str, &[&str]); 6] = [
         &[
             "queue",
             "dead-letters",
+            "resend",
             "jobs",
             "bindings",
             "inject",
@@ -60,9 +61,16 @@ pub(super) const CHECK: &str = "Examples:
   mqtt-bridge check -c plant.yaml --deny-warnings --json";
 
 pub(super) const FIND: &str = "Examples:
+  mqtt-bridge find --text 4711
+  mqtt-bridge find --where '.order==4711' --since 2h
   mqtt-bridge find sensors/boiler-3 --since 10m
   mqtt-bridge find --contains boiler --state dead_letter
   mqtt-bridge find 'sensors/#' --data-dir /var/lib/bridge";
+
+pub(super) const RESEND: &str = "Examples:
+  mqtt-bridge resend --binding telemetry/cloud --since 2h --until 1h --dry-run
+  mqtt-bridge resend --binding telemetry/cloud --text 4711
+  mqtt-bridge resend --binding telemetry/cloud --state dead_letter --rate 100/s";
 
 pub(super) const ACTIONS: &str = "Examples:
   mqtt-bridge actions --since 2h

@@ -1,5 +1,5 @@
-//! `mqtt-bridge jobs`: shows and cancels jobs. A job redrives or deletes many dead letters, and
-//! continues when no command waits for it.
+//! `mqtt-bridge jobs`: shows and cancels jobs. A job resends messages, or redrives or deletes many dead
+//! letters. It continues when no command waits for it.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -167,7 +167,7 @@ async fn follow_to_end(
             () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
         job = client.call(api::job(&id)).await.with_context(|| {
-            format!("cannot follow the job {id} any more; it continues if the bridge runs")
+            format!("cannot follow the job {id} any more; it continues if the bridge runs, and a resend also after a restart")
         })?;
     }
     show_progress(&mut progress, &job);
@@ -175,7 +175,9 @@ async fn follow_to_end(
     if json {
         output::print_json(&job)?;
     } else {
-        output::print(output::escape(&summary(&job)) + "\n")?;
+        let mut text = Text::default();
+        add_results(&mut text, &job);
+        output::print(text)?;
     }
     Ok(exit_status(&job))
 }
@@ -199,7 +201,10 @@ fn failures(job: &JobView) -> u64 {
 }
 
 fn exit_status(job: &JobView) -> ExitCode {
-    exit::status(is_running(job) || (job.state == "done" && job.failed.is_empty()))
+    exit::status(
+        is_running(job)
+            || (job.state == "done" && job.failed.is_empty() && job.outcomes.refused == 0),
+    )
 }
 
 fn show_progress(progress: &mut Progress, job: &JobView) {
@@ -219,15 +224,24 @@ fn obstacle(job: &JobView) -> Option<String> {
 /// `redrive of all dead letters: done; 3 of 4 moved, 1 not: queue_full 1`.
 fn summary(job: &JobView) -> String {
     let (kind, about, state) = (&job.kind, &job.about, &job.state);
-    let verb = if kind == "redrive" {
-        "moved"
-    } else {
-        "deleted"
+    let verb = match kind.as_str() {
+        "redrive" => "moved",
+        "resend" if job.dry_run => "would be resent",
+        "resend" => "resent",
+        _ => "deleted",
     };
-    let text = format!(
+    let mut text = format!(
         "{kind} of {about}: {state}; {} of {} {verb}",
         job.done, job.matched
     );
+    // The other failures are not among the matching messages.
+    let failed = ["expired", "step_failed", "too_large"].map(|it| job.failed.get(it).unwrap_or(&0));
+    let filtered = job
+        .matched
+        .saturating_sub(job.done + failed.into_iter().sum::<u64>());
+    if kind == "resend" && filtered > 0 {
+        text = format!("{text}, {filtered} dropped by steps");
+    }
     if job.failed.is_empty() {
         return text;
     }
@@ -260,8 +274,37 @@ fn details(job: &JobView) -> Text {
             format!("{binding} by {} since {}", held.by, held.since),
         );
     }
-    text.line(summary(job));
+    add_results(&mut text, job);
     text
+}
+
+/// Adds the summary, what became of the messages, and the notes.
+fn add_results(text: &mut Text, job: &JobView) {
+    text.line(summary(job));
+    let outcomes = job.outcomes;
+    let counts = [
+        ("delivered", outcomes.delivered),
+        ("refused again", outcomes.refused),
+        ("deferred", outcomes.deferred),
+        ("dropped", outcomes.dropped),
+    ];
+    let waiting = (outcomes.queued).saturating_sub(counts.iter().map(|(_, count)| count).sum());
+    let counts = counts
+        .into_iter()
+        .chain([("without an answer yet", waiting)]);
+    let counts = counts
+        .filter(|(_, count)| *count > 0)
+        .map(|(what, count)| format!("{count} {what}"));
+    let messages = format::count(outcomes.queued, "message");
+    if job.dry_run {
+        text.line(format!("{messages} would be queued; nothing was sent"));
+    } else if outcomes.queued > 0 {
+        text.line(format!(
+            "{messages} queued: {}",
+            counts.collect::<Vec<_>>().join(", ")
+        ));
+    }
+    job.notes.iter().for_each(|note| text.line(note));
 }
 
 #[cfg(test)]

@@ -7,10 +7,14 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{BindingView, BridgeView, ConnectionView, RouteView, SessionView};
+use bridge_dlq_admin::types::{
+    BindingView, BridgeView, ConnectionView, DeadLetterGroupList, DeadLetterQuery, RouteView,
+    SessionView,
+};
 use bridge_queue::JournalSnapshot;
 use clap::Args;
 use serde_json::json;
+use tokio::time::timeout;
 
 use crate::args::SourceArgs;
 use crate::client::{AdminClient, ClientError, remote};
@@ -18,6 +22,10 @@ use crate::output::{self, Column, Text, format};
 
 /// How often `--watch` shows the state.
 const WATCH_INTERVAL: Duration = Duration::from_secs(2);
+
+/// How long the status waits for the groups of dead letters, and how many it shows.
+const GROUPS_TIMEOUT: Duration = Duration::from_secs(3);
+const MAX_GROUPS: usize = 20;
 
 /// Longer tables push the conditions off the screen, so they are printed after the tables too.
 const MAX_ROWS_ON_SCREEN: usize = 100;
@@ -94,8 +102,15 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
     let sessions = client.call(api::sessions()).await?.items;
     let bindings = client.call(api::bindings()).await?.items;
     let replicas = client.call(api::replicas()).await?.items;
+    // The rest of the status is needed most when the store fails, so this does not wait for it.
+    let groups = client.call(api::dead_letter_groups(&DeadLetterQuery::default()));
+    let groups = timeout(GROUPS_TIMEOUT, groups)
+        .await
+        .ok()
+        .and_then(Result::ok);
     if json {
         return output::print_json(&json!({
+            "dead_letters": groups.map(|groups| groups.items),
             "bridge": bridge,
             "conditions": conditions,
             "sessions": sessions,
@@ -113,6 +128,10 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
     add_routes(&mut text, &routes);
     text.line("");
     add_bindings(&mut text, &bindings);
+    if let Some(groups) = groups.filter(|groups| !groups.items.is_empty()) {
+        text.line("");
+        add_groups(&mut text, &groups);
+    }
     for replica in replicas {
         text.line("");
         text.line(format!(
@@ -140,6 +159,9 @@ fn add_bridge(text: &mut Text, bridge: &BridgeView) {
     text.line(facts.join(", "));
     if bridge.budgets.memory_bytes.is_some() {
         text.line(format::budgets(&bridge.budgets, "the present rate"));
+    }
+    if let Some(begins) = &bridge.archive_begins {
+        text.line(format!("the archive goes back to {begins}"));
     }
     text.line("");
 }
@@ -181,6 +203,40 @@ fn add_routes(text: &mut Text, routes: &[RouteView]) {
         ]
     });
     text.table(["route", "source", "last received"].map(Column::Left), rows);
+}
+
+/// Adds the table of the dead letters by binding and reason.
+fn add_groups(text: &mut Text, groups: &DeadLetterGroupList) {
+    let rows = groups.items.iter().take(MAX_GROUPS).map(|group| {
+        let named = group.topics.iter().take(3);
+        let mut topics: Vec<_> = named
+            .clone()
+            .map(|it| format!("{} ({})", it.topic, it.count))
+            .collect();
+        if named.map(|it| it.count).sum::<u64>() < group.read {
+            topics.push("and others".to_owned());
+        }
+        if group.read < group.count {
+            topics.push(format!("among the newest {}", group.read));
+        }
+        let binding = format!("{}/{}", group.route, group.binding);
+        [
+            group.count.to_string(),
+            binding,
+            group.reason.clone(),
+            topics.join(", "),
+        ]
+    });
+    let columns = [
+        Column::Right("dead letters"),
+        Column::Left("binding"),
+        Column::Left("reason"),
+        Column::Left("topics"),
+    ];
+    text.table(columns, rows);
+    if groups.items.len() > MAX_GROUPS || !groups.is_complete {
+        text.line("there are further dead letters: see `mqtt-bridge dead-letters list`");
+    }
 }
 
 /// Adds the table of the bindings.

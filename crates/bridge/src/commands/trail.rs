@@ -113,6 +113,8 @@ struct ExportRow<'a> {
     payload_bytes: u64,
     payload_b3sum_start: Option<String>,
     key: Cow<'a, str>,
+    original_id: Option<String>,
+    resent: bool,
 }
 
 impl ExportRow<'_> {
@@ -133,7 +135,9 @@ impl<'a> From<&'a TrailRecord> for ExportRow<'a> {
             received: record.received().to_string(),
             ended: record.ended.to_string(),
             id: record.id.to_string(),
-            redriven_from: record.cause.map(|id| id.to_string()),
+            redriven_from: (record.cause)
+                .filter(|_| !record.is_resent || record.cause != record.original)
+                .map(|id| id.to_string()),
             session: way.session.as_str(),
             route: binding.map(|key| key.route.as_str()),
             binding: binding.map(|key| key.binding.as_str()),
@@ -145,6 +149,8 @@ impl<'a> From<&'a TrailRecord> for ExportRow<'a> {
             payload_b3sum_start: (record.digest != PayloadDigest::default())
                 .then(|| record.digest.to_string()),
             key: record.key.as_deref().unwrap_or_default().into(),
+            original_id: record.original.map(|id| id.to_string()),
+            resent: record.is_resent,
         }
     }
 }

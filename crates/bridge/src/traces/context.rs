@@ -115,6 +115,7 @@ mod tests {
         StoredMessage {
             id: MessageId::new(received, [7; 10]),
             cause: None,
+            original: None,
             stage: MessageStage::Ready,
             session: Name::parse("plant").unwrap(),
             received,

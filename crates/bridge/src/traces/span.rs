@@ -121,6 +121,7 @@ mod tests {
             stored: Arc::new(StoredMessage {
                 id: MessageId::new(received, [7; 10]),
                 cause: None,
+                original: None,
                 stage: MessageStage::Ready,
                 session: Name::parse("plant").unwrap(),
                 received,

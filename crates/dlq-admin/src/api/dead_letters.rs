@@ -17,7 +17,8 @@ use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Json, Path, Query, count};
 use crate::types::{
-    DeadLetterDetail, DeadLetterPage, DeadLetterQuery, DeadLetterTotal, MAX_PAGE_SIZE,
+    DeadLetterDetail, DeadLetterGroupList, DeadLetterPage, DeadLetterQuery, DeadLetterTotal,
+    MAX_PAGE_SIZE,
 };
 
 /// The default size of a page.
@@ -81,6 +82,27 @@ pub(crate) async fn total(
     query.end()?;
     let total = app.control.total(&filter, COUNT_TIMEOUT).await;
     Ok(Json(total?.into()))
+}
+
+/// Count the dead letters that match a filter by binding and reason, each with its most frequent topics.
+#[utoipa::path(
+    get, path = "/api/v1/dead-letters/groups", tag = "dead letters", operation_id = "groups",
+    params(DeadLetterQuery),
+    responses(
+        (status = 200, description = "The groups", body = DeadLetterGroupList),
+        (status = "default", description = "An error", body = ProblemDetails,
+         content_type = "application/problem+json"),
+    ),
+)]
+pub(crate) async fn groups(
+    State(app): State<Arc<AppState>>,
+    _: Principal,
+    mut query: Query,
+) -> Result<Json<DeadLetterGroupList>, Problem> {
+    let filter = DeadLetterQuery::take(&mut query)?.validate(app.clock.wall())?;
+    query.end()?;
+    let groups = app.control.groups(&filter).await?;
+    Ok(Json(DeadLetterGroupList::of(groups, &app)))
 }
 
 /// Show one dead letter with its payload. The audit log records that it was read.

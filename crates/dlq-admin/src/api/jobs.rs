@@ -1,30 +1,32 @@
-//! Jobs: redrives and deletions of any number of dead letters, which run in the background.
+//! Jobs: resends, and redrives and deletions of any number of dead letters, which run in the background.
 
 use std::fmt::Display;
+use std::future::ready;
 use std::sync::Arc;
 
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bridge_runtime::{
-    DeadLetterFilter, EntryResult, JobId, JobKind, JobObserver, JobState, JobStatus,
+    ControlError, DeadLetterFilter, EntryResult, JobId, JobKind, JobObserver, JobState, JobStatus,
+    JobTask,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tracing::error;
 
 use super::dead_letters::filter::FilterDisplay;
 use crate::app::AppState;
-use crate::audit::AuditGuard;
+use crate::audit::{AuditGuard, AuditRecord};
 use crate::auth::Principal;
-use crate::problem::{Problem, ProblemDetails};
+use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{Json, Path, Query};
-use crate::types::{HeldUpView, JobView, List};
+use crate::types::{HeldUpView, JobOutcomesView, JobView, List};
 
 /// Writes what a job does to the audit log.
 #[derive(Debug)]
-struct JobAudit(Mutex<AuditGuard>);
+pub(super) struct JobAudit(Mutex<AuditGuard>);
 
-/// List the latest jobs, the newest first. A restart of the bridge clears this list.
+/// List the latest jobs, the newest first. After a restart of the bridge, the list has only the resends that continue.
 #[utoipa::path(
     get, path = "/api/v1/jobs", tag = "jobs", operation_id = "jobs",
     responses(
@@ -111,24 +113,42 @@ pub(crate) async fn begin(
 ) -> Result<Response, Problem> {
     let record = app.audit(who, kind.as_str(), about(kind, &filter));
     let control = app.control.clone();
-    let job = app.spawn_change(async move {
-        let audited = Arc::new(JobAudit(Mutex::new(record.begin().await?)));
-        let job = control.start_observed_job(kind, filter, audited.clone());
-        job.map_err(|error| {
-            audited.tell(&error);
-            Problem::from(error)
-        })
-    });
-    let job = job.await?;
+    let start =
+        move |audited: Arc<JobAudit>| ready(control.start_observed_job(kind, filter, audited));
+    Ok(accepted(
+        app.spawn_change(JobAudit::start(record, start)).await?,
+    ))
+}
+
+/// The answer for a job that has begun.
+pub(super) fn accepted(job: JobStatus) -> Response {
     let location = HeaderValue::from_str(&format!("/api/v1/jobs/{}", job.id));
     let mut response = (StatusCode::ACCEPTED, Json(JobView::from(job))).into_response();
     if let Ok(location) = location {
         response.headers_mut().insert(header::LOCATION, location);
     }
-    Ok(response)
+    response
 }
 
 impl JobAudit {
+    /// Records the beginning of a job, and lets `start` start it.
+    pub(super) async fn start<F>(
+        record: AuditRecord,
+        start: impl FnOnce(Arc<Self>) -> F,
+    ) -> Result<JobStatus, Problem>
+    where
+        F: Future<Output = Result<JobStatus, ControlError>>,
+    {
+        let audited = Arc::new(Self(Mutex::new(record.begin().await?)));
+        let job = start(audited.clone())
+            .await
+            .inspect_err(|error| audited.tell(error));
+        job.map_err(|error| match error {
+            ControlError::OnStandby => Problem::new(ProblemKind::NotResent, error.to_string()),
+            other => other.into(),
+        })
+    }
+
     fn act(&self) -> MutexGuard<'_, AuditGuard> {
         self.0.lock()
     }
@@ -170,7 +190,14 @@ fn summary(job: &JobStatus) -> String {
     }
     let failed: u64 = job.failed.values().sum();
     let state = job.state.as_str();
-    format!("{state}: {} of {}, {failed} failed", job.done, job.matched)
+    let refused = Some(job.outcomes.refused).filter(|count| *count > 0);
+    let refused = refused
+        .map(|count| format!(", {count} refused again"))
+        .unwrap_or_default();
+    format!(
+        "{state}: {} of {}, {failed} failed{refused}",
+        job.done, job.matched
+    )
 }
 
 fn parse(id: &str) -> Result<JobId, Problem> {
@@ -190,10 +217,31 @@ impl From<JobStatus> for JobView {
             by: held.by.as_str().to_owned(),
             since: held.since.to_string(),
         });
+        let (kind, about, dry_run) = match job.task {
+            JobTask::DeadLetters(kind, filter) => (kind.as_str(), about(kind, &filter), false),
+            JobTask::Resend { about, dry_run, .. } => ("resend", about, dry_run),
+        };
+        let failure = match &job.state {
+            // The error of a store may contain paths of this machine.
+            JobState::Failed(ControlError::Store(_)) => {
+                Some("the store cannot be read; see the log".to_owned())
+            }
+            JobState::Failed(why) => Some(why.to_string()),
+            _ => None,
+        };
         Self {
             id: job.id.to_string(),
-            kind: job.kind.as_str().to_owned(),
-            about: about(job.kind, &job.filter),
+            kind: kind.to_owned(),
+            about,
+            dry_run,
+            outcomes: JobOutcomesView {
+                queued: job.outcomes.queued,
+                delivered: job.outcomes.delivered,
+                refused: job.outcomes.refused,
+                deferred: job.outcomes.deferred,
+                dropped: job.outcomes.dropped,
+            },
+            notes: failure.into_iter().chain(job.notes).collect(),
             state: job.state.as_str().to_owned(),
             among: job.among,
             looked_at: job.looked_at,

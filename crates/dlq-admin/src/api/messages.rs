@@ -11,11 +11,15 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use bridge_core::MessageId;
+use bridge_config::types::Expression;
+use bridge_core::escape::escape;
+use bridge_core::{MessageId, Timestamp};
 use bridge_runtime::{
-    EntryId, EntryOutcome, FindCursor, MessageFilter, MessageState, PayloadDigest, RedriveVerdict,
-    TrailQuery,
+    ContentFilter, EntryId, EntryOutcome, FindCursor, FoundPage, MessageFilter, MessageState,
+    PayloadDigest, RedriveVerdict, TextSearch, TrailQuery,
 };
+use bridge_steps::Filter;
+use serde_json::json;
 
 use super::dead_letters::filter::{read, topics};
 use crate::app::AppState;
@@ -34,6 +38,8 @@ impl MessageQuery {
         Ok(Self {
             topic: text("topic")?,
             contains: text("contains")?,
+            text: text("text")?,
+            condition: text("where")?,
             id: text("id")?,
             key: text("key")?,
             digest: text("digest")?,
@@ -45,8 +51,40 @@ impl MessageQuery {
         })
     }
 
-    fn validate(&self, app: &AppState) -> Result<MessageFilter, Problem> {
-        let now = app.clock.wall();
+    /// The selection in words, such as `messages with topic="a/#"`. What may be a part of a payload is
+    /// quoted as `“…”`, so that a viewer does not see it.
+    pub(super) fn describe(&self, things: &str) -> String {
+        let fields = json!(self);
+        let fields = fields.as_object().into_iter().flatten();
+        let given = fields.filter(|(_, value)| !value.is_null());
+        let (content, others): (Vec<_>, Vec<_>) = given
+            .partition(|(name, _)| matches!(name.as_str(), "text" | "where" | "key" | "digest"));
+        let others = others
+            .into_iter()
+            .map(|(name, value)| format!(" {name}={value}"));
+        let content = (content.into_iter()).map(|(name, value)| {
+            format!(" {name}=“{}”", escape(value.as_str().unwrap_or_default()))
+        });
+        match others.chain(content).collect::<String>() {
+            parts if parts.is_empty() => format!("all {things}"),
+            parts => format!("{things} with{parts}"),
+        }
+    }
+
+    /// Checks every text. Ages count back from `now`.
+    pub(super) fn validate(&self, now: Timestamp) -> Result<MessageFilter, Problem> {
+        let text = read("text", self.text.as_ref(), |text| match text {
+            "" => Err("it must not be empty".to_owned()),
+            text => Ok(TextSearch::new(text)),
+        })?;
+        let condition = read("where", self.condition.as_ref(), |text| {
+            let filter =
+                Filter::new(Expression(text.to_owned())).map_err(|it| match &*it.remedy {
+                    "" => it.message,
+                    remedy => format!("{}; {remedy}", it.message),
+                })?;
+            Ok(Arc::new(filter) as _)
+        })?;
         Ok(MessageFilter {
             which: TrailQuery {
                 topics: topics(self.topic.as_ref(), self.contains.as_ref())?,
@@ -70,12 +108,16 @@ impl MessageQuery {
                 ..TrailQuery::default()
             },
             state: read("state", self.state.as_ref(), MessageState::parse)?,
+            content: ContentFilter::new(text, condition),
         })
     }
 }
 
 /// Find messages at each of their bindings. The waiting messages come first, and then those that
 /// have left the bridge, the latest first.
+///
+/// A search with `text` or `where` needs the role reader, and the audit log records each page. A page
+/// takes about a second; to cancel the search, do not ask for the next one.
 #[utoipa::path(
     get, path = "/api/v1/messages", tag = "messages", operation_id = "find",
     params(
@@ -96,11 +138,13 @@ pub(crate) async fn list(
     who: Principal,
     mut query: Query,
 ) -> Result<Json<MessagePage>, Problem> {
-    let filter = MessageQuery::take(&mut query)?.validate(&app)?;
-    if filter.which.key.is_some() || filter.which.digest.is_some() {
+    let asked = MessageQuery::take(&mut query)?;
+    let reads_content = asked.text.is_some() || asked.condition.is_some();
+    if reads_content || asked.key.is_some() || asked.digest.is_some() {
         // Whether a message is found would confirm a guess about its content.
         who.require(AccessRole::Reader, "a search by key or by payload")?;
     }
+    let filter = asked.validate(app.clock.wall())?;
     let limit = query
         .take("limit", count(1, MAX_PAGE_SIZE))?
         .unwrap_or(DEFAULT_PAGE_SIZE);
@@ -110,9 +154,22 @@ pub(crate) async fn list(
     })?;
     query.end()?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    let mut act = None;
+    if reads_content {
+        act = Some(
+            app.audit(&who, "search", asked.describe("messages"))
+                .begin()
+                .await?,
+        );
+    }
     let page = app.control.find(&filter, limit, cursor.as_ref()).await;
+    if let Some(act) = &mut act {
+        act.ended(page.as_ref().map_or_else(ToString::to_string, shown));
+    }
     let page = page?;
-    let hints = if page.messages.is_empty() {
+    let hints = if reads_content {
+        hints::of_content(&page, &filter, &*app.bridge)
+    } else if page.messages.is_empty() {
         hints::hints(&page, &filter, &*app.bridge)
     } else {
         Vec::new()
@@ -285,6 +342,16 @@ pub(crate) async fn give_up(
             &"the store did not answer in time; search again to see what became of the message",
         ),
         _ => Err(not_found(&app, &id).await),
+    }
+}
+
+/// What a page of a search by content has revealed, for the audit log.
+fn shown(page: &FoundPage) -> String {
+    let originals = page.archive.iter().flat_map(|it| &it.originals);
+    let ids: Vec<_> = originals.map(|it| it.id.to_string()).collect();
+    match ids.len() {
+        0 => "no original was shown".to_owned(),
+        _ => format!("originals shown: {}", ids.join(" ")),
     }
 }
 

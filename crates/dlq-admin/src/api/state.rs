@@ -117,6 +117,7 @@ pub(crate) async fn bridge(
         queued: sum(|binding| binding.usage.queue.entries),
         deferred: sum(|binding| binding.usage.deferred.entries),
         dead_letters: sum(|binding| binding.usage.dead_letters.entries),
+        archive_begins: status.archive_begins.map(|at| at.to_string()),
         budgets: BudgetsView {
             memory_bytes: status.budgets.memory,
             disk_bytes: status.budgets.disk,

@@ -59,6 +59,13 @@ pub struct DeadLetterView {
     /// The earlier dead letter, if this one was redriven or imported.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<CauseView>,
+    /// The id of the received message, if the dead letter is a result of steps. A redrive sends the
+    /// same result again; a resend runs the present steps on the original.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub original_id: Option<String>,
+    /// With `original_id`: `archived` or `not_kept`, if that is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub original: Option<String>,
     /// Why the message was given up.
     #[schema(example = "not_authorized")]
     pub reason: String,
@@ -153,6 +160,45 @@ pub struct DeadLetterTotal {
     pub total: u64,
     /// Whether `total` is exact. If not, there are at least this many.
     pub total_is_exact: bool,
+}
+
+/// Dead letters by binding and reason.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DeadLetterGroupList {
+    /// The largest group first.
+    pub items: Vec<DeadLetterGroupView>,
+    /// Whether the groups have every dead letter that matches the filter.
+    pub is_complete: bool,
+}
+
+/// The dead letters of one binding that have the same reason.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DeadLetterGroupView {
+    /// The route.
+    pub route: String,
+    /// The binding.
+    pub binding: String,
+    /// The reason.
+    pub reason: String,
+    /// How many there are.
+    pub count: u64,
+    /// How many of them were read. The other fields are about these, which are the newest.
+    pub read: u64,
+    /// The five most frequent topics at the source.
+    pub topics: Vec<TopicCount>,
+    /// If some are results of steps: whether their originals are `archived`, `partly_archived` or
+    /// `not_kept`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub originals: Option<String>,
+}
+
+/// How many dead letters have a topic.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct TopicCount {
+    /// The topic at the source.
+    pub topic: String,
+    /// The number of dead letters.
+    pub count: u64,
 }
 
 /// The line of an export for an entry that cannot be read.

@@ -1,31 +1,80 @@
-//! Jobs, which redrive or delete many dead letters.
+//! Jobs, which redrive or delete many dead letters, or resend messages of the archive.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::{DeadLetterQuery, MessageQuery};
+
+/// The messages of the archive to resend.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ResendRequest {
+    /// Selects originals, as in a search; topics are those at the source. With `state`, it selects the
+    /// originals of the messages that have this state at the binding.
+    pub filter: MessageQuery,
+    /// Only the originals of the dead letters of the binding that match. The dead letters stay.
+    pub dead_letters: Option<DeadLetterQuery>,
+    /// Only the originals of these dead letters.
+    #[schema(max_items = 1000)]
+    pub dead_letter_ids: Option<Vec<String>>,
+    /// At most this many messages per second. Without it, the job is as fast as the destination.
+    #[schema(minimum = 1, maximum = 1_000_000)]
+    pub rate: Option<u32>,
+    /// Only run the steps, and count what would be sent.
+    pub dry_run: bool,
+    /// An empty selection resends everything that the route takes. It needs `true` here.
+    pub confirm: bool,
+}
+
+/// What became of the messages that a job has put into a queue. The others still waited there when it ended.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, ToSchema)]
+pub struct JobOutcomesView {
+    /// How many messages it has put into a queue, or would put there.
+    pub queued: u64,
+    /// How many of them the destination has accepted.
+    pub delivered: u64,
+    /// How many have become dead letters.
+    pub refused: u64,
+    /// How many were refused, and are retried.
+    pub deferred: u64,
+    /// How many a step or a policy has dropped.
+    pub dropped: u64,
+}
+
 /// A job and its progress.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct JobView {
     /// The id of the job.
     pub id: String,
-    /// `redrive`, `delete` or `purge`. A purge also counts waiting messages.
+    /// `redrive`, `delete`, `purge` or `resend`. A purge also counts waiting messages.
     pub kind: String,
-    /// The selected dead letters, in words.
+    /// The selected messages, in words.
     pub about: String,
-    /// `running`, `done`, `cancelled` or `failed`.
+    /// `running`, `done`, `cancelled` or `failed`. A resend that is `interrupted` continues at the next
+    /// start, or at another replica.
     pub state: String,
-    /// How many dead letters it has to check.
+    /// Whether it only counts what it would do.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
+    /// How many dead letters it has to check; for a resend, about how many archived messages.
     pub among: u64,
     /// How many of them it has checked.
     pub looked_at: u64,
     /// How many of the checked ones match its filter.
     pub matched: u64,
-    /// How many of the matching ones it has moved or deleted.
+    /// How many of the matching ones it has moved, deleted or resent. The steps of a resend have dropped
+    /// those that are neither here nor in `failed`.
     pub done: u64,
     /// How many of the matching ones have failed, by outcome.
     pub failed: BTreeMap<String, u64>,
+    /// What became of its messages.
+    #[serde(default)]
+    pub outcomes: JobOutcomesView,
+    /// Why it has failed, and what else an operator should know, such as gaps in the archive.
+    #[serde(default)]
+    pub notes: Vec<String>,
     /// The bindings at which the job cannot continue for now. It continues at the others.
     pub held_up: Vec<HeldUpView>,
     /// When it began.
@@ -44,9 +93,9 @@ pub struct HeldUpView {
     pub route: String,
     /// The name of the binding.
     pub binding: String,
-    /// `queue_full` or `store_failed`.
+    /// `queue_full`, `store_failed` or `destination_behind`.
     pub by: String,
-    /// Since when nothing has moved there. After ten minutes, the rest counts as failed.
+    /// Since when nothing has moved there. After ten minutes, the rest counts as failed; a resend keeps waiting.
     #[schema(format = DateTime)]
     pub since: String,
 }

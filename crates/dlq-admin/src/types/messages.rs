@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 /// Selects messages. Each field narrows the search.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, IntoParams)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, IntoParams)]
+#[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct MessageQuery {
     /// A topic filter that matches the topic at the source or at the destination.
@@ -12,7 +13,16 @@ pub struct MessageQuery {
     pub topic: Option<String>,
     /// A text that the topic at the source or at the destination contains.
     pub contains: Option<String>,
-    /// The id of the message. This also finds messages that were redriven from it.
+    /// A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+    /// This searches the archive, the queues and the dead letters.
+    #[param(example = "4711")]
+    pub text: Option<String>,
+    /// A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+    /// places as `text`.
+    #[serde(rename = "where")]
+    #[param(example = ".order == 4711")]
+    pub condition: Option<String>,
+    /// The id of the message. This also finds the messages that steps, a redrive or a resend have made from it.
     pub id: Option<String>,
     /// The value that the `trail_key` of the route names. Its first 128 bytes are compared.
     #[param(example = "ORDER-4711")]
@@ -63,6 +73,12 @@ pub struct MessageView {
     /// The id that it had as a dead letter, if it was redriven.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub redriven_from: Option<String>,
+    /// The id of the received message that it was made from, if that is another id.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub original_id: Option<String>,
+    /// Whether a resend has made it from that message.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub resent: bool,
     /// The length of the payload; for a message that was too large to receive, of its packet.
     pub payload_bytes: u64,
     /// `in_progress`, `queued`, `deferred`, `dead_letter`, `delivered` or `dropped`.
@@ -106,6 +122,50 @@ pub struct MessagePage {
     pub gaps: Vec<String>,
     /// Why nothing may have been found, if the page is empty.
     pub hints: Vec<String>,
+    /// With `text` or `where`: the matching messages of the archive, the newest first. The `items` of
+    /// this page and of the next ones say what became of them. An item may come twice.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub originals: Vec<OriginalView>,
+    /// How far the search has come, if this page has read the archive. Then all outcomes of the
+    /// earlier originals have been listed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub progress: Option<SearchProgressView>,
+}
+
+/// The progress of a search in the archive.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
+pub struct SearchProgressView {
+    /// How many archived messages this page has searched.
+    pub searched: u64,
+    /// How much of the archive all pages so far have searched.
+    #[schema(maximum = 100)]
+    pub percent: u8,
+}
+
+/// A message of the archive, as the bridge received it.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct OriginalView {
+    /// Its id. The messages that were made from it have this `id` or `original_id`.
+    pub id: String,
+    /// The id of the session that received it.
+    pub session: String,
+    /// When it was received.
+    #[schema(format = DateTime)]
+    pub received: String,
+    /// Its topic.
+    pub topic: String,
+    /// The quality of service.
+    #[schema(maximum = 2)]
+    pub qos: u8,
+    /// The retain flag.
+    pub retain: bool,
+    /// The payload in base64.
+    pub payload: String,
+    /// The payload as text, if it is UTF-8.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub payload_text: Option<String>,
+    /// The MQTT 5 properties.
+    pub properties: PropertiesView,
 }
 
 /// A waiting message with its payload.

@@ -95,6 +95,10 @@ pub struct BridgeView {
     /// Bindings that are no longer in the configuration, but still have waiting messages.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub removed_bindings: Vec<RemovedBinding>,
+    /// How far back the archive reaches; absent without one.
+    #[schema(format = DateTime)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub archive_begins: Option<String>,
     /// The budgets for memory and disk.
     #[serde(default)]
     pub budgets: BudgetsView,
@@ -106,7 +110,7 @@ pub struct BudgetsView {
     /// The budget for memory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub memory_bytes: Option<u64>,
-    /// The budget for the journal and the trail; absent if the messages wait in a database.
+    /// The budget for the journal, the trail and the archive; absent if the messages wait in a database.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub disk_bytes: Option<u64>,
     /// What the journal and the trail take.

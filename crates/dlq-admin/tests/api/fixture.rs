@@ -258,6 +258,8 @@ impl Fixture {
             retired: false,
             moved_from: None,
             trail_key: Some(bridge_trail::TrailKey::parse(".order").unwrap()),
+            archive: bridge_runtime::ArchivePolicy::Off,
+            source_id: None,
             mode: DeliveryMode::StoreAndForward,
             bindings,
         };

@@ -37,12 +37,13 @@ pub trait Session: Any + Send + Sync + fmt::Debug {
 
     /// Starts the connection that writes. With a `permit`, it sends only while the permit is
     /// granted. Not called if the session [has one connection](SessionInfo::has_one_connection).
+    /// Returns `None` if the transport is only a source.
     fn start_writer(
         &self,
         usage: &SessionUse,
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
-    ) -> Arc<dyn SessionWriter>;
+    ) -> Option<Arc<dyn SessionWriter>>;
 
     /// Tests whether the session can connect and read, without disturbing a running bridge. The
     /// messages in `tests` are sent only with [`ProbeOptions::publish`].

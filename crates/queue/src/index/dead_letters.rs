@@ -184,6 +184,23 @@ impl DeadLetterIndex {
         Some(removed)
     }
 
+    /// How many dead letters have each reason.
+    pub(crate) fn reasons(&self) -> Vec<(Reason, u64)> {
+        let mut counts = BTreeMap::<_, u64>::new();
+        let packed = self
+            .buckets
+            .iter()
+            .map(|(label, run)| (label.reason, run.len()));
+        let overflow = self
+            .overflow
+            .iter_from(0)
+            .map(|(_, it)| (it.label.reason, 1));
+        for (reason, count) in packed.chain(overflow) {
+            *counts.entry(reason).or_default() += count as u64;
+        }
+        counts.into_iter().collect()
+    }
+
     /// How many dead letters match `which`.
     pub(crate) fn count(&self, which: &DeadLetterSelector) -> u64 {
         let packed = self.matching_buckets(which).map(|(label, run)| {

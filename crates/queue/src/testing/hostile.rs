@@ -80,6 +80,7 @@ fn probe() -> Arc<StoredMessage> {
     Arc::new(StoredMessage {
         id: MessageId::from_bytes([9; 16]),
         cause: None,
+        original: None,
         stage: MessageStage::Ready,
         session: name("probe"),
         received: Timestamp::from_millis(1),

@@ -85,6 +85,7 @@ fn message_of(number: u64, payload: Vec<u8>) -> Arc<StoredMessage> {
     Arc::new(StoredMessage {
         id: id(number),
         cause: None,
+        original: None,
         stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(number),

@@ -37,6 +37,7 @@ fn try_put(journal: &Journal, number: u64) -> Result<Seq, StoreError> {
     let stored = StoredMessage {
         id: MessageId::new(Timestamp::from_millis(number), [0; 10]),
         cause: None,
+        original: None,
         stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(number),

@@ -30,6 +30,7 @@ fn message(number: u64) -> Arc<StoredMessage> {
     Arc::new(StoredMessage {
         id: MessageId::new(Timestamp::from_millis(number), random),
         cause: None,
+        original: None,
         stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(number),

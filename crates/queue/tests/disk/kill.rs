@@ -141,6 +141,7 @@ fn work(folder: &Path, seed: u64) {
             let message = StoredMessage {
                 id: id(number),
                 cause: None,
+                original: None,
                 stage: MessageStage::Ready,
                 session: Name::parse("plant").unwrap(),
                 received: Timestamp::from_millis(number),

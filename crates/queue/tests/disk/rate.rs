@@ -30,6 +30,7 @@ fn rate(size: usize) -> f64 {
     let message = Arc::new(StoredMessage {
         id: MessageId::from_bytes([1; 16]),
         cause: None,
+        original: None,
         stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: Timestamp::from_millis(1),

@@ -101,6 +101,8 @@ pub struct DeadLetterSummary {
     pub message_id: MessageId,
     /// The earlier dead letter, if the message was redriven or imported.
     pub cause: Option<RedriveOrigin>,
+    /// The received message, if the dead letter is a result of steps.
+    pub original: Option<MessageId>,
     /// Why it was given up.
     pub info: DeadLetterInfo,
     /// The replica that has given it up, if replicas share the store.
@@ -146,6 +148,14 @@ impl DeadLetter {
         }
     }
 
+    /// The id of the received message, if this is a result of steps. A redrive would then send the
+    /// same result again.
+    pub(super) fn step_original(&self) -> Option<MessageId> {
+        self.stored
+            .original_id()
+            .filter(|_| self.stored.stage.is_ready())
+    }
+
     /// The part that a list shows. `binding` is the binding in the running configuration, if it is
     /// there.
     pub fn summary(&self, binding: Option<&BindingSpec>) -> DeadLetterSummary {
@@ -156,6 +166,7 @@ impl DeadLetter {
             id: self.id.clone(),
             message_id: stored.id,
             cause: stored.cause,
+            original: self.step_original(),
             info: self.info.clone(),
             replica: self.replica.clone(),
             session: stored.session.clone(),

@@ -3,6 +3,7 @@
 //! Waiting messages are in the store. Messages that have left the bridge are in the trail. A page
 //! has room for both, so that many waiting messages never hide a delivered one.
 
+mod content;
 mod cursor;
 mod location;
 mod peers;
@@ -18,6 +19,8 @@ use bridge_core::{
 use bridge_trail::{PayloadDigest, TrailGap, TrailQuery};
 use tokio::time::timeout;
 
+pub(super) use self::content::selects_original;
+pub use self::content::{ArchiveSearch, ContentFilter};
 pub use self::cursor::{FindCursor, InvalidCursor};
 use self::cursor::{LateRecords, SearchProgress, StorePosition, WaitingPosition};
 pub use self::location::{MessageLocation, MessageState};
@@ -45,6 +48,8 @@ pub struct MessageFilter {
     pub which: TrailQuery,
     /// Filters by state.
     pub state: Option<MessageState>,
+    /// Filters by what a message says.
+    pub content: ContentFilter,
 }
 
 /// One message at one binding.
@@ -52,8 +57,12 @@ pub struct MessageFilter {
 pub struct FoundMessage {
     /// The id of the message.
     pub id: MessageId,
-    /// The id that the message had as a dead letter, if it was redriven.
+    /// The id that the message had as a dead letter, or in the archive if it was resent.
     pub cause: Option<MessageId>,
+    /// The id of the received message that it was made from, if that is another id.
+    pub original: Option<MessageId>,
+    /// Whether a resend has made it.
+    pub is_resent: bool,
     /// The binding; `None` if no binding had the message.
     pub binding: Option<BindingKey>,
     /// The session that received the message.
@@ -74,7 +83,7 @@ pub struct FoundMessage {
 
 /// A page of search results: first the waiting messages, in their order, then the messages that
 /// have left, the latest first.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct FoundPage {
     /// The messages.
     pub messages: Vec<FoundMessage>,
@@ -102,6 +111,8 @@ pub struct FoundPage {
     pub has_unknown_keys: bool,
     /// The number of damaged entries and blocks that the search skipped.
     pub damaged: u64,
+    /// What a search by content has found in the archive.
+    pub archive: Option<ArchiveSearch>,
 }
 
 impl MessageFilter {
@@ -119,7 +130,8 @@ impl MessageFilter {
 
 impl Control {
     /// One page of the messages that match `filter`. A search for an id follows the message through
-    /// all its redrives.
+    /// all its redrives. A search by content finds originals in the archive with what became of them,
+    /// and then waiting messages.
     ///
     /// # Errors
     ///
@@ -132,13 +144,31 @@ impl Control {
         limit: usize,
         cursor: Option<&FindCursor>,
     ) -> Result<FoundPage, ControlError> {
+        if filter.content.is_empty() {
+            self.locate(filter, limit, cursor).await
+        } else {
+            self.find_by_content(filter, limit, cursor).await
+        }
+    }
+
+    /// One page of the messages that wait, or that the trail knows.
+    pub(super) async fn locate(
+        &self,
+        filter: &MessageFilter,
+        limit: usize,
+        cursor: Option<&FindCursor>,
+    ) -> Result<FoundPage, ControlError> {
         let mut filter = filter.clone();
         loop {
             let page = self.page(&filter, limit, cursor).await?;
             let ids = &mut filter.which.ids;
             let known = ids.len();
             if known > 0 {
-                let mut found: Vec<_> = page.messages.iter().map(|found| found.id).collect();
+                // Only a dead letter that is gone can be the cause of another message.
+                let left = page.messages.iter().filter(|found| {
+                    found.place.state() == MessageState::DeadLetter && found.place.entry().is_none()
+                });
+                let mut found: Vec<_> = left.map(|found| found.id).collect();
                 found.retain(|id| !ids.contains(id));
                 ids.append(&mut found);
             }
@@ -192,6 +222,7 @@ impl Control {
             },
             waiting: waiting.next,
             left: left.next,
+            content: None,
         };
         // If a message has moved while the page was read, it is shown at its new place.
         let key = |found: &FoundMessage| (found.id, found.binding.clone());
@@ -216,6 +247,7 @@ impl Control {
             store_problem: trail.store_problem,
             has_unknown_keys: filter.which.key.is_some() && shared.has_unknown_route(filter),
             damaged: waiting.damaged + left.damaged,
+            archive: None,
         })
     }
 }
@@ -284,8 +316,12 @@ impl ControlShared {
         crate::route::mapping::topic(stored, &binding.route, &config.spec)
     }
 
-    /// The key of a message, if the configuration has the route and gives it a `trail_key`.
+    /// The key of the original, or else that of the message, if the configuration has the route and
+    /// gives it a `trail_key`.
     fn key(&self, binding: &BindingKey, stored: &StoredMessage) -> Option<String> {
+        if let Some(key) = stored.original.as_ref().and_then(|it| it.key.clone()) {
+            return Some(key);
+        }
         let topology = self.topology.current();
         let route = topology.routes.iter().find(|it| it.name == binding.route)?;
         route.trail_key.as_ref()?.of(&stored.message)
@@ -313,12 +349,15 @@ impl ControlShared {
         sent_to: Option<&Topic>,
     ) -> bool {
         let (which, message) = (&filter.which, &stored.message);
-        which.matches_message(stored.id, stored.cause.map(|cause| cause.id))
-            && which.topics.matches_either(&message.topic, sent_to)
+        which.matches_message(
+            stored.id,
+            [stored.cause.map(|cause| cause.id), stored.original_id()],
+        ) && which.topics.matches_either(&message.topic, sent_to)
             && (which.key.is_none() || which.matches_key(self.key(binding, stored).as_deref()))
             && which
                 .digest
                 .is_none_or(|digest| digest == PayloadDigest::of(&message.payload))
+            && filter.content.matches(message, stored.received)
     }
 
     /// A waiting message as a search shows it.
@@ -332,6 +371,8 @@ impl ControlShared {
         FoundMessage {
             id: stored.id,
             cause: stored.cause.map(|cause| cause.id),
+            original: stored.original_id().filter(|id| *id != stored.id),
+            is_resent: stored.original.as_ref().is_some_and(|it| it.is_resent),
             binding: Some(binding.clone()),
             session: stored.session.clone(),
             received: stored.id.created_at(),

@@ -89,6 +89,7 @@ impl Control {
         let stored = Arc::new(StoredMessage {
             id: shared.new_id(),
             cause: None,
+            original: None,
             stage: if has_steps {
                 MessageStage::BeforeSteps
             } else {

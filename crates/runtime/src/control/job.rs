@@ -14,9 +14,12 @@
 //!
 //! If a job is cancelled or the bridge stops, the job begins nothing more. It waits only briefly
 //! for the answers of the store, so the outcome of the last moves may stay unknown. After a restart
-//! the bridge does not know its earlier jobs, but everything that they moved stays moved.
+//! the bridge does not know its earlier jobs, but everything that they moved stays moved. Only a
+//! [resend](Control::resend) continues.
 
+mod outcomes;
 mod purge;
+mod resend;
 mod stall_timer;
 mod worker;
 
@@ -28,6 +31,8 @@ use bridge_core::{BindingKey, MessageId, Timestamp};
 use parking_lot::MutexGuard;
 use tokio_util::sync::CancellationToken;
 
+pub use self::outcomes::JobOutcomes;
+pub use self::resend::{InterruptedResend, Resend};
 use self::worker::JobWorker;
 use super::{Control, ControlError, ControlShared, DeadLetterFilter, EntryOutcome, EntryResult};
 
@@ -61,6 +66,22 @@ impl JobKind {
     }
 }
 
+/// What a job does.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum JobTask {
+    /// It handles the dead letters that match the filter.
+    DeadLetters(JobKind, DeadLetterFilter),
+    /// It sends messages of the archive to a binding again.
+    Resend {
+        /// The binding.
+        binding: BindingKey,
+        /// The selected messages, in words.
+        about: String,
+        /// Whether the job only counts what it would do.
+        dry_run: bool,
+    },
+}
+
 /// The state of a job.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum JobState {
@@ -70,6 +91,8 @@ pub enum JobState {
     Done,
     /// An operator or a stop of the bridge has cancelled it.
     Cancelled,
+    /// A stop has interrupted a resend, which continues at the next start or at another replica.
+    Interrupted,
     /// The store could not be read to the end, or the task has panicked.
     Failed(ControlError),
 }
@@ -81,6 +104,7 @@ impl JobState {
             Self::Running => "running",
             Self::Done => "done",
             Self::Cancelled => "cancelled",
+            Self::Interrupted => "interrupted",
             Self::Failed(_) => "failed",
         }
     }
@@ -101,7 +125,8 @@ impl JobObserver for () {}
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JobStall {
     /// The reason: [`EntryOutcome::QueueFull`] if the job may not add more to the queue, or
-    /// [`EntryOutcome::StoreFailed`] if the store fails for a reason that may pass.
+    /// [`EntryOutcome::StoreFailed`] if the store fails for a reason that may pass. A resend also
+    /// has [`EntryOutcome::DestinationBehind`].
     pub by: EntryOutcome,
     /// When something last moved there, or when the hold-up began.
     pub since: Timestamp,
@@ -113,23 +138,25 @@ pub struct JobStatus {
     /// The id of the job.
     pub id: JobId,
     /// What it does.
-    pub kind: JobKind,
-    /// Which entries it handles.
-    pub filter: DeadLetterFilter,
+    pub task: JobTask,
     /// Its state.
     pub state: JobState,
     /// How many entries it has to look at: the dead letters that existed when it began and that
-    /// match its bindings, its reason and its time.
+    /// match its bindings, its reason and its time. A resend estimates the archived messages.
     pub among: u64,
     /// How many of them it has looked at.
     pub looked_at: u64,
     /// How many of these match its filter.
     pub matched: u64,
-    /// How many of these it has moved or deleted.
+    /// How many of these it has moved, deleted or resent.
     pub done: u64,
     /// The entries that failed, counted by outcome, with the same names as the results of single
     /// entries. `unanswered` counts entries for which a cancelled job did not wait any longer.
     pub failed: BTreeMap<&'static str, u64>,
+    /// What became of the messages that it has put into a queue.
+    pub outcomes: JobOutcomes,
+    /// What else an operator should know of a resend, such as gaps in the archive.
+    pub notes: Vec<String>,
     /// The bindings at which it is held up now.
     pub held_up: BTreeMap<BindingKey, JobStall>,
     /// When it began.
@@ -141,7 +168,86 @@ pub struct JobStatus {
 /// The remembered jobs, the newest last, each with the token that cancels it.
 pub(super) type JobTable = VecDeque<(JobStatus, CancellationToken)>;
 
+impl JobStatus {
+    /// A job that began when it got its id.
+    fn new(id: JobId, task: JobTask) -> Self {
+        Self {
+            id,
+            task,
+            state: JobState::Running,
+            among: 0,
+            looked_at: 0,
+            matched: 0,
+            done: 0,
+            failed: BTreeMap::new(),
+            outcomes: JobOutcomes::default(),
+            notes: Vec::new(),
+            held_up: BTreeMap::new(),
+            started: id.created_at(),
+            ended: None,
+        }
+    }
+}
+
 impl ControlShared {
+    /// Adds a job to the list, and returns the token that cancels it.
+    fn add_job(&self, job: &JobStatus) -> Result<CancellationToken, ControlError> {
+        let mut jobs = self.jobs();
+        let is_running = |(job, _): &(JobStatus, _)| job.state == JobState::Running;
+        let mut running = jobs.iter().filter(|job| is_running(job));
+        // Two purges of one queue would count its messages twice.
+        let is_purge = matches!(job.task, JobTask::DeadLetters(JobKind::Purge, _));
+        if running.clone().count() >= MAX_RUNNING
+            || running.any(|(other, _)| other.id == job.id || is_purge && other.task == job.task)
+        {
+            return Err(ControlError::Busy);
+        }
+        // A resend may return from another replica.
+        jobs.retain(|(other, _)| other.id != job.id);
+        if jobs.len() >= MAX_REMEMBERED
+            && let Some(oldest) = jobs.iter().position(|job| !is_running(job))
+        {
+            jobs.remove(oldest);
+        }
+        let cancelled = self.stopping.child_token();
+        jobs.push_back((job.clone(), cancelled.clone()));
+        Ok(cancelled)
+    }
+
+    /// Does the work of a job of the list. The job also ends if the work panics.
+    fn run_job(
+        self: &Arc<Self>,
+        mut job: JobStatus,
+        observer: Arc<dyn JobObserver>,
+        work: impl Future<Output = JobState> + Send + 'static,
+    ) {
+        let shared = self.clone();
+        self.tasks.spawn(async move {
+            let state = tokio::spawn(work).await.unwrap_or_else(|failure| {
+                JobState::Failed(ControlError::Failed(failure.to_string()))
+            });
+            shared.change_job(job.id, |listed| {
+                listed.state = state;
+                listed.ended = Some(shared.clock.wall());
+                listed.held_up.clear();
+                job = listed.clone();
+            });
+            observer.ended(&job);
+        });
+    }
+
+    /// Reports that nothing moves at a binding. A binding that was already held up keeps its first time.
+    fn hold_up_job(&self, id: JobId, binding: &BindingKey, by: EntryOutcome) {
+        let now = self.clock.wall();
+        self.change_job(id, |job| {
+            let since = job
+                .held_up
+                .get(binding)
+                .map_or(now, |held_up| held_up.since);
+            job.held_up.insert(binding.clone(), JobStall { by, since });
+        });
+    }
+
     fn jobs(&self) -> MutexGuard<'_, JobTable> {
         self.jobs.lock()
     }
@@ -188,58 +294,22 @@ impl Control {
             shared.require_unbound(&filter.whole_binding().ok_or(ControlError::NoSuchQueue)?)?;
         }
         let usage = |key| shared.store.usage(&key).dead_letters.entries;
+        let task = JobTask::DeadLetters(kind, filter.clone());
         let job = JobStatus {
-            id: shared.new_id(),
-            kind,
             among: shared.bindings(&filter).into_iter().map(usage).sum(),
-            filter,
-            state: JobState::Running,
-            looked_at: 0,
-            matched: 0,
-            done: 0,
-            failed: BTreeMap::new(),
-            held_up: BTreeMap::new(),
-            started: shared.clock.wall(),
-            ended: None,
+            ..JobStatus::new(shared.new_id(), task)
         };
-        let cancelled = shared.stopping.child_token();
-        let mut jobs = shared.jobs();
-        let is_running = |(job, _): &(JobStatus, _)| job.state == JobState::Running;
-        let mut running = jobs.iter().filter(|job| is_running(job));
-        // Two purges of one queue would count its messages twice.
-        let is_same =
-            |(other, _): &(JobStatus, _)| other.kind == kind && other.filter == job.filter;
-        if running.clone().count() >= MAX_RUNNING || kind == JobKind::Purge && running.any(is_same)
-        {
-            return Err(ControlError::Busy);
-        }
-        if jobs.len() >= MAX_REMEMBERED
-            && let Some(oldest) = jobs.iter().position(|job| !is_running(job))
-        {
-            jobs.remove(oldest);
-        }
-        jobs.push_back((job.clone(), cancelled.clone()));
+        let cancelled = shared.add_job(&job)?;
         let worker = JobWorker {
             shared: shared.clone(),
-            job: job.clone(),
+            id: job.id,
+            kind,
+            filter,
             cancelled,
             observer: observer.clone(),
             turn: tokio::sync::Mutex::default(),
         };
-        let (mut ended, work) = (job.clone(), shared.clone());
-        shared.tasks.spawn(async move {
-            // The job counts as ended also when its worker panics.
-            let state = tokio::spawn(worker.run()).await.unwrap_or_else(|failure| {
-                JobState::Failed(ControlError::Failed(failure.to_string()))
-            });
-            work.change_job(ended.id, |job| {
-                job.state = state;
-                job.ended = Some(work.clock.wall());
-                job.held_up.clear();
-                ended = job.clone();
-            });
-            observer.ended(&ended);
-        });
+        shared.run_job(job.clone(), observer, worker.run());
         Ok(job)
     }
 

@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 
+use bridge_core::Seq;
 use tokio::time::timeout;
 
 use super::dead_letter::number_of;
@@ -26,6 +27,17 @@ pub struct ListCursor {
     seen: EntryId,
     /// How many entries of the previous pages match the filter.
     counted: u64,
+}
+
+impl ListCursor {
+    /// The position at which the list of one binding continues with the entry `id`.
+    pub fn at(id: &EntryId) -> Self {
+        let (binding, seq) = (id.binding.clone(), Seq::new(id.seq.get().saturating_add(1)));
+        Self {
+            seen: EntryId { binding, seq },
+            counted: 0,
+        }
+    }
 }
 
 impl fmt::Display for ListCursor {

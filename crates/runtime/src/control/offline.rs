@@ -106,6 +106,7 @@ impl OfflineRuntime {
                     // record.
                     trail: Trail::default(),
                     taps: Taps::default(),
+                    events: crate::EventHub::default(),
                     annotate: None,
                     memory: store.memory.clone(),
                 };

@@ -56,6 +56,8 @@ pub enum EntryOutcome {
     Expired,
     /// The queue of the binding has no room. The entry stays where it is.
     QueueFull,
+    /// A resend waits until the destination has taken its earlier messages.
+    DestinationBehind,
     /// The binding has no room for more dead letters. The message was not imported.
     DeadLettersFull,
     /// The store failed, and nothing was changed. An import does not know the error.
@@ -107,6 +109,7 @@ impl EntryOutcome {
             Self::AlreadyRedriven { .. } => "already_redriven",
             Self::Expired => "expired",
             Self::QueueFull => "queue_full",
+            Self::DestinationBehind => "destination_behind",
             Self::DeadLettersFull => "dead_letters_full",
             Self::StoreFailed(_) => "store_failed",
             Self::Stopping => "stopping",

@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 use bridge_core::{
     BindingKey, DeadLetterSelector, DeliveryStore, Move, MoveResult, PutTarget, QueueId, ReadFrom,
-    ReadLimit, Seq, Store, StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic,
-    View,
+    ReadLimit, Reason, Seq, Store, StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp,
+    Topic, View,
 };
 use futures_util::future::{join_all, try_join_all};
 use parking_lot::RwLock;
@@ -270,6 +270,11 @@ impl Store for BindingQueues {
     ) -> StoreFuture<u64> {
         let counts = self.each(binding, |name| self.store.count_dead_letters(name, which));
         Box::pin(async { Ok(try_join_all(counts).await?.into_iter().sum()) })
+    }
+
+    fn dead_letter_reasons(&self, binding: &BindingKey) -> Vec<(Reason, u64)> {
+        self.each(binding, |name| self.store.dead_letter_reasons(name))
+            .concat()
     }
 
     fn has_dead_letters(&self, binding: &BindingKey) -> bool {

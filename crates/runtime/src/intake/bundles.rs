@@ -100,6 +100,7 @@ impl Intake {
                 let stored = Arc::new(StoredMessage {
                     id: self.ids.next(delivery.received),
                     cause: None,
+                    original: None,
                     stage: MessageStage::InvalidBundle,
                     session: self.session.clone(),
                     received: delivery.received,

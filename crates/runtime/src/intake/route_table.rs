@@ -11,7 +11,7 @@ use crate::delivery::binding::RunningBinding;
 use crate::delivery::queues::NewestValues;
 use crate::telemetry::unrouted::UnroutedMessages;
 use crate::topology::Topology;
-use crate::{ReplayPolicy, RetainPolicy, RouteSpec};
+use crate::{ArchivePolicy, ReplayPolicy, RetainPolicy, RouteSpec};
 
 /// The routes of one session at one moment.
 #[derive(Debug)]
@@ -36,6 +36,10 @@ pub(super) struct RouteTable {
     pub(super) retains_always: bool,
     /// Whether a route or a binding has steps.
     pub(super) has_steps: bool,
+    /// The id of the session, if the archive keeps the messages of one of its routes.
+    archived_as: Option<Name>,
+    /// Whether the archive keeps all messages of the session.
+    archives_all: bool,
     /// A message without a route probably has its key where the other messages of its session have
     /// theirs.
     pub(super) trail_key: Option<TrailKey>,
@@ -80,8 +84,13 @@ impl RouteTable {
             .any(|binding| binding.retain == RetainPolicy::Always);
         let has_steps = all().any(RouteSpec::has_steps);
         let trail_key = all().find_map(|route| route.trail_key.clone());
+        let mut own = all().filter(|route| route.source == *session);
+        let id = own.find_map(|route| route.source_id.as_ref());
+        let is_archived = all().any(|route| route.archive != ArchivePolicy::Off);
         Self {
             session: session.clone(),
+            archived_as: is_archived.then(|| id.unwrap_or(session).clone()),
+            archives_all: all().all(|route| route.archive == ArchivePolicy::Bridge),
             drains: all().any(|route| route.drains(session)),
             has_moves: all().any(|route| route.moved_from.is_some()),
             unpacks: all().any(|route| !route.unpack.is_empty()),
@@ -136,6 +145,13 @@ impl RouteTable {
             }
         }
         bindings
+    }
+
+    /// The id of the session, if the archive keeps a message for these bindings.
+    pub(super) fn archived_as(&self, bindings: &[Arc<RunningBinding>]) -> Option<&Name> {
+        let mut routes = bindings.iter().filter_map(|binding| self.route_of(binding));
+        (self.archived_as.as_ref())
+            .filter(|_| self.archives_all || routes.any(|it| it.archive != ArchivePolicy::Off))
     }
 
     /// Reports a message that no route takes, unless the file leaves its topic out with `except`.

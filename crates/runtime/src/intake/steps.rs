@@ -129,7 +129,7 @@ impl Intake {
             let is_same = |other: &StepRun| Rc::ptr_eq(&other.payloads, &run.payloads);
             let group = groups.iter_mut().find(|(other, _)| is_same(other));
             match (run.failure.take(), group) {
-                (Some(failure), _) => failures.push((binding, failure)),
+                (Some(failure), _) => failures.push((binding, failure, run.original)),
                 (None, Some((_, group))) => group.push(binding.clone()),
                 (None, None) => groups.push((run, vec![binding.clone()])),
             }
@@ -170,9 +170,9 @@ impl Intake {
         for (message, group) in outputs {
             binding::dispatch(&message, group, tokens.by_ref().take(group.len()), now);
         }
-        for ((binding, failure), token) in failures.into_iter().zip(tokens) {
+        for ((binding, failure, reference), token) in failures.into_iter().zip(tokens) {
             let mut original = StoredMessage::clone(stored);
-            original.stage = MessageStage::BeforeSteps;
+            (original.stage, original.original) = (MessageStage::BeforeSteps, reference);
             binding.arrive_failed(&Arc::new(original), token, Reason::StepFailed, failure);
         }
     }

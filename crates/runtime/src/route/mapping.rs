@@ -226,6 +226,7 @@ mod tests {
         StoredMessage {
             id: MessageId::new(received, [0; 10]),
             cause: None,
+            original: None,
             stage: MessageStage::Ready,
             session: Name::parse("plant").unwrap(),
             received,

@@ -4,9 +4,9 @@ use std::num::{NonZeroU8, NonZeroU16, NonZeroU32};
 use std::time::Duration;
 
 use bridge_config::Cursor;
-use bridge_config::types::{Items, Pairs, Sections, at_least_one, duration, size};
+use bridge_config::types::{Items, Pairs, Sections, at_least_one, duration, or_off, size};
 use bridge_core::{QoS, TopicFilter};
-use bridge_trail::TrailKey;
+use bridge_trail::{ArchiveSection, TrailKey};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -47,9 +47,13 @@ pub struct RouteSection {
     #[schemars(transform = duration("1s", "365d"))]
     pub expect_every: Option<Duration>,
     /// Where a message has the value by which `find --key` finds it, such as the number of an
-    /// order: the name of a header (in MQTT 5: a user property), or a field of the payload,
-    /// such as `.order.id`; the trail records this value.
+    /// order: the name of a header (in MQTT 5: a user property), or a field of the payload as it was
+    /// received, such as `.order.id`; the trail records this value.
     trail_key: Option<String>,
+    /// Lets the archive keep the messages of this route, if it does not keep those of the whole
+    /// bridge; `off` leaves them out; a bridge has one archive, so all sections must agree.
+    #[schemars(transform = or_off)]
+    pub archive: Option<ArchiveSection>,
     /// `true`: the route unsubscribes, and only delivers the messages that wait; the condition
     /// `removable` says when you can delete it.
     pub retired: bool,

@@ -11,7 +11,7 @@ use bridge_core::{
     BatchLimits, BindingKey, Envelope, Message, Name, QoS, Quantity, Step, StepId, StoredMessage,
     Subscription, Template, Topic, TopicFilter, bundle,
 };
-use bridge_trail::TrailKey;
+use bridge_trail::{ArchivedMessage, TrailKey};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -24,6 +24,8 @@ pub struct RouteSpec {
     pub name: Name,
     /// The session that the route reads from.
     pub source: Name,
+    /// The id of that session, if it is not its name.
+    pub source_id: Option<Name>,
     /// The session that the route has read from before. It only delivers its backlog.
     pub moved_from: Option<Name>,
     /// The route has no subscription any more, and only takes the backlog of its source.
@@ -45,10 +47,24 @@ pub struct RouteSpec {
     pub expect_every: Option<Duration>,
     /// Where its messages have the key by which the trail finds them.
     pub trail_key: Option<TrailKey>,
+    /// Whether the archive keeps its messages.
+    pub archive: ArchivePolicy,
     /// What is done to each message, before the steps of the bindings.
     pub steps: Vec<StepSpec>,
     /// The destinations; at least one.
     pub bindings: Vec<BindingSpec>,
+}
+
+/// Whether the archive keeps the messages of a route.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ArchivePolicy {
+    /// It does not.
+    Off,
+    /// It does, because the route says so.
+    Route,
+    /// It does, because the bridge says so. If all routes of a session have this policy, the archive
+    /// also keeps the messages that none of them takes.
+    Bridge,
 }
 
 /// One step of the configuration.
@@ -72,6 +88,13 @@ impl RouteSpec {
     /// The sessions from which the route gets messages.
     pub fn sources(&self) -> impl Iterator<Item = &Name> {
         [&self.source].into_iter().chain(&self.moved_from)
+    }
+
+    /// Whether the route takes a message of the archive.
+    pub fn takes_archived(&self, archived: &ArchivedMessage) -> bool {
+        let id = self.source_id.as_ref().unwrap_or(&self.source);
+        (archived.session == *id || self.moved_from.as_ref() == Some(&archived.session))
+            && self.matches(&archived.message.topic)
     }
 
     /// Whether the route subscribes with this session.

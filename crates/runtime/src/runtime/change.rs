@@ -91,6 +91,7 @@ impl Runtime {
                         random: rand::random,
                         trail: self.control.trail.with_key(route.trail_key.clone()),
                         taps: self.control.taps.clone(),
+                        events: self.overview.events().clone(),
                         annotate: self.annotate,
                         memory: self.store.memory.clone(),
                     };

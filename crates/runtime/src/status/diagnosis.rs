@@ -1,6 +1,7 @@
 //! Finds the symptoms of bindings and sources. These functions only decide.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bridge_core::quantity::show_duration;
@@ -30,6 +31,8 @@ pub(crate) struct BindingFacts<'a> {
     pub(crate) spec: &'a BindingSpec,
     pub(crate) lane: &'a LaneStatus,
     pub(crate) usage: &'a StoreUsage,
+    /// See [`Store::dead_letter_reasons`](bridge_core::Store::dead_letter_reasons).
+    pub(crate) dead_letter_reasons: Vec<(Reason, u64)>,
     pub(crate) trend: &'a BindingTrend,
     /// The destination; `None` while it waits for the lease.
     pub(crate) link: Option<(LinkState, Option<&'a Outage>)>,
@@ -366,7 +369,9 @@ impl BindingFacts<'_> {
             )
         });
         let dead_letters = (self.usage.dead_letters.entries > 0).then(|| {
-            let cause = activity.last_dead_letter.map(|reason| reason.to_string());
+            let latest = activity.last_dead_letter;
+            let cause = counts_by_reason(&self.dead_letter_reasons)
+                .or_else(|| Some(format!("the latest was {}", latest?)));
             with_cause(dead_letters(), cause)
         });
         let dropped = activity
@@ -527,6 +532,31 @@ pub(crate) fn trail(problem: Option<String>, lost: u64) -> Symptom {
         None => symptom("the trail could not record some messages, so `find` does not know them")
             .counted(lost),
     }
+}
+
+/// The same for the archive.
+pub(crate) fn archive(problem: Option<String>, lost: u64) -> Symptom {
+    let symptom = |summary| Symptom::new(Type::TrailIncomplete, summary);
+    match problem {
+        Some(problem) => symptom("the archive cannot be written").because(problem),
+        None => symptom("the archive could not keep some messages, so they cannot be resent")
+            .counted(lost),
+    }
+}
+
+/// `1200 not_authorized, 600 expired`: the most frequent reason first.
+fn counts_by_reason(reasons: &[(Reason, u64)]) -> Option<String> {
+    let mut counts = BTreeMap::<_, u64>::new();
+    for (reason, count) in reasons {
+        *counts.entry(reason.as_str()).or_default() += count;
+    }
+    let mut counts = Vec::from_iter(counts);
+    counts.sort_by_key(|(_, count)| Reverse(*count));
+    let texts: Vec<_> = counts
+        .iter()
+        .map(|(reason, count)| format!("{count} {reason}"))
+        .collect();
+    (!texts.is_empty()).then(|| texts.join(", "))
 }
 
 /// A store that fails affects every binding, also one that has not tried to use it: messages of

@@ -23,7 +23,7 @@ type KeyDigest = [u8; 16];
 /// The state of all steps.
 #[derive(Debug)]
 pub(crate) struct StepMemory {
-    max_bytes: u64,
+    pub(super) max_bytes: u64,
     tables: Mutex<StateTables>,
 }
 

@@ -272,6 +272,7 @@ mod tests {
             stored: Arc::new(StoredMessage {
                 id: MessageId::new(at, [0; 10]),
                 cause: None,
+                original: None,
                 stage: MessageStage::Ready,
                 session: Name::parse("plant").unwrap(),
                 received: at,

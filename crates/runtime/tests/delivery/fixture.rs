@@ -179,6 +179,8 @@ impl Setup {
             retired: false,
             moved_from: None,
             trail_key: None,
+            archive: bridge_runtime::ArchivePolicy::Off,
+            source_id: None,
             steps: Vec::new(),
             mode: self.mode,
             bindings: bindings.collect(),

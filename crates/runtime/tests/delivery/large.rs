@@ -43,6 +43,7 @@ async fn fill(fixture: &Fixture, bindings: usize, count: u64) {
                 let stored = StoredMessage {
                     id: MessageId::new(Timestamp::from_millis(number), rand::random()),
                     cause: None,
+                    original: None,
                     stage: MessageStage::Ready,
                     session: name("source"),
                     received: Timestamp::from_millis(number),

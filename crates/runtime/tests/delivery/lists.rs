@@ -44,6 +44,7 @@ async fn filled(fixture: &Fixture, count: u64) -> Vec<Known> {
         let stored = StoredMessage {
             id: MessageId::new(at, rand::random()),
             cause: None,
+            original: None,
             stage: MessageStage::Ready,
             session: name("source"),
             received: Timestamp::from_millis(number),

@@ -125,6 +125,8 @@ impl Line {
                 retired: false,
                 moved_from: None,
                 trail_key: None,
+                archive: bridge_runtime::ArchivePolicy::Off,
+                source_id: None,
                 steps: Vec::new(),
                 mode: DeliveryMode::StoreAndForward,
                 bindings: vec![binding()],

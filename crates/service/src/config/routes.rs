@@ -1,6 +1,7 @@
 //! The section `routes`: joins each route and each binding with its session.
 
 mod changes;
+mod events;
 mod ordered_by;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,13 +15,15 @@ use bridge_runtime::{
     RouteSpec,
 };
 use bridge_transport_kit::{
-    ConfiguredSession, EchoCause, RouteContext, SourceUse, accept_template,
+    ConfiguredSession, EchoCause, RouteContext, SourceUse, TransportProvider as _, accept_template,
 };
 
+use super::archive::ArchiveSections;
 use super::loops::{self, Loop};
 use super::sessions::SessionTable;
 use super::steps::{self, StepKind};
 use super::two_way::{self, OwnMessages, TopicMatch};
+use crate::events::EventTransport;
 
 /// The name of the binding of a way back, and the end of the name of its route. Stored messages
 /// have these names, so they must never change.
@@ -60,10 +63,11 @@ pub(super) fn read<'a>(
     section: &Cursor<'a>,
     sessions: &mut SessionTable<'a>,
     kinds: &[StepKind],
+    archives: &mut ArchiveSections<'a>,
 ) -> PendingRoutes<'a> {
     let (mut routes, mut valid) = (Vec::new(), 0);
     for (name, route) in section.sections("route", &Schema::of::<RouteSection>()) {
-        let Some(forward) = read_route(name, &route, sessions, kinds) else {
+        let Some(forward) = read_route(name, &route, sessions, kinds, archives) else {
             continue;
         };
         let back = match forward.direction {
@@ -162,6 +166,7 @@ pub(super) fn connect(
         pending.report_loop(&found, sessions);
     }
     pending.warn_of_unpacked_loops(&servers);
+    pending.report_event_loops(&servers, &no_local);
     let mut warned = BTreeSet::new();
     let is_other = |name: &Name| own.has_no_local(name) && !pending.opposite.contains(name);
     let others = two_way::topic_matches(&specs, is_other);
@@ -414,6 +419,7 @@ fn read_route<'a>(
     section: &Cursor<'a>,
     sessions: &mut SessionTable<'a>,
     kinds: &[StepKind],
+    archives: &mut ArchiveSections<'a>,
 ) -> Option<PendingRoute<'a>> {
     let fields: RouteSection = section.parse()?;
     let steps = steps::read(section, false, kinds);
@@ -437,6 +443,11 @@ fn read_route<'a>(
             source_schemes = known.transport.schemes();
         }
     }
+    let takes_events = source_schemes == EventTransport.schemes();
+    if takes_events {
+        events::check_mode(section, mode);
+    }
+    let archive = archives.policy(section, fields.archive, takes_events);
     let filters: Vec<_> = usage
         .filters
         .iter()
@@ -494,6 +505,8 @@ fn read_route<'a>(
         mode,
         expect_every: fields.expect_every,
         trail_key,
+        archive,
+        source_id: None,
         steps,
         bindings: specs,
     };

@@ -211,6 +211,7 @@ fn payloads_at(
         let stored = StoredMessage {
             id: MessageId::new(received, [0; 10]),
             cause: None,
+            original: None,
             stage: MessageStage::Ready,
             session: route.source.clone(),
             received,

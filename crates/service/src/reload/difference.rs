@@ -88,6 +88,7 @@ impl ConfigDiff {
             ("limits", old.limits != new.limits),
             ("store", old.store != new.store),
             ("trail", old.trail != new.trail || old.audit != new.audit),
+            ("archive", old.archive != new.archive),
             ("admin", listener(old) != listener(new)),
             (
                 "lease",
@@ -338,6 +339,8 @@ fn fields(old: &RoutedBinding<'_>, new: &RoutedBinding<'_>) -> Vec<&'static str>
         mode,
         expect_every,
         trail_key,
+        archive,
+        source_id: _,
         steps: route_steps,
         bindings: _,
     } = old_route;
@@ -379,6 +382,7 @@ fn fields(old: &RoutedBinding<'_>, new: &RoutedBinding<'_>) -> Vec<&'static str>
         ("ordered_by", *ordered_by != new_route.ordered_by),
         ("delivery", *mode != new_route.mode),
         ("expect_every", *expect_every != new_route.expect_every),
+        ("archive", *archive != new_route.archive),
         ("trail_key", *trail_key != new_route.trail_key),
         (
             "steps",

@@ -1,5 +1,5 @@
-//! The disk budget: how much of the volume with the data folder the journal and the trail may take
-//! (I34). For the design see `docs/adr/0042-one-disk-budget-and-late-syncs.md`.
+//! The disk budget: how much of the volume with the data folder the journal, the trail and the
+//! archive may take (I34). For the design see `docs/adr/0042-one-disk-budget-and-late-syncs.md`.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
@@ -14,7 +14,7 @@ use bridge_trail::Trail;
 use bytesize::ByteSize;
 use parking_lot::Mutex;
 
-use super::TRAIL;
+use super::{ARCHIVE, TRAIL};
 use crate::config::Config;
 use crate::telemetry::metrics::Samples;
 use crate::telemetry::polled::Polled;
@@ -43,6 +43,7 @@ pub struct DiskBudget {
     size: u64,
     journal: u64,
     trail: u64,
+    archive: u64,
 }
 
 /// What the budget is divided between.
@@ -53,6 +54,8 @@ pub(super) struct DiskUsers {
     pub(super) trail: Trail,
     /// `trail.max_bytes`.
     max_trail_bytes: u64,
+    /// `archive.max_bytes`.
+    max_archive_bytes: u64,
     recent: RecentBudgets,
 }
 
@@ -66,11 +69,15 @@ impl DiskBudget {
     /// Measures the volume of the data folder, which need not exist yet. This call blocks the thread.
     /// `None` if the volume cannot be asked.
     pub fn measure(config: &Config) -> Option<Self> {
-        Self::of_folder(&config.data_dir, config.limits.disk, config.trail.is_some())
+        Self::of_folder(&config.data_dir, config.limits.disk, recording(config))
     }
 
-    /// A trail that is off cannot give way, so its files count as those of another program.
-    fn of_folder(data_dir: &Path, limit: Option<u64>, has_trail: bool) -> Option<Self> {
+    /// A trail or an archive that is off cannot give way, so its files count as those of another program.
+    fn of_folder(
+        data_dir: &Path,
+        limit: Option<u64>,
+        [has_trail, has_archive]: [bool; 2],
+    ) -> Option<Self> {
         let existing = data_dir.ancestors().find(|folder| folder.exists());
         let volume = rustix::fs::statvfs(existing.unwrap_or(Path::new("."))).ok()?;
         let bytes = |blocks: u64| blocks.saturating_mul(volume.f_frsize);
@@ -80,6 +87,7 @@ impl DiskBudget {
             size: bytes(volume.f_blocks),
             journal: taken_by(&data_dir.join("journal")) + taken_by(&data_dir.join("reserve")),
             trail: taken_by(&data_dir.join(TRAIL)) * u64::from(has_trail),
+            archive: taken_by(&data_dir.join(ARCHIVE)) * u64::from(has_archive),
         })
     }
 
@@ -90,9 +98,9 @@ impl DiskBudget {
         users: Option<Arc<Mutex<DiskUsers>>>,
     ) -> Polled<Option<Self>> {
         let (folder, limit) = (config.data_dir.clone(), config.limits.disk);
-        let has_trail = config.trail.is_some();
+        let recording = recording(config);
         let measure = move || {
-            let budget = Self::of_folder(&folder, limit, has_trail)?;
+            let budget = Self::of_folder(&folder, limit, recording)?;
             if let Some(users) = &users {
                 (users.lock()).divide(budget);
             }
@@ -117,9 +125,9 @@ impl DiskBudget {
         free.saturating_add(self.used())
     }
 
-    /// What the journal and the trail take.
+    /// What the journal, the trail and the archive take.
     pub const fn used(&self) -> u64 {
-        self.journal + self.trail
+        self.journal + self.trail + self.archive
     }
 
     /// About how much more the messages of all bindings may take.
@@ -139,6 +147,13 @@ impl DiskBudget {
         let margin = (self.bytes() / 16).min(MAX_MARGIN);
         let both = highest.min(self.available());
         (both.saturating_sub(self.journal + margin)).max(self.smallest_trail())
+    }
+
+    /// The archive gets what the trail leaves of its part, minus a file of the trail and one of its
+    /// own, which they write beyond their limits. So it gives way to both the journal and the trail.
+    fn for_archive(&self, highest: u64) -> u64 {
+        let shared = self.for_trail(highest);
+        shared.saturating_sub(self.trail + shared / 12)
     }
 
     fn smallest_trail(&self) -> u64 {
@@ -188,11 +203,12 @@ impl DiskUsers {
             bindings: bindings_of(config),
             trail: Trail::default(),
             max_trail_bytes: config.trail.map_or(0, |trail| trail.max_bytes),
+            max_archive_bytes: config.archive.map_or(0, |archive| archive.max_bytes),
             recent: RecentBudgets::default(),
         }
     }
 
-    /// Gives the journal and the trail their parts of the budget.
+    /// Gives the journal, the trail and the archive their parts of the budget.
     pub(super) fn divide(&mut self, budget: DiskBudget) {
         let volume = budget.available().saturating_sub(budget.smallest_trail());
         self.journal
@@ -200,6 +216,8 @@ impl DiskUsers {
         let highest = self.recent.add(budget.bytes(), Instant::now());
         self.trail
             .set_max_bytes(budget.for_trail(highest).min(self.max_trail_bytes));
+        (self.trail.archive())
+            .set_max_bytes(budget.for_archive(highest).min(self.max_archive_bytes));
     }
 }
 
@@ -212,6 +230,11 @@ impl RecentBudgets {
         self.0.push((now, bytes));
         self.0.iter().map(|it| it.1).fold(bytes, u64::max)
     }
+}
+
+/// Whether the trail and the archive are on.
+const fn recording(config: &Config) -> [bool; 2] {
+    [config.trail.is_some(), config.archive.is_some()]
 }
 
 pub(super) fn bindings_of(config: &Config) -> Vec<BindingKey> {
@@ -238,6 +261,7 @@ mod tests {
                 size,
                 journal: journal * MIB,
                 trail,
+                archive: 0,
             };
             assert!(budget.for_journal().0 + budget.smallest_trail() < budget.bytes());
             (budget.bytes() / MIB, budget.for_trail(budget.bytes()) / MIB)
@@ -250,6 +274,30 @@ mod tests {
     }
 
     #[test]
+    fn i34_the_archive_gives_way_to_the_journal_and_to_the_trail() {
+        let archive = |journal: u64, trail: u64| {
+            let budget = DiskBudget {
+                limit: Some(160 * MIB),
+                free: 1_000 * MIB,
+                size: 2_000 * MIB,
+                journal: journal * MIB,
+                trail: trail * MIB,
+                archive: 50 * MIB,
+            };
+            budget.for_archive(budget.bytes()) / MIB
+        };
+        assert_eq!(
+            [
+                archive(0, 0),
+                archive(90, 0),
+                archive(90, 30),
+                archive(150, 5)
+            ],
+            [137, 55, 25, 0]
+        );
+    }
+
+    #[test]
     fn a_volume_that_is_full_for_a_moment_costs_the_trail_only_the_margin() {
         let full = DiskBudget {
             limit: None,
@@ -257,6 +305,7 @@ mod tests {
             size: 32_000 * MIB,
             journal: 3_000 * MIB,
             trail: 1_000 * MIB,
+            archive: 0,
         };
         let (mut recent, start) = (RecentBudgets::default(), Instant::now());
         // Another program writes 50 MiB a second for 20 seconds.
@@ -275,7 +324,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let data = folder.path().join("data");
         let used = |has_trail| {
-            DiskBudget::of_folder(&data, None, has_trail)
+            DiskBudget::of_folder(&data, None, [has_trail, false])
                 .unwrap()
                 .used()
         };

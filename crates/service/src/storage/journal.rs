@@ -16,7 +16,7 @@ use serde::Deserialize;
 use tokio::task::spawn_blocking;
 
 use super::disk::{DiskBudget, DiskUsers, bindings_of};
-use super::{OpenStore, StoreContext, StoreProvider};
+use super::{ARCHIVE, OpenStore, StoreContext, StoreProvider};
 use crate::config::Config;
 use crate::config::store::JOURNAL;
 use crate::error::ServiceError;
@@ -132,9 +132,9 @@ impl OpenStore for JournalStorage {
         samples.extend(self.syncs.collect());
         if let Some(budget) = self.disk.get() {
             budget.volume_metrics(samples);
-            let help = "Bytes that the journal and the trail may take together.";
+            let help = "Bytes that the journal, the trail and the archive may take together.";
             samples.gauge("bridge_disk_budget_bytes", help, &[], budget.bytes());
-            let help = "Bytes that the journal and the trail take together.";
+            let help = "Bytes that the journal, the trail and the archive take together.";
             samples.gauge("bridge_disk_used_bytes", help, &[], budget.used());
         }
     }
@@ -165,7 +165,11 @@ impl OpenStore for JournalStorage {
 /// The options of the journal from the configuration, with a reserve that suits the volume. This call
 /// blocks the thread.
 pub fn journal_options(config: &Config) -> JournalOptions {
-    let mut options = JournalOptions::default();
+    let mut options = JournalOptions {
+        // An archive that is off now may be turned on again.
+        keeps_retained_times: config.archive.is_some() || config.data_dir.join(ARCHIVE).exists(),
+        ..JournalOptions::default()
+    };
     if let Some(budget) = DiskBudget::measure(config) {
         options.reserve_bytes = budget.for_journal().reserve_bytes();
     }

@@ -91,6 +91,11 @@ impl StoreProvider for PostgresProvider {
                 .trail
                 .map(|_| PostgresTrail::new(settings.clone(), bridge));
             let trail = trail.transpose()?;
+            let archive = context
+                .config
+                .archive
+                .map(|_| PostgresTrail::archive(settings.clone(), bridge));
+            let archive = archive.transpose()?;
             let queues = Arc::new(PostgresDatabase::new(settings.clone()));
             let database = SharedDatabase {
                 queues: queues.clone(),
@@ -111,12 +116,15 @@ impl StoreProvider for PostgresProvider {
             let trail = trail.map(|trail| {
                 Arc::new(trail.written_by(replica.name(), &queue.instance_id, local_until)) as _
             });
+            let archive = archive.map(|archive| {
+                Arc::new(archive.written_by(replica.name(), &queue.instance_id, None)) as _
+            });
             let peers = PostgresPeers {
                 database: queues,
                 bridge: bridge.to_owned(),
                 own_queues: Some(Box::new(replica.own_queues())),
             };
-            let replica = replica.with_search(Arc::new(peers), trail);
+            let replica = replica.with_search(Arc::new(peers), trail, archive);
             warn_of_journal(context.config.data_dir.clone());
             Ok(Arc::new(replica.with_folder(lock, disk)) as _)
         })
@@ -133,6 +141,18 @@ pub fn shared_trail(config: &Config) -> io::Result<Option<Arc<dyn TrailStorage>>
     };
     let trail = PostgresTrail::new(queue.database.clone(), config.bridge_id.as_str())?;
     Ok(Some(Arc::new(trail)))
+}
+
+/// The same for the archive.
+///
+/// # Errors
+/// Its thread cannot be started.
+pub fn shared_archive(config: &Config) -> io::Result<Option<Arc<dyn TrailStorage>>> {
+    let open = |queue: &SharedQueue| {
+        let archive = PostgresTrail::archive(queue.database.clone(), config.bridge_id.as_str())?;
+        Ok(Arc::new(archive) as _)
+    };
+    config.shared_queue().map(open).transpose()
 }
 
 /// The documents of the bridge in the database of the shared queue, for commands without a running

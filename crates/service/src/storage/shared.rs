@@ -79,6 +79,7 @@ pub struct Replica {
     disk: Option<Polled<Option<DiskBudget>>>,
     peers: Option<Arc<dyn PeerQueues>>,
     trail: Option<Arc<dyn TrailStorage>>,
+    archive: Option<Arc<dyn TrailStorage>>,
 }
 
 /// What another replica has done to a store.
@@ -184,6 +185,7 @@ impl Replica {
             disk: None,
             peers: None,
             trail: None,
+            archive: None,
         })
     }
 
@@ -296,6 +298,11 @@ impl Replica {
         self.trail.clone()
     }
 
+    /// The same for the archive.
+    pub(crate) fn archive(&self) -> Option<Arc<dyn TrailStorage>> {
+        self.archive.clone()
+    }
+
     /// Lets other replicas take over what waits. Called after the last flush, before the lease is
     /// given back.
     pub(crate) fn hand_over(&self) -> BoxFuture<'_, ()> {
@@ -349,8 +356,9 @@ impl Replica {
         mut self,
         peers: Arc<dyn PeerQueues>,
         trail: Option<Arc<dyn TrailStorage>>,
+        archive: Option<Arc<dyn TrailStorage>>,
     ) -> Self {
-        (self.peers, self.trail) = (Some(peers), trail);
+        (self.peers, self.trail, self.archive) = (Some(peers), trail, archive);
         self
     }
 

@@ -240,6 +240,8 @@ fn route(
         ordered_by: None,
         expect_every: None,
         trail_key: None,
+        archive: bridge_runtime::ArchivePolicy::Off,
+        source_id: None,
         steps: Vec::new(),
         mode: plan.mode,
         bindings,
@@ -507,6 +509,7 @@ impl Bridge {
             removed: self.removed.clone(),
             store,
             trail: None,
+            archive: None,
             audit: bridge_trail::AuditSettings::default(),
             sessions: sessions.collect(),
             identities: identities.collect(),
@@ -692,7 +695,11 @@ impl Bridge {
         // A deletion may be on disk before the process has counted it.
         let jobs = self.control().and_then(|control| control.jobs().ok());
         for job in jobs.into_iter().flatten() {
-            if job.kind == JobKind::Delete && job.state == JobState::Running {
+            if matches!(
+                job.task,
+                bridge_runtime::JobTask::DeadLetters(JobKind::Delete, _)
+            ) && job.state == JobState::Running
+            {
                 for binding in &self.bindings {
                     *self.dropped.entry(binding).or_default() += job.among.saturating_sub(job.done);
                 }

@@ -107,6 +107,7 @@ fn put(store: &SharedStore, bindings: &[&str]) -> StoreFuture<Seq> {
     let message = StoredMessage {
         id: MessageId::new(Timestamp::default(), [0; 10]),
         cause: None,
+        original: None,
         stage: MessageStage::Ready,
         session: "source".parse().unwrap(),
         received: Timestamp::default(),

@@ -59,7 +59,14 @@ pub(crate) async fn find(control: &Control) -> anyhow::Result<FindAnswer> {
         ids: vec![id],
         ..TrailQuery::default()
     };
-    let history = search(control, &MessageFilter { which, state: None }).await?;
+    let history = search(
+        control,
+        &MessageFilter {
+            which,
+            ..MessageFilter::default()
+        },
+    )
+    .await?;
     Ok(FindAnswer {
         delivered: delivered.len() as u64,
         id: id.to_string(),
@@ -80,6 +87,7 @@ async fn audits(control: &Control, state: MessageState) -> anyhow::Result<Vec<Fo
         &MessageFilter {
             which,
             state: Some(state),
+            ..MessageFilter::default()
         },
     )
     .await

@@ -23,6 +23,11 @@ pub fn first_configuration(settings: &FirstSettings<'_>) -> String {
     yaml.comment("Written by `mqtt-bridge init`. `mqtt-bridge schema` describes all fields.");
     yaml.empty_line();
     yaml::head(&mut yaml, settings.id, settings.data_dir);
+    yaml.comment(
+        "Keeps each received message for a day, for `mqtt-bridge find --text` and `resend`.",
+    );
+    yaml.field("archive", "{ keep: 24h }");
+    yaml.empty_line();
     yaml.section("sessions", |yaml| {
         for (name, url, suffix) in [
             ("source", settings.source, "in"),

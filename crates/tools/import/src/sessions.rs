@@ -14,6 +14,9 @@ use crate::routes::ImportedRoute;
 use crate::topic::TopicDirection;
 use crate::yaml::{self, YamlWriter, quote};
 
+/// The session with the events of the bridge. The names of all other sessions have a dash.
+pub(crate) const EVENTS: &str = "events";
+
 /// The default of `max_packet_size`.
 const MAX_PACKET_SIZE: u64 = 4 << 20;
 
@@ -140,6 +143,16 @@ impl SessionTranslator<'_> {
         }
         self.max_packet_size(yaml);
         yaml.field("reconnect", "{ min: 100ms, max: 500ms }");
+        if let Some(topic) = self
+            .notification_topic()
+            .filter(|it| Topic::parse(it).is_ok())
+        {
+            yaml.comment("`notifications`: the state is 0 also if the bridge dies.");
+            yaml.field(
+                "will",
+                format_args!(r#"{{ topic: {}, payload: "0" }}"#, quote(&topic)),
+            );
+        }
         if self
             .routes
             .iter()
@@ -475,23 +488,63 @@ impl SessionTranslator<'_> {
         }
     }
 
-    fn status(&mut self, yaml: &mut YamlWriter, is_cloud: bool) {
+    /// The topic on which Mosquitto publishes the state of the connection, unless that is off.
+    fn notification_topic(&mut self) -> Option<String> {
         let options = &self.block.options;
-        if options.flag("notifications", self.notes) == Some(false) {
-            return;
+        let default = || format!("$SYS/broker/connection/{}/state", self.client_id);
+        let topic = options
+            .text("notification_topic")
+            .map_or_else(default, str::to_owned);
+        (options.flag("notifications", self.notes) != Some(false)).then_some(topic)
+    }
+
+    /// Writes the route that publishes the state of the session `remote` at the local broker. Returns
+    /// whether there is one.
+    pub(crate) fn state_route(
+        &mut self,
+        yaml: &mut YamlWriter,
+        name: &str,
+        (local, remote): (&str, &str),
+    ) -> bool {
+        let Some(topic) = self
+            .notification_topic()
+            .filter(|it| Topic::parse(it).is_ok())
+        else {
+            return false;
+        };
+        if self.broker.get("acl_file").is_some() {
+            let text = format!(
+                "the bridge publishes the state of the connection to `{topic}` as a client of the local broker; allow \
+                 that in `acl_file`"
+            );
+            self.notes.differs(&self.block.head.line, text);
         }
-        let default = format!("$SYS/broker/connection/{}/state", self.client_id);
-        let topic = options.text("notification_topic").unwrap_or(&default);
+        yaml.empty_line();
+        yaml.comment("`notifications`: a retained 1 or 0 at the local broker says whether the remote one is connected.");
+        yaml.section(name, |yaml| {
+            let topics = yaml::list([format!("sessions/{remote}")]);
+            yaml.field(
+                "from",
+                format_args!("{{ session: {EVENTS}, topics: {topics} }}"),
+            );
+            let topic = quote(&topic.replace('{', "{{").replace('}', "}}"));
+            yaml.field(
+                "bindings",
+                format_args!("{{ local: {{ session: {local}, topic: {topic} }} }}"),
+            );
+        });
+        true
+    }
+
+    fn status(&mut self, yaml: &mut YamlWriter, is_cloud: bool) {
+        let (Some(topic), options) = (&self.notification_topic(), &self.block.options) else {
+            return;
+        };
         let local_only = options.enabled("notifications_local_only", self.notes);
-        let cause = local_only
-            .or(options.get("notification_topic"))
+        let cause = options
+            .get("notification_topic")
             .or(options.get("notifications"));
         let line = &cause.unwrap_or(&self.block.head).line;
-        let text = format!(
-            "the state of the connection is no longer published to `{topic}` at the local broker; if a program reads \
-             it there, use `mqtt-bridge health` or the metric `bridge_session_connected`"
-        );
-        self.notes.differs(line, text);
         if local_only.is_some() {
             return;
         }

@@ -10,7 +10,7 @@ use crate::limits;
 use crate::listener::LocalListener;
 use crate::notes::{ImportNote, ImportNotes};
 use crate::routes::{self, ImportedRoute, OutgoingOptions};
-use crate::sessions::{ImportedSecret, SecretPlace, SessionTranslator};
+use crate::sessions::{EVENTS, ImportedSecret, SecretPlace, SessionTranslator};
 use crate::topic::TopicDirection;
 use crate::yaml::{self, YamlWriter};
 
@@ -55,7 +55,7 @@ pub fn translate(
     let listener = LocalListener::choose(&conf, &mut notes);
     let (mut sessions, mut all_routes) = (YamlWriter::default(), YamlWriter::default());
     let (mut secrets, mut connections) = (Vec::new(), Vec::new());
-    let (mut taken, mut id) = (BTreeSet::new(), None);
+    let (mut taken, mut id, mut has_events) = (BTreeSet::new(), None, false);
     let plans = conf.connections.iter().map(|block| {
         let outgoing = OutgoingOptions::of(block, &conf.broker, &mut notes);
         (block, routes::plan(block, &outgoing, &mut notes), outgoing)
@@ -112,8 +112,14 @@ pub fn translate(
                 &outgoing,
             );
         }
+        has_events |=
+            writer.state_route(&mut all_routes, &format!("{name}-state"), (&local, &remote));
         connections.push(line.to_string());
         id.get_or_insert(name);
+    }
+    if has_events {
+        sessions.field(EVENTS, r#"{ url: "bridge://events" }"#);
+        sessions.empty_line();
     }
     let notes = notes.finish();
     let mut yaml = YamlWriter::default();

@@ -16,7 +16,6 @@
 //! *Packed* is the length, the compressed length, and the bytes. If both lengths are equal, the
 //! bytes are not compressed.
 
-use std::borrow::Cow;
 use std::collections::HashMap;
 use std::time::Duration;
 
@@ -24,17 +23,14 @@ use bridge_core::codec::{ByteReader, DecodeError, put_long, put_short, put_varin
 use bridge_core::{BindingKey, MessageId, Name, Seq, Timestamp, Topic};
 use foldhash::fast::RandomState;
 
+use super::columns::{Codec, CompressedBytes, IdCompressor, put_difference, read_difference};
 use crate::record::{MessageOutcome, MessagePath, OutcomeKind, PayloadDigest, TrailRecord};
 
 /// The highest number of records in a block.
 pub(crate) const MAX_RECORDS: usize = 1 << 16;
-/// The highest length of a column. A damaged length must not cause a larger allocation.
-const MAX_COLUMN_BYTES: u64 = 256 << 20;
 /// More paths than the writer puts into a segment. A damaged number must not cause a larger
 /// allocation.
 const MAX_PATHS: usize = 1 << 21;
-/// Fast, and for columns like these nearly as small as the best level.
-const COMPRESSION_LEVEL: u8 = 3;
 
 /// The paths that the blocks of one segment refer to by their numbers.
 #[derive(Debug, Default)]
@@ -97,7 +93,7 @@ impl BlockSummary {
         }
     }
 
-    fn write(&self, out: &mut Vec<u8>) {
+    pub(super) fn write(&self, out: &mut Vec<u8>) {
         let span = self.latest.since(self.earliest).as_millis();
         put_varint(out, self.records as u64);
         put_varint(out, self.failed);
@@ -106,7 +102,7 @@ impl BlockSummary {
         put_varint(out, u64::try_from(span).unwrap_or(u64::MAX));
     }
 
-    fn read(reader: &mut ByteReader<'_>) -> Result<Self, DecodeError> {
+    pub(super) fn read(reader: &mut ByteReader<'_>) -> Result<Self, DecodeError> {
         let records = usize::try_from(reader.varint()?).unwrap_or(usize::MAX);
         if records > MAX_RECORDS {
             return Err(DecodeError("a block has too many records"));
@@ -140,9 +136,9 @@ pub(super) fn encode(
     }
     summary.write(out);
     put_varint(out, first_path);
-    pack(out, &added);
-    pack(out, &numbers);
-    pack(out, &write_columns(records, summary.earliest));
+    Codec::Deflate.pack(out, &added);
+    Codec::Deflate.pack(out, &numbers);
+    Codec::Deflate.pack(out, &write_columns(records, summary.earliest));
     let keys = records.iter().map(|record| record.key.as_deref());
     let key_count = keys.clone().flatten().count();
     put_varint(
@@ -155,7 +151,7 @@ pub(super) fn encode(
         for key in keys {
             put_short(&mut column, key.unwrap_or_default().as_bytes());
         }
-        pack(out, &column);
+        Codec::Deflate.pack(out, &column);
     }
     for record in records {
         out.extend_from_slice(&record.digest.0);
@@ -164,8 +160,9 @@ pub(super) fn encode(
 
 /// Writes the columns one after the other: the end (milliseconds after the end of the previous
 /// record), the duration (microseconds), the arrival (its difference from end minus duration), the
-/// rest of the id, and the size. Then follow three lists: the outcomes other than `delivered`, the
-/// earlier ids of redriven messages, and the entry numbers of dead letters.
+/// rest of the id, and the size. Then follow four lists: the outcomes other than `delivered`, the
+/// causes, the entry numbers of dead letters, and the ids of originals, with one more byte after a
+/// resend. The last list is left out if it is empty.
 fn write_columns(records: &[TrailRecord], earliest: Timestamp) -> Vec<u8> {
     let mut columns: [Vec<u8>; 5] = Default::default();
     let [ends, durations, arrivals, ids, sizes] = &mut columns;
@@ -197,6 +194,13 @@ fn write_columns(records: &[TrailRecord], earliest: Timestamp) -> Vec<u8> {
     let entries = records.iter().map(|r| r.entry);
     let entries = entries.map(|entry| Some(entry?.get().to_le_bytes().to_vec()));
     write_exceptions(&mut out, entries);
+    let originals = records.iter().map(|r| {
+        let id = r.original?.to_bytes().into_iter();
+        Some(id.chain(r.is_resent.then_some(1)).collect())
+    });
+    if records.iter().any(|r| r.original.is_some()) {
+        write_exceptions(&mut out, originals);
+    }
     out
 }
 
@@ -238,53 +242,6 @@ fn read_exceptions<'a>(
         each(at, reader.short()?)?;
     }
     Ok(())
-}
-
-/// Compresses message ids. The bridge numbers the messages of a source, so their ids differ only in
-/// the last four bytes. The six bytes before them are written once in a block.
-#[derive(Debug, Default)]
-struct IdCompressor {
-    numbers: HashMap<[u8; 6], usize, RandomState>,
-    /// The latest message number of each source.
-    latest: Vec<([u8; 6], u32)>,
-}
-
-#[expect(
-    clippy::many_single_char_names,
-    reason = "the bytes of an id, in their order"
-)]
-impl IdCompressor {
-    fn write(&mut self, out: &mut Vec<u8>, id: MessageId) {
-        let [_, _, _, _, _, _, a, b, c, d, e, f, n0, n1, n2, n3] = id.to_bytes();
-        let (origin, count) = ([a, b, c, d, e, f], u32::from_be_bytes([n0, n1, n2, n3]));
-        let known = self.latest.len();
-        let number = *self.numbers.entry(origin).or_insert(known);
-        put_varint(out, number as u64);
-        if number == known {
-            out.extend_from_slice(&origin);
-            self.latest.push((origin, 0));
-        }
-        if let Some((_, latest)) = self.latest.get_mut(number) {
-            put_difference(out, u64::from(count), u64::from(*latest));
-            *latest = count;
-        }
-    }
-
-    /// Reads the last ten bytes of the next id.
-    fn read(&mut self, reader: &mut ByteReader<'_>) -> Result<[u8; 10], DecodeError> {
-        let number = usize::try_from(reader.varint()?).unwrap_or(usize::MAX);
-        if number == self.latest.len() {
-            self.latest.push((reader.array()?, 0));
-        }
-        let (origin, latest) = self.latest.get_mut(number).ok_or(DecodeError(
-            "an id refers to a source that the block does not have",
-        ))?;
-        let count = read_difference(reader, u64::from(*latest))?;
-        *latest =
-            u32::try_from(count).map_err(|_| DecodeError("the number of an id is too large"))?;
-        let ([a, b, c, d, e, f], [n0, n1, n2, n3]) = (*origin, latest.to_be_bytes());
-        Ok([a, b, c, d, e, f, n0, n1, n2, n3])
-    }
 }
 
 /// A block whose columns are read only when they are needed.
@@ -333,7 +290,7 @@ impl<'a> RecordBlock<'a> {
 
     /// Whether a record has this key. This decompresses only the keys.
     pub(crate) fn has_key(&self, key: &str) -> Result<bool, DecodeError> {
-        Ok(split_keys(&self.keys.unpack()?)?.contains(&key.as_bytes()))
+        Ok(split_keys(&self.keys.unpack(Codec::Deflate)?)?.contains(&key.as_bytes()))
     }
 
     /// Adds the paths that are new in this block. If a path is not `wanted`, or was in a damaged
@@ -343,7 +300,7 @@ impl<'a> RecordBlock<'a> {
         paths: &mut Vec<Option<MessagePath>>,
         wanted: impl Fn(&MessagePath) -> bool,
     ) -> Result<(), DecodeError> {
-        let bytes = self.added.unpack()?;
+        let bytes = self.added.unpack(Codec::Deflate)?;
         if bytes.is_empty() {
             return Ok(());
         }
@@ -368,7 +325,7 @@ impl<'a> RecordBlock<'a> {
         &self,
         paths: &[Option<MessagePath>],
     ) -> Result<Vec<(usize, TrailRecord)>, DecodeError> {
-        let numbers = self.numbers.unpack()?;
+        let numbers = self.numbers.unpack(Codec::Deflate)?;
         let mut reader = ByteReader::new(&numbers);
         let mut wanted = Vec::new();
         for at in 0..self.summary.records {
@@ -380,16 +337,19 @@ impl<'a> RecordBlock<'a> {
         if wanted.is_empty() {
             return Ok(Vec::new());
         }
-        let columns = BlockColumns::read(&self.columns.unpack()?, &self.summary)?;
-        let keys = self.keys.unpack()?;
+        let columns = BlockColumns::read(&self.columns.unpack(Codec::Deflate)?, &self.summary)?;
+        let keys = self.keys.unpack(Codec::Deflate)?;
         let keys = split_keys(&keys)?;
         let record = |(at, message_path): (usize, &MessagePath)| {
             let digest = self.digests.get(at * 8..).and_then(|d| d.first_chunk());
             let (ended, took) = columns.times.get(at)?;
             let key = keys.get(at).filter(|key| !key.is_empty());
+            let original = columns.originals.get(&at);
             let record = TrailRecord {
                 id: *columns.ids.get(at)?,
                 cause: columns.causes.get(&at).copied(),
+                original: original.map(|(id, _)| *id),
+                is_resent: original.is_some_and(|(_, is_resent)| *is_resent),
                 message_path: message_path.clone(),
                 ended: *ended,
                 took: *took,
@@ -444,12 +404,10 @@ struct BlockColumns {
     outcomes: Vec<MessageOutcome>,
     causes: HashMap<usize, MessageId>,
     entries: HashMap<usize, Seq>,
+    /// With whether the message was resent.
+    originals: HashMap<usize, (MessageId, bool)>,
 }
 
-#[expect(
-    clippy::many_single_char_names,
-    reason = "the bytes of an id, in their order"
-)]
 impl BlockColumns {
     fn read(bytes: &[u8], summary: &BlockSummary) -> Result<Self, DecodeError> {
         let (count, mut reader) = (summary.records, ByteReader::new(bytes));
@@ -469,10 +427,7 @@ impl BlockColumns {
         }
         let (mut ids, mut origins) = (Vec::with_capacity(count), IdCompressor::default());
         for arrived in arrivals {
-            let [_, _, m0, m1, m2, m3, m4, m5] = arrived.to_be_bytes();
-            let [a, b, c, d, e, f, g, h, i, j] = origins.read(&mut reader)?;
-            let id = [m0, m1, m2, m3, m4, m5, a, b, c, d, e, f, g, h, i, j];
-            ids.push(MessageId::from_bytes(id));
+            ids.push(origins.read(&mut reader, arrived)?);
         }
         let mut sizes = Vec::with_capacity(count);
         for _ in 0..count {
@@ -502,6 +457,15 @@ impl BlockColumns {
             entries.insert(at, Seq::new(u64::from_le_bytes(number)));
             Ok(())
         })?;
+        let mut originals = HashMap::new();
+        if !reader.is_empty() {
+            read_exceptions(&mut reader, count, |at, bytes| {
+                let parts = bytes.split_first_chunk();
+                let (id, rest) = parts.ok_or(DecodeError("an id has 16 bytes"))?;
+                originals.insert(at, (MessageId::from_bytes(*id), !rest.is_empty()));
+                Ok(())
+            })?;
+        }
         let time = |(end, took)| (Timestamp::from_millis(end), Duration::from_micros(took));
         Ok(Self {
             times: times.into_iter().map(time).collect(),
@@ -510,67 +474,9 @@ impl BlockColumns {
             outcomes,
             causes,
             entries,
+            originals,
         })
     }
-}
-
-/// Compressed bytes, and their original length.
-#[derive(Debug, Clone, Copy, Default)]
-struct CompressedBytes<'a> {
-    length: usize,
-    bytes: &'a [u8],
-}
-
-fn pack(out: &mut Vec<u8>, bytes: &[u8]) {
-    let packed = miniz_oxide::deflate::compress_to_vec(bytes, COMPRESSION_LEVEL);
-    // If compression saves little, the bytes are stored uncompressed, because they can be read
-    // faster.
-    let packed = if packed.len() < bytes.len() / 4 * 3 {
-        &packed
-    } else {
-        bytes
-    };
-    put_varint(out, bytes.len() as u64);
-    put_varint(out, packed.len() as u64);
-    out.extend_from_slice(packed);
-}
-
-impl<'a> CompressedBytes<'a> {
-    fn read(reader: &mut ByteReader<'a>) -> Result<Self, DecodeError> {
-        let too_long = DecodeError("a column is too long");
-        let mut length = || match reader.varint()? {
-            length if length > MAX_COLUMN_BYTES => Err(too_long),
-            length => usize::try_from(length).map_err(|_| too_long),
-        };
-        let (length, packed) = (length()?, length()?);
-        let bytes = reader.bytes(packed)?;
-        Ok(Self { length, bytes })
-    }
-
-    fn unpack(&self) -> Result<Cow<'a, [u8]>, DecodeError> {
-        if self.length == self.bytes.len() {
-            return Ok(Cow::Borrowed(self.bytes));
-        }
-        miniz_oxide::inflate::decompress_to_vec_with_limit(self.bytes, self.length)
-            .map(Cow::Owned)
-            .map_err(|_| DecodeError("a column does not decompress"))
-    }
-}
-
-/// Appends the difference between `value` and `from`, which may be negative. A small difference
-/// takes one byte.
-fn put_difference(out: &mut Vec<u8>, value: u64, from: u64) {
-    let difference = value.wrapping_sub(from).cast_signed();
-    put_varint(
-        out,
-        ((difference << 1) ^ (difference >> 63)).cast_unsigned(),
-    );
-}
-
-fn read_difference(reader: &mut ByteReader<'_>, from: u64) -> Result<u64, DecodeError> {
-    let zigzag = reader.varint()?;
-    let difference = (zigzag >> 1) ^ (zigzag & 1).wrapping_neg();
-    Ok(from.wrapping_add(difference))
 }
 
 #[cfg(test)]

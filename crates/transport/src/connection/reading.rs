@@ -198,10 +198,8 @@ impl<R: MessageHandler> MqttConnection<R> {
         self.window_permits.add_permits(usize::from(limits.window));
         // Count the connection before anything is sent that others can see.
         self.connected_guard.begins();
-        if let Some(status) = self.status.take() {
-            birth = self
-                .line
-                .publish_status(&status.online(&limits), &self.window_permits);
+        if let Some(online) = self.status.take().and_then(|it| it.online(&limits)) {
+            birth = self.line.publish_status(&online, &self.window_permits);
         }
         // On MQTT 3.1.1, a resumed session sends no SUBSCRIBE.
         self.history.subscribed = params.connack.session_present;

@@ -61,7 +61,7 @@ impl StatusPublisher {
     pub(crate) fn new(config: &SessionConfig) -> Option<Self> {
         Some(Self {
             topic: config.status.clone()?,
-            delay: config.protocol == Protocol::V5,
+            delay: config.protocol == Protocol::V5 && config.status.as_ref()?.online.is_some(),
             retain: true,
             qos: QoS::AtLeastOnce.min(config.limits.highest_qos()),
             without_will: false,
@@ -127,13 +127,13 @@ impl StatusPublisher {
     }
 
     /// The birth message, before the limits of the broker are known.
-    pub(crate) fn birth(&self) -> Message {
-        self.message(&self.topic.online)
+    pub(crate) fn birth(&self) -> Option<Message> {
+        Some(self.message(self.topic.online.as_ref()?))
     }
 
     /// The birth message, adapted to the limits of the broker.
-    pub(crate) fn online(&self, limits: &ConnectionLimits) -> Message {
-        self.adapted(&self.topic.online, limits)
+    pub(crate) fn online(&self, limits: &ConnectionLimits) -> Option<Message> {
+        Some(self.adapted(self.topic.online.as_ref()?, limits))
     }
 
     /// The offline message, adapted to the limits of the broker.
@@ -185,13 +185,15 @@ impl StatusPublisher {
         window_permits: &Arc<Semaphore>,
         limits: &ConnectionLimits,
     ) {
-        if self.accepted_without_will > 0 {
+        let Some(birth) = self
+            .online(limits)
+            .filter(|_| self.accepted_without_will == 0)
+        else {
             return;
-        }
+        };
         let failed = self.failed_births.load(Ordering::Relaxed);
         let steps = failed.saturating_sub(REFUSED_BY_CLOSING);
         sleep(BIRTH_REPEAT_DELAY * 4_u32.pow(steps.min(MAX_DELAY_STEPS))).await;
-        let birth = self.online(limits);
         let turn = line.limiter.publish_turn(&birth).await;
         // A backlog keeps the window full, so the birth message waits for its place.
         if let Ok(place) = Arc::clone(window_permits).acquire_owned().await
@@ -274,7 +276,7 @@ mod tests {
         config.protocol = protocol;
         config.status = Some(StatusTopic {
             topic: Topic::parse("status/s").unwrap(),
-            online: "1".to_owned(),
+            online: Some("1".to_owned()),
             offline: "0".to_owned(),
         });
         StatusPublisher::new(&config).unwrap()
@@ -291,7 +293,10 @@ mod tests {
     fn birth_will_and_offline_message_are_retained_on_one_topic() {
         let status = status(Protocol::V5);
         let will = status.will().unwrap();
-        let (online, offline) = (status.online(&EVERYTHING), status.offline(&EVERYTHING));
+        let (online, offline) = (
+            status.online(&EVERYTHING).unwrap(),
+            status.offline(&EVERYTHING),
+        );
         assert_eq!(
             (&online.payload[..], &offline.payload[..]),
             (&b"1"[..], &b"0"[..])
@@ -324,7 +329,7 @@ mod tests {
         assert!(status.refused(ReasonCode::QOS_NOT_SUPPORTED));
         assert!(!status.refused(ReasonCode::QOS_NOT_SUPPORTED));
         let will = status.will().unwrap().message;
-        assert!(!will.retain && !status.online(&EVERYTHING).retain);
+        assert!(!will.retain && !status.online(&EVERYTHING).unwrap().retain);
         assert_eq!(status.offline(&EVERYTHING).qos, QoS::AtMostOnce);
     }
 }

@@ -176,7 +176,7 @@ fn check_iot_hub(session: &SessionSection<'_>, config: &SessionConfig) {
     if let Some(status) = &config.status
         && !status.topic.as_str().starts_with(&events)
     {
-        section.at("status").at("topic").error(
+        section.at(super::status_field(section)).at("topic").error(
             "azure-iot-hub accepts a last will only on the telemetry topic of the device",
             "begin the topic with `devices/<client_id>/messages/events/`",
         );

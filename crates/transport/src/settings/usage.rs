@@ -88,7 +88,7 @@ impl CheckedSession {
                     .status_topics
                     .claim(&config.name, &servers, status.topic.as_str())
         {
-            section.key("status").error(
+            section.key(super::status_field(section)).error(
                 format_args!("the session `{other}` already publishes its status to this topic, at the same broker"),
                 "give each session its own topic",
             );
@@ -239,7 +239,7 @@ impl CheckedSession {
     fn check_no_local(&self, session: &SessionSection<'_>) {
         let why = if let (NoLocal::Unavailable, Some(cause)) = self.no_local(session) {
             cause.why
-        } else if !session.roles().destination && !session.section.has("status") {
+        } else if !session.roles().destination && self.config.status.is_none() {
             "nothing is published with the client id of this session: no binding uses it, and \
              it has no `status`"
         } else {

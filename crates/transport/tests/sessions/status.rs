@@ -19,7 +19,7 @@ const TOPIC: &str = "status/plant-7";
 fn with_status(mut config: SessionConfig) -> SessionConfig {
     config.status = Some(StatusTopic {
         topic: Topic::parse(TOPIC).unwrap(),
-        online: "online".to_owned(),
+        online: Some("online".to_owned()),
         offline: "offline".to_owned(),
     });
     config

@@ -45,6 +45,7 @@ impl JournalLoad {
             Arc::new(StoredMessage {
                 id: MessageId::new(Timestamp::from_millis(number), [7; 10]),
                 cause: None,
+                original: None,
                 stage: MessageStage::Ready,
                 session: session.clone(),
                 received: Timestamp::from_millis(number),

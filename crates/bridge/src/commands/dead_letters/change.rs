@@ -6,8 +6,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::bail;
-use bridge_core::Clock as _;
-use bridge_core::SystemClock;
+use bridge_core::{Clock as _, SystemClock};
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{
     DeadLetterQuery, DeadLetterTotal, DeleteRequest, DeleteResponse, RedriveRequest,
@@ -17,6 +16,7 @@ use bridge_runtime::{EntryId, MAX_PER_CALL};
 use clap::Args;
 use serde_json::json;
 
+use super::originals;
 use crate::args::filter::FilterArgs;
 use crate::args::{ConnectionArgs, HEADING, parse_wait};
 use crate::client::{AdminClient, ClientError, local, remote};
@@ -27,6 +27,8 @@ use crate::output::{self, Column, Text, format};
 /// The most dead letters that one call redrives or deletes. For more, the bridge makes a job that
 /// works slowly enough not to delay live messages.
 const JOB_THRESHOLD: u64 = 1_000;
+/// Of dead letters that are named by their ids, so many are looked at for an advice.
+const MAX_ADVISED: usize = 5;
 /// Up to this many results, each one has a line. If there are more, only failures have a line.
 const MAX_FULL_LISTING: usize = 100;
 
@@ -120,6 +122,9 @@ pub(super) fn redrive(args: &RedriveArgs) -> anyhow::Result<ExitCode> {
         job,
     };
     common.connect(async |client| {
+        if !common.json {
+            output::eprint(common.advice(client, request.filter.as_ref()).await)?;
+        }
         if dry_run {
             let render = |response| render_redrive(response, "would move");
             return client
@@ -224,6 +229,20 @@ impl ChangeArgs {
         let matching = client.call(api::dead_letter_total(filter)).await?;
         let limit = self.limit.filter(|limit| matching.total >= *limit);
         Ok(limit.map_or(matching, exactly))
+    }
+
+    /// What to do instead if the dead letters are results of steps.
+    async fn advice(&self, client: &AdminClient, filter: Option<&DeadLetterQuery>) -> Text {
+        if let Some(filter) = filter {
+            return originals::advise_on_filter(client, filter).await;
+        }
+        let mut letters = Vec::new();
+        for id in self.ids.iter().take(MAX_ADVISED) {
+            let page = client.call(api::dead_letter_row(id)).await;
+            letters.extend(page.into_iter().flat_map(|page| page.items));
+        }
+        letters.retain(|letter| self.ids.iter().any(|id| id.to_string() == letter.id));
+        originals::advise_on_letters(&letters)
     }
 
     /// Whether these are too many for one call. Ids and a filter with a limit always fit.

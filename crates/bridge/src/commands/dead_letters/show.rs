@@ -12,6 +12,7 @@ use bridge_runtime::EntryId;
 use clap::Args;
 use serde_json::json;
 
+use super::originals;
 use crate::args::SourceArgs;
 use crate::args::filter::DeadLetterId;
 use crate::client::{AdminClient, local};
@@ -59,7 +60,8 @@ pub(super) fn run(args: &ShowArgs) -> anyhow::Result<ExitCode> {
         }
         let mut text = folder.map(FolderStatus::header).unwrap_or_default();
         text.field("message", &first.summary.message_id);
-        if let Some(cause) = &first.summary.cause {
+        text.optional("original", first.summary.original_id.as_ref());
+        if let Some(cause) = first.summary.cause.as_ref().filter(|it| it.redrives > 0) {
             text.field("redriven from", &cause.message_id);
             text.field("redrives", cause.redrives);
         }
@@ -74,7 +76,10 @@ pub(super) fn run(args: &ShowArgs) -> anyhow::Result<ExitCode> {
         for line in body.lines() {
             text.raw(format!("    {line}\n"));
         }
-        output::print(text)
+        let summaries = letters.iter().map(|it| &it.summary);
+        output::print(text)?;
+        output::eprint(originals::advise_on_letters(summaries))?;
+        Ok(ExitCode::SUCCESS)
     })
 }
 

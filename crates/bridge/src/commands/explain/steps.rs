@@ -29,6 +29,7 @@ impl StepResult {
             let stored = StoredMessage {
                 id: MessageId::new(received, [0; 10]),
                 cause: None,
+                original: None,
                 stage: MessageStage::Ready,
                 session: route.source.clone(),
                 received,

@@ -227,6 +227,7 @@ async fn nothing_changes_on_the_way_to_the_database_and_back() {
                 id: MessageId::new(received, [8; 10]),
                 redrives: 2,
             }),
+            original: None,
             stage: MessageStage::Ready,
             session: Name::parse("plant").unwrap(),
             received,

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use bridge_core::{
-    BindingKey, DeadLetterInfo, Message, MessageId, MessageStage, Reason, RedriveOrigin,
-    StoredMessage, Timestamp,
+    BindingKey, DeadLetterInfo, Message, MessageId, MessageStage, OriginalRef, Reason,
+    RedriveOrigin, StoredMessage, Timestamp,
 };
 use bridge_runtime::{DeadLetterImport, EntryOutcome, MAX_PER_CALL};
 use serde::Deserialize;
@@ -33,6 +33,7 @@ struct ImportLine {
     binding: String,
     message_id: String,
     cause: Option<CauseView>,
+    original_id: Option<String>,
     reason: String,
     reason_string: Option<String>,
     first_refusal: String,
@@ -165,6 +166,14 @@ impl ImportLine {
             let redrives = cause.redrives;
             Ok::<_, Problem>(RedriveOrigin { id, redrives })
         });
+        let original = self.original_id.map(|text| {
+            let id = read("original_id", &text, id)?;
+            Ok::<_, Problem>(Arc::new(OriginalRef {
+                id,
+                key: None,
+                is_resent: false,
+            }))
+        });
         let moment = |text: &str| instant(text, now);
         let reason_string = self.reason_string;
         if reason_string
@@ -185,6 +194,7 @@ impl ImportLine {
             stored: StoredMessage {
                 id: read("message_id", &self.message_id, id)?,
                 cause: cause.transpose()?,
+                original: original.transpose()?,
                 // Without the field, a message that has failed in a step must not be sent as it is.
                 stage: self.stage.unwrap_or(match reason {
                     Reason::StepFailed => MessageStage::BeforeSteps,

@@ -2,12 +2,16 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use bridge_core::{Properties, RedriveOrigin};
-use bridge_runtime::{DeadLetter, DeadLetterSummary, ListPage, MatchCount};
+use bridge_core::{BindingKey, MessageId, Properties, RedriveOrigin, Timestamp, Topic};
+use bridge_runtime::{
+    ArchivePolicy, DeadLetter, DeadLetterGroup, DeadLetterGroups, DeadLetterSummary, ListPage,
+    MatchCount,
+};
 
 use crate::app::AppState;
 use crate::types::{
-    CauseView, DeadLetterDetail, DeadLetterPage, DeadLetterTotal, DeadLetterView, PropertiesView,
+    CauseView, DeadLetterDetail, DeadLetterGroupList, DeadLetterGroupView, DeadLetterPage,
+    DeadLetterTotal, DeadLetterView, PropertiesView, TopicCount,
 };
 
 impl From<MatchCount> for DeadLetterTotal {
@@ -22,6 +26,8 @@ impl From<MatchCount> for DeadLetterTotal {
 impl DeadLetterView {
     fn of(summary: DeadLetterSummary, app: &AppState) -> Self {
         let DeadLetterSummary { id, info, .. } = summary;
+        let arrived = summary.original.map(MessageId::created_at);
+        let original = arrived.and_then(|at| originals(app, &id.binding, (at, at)));
         Self {
             route: id.binding.route.to_string(),
             binding: id.binding.binding.to_string(),
@@ -29,6 +35,8 @@ impl DeadLetterView {
             configured: app.has_configuration.then_some(summary.configured),
             message_id: summary.message_id.to_string(),
             cause: summary.cause.map(Into::into),
+            original_id: summary.original.map(|id| id.to_string()),
+            original,
             reason: info.reason.to_string(),
             code: info.reason.code().map(bridge_core::ReasonCode::get),
             reason_string: info.reason_string,
@@ -99,4 +107,51 @@ impl DeadLetterPage {
             unreadable: page.unreadable.iter().map(ToString::to_string).collect(),
         }
     }
+}
+
+impl DeadLetterGroupList {
+    pub(super) fn of(found: DeadLetterGroups, app: &AppState) -> Self {
+        let topic_count = |(topic, count): (Topic, u64)| TopicCount {
+            topic: topic.to_string(),
+            count,
+        };
+        let view = |group: DeadLetterGroup| DeadLetterGroupView {
+            route: group.binding.route.to_string(),
+            binding: group.binding.binding.to_string(),
+            reason: group.reason.to_string(),
+            count: group.count,
+            read: group.read,
+            topics: group.topics.into_iter().map(topic_count).collect(),
+            originals: (group.step_originals).and_then(|span| originals(app, &group.binding, span)),
+        };
+        Self {
+            items: found.groups.into_iter().map(view).collect(),
+            is_complete: found.is_complete,
+        }
+    }
+}
+
+/// Whether the archive reaches back to the originals that arrived between two times. Only a running
+/// bridge knows this.
+fn originals(
+    app: &AppState,
+    binding: &BindingKey,
+    (first, last): (Timestamp, Timestamp),
+) -> Option<String> {
+    let described = app.bridge.described();
+    let route = described
+        .routes
+        .iter()
+        .find(|it| it.name == binding.route)?;
+    let archive = app.auditor.trail.archive();
+    let state = if route.archive == ArchivePolicy::Off || archive.is_off() {
+        "not_kept"
+    } else {
+        match archive.begins()? {
+            begins if begins <= first => "archived",
+            begins if begins <= last => "partly_archived",
+            _ => "not_kept",
+        }
+    };
+    Some(state.to_owned())
 }

@@ -5,7 +5,9 @@ use std::collections::HashMap;
 use std::mem::discriminant;
 
 use bridge_core::Topic;
-use bridge_runtime::{FoundPage, GapCause, MessageFilter, TrailGap};
+use bridge_runtime::{
+    ArchivePolicy, ArchiveSearch, FoundPage, GapCause, MessageFilter, RouteSpec, TrailGap,
+};
 
 use crate::bridge::ManagedBridge;
 
@@ -58,19 +60,87 @@ pub(super) fn gaps(page: &FoundPage) -> Vec<String> {
     gaps.extend(periods(&page.trail_gaps, |cause| {
         *cause != GapCause::Stopped
     }));
+    gaps.extend(page.archive.iter().flat_map(archive_gaps));
     gaps
+}
+
+/// What a search by content could not read.
+fn archive_gaps(search: &ArchiveSearch) -> Vec<String> {
+    // Old messages are always deleted, so only an empty answer says this.
+    let is_loss =
+        |cause: &GapCause| !matches!(cause, GapCause::Retention | GapCause::BeforeBeginning);
+    let mut gaps = describe_periods(&search.gaps, is_loss, TrailGap::in_archive);
+    if search.is_off {
+        gaps.push(
+            "messages that have left the bridge were not searched, because there is no archive: `archive: { keep: 24h }` keeps them from the next start on"
+                .to_owned(),
+        );
+    }
+    if let Some(problem) = &search.problem {
+        gaps.push(format!("the archive cannot be read: {problem}"));
+    } else if search.is_late {
+        gaps.push("the latest messages may be missing, because they are not in the archive yet: search again".to_owned());
+    }
+    if let Some((_, error)) = &search.failures {
+        gaps.push(format!(
+            "some messages do not count as matches, because the expression fails on them: “{error}”"
+        ));
+    }
+    gaps
+}
+
+/// What a search by content has read, and why it may have found nothing. A client shows these
+/// sentences of all pages.
+pub(super) fn of_content(
+    page: &FoundPage,
+    filter: &MessageFilter,
+    bridge: &dyn ManagedBridge,
+) -> Vec<String> {
+    let mut hints = Vec::new();
+    if let Some(begins) = page.archive.as_ref().and_then(|it| it.begins) {
+        hints.push(format!(
+            "the archive was searched; it goes back to {begins}"
+        ));
+        let described = bridge.described();
+        let is_asked =
+            |route: &&RouteSpec| route.keys().any(|key| filter.which.matches_binding(&key));
+        let routes = described.routes.iter().filter(is_asked);
+        let without = routes.filter(|route| route.archive == ArchivePolicy::Off);
+        let without: Vec<_> = without.map(|route| route.name.as_str()).take(10).collect();
+        if !without.is_empty() {
+            hints.push(format!(
+                "the archive does not keep the messages of: {}",
+                without.join(", ")
+            ));
+        }
+    }
+    if page.next.is_none() {
+        if page.store_problem.is_none() {
+            hints.push("the queues and the dead letters were searched; their payloads are those after the steps".to_owned());
+        }
+        hints.extend(of_sources(page, bridge));
+    }
+    hints
 }
 
 /// The latest gaps of the trail for each of the causes that `is_wanted`, and how many others there
 /// are.
 pub(crate) fn periods(gaps: &[TrailGap], is_wanted: impl Fn(&GapCause) -> bool) -> Vec<String> {
+    describe_periods(gaps, is_wanted, TrailGap::to_string)
+}
+
+fn describe_periods(
+    gaps: &[TrailGap],
+    is_wanted: impl Fn(&GapCause) -> bool,
+    describe: fn(&TrailGap) -> String,
+) -> Vec<String> {
     let (mut named, mut others) = (Vec::new(), Vec::new());
     let mut counts = HashMap::new();
     for gap in gaps.iter().filter(|gap| is_wanted(&gap.cause)) {
         let count = counts.entry(discriminant(&gap.cause)).or_insert(0);
         *count += 1;
         if *count <= MAX_GAPS {
-            named.push(gap.to_string());
+            named.push(describe(gap));
         } else {
             others.push(gap.from);
         }
@@ -144,6 +214,13 @@ pub(super) fn hints(
             hints.push(format!("no route takes {topic} as a source topic"));
         }
     }
+    hints.extend(of_sources(page, bridge));
+    hints
+}
+
+/// Why a message may not have reached this replica.
+fn of_sources(page: &FoundPage, bridge: &dyn ManagedBridge) -> Vec<String> {
+    let mut hints = Vec::new();
     if !page.trail_is_shared && bridge.lease().is_some_and(|lease| !lease.active) {
         hints.push("this replica is on standby: ask the active one as well".to_owned());
     }

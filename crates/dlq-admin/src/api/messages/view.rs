@@ -4,18 +4,25 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bridge_core::StoredMessage;
 use bridge_runtime::{
-    EntryId, FoundMessage, FoundPage, MessageLocation, MessageOutcome, PayloadDigest,
-    RedriveVerdict,
+    ArchivedMessage, EntryId, FoundMessage, FoundPage, MessageLocation, MessageOutcome,
+    PayloadDigest, RedriveVerdict,
 };
 
 use super::hints::gaps;
 use crate::api::delivery::why;
-use crate::types::{MessageDetail, MessagePage, MessageView, PropertiesView, TryResponse};
+use crate::types::{
+    MessageDetail, MessagePage, MessageView, OriginalView, PropertiesView, SearchProgressView,
+    TryResponse,
+};
 
 impl MessagePage {
     pub(crate) fn of(page: FoundPage, hints: Vec<String>) -> Self {
+        let (gaps, archive) = (gaps(&page), page.archive.unwrap_or_default());
+        let searched = archive.searched;
         Self {
-            gaps: gaps(&page),
+            gaps,
+            originals: archive.originals.into_iter().map(Into::into).collect(),
+            progress: (archive.percent).map(|percent| SearchProgressView { searched, percent }),
             hints,
             items: page.messages.into_iter().map(Into::into).collect(),
             next: page.next.map(|next| next.to_string()),
@@ -51,7 +58,11 @@ impl From<FoundMessage> for MessageView {
                 MessageLocation::AtReplica { replica, .. } => Some(replica.clone()),
                 _ => None,
             },
-            redriven_from: found.cause.map(|id| id.to_string()),
+            redriven_from: (found.cause)
+                .filter(|_| !found.is_resent || found.cause != found.original)
+                .map(|id| id.to_string()),
+            original_id: found.original.map(|id| id.to_string()),
+            resent: found.is_resent,
             payload_bytes: found.size,
             state: place.state().as_str().to_owned(),
             whereabouts: place.to_string(),
@@ -62,6 +73,23 @@ impl From<FoundMessage> for MessageView {
             payload_b3sum_start: left
                 .filter(|(.., digest)| **digest != PayloadDigest::default())
                 .map(|(.., digest)| digest.to_string()),
+        }
+    }
+}
+
+impl From<ArchivedMessage> for OriginalView {
+    fn from(original: ArchivedMessage) -> Self {
+        let message = &original.message;
+        Self {
+            id: original.id.to_string(),
+            session: original.session.to_string(),
+            received: original.id.created_at().to_string(),
+            topic: message.topic.to_string(),
+            qos: message.qos as u8,
+            retain: message.retain,
+            payload: STANDARD.encode(&message.payload),
+            payload_text: str::from_utf8(&message.payload).ok().map(str::to_owned),
+            properties: PropertiesView::of(&message.properties),
         }
     }
 }

@@ -4,9 +4,9 @@ use std::fmt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, MessageStage, Name, PayloadFormat,
-    Placement, Properties, QoS, Reason, ReasonCode, RedriveOrigin, Seq, StoreError, StoredEntry,
-    StoredMessage, Timestamp, Topic, UserProperties,
+    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, MessageStage, Name, OriginalRef,
+    PayloadFormat, Placement, Properties, QoS, Reason, ReasonCode, RedriveOrigin, Seq, StoreError,
+    StoredEntry, StoredMessage, Timestamp, Topic, UserProperties,
 };
 use data_encoding::BASE64;
 use serde::de::{SeqAccess, Visitor};
@@ -42,12 +42,14 @@ fn id(uuid: Uuid) -> MessageId {
     MessageId::from_bytes(uuid.into_bytes())
 }
 
-/// The properties of MQTT 5 and the stage as JSON, which people can read and which may contain any character.
+/// The properties of MQTT 5, the stage and the original as JSON, which people can read and which may contain any character.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct PropertiesJson {
     #[serde(skip_serializing_if = "MessageStage::is_ready")]
     stage: MessageStage,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    original: Option<OriginalJson>,
     #[serde(skip_serializing_if = "Option::is_none")]
     payload_format: Option<u8>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -62,6 +64,15 @@ struct PropertiesJson {
     #[serde(skip_serializing_if = "UserProperties::is_empty")]
     #[serde(serialize_with = "write_pairs", deserialize_with = "read_pairs")]
     user_properties: UserProperties,
+}
+
+#[derive(Serialize, Deserialize)]
+struct OriginalJson {
+    id: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    key: Option<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    resent: bool,
 }
 
 fn write_pairs<S: Serializer>(pairs: &UserProperties, to: S) -> Result<S::Ok, S::Error> {
@@ -87,14 +98,20 @@ fn read_pairs<'de, D: Deserializer<'de>>(from: D) -> Result<UserProperties, D::E
     from.deserialize_seq(PairsVisitor)
 }
 
-/// `None` if the message is ready and has no properties.
+/// `None` if the message is as it came, and has no properties.
 pub(super) fn properties(stored: &StoredMessage) -> Option<String> {
     let properties = &stored.message.properties;
-    if stored.stage.is_ready() && *properties == Properties::default() {
+    if stored.stage.is_ready() && stored.original.is_none() && *properties == Properties::default()
+    {
         return None;
     }
     let readable = PropertiesJson {
         stage: stored.stage,
+        original: stored.original.as_ref().map(|original| OriginalJson {
+            id: original.id.to_string(),
+            key: original.key.clone(),
+            resent: original.is_resent,
+        }),
         payload_format: properties.payload_format.map(|format| format as u8),
         message_expiry: properties.message_expiry,
         content_type: properties.content_type.clone(),
@@ -108,7 +125,7 @@ pub(super) fn properties(stored: &StoredMessage) -> Option<String> {
     serde_json::to_string(&readable).ok()
 }
 
-fn parsed(json: &str) -> Option<(Properties, MessageStage)> {
+fn parsed(json: &str) -> Option<(Properties, MessageStage, Option<OriginalRef>)> {
     let readable: PropertiesJson = serde_json::from_str(json).ok()?;
     let data = readable.correlation_data;
     let data = data.map(|text| BASE64.decode(text.as_bytes())).transpose();
@@ -125,7 +142,15 @@ fn parsed(json: &str) -> Option<(Properties, MessageStage)> {
         correlation_data: data.ok()?.map(Into::into),
         user_properties: readable.user_properties,
     };
-    Some((properties, readable.stage))
+    let original = match readable.original {
+        Some(OriginalJson { id, key, resent }) => Some(OriginalRef {
+            id: id.parse().ok()?,
+            key,
+            is_resent: resent,
+        }),
+        None => None,
+    };
+    Some((properties, readable.stage, original))
 }
 
 /// The refusal details of a kept message as columns.
@@ -239,7 +264,7 @@ fn decode_message(row: &Row) -> Result<StoredMessage, RowDecodeError> {
     let redrives: Option<i32> = row.try_get("redrives")?;
     let (session, topic): (&str, &str) = (row.try_get("session")?, row.try_get("topic")?);
     let properties: Option<&str> = row.try_get("properties")?;
-    let (properties, stage) = properties
+    let (properties, stage, original) = properties
         .map_or_else(|| Some(Default::default()), parsed)
         .ok_or(RowDecodeError::Value)?;
     let qos: i16 = row.try_get("qos")?;
@@ -251,6 +276,7 @@ fn decode_message(row: &Row) -> Result<StoredMessage, RowDecodeError> {
             id: id(cause),
             redrives: redrives.map_or(1, i32::unsigned_abs),
         }),
+        original: original.map(Into::into),
         stage,
         session: Name::parse(session).map_err(|_| RowDecodeError::Value)?,
         received: timestamp(row.try_get("received")?),

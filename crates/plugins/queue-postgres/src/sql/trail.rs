@@ -20,6 +20,8 @@ use super::{PostgresDatabase, SqlParameter, signed, unsigned};
 /// from its row in `bridge_owner` whether its records are missing.
 pub const TRAIL_WRITER_SUFFIX: &str = "-trail";
 
+const ARCHIVE_SUFFIX: &str = "/archive";
+
 /// How long a small request may take. A search and a stop of the bridge wait this long.
 const TIMEOUT: Duration = Duration::from_secs(4);
 /// A request gets one more second for each of this many bytes.
@@ -81,6 +83,15 @@ impl PostgresTrail {
             written: Mutex::default(),
             runtime: Some(runtime.enable_all().build()?),
         })
+    }
+
+    /// The archive of `bridge`, for reading. It has the same tables, under a name that no bridge
+    /// can have.
+    ///
+    /// # Errors
+    /// The thread cannot be started.
+    pub fn archive(settings: PostgresSettings, bridge: &str) -> io::Result<Self> {
+        Self::new(settings, &format!("{bridge}{ARCHIVE_SUFFIX}"))
     }
 
     /// The same trail for the process with the name `chain`, which no other one has had.
@@ -287,7 +298,9 @@ impl TrailStorage for PostgresTrail {
     }
 
     fn describe(&self, number: u64) -> String {
-        format!("segment {number} of the trail in {self}")
+        let is_archive = self.bridge.ends_with(ARCHIVE_SUFFIX);
+        let kind = if is_archive { "archive" } else { "trail" };
+        format!("segment {number} of the {kind} in {self}")
     }
 
     fn chain(&self) -> &str {

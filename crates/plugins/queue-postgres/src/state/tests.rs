@@ -31,6 +31,7 @@ fn i14_a_full_disk_gets_the_space_of_a_small_table_back() {
     let message = Arc::new(StoredMessage {
         id: MessageId::new(Timestamp::default(), [0; 10]),
         cause: None,
+        original: None,
         stage: MessageStage::Ready,
         session: binding.route.clone(),
         received: Timestamp::default(),
@@ -93,6 +94,7 @@ fn i13_a_dead_letter_is_counted_once_if_the_database_counts_it_before_its_commit
     let message = Arc::new(StoredMessage {
         id: MessageId::new(at, [0; 10]),
         cause: None,
+        original: None,
         stage: MessageStage::Ready,
         session: "s".parse().unwrap(),
         received: at,

@@ -78,6 +78,7 @@ fn stored(topic: &Topic, received: Timestamp) -> StoredMessage {
     StoredMessage {
         id: MessageId::new(received, [1; 10]),
         cause: None,
+        original: None,
         stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received,
@@ -132,6 +133,7 @@ fn i21_a_dead_letter_is_redriven_once_whichever_replica_is_asked() {
             let message = StoredMessage {
                 id: id(number),
                 cause: None,
+                original: None,
                 stage: MessageStage::Ready,
                 session: Name::parse("plant").unwrap(),
                 received: Timestamp::default(),

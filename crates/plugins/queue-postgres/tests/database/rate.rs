@@ -78,6 +78,7 @@ fn message(number: usize) -> Arc<StoredMessage> {
     Arc::new(StoredMessage {
         id: MessageId::new(now, random),
         cause: None,
+        original: None,
         stage: MessageStage::Ready,
         session: Name::parse("plant").unwrap(),
         received: now,

@@ -68,9 +68,10 @@ impl<T: Transport> Session for BatchSession<T> {
         _: &SessionUse,
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
-    ) -> Arc<dyn SessionWriter> {
+    ) -> Option<Arc<dyn SessionWriter>> {
         let settings = self.settings.clone();
-        Arc::new(BatchSink::start(self.transport, settings, clock, permit))
+        let sink = BatchSink::start(self.transport, settings, clock, permit);
+        Some(Arc::new(sink))
     }
 
     fn probe<'a>(

@@ -1,12 +1,16 @@
 //! A stored message as bytes. The fields that the index needs come first, at fixed offsets.
 
+use std::sync::Arc;
+
+use bridge_core::codec::{
+    ByteReader, DecodeError, decode_properties, decode_single_properties, encode_properties,
+    put_long, put_short,
+};
 use bridge_core::{
-    Message, MessageId, MessageStage, Name, PayloadFormat, Properties, QoS, RedriveOrigin,
+    Message, MessageId, MessageStage, Name, OriginalRef, Properties, QoS, RedriveOrigin,
     StoredMessage, Timestamp, Topic, UserProperties,
 };
 use bytes::Bytes;
-
-use bridge_core::codec::{ByteReader, DecodeError, put_long, put_short, put_varint};
 
 /// The fields of a message that the index needs. They can be read without decoding the rest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,6 +54,7 @@ fn count_pairs(reader: &mut ByteReader<'_>) -> Result<u64, DecodeError> {
         return Ok(0);
     }
     decode_cause(reader, flags)?;
+    decode_original(reader, flags)?;
     let (_session, _topic) = (reader.short()?, reader.long()?);
     decode_single_properties(reader)?;
     reader.varint()
@@ -62,13 +67,10 @@ const PROPERTIES: u8 = 0b0001_0000;
 const REDRIVES: u8 = 0b0010_0000;
 const BEFORE_STEPS: u8 = 0b0100_0000;
 const INVALID_BUNDLE: u8 = 0b1000_0000;
-
-const EXPIRY: u8 = 0b0000_0001;
-const CONTENT_TYPE: u8 = 0b0000_0010;
-const RESPONSE_TOPIC: u8 = 0b0000_0100;
-const CORRELATION: u8 = 0b0000_1000;
-const FORMAT_BYTES: u8 = 0b0001_0000;
-const FORMAT_UTF8: u8 = 0b0010_0000;
+/// Both stages at once say that the original follows the cause. Its first byte has the stage.
+const ORIGINAL: u8 = BEFORE_STEPS | INVALID_BUNDLE;
+/// In the first byte of the original.
+const RESENT: u8 = 0b0000_0001;
 
 /// Appends a message. The payload comes last and has no length field.
 pub(crate) fn encode_message(out: &mut Vec<u8>, stored: &StoredMessage) {
@@ -80,13 +82,15 @@ pub(crate) fn encode_message(out: &mut Vec<u8>, stored: &StoredMessage) {
     out.extend_from_slice(&stored.id.to_bytes());
     let has_properties = *properties != Properties::default();
     let flag = |set: bool, bit: u8| if set { bit } else { 0 };
+    let stage = flag(stored.stage == MessageStage::BeforeSteps, BEFORE_STEPS)
+        | flag(stored.stage == MessageStage::InvalidBundle, INVALID_BUNDLE);
     out.push(
         message.qos as u8
             | flag(message.retain, RETAIN)
             | flag(stored.cause.is_some(), CAUSE)
             | flag(has_properties, PROPERTIES)
-            | flag(stored.stage == MessageStage::BeforeSteps, BEFORE_STEPS)
-            | flag(stored.stage == MessageStage::InvalidBundle, INVALID_BUNDLE)
+            | stage
+            | flag(stored.original.is_some(), ORIGINAL)
             | flag(stored.cause.is_some_and(|c| c.redrives != 1), REDRIVES),
     );
     if let Some(RedriveOrigin { id, redrives }) = stored.cause {
@@ -95,44 +99,17 @@ pub(crate) fn encode_message(out: &mut Vec<u8>, stored: &StoredMessage) {
             out.extend_from_slice(&redrives.to_le_bytes());
         }
     }
+    if let Some(original) = &stored.original {
+        out.push(stage | flag(original.is_resent, RESENT));
+        out.extend_from_slice(&original.id.to_bytes());
+        put_short(out, original.key.as_deref().unwrap_or_default().as_bytes());
+    }
     put_short(out, stored.session.as_str().as_bytes());
     put_long(out, message.topic.as_str().as_bytes());
     if has_properties {
         encode_properties(out, properties);
     }
     out.extend_from_slice(&message.payload);
-}
-
-fn encode_properties(out: &mut Vec<u8>, properties: &Properties) {
-    let flag = |set: bool, bit: u8| if set { bit } else { 0 };
-    out.push(
-        flag(properties.message_expiry.is_some(), EXPIRY)
-            | flag(properties.content_type.is_some(), CONTENT_TYPE)
-            | flag(properties.response_topic.is_some(), RESPONSE_TOPIC)
-            | flag(properties.correlation_data.is_some(), CORRELATION)
-            | match properties.payload_format {
-                None => 0,
-                Some(PayloadFormat::Bytes) => FORMAT_BYTES,
-                Some(PayloadFormat::Utf8) => FORMAT_UTF8,
-            },
-    );
-    if let Some(seconds) = properties.message_expiry {
-        out.extend_from_slice(&seconds.to_le_bytes());
-    }
-    if let Some(text) = &properties.content_type {
-        put_long(out, text.as_bytes());
-    }
-    if let Some(text) = &properties.response_topic {
-        put_long(out, text.as_bytes());
-    }
-    if let Some(bytes) = &properties.correlation_data {
-        put_long(out, bytes);
-    }
-    put_varint(out, properties.user_properties.len() as u64);
-    for (name, value) in properties.user_properties.iter() {
-        put_long(out, name.as_bytes());
-        put_long(out, value.as_bytes());
-    }
 }
 
 /// Decodes a message that [`encode_message`] wrote.
@@ -143,6 +120,7 @@ pub(crate) fn decode_message(bytes: &[u8]) -> Result<StoredMessage, DecodeError>
     let id = MessageId::from_bytes(reader.array()?);
     let flags = reader.u8()?;
     let cause = decode_cause(&mut reader, flags)?;
+    let (stage, original) = decode_original(&mut reader, flags)?;
     let session = std::str::from_utf8(reader.short()?)
         .ok()
         .and_then(|text| Name::parse(text).ok())
@@ -167,7 +145,8 @@ pub(crate) fn decode_message(bytes: &[u8]) -> Result<StoredMessage, DecodeError>
     Ok(StoredMessage {
         id,
         cause,
-        stage: match flags & (BEFORE_STEPS | INVALID_BUNDLE) {
+        original: original.map(Arc::new),
+        stage: match stage & (BEFORE_STEPS | INVALID_BUNDLE) {
             0 => MessageStage::Ready,
             BEFORE_STEPS => MessageStage::BeforeSteps,
             _ => MessageStage::InvalidBundle,
@@ -192,43 +171,20 @@ fn decode_cause(
     })
 }
 
-fn decode_properties(reader: &mut ByteReader<'_>) -> Result<Properties, DecodeError> {
-    let mut properties = decode_single_properties(reader)?;
-    for _ in 0..reader.varint()? {
-        properties
-            .user_properties
-            .push(reader.text()?, reader.text()?);
+/// Returns the byte with the stage, and the original.
+fn decode_original(
+    reader: &mut ByteReader<'_>,
+    flags: u8,
+) -> Result<(u8, Option<OriginalRef>), DecodeError> {
+    if flags & ORIGINAL != ORIGINAL {
+        return Ok((flags, None));
     }
-    Ok(properties)
-}
-
-/// Decodes the properties before the user properties.
-fn decode_single_properties(reader: &mut ByteReader<'_>) -> Result<Properties, DecodeError> {
-    let flags = reader.u8()?;
-    let has = |bit: u8| flags & bit != 0;
-    let message_expiry = has(EXPIRY).then(|| reader.u32()).transpose()?;
-    let mut text = |bit: u8| {
-        has(bit)
-            .then(|| reader.text().map(str::to_owned))
-            .transpose()
+    let (flags, id) = (reader.u8()?, MessageId::from_bytes(reader.array()?));
+    let key = str::from_utf8(reader.short()?).map_err(|_| DecodeError("a key is not UTF-8"))?;
+    let original = OriginalRef {
+        id,
+        key: (!key.is_empty()).then(|| key.to_owned()),
+        is_resent: flags & RESENT != 0,
     };
-    let content_type = text(CONTENT_TYPE)?;
-    let response_topic = text(RESPONSE_TOPIC)?;
-    let correlation_data = has(CORRELATION)
-        .then(|| reader.long().map(Bytes::copy_from_slice))
-        .transpose()?;
-    let payload_format = match (has(FORMAT_BYTES), has(FORMAT_UTF8)) {
-        (false, false) => None,
-        (true, false) => Some(PayloadFormat::Bytes),
-        (false, true) => Some(PayloadFormat::Utf8),
-        (true, true) => return Err(DecodeError("two payload formats at once")),
-    };
-    Ok(Properties {
-        payload_format,
-        message_expiry,
-        content_type,
-        response_topic,
-        correlation_data,
-        user_properties: UserProperties::default(),
-    })
+    Ok((flags, Some(original)))
 }

@@ -51,6 +51,7 @@ prop_compose! {
         StoredMessage {
             id: MessageId::from_bytes(id),
             cause: cause.map(|(id, redrives)| RedriveOrigin { id: MessageId::from_bytes(id), redrives }),
+original: None,
             stage: MessageStage::Ready,
 session: Name::parse("plant").unwrap(),
             received: Timestamp::from_millis(received),

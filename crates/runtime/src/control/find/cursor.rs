@@ -20,6 +20,37 @@ pub struct FindCursor {
     pub(super) left: SearchProgress<TrailPosition>,
     /// Whether messages that have left since the search began still have to be searched.
     pub(super) late: LateRecords,
+    /// The position of a search by content. The other fields belong to its present stage.
+    pub(super) content: Option<ContentPosition>,
+}
+
+/// How far a search by content has come.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(super) struct ContentPosition {
+    pub(super) stage: ContentStage,
+    pub(super) archive: SearchProgress<TrailPosition>,
+    /// The originals that were found last.
+    pub(super) originals: Vec<MessageId>,
+}
+
+/// What a search by content reads next.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum ContentStage {
+    /// The archive, until it finds some originals.
+    #[default]
+    Archive,
+    /// The queues and the trail, for what became of these originals.
+    Outcomes,
+    /// The payloads of the waiting messages, after the whole archive.
+    Waiting,
+}
+
+impl ContentStage {
+    const NAMES: [(Self, &str); 3] = [
+        (Self::Archive, "archive"),
+        (Self::Outcomes, "outcomes"),
+        (Self::Waiting, "waiting"),
+    ];
 }
 
 /// How far one part of a search has come.
@@ -77,11 +108,13 @@ impl FindCursor {
                 waiting: SearchProgress::End,
                 left: SearchProgress::End,
                 late,
+                ..
             } => match late {
                 LateRecords::Later(from) => Some(Self {
                     waiting: SearchProgress::End,
                     left: SearchProgress::Start,
                     late: LateRecords::Now(from),
+                    content: None,
                 }),
                 LateRecords::None | LateRecords::Now(_) => None,
             },
@@ -133,6 +166,17 @@ const fn name(view: View) -> &'static str {
 impl fmt::Display for FindCursor {
     /// Prints parts of letters, digits, `-`, `_` and `~`, with dots between them.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(content) = &self.content {
+            let stage = ContentStage::NAMES.iter().find(|it| it.0 == content.stage);
+            let ids: Vec<_> = content.originals.iter().map(MessageId::to_string).collect();
+            write!(
+                f,
+                "{}.{}.{}.",
+                stage.map_or("", |it| it.1),
+                content.archive,
+                ids.join("~")
+            )?;
+        }
         write!(f, "{}.{}", self.waiting, self.left)?;
         match self.late {
             LateRecords::None => Ok(()),
@@ -175,6 +219,19 @@ impl FromStr for FindCursor {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let mut parts = text.split('.');
         let mut next = || parts.next().ok_or(InvalidCursor);
+        let mut stages = ContentStage::NAMES.into_iter();
+        let content = match stages.find(|(_, name)| text.split('.').next() == Some(name)) {
+            Some((stage, _)) => {
+                let (_, archive, ids) = (next()?, part(next()?)?, next()?);
+                let ids = ids.split_terminator('~').map(str::parse);
+                Some(ContentPosition {
+                    stage,
+                    archive,
+                    originals: ids.collect::<Result<_, _>>().map_err(|_| InvalidCursor)?,
+                })
+            }
+            None => None,
+        };
         let (waiting, left) = (part(next()?)?, part(next()?)?);
         let late = match parts.next() {
             None => LateRecords::None,
@@ -192,6 +249,7 @@ impl FromStr for FindCursor {
             waiting,
             left,
             late,
+            content,
         };
         parts
             .next()
@@ -255,6 +313,8 @@ mod tests {
             "dead~a~b_c-d~1~18446744073709551615.13-12-345-6.later.1-1-2-3",
             "memory~a~b~019ad4a2-5614-7707-8707-070707070707.start",
             "end.start.now.1-1-2-3",
+            "archive.1-1-2-3..start.start",
+            "outcomes.end.019ad4a2-5614-7707-8707-070707070707.queue~a~b~1~1.start",
         ] {
             let cursor: FindCursor = text.parse().unwrap();
             assert_eq!(cursor.to_string(), text);

@@ -1,9 +1,10 @@
 //! Searching messages that have left the bridge: the records of the trail.
 
+use std::io;
 use std::time::{Duration, Instant};
 
 use bridge_core::Timestamp;
-use bridge_trail::{SearchResult, TrailGap, TrailPosition, TrailQuery, TrailRecord};
+use bridge_trail::{SearchResult, Trail, TrailGap, TrailPosition, TrailQuery, TrailRecord};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
@@ -17,7 +18,7 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 const REPLICAS_TIMEOUT: Duration = Duration::from_secs(2);
 const REPLICAS_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a search waits until no other search reads the trail.
-const SEARCH_LOCK_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const SEARCH_LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What a search knows about the trail, apart from the records.
 #[derive(Default)]
@@ -57,7 +58,10 @@ impl ControlShared {
         if from.left == SearchProgress::Start {
             let (own, others) = tokio::join!(
                 timeout(FLUSH_TIMEOUT, self.trail.flush()),
-                timeout(REPLICAS_TIMEOUT, self.replicas_have_written()),
+                timeout(
+                    REPLICAS_TIMEOUT,
+                    self.replicas_have_written(Trail::replicas_have_written)
+                ),
             );
             trail.is_late = (own, others) != (Ok(true), Ok(true));
         }
@@ -112,13 +116,24 @@ impl ControlShared {
         }
     }
 
-    /// Waits until the other replicas have written the records that they have now. Returns `false`
-    /// if the trail cannot be read.
-    async fn replicas_have_written(&self) -> bool {
+    /// Waits until the archive has the messages that all replicas have received so far. Returns
+    /// `false` if this takes too long.
+    pub(in crate::control) async fn flush_archive(&self) -> bool {
+        let ask = |trail: &Trail, since| trail.archive().replicas_have_written(since);
+        let written = tokio::join!(
+            timeout(FLUSH_TIMEOUT, self.trail.archive().flush()),
+            timeout(REPLICAS_TIMEOUT, self.replicas_have_written(ask)),
+        );
+        written == (Ok(true), Ok(true))
+    }
+
+    /// Waits until `ask` says that the other replicas have written what they have now. Returns
+    /// `false` if the storage cannot be read.
+    async fn replicas_have_written(&self, ask: fn(&Trail, Instant) -> io::Result<bool>) -> bool {
         let since = Instant::now();
         while self.trail.is_shared() {
             let trail = self.trail.clone();
-            match spawn_blocking(move || trail.replicas_have_written(since)).await {
+            match spawn_blocking(move || ask(&trail, since)).await {
                 Ok(Ok(true)) => break,
                 Ok(Ok(false)) => sleep(REPLICAS_POLL_INTERVAL).await,
                 _ => return false,
@@ -196,6 +211,8 @@ fn left(record: TrailRecord) -> FoundMessage {
     FoundMessage {
         id: record.id,
         cause: record.cause,
+        original: record.original,
+        is_resent: record.is_resent,
         received: record.received(),
         binding: record.message_path.binding,
         session: record.message_path.session,

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use bridge_core::{BindingKey, ReadLimit, StoredEntry, Timestamp, View};
-use bridge_trail::{DropPolicy, MessageOutcome, MessagePath, PayloadDigest, TrailRecord};
+use bridge_trail::{DropPolicy, MessageOutcome, TrailRecord};
 use tokio::time::timeout;
 
 use super::JobKind;
@@ -23,8 +23,8 @@ impl JobWorker {
     /// Drops the waiting messages if the job is a purge, and returns their number. The future can be
     /// dropped at any time.
     pub(super) async fn purge(&self) -> Result<u64, ControlError> {
-        let key = self.job.filter.whole_binding();
-        let Some(key) = key.filter(|_| self.job.kind == JobKind::Purge) else {
+        let key = self.filter.whole_binding();
+        let Some(key) = key.filter(|_| self.kind == JobKind::Purge) else {
             return Ok(0);
         };
         let (shared, mut purged) = (&self.shared, 0);
@@ -35,7 +35,7 @@ impl JobWorker {
         shared.until_ended(&key).await;
         shared.status.show_unbound(&key);
         let waiting = shared.store.usage(&key).waiting();
-        shared.change_job(self.job.id, |job| job.among += waiting);
+        shared.change_job(self.id, |job| job.among += waiting);
         for view in [View::Deferred, View::Queue] {
             let mut after = None;
             loop {
@@ -81,7 +81,7 @@ impl JobWorker {
             metrics.purged();
             self.record(key, entry, now);
         }
-        shared.change_job(self.job.id, |job| {
+        shared.change_job(self.id, |job| {
             job.looked_at += page.len() as u64;
             job.matched += page.len() as u64;
         });
@@ -97,23 +97,9 @@ impl JobWorker {
     /// An entry that cannot be read is only in the results of the job.
     fn record(&self, key: &BindingKey, entry: &StoredEntry, now: Timestamp) {
         let Ok(stored) = &entry.message else { return };
-        self.shared.trail.record(&stored.message, || TrailRecord {
-            id: stored.id,
-            cause: stored.cause.map(|cause| cause.id),
-            message_path: MessagePath {
-                binding: Some(key.clone()),
-                session: stored.session.clone(),
-                topic: stored.message.topic.clone(),
-                sent_to: None,
-            },
-            ended: now,
-            took: now.since(stored.id.created_at()),
-            outcome: MessageOutcome::Dropped(DropPolicy::Purged),
-            entry: Some(entry.seq),
-            size: stored.message.payload.len() as u64,
-            // The trail sets these two.
-            digest: PayloadDigest::default(),
-            key: None,
-        });
+        let outcome = MessageOutcome::Dropped(DropPolicy::Purged);
+        let times = (now, now.since(stored.id.created_at()));
+        let record = || TrailRecord::of(stored, (key.clone(), None), outcome, times);
+        self.shared.trail.record(&stored.message, record);
     }
 }

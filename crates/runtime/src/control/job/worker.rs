@@ -11,11 +11,14 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+use super::outcomes::OutcomeWatch;
 use super::stall_timer::StallTimer;
-use super::{JobKind, JobObserver, JobStall, JobState, JobStatus};
+use super::{JobId, JobKind, JobObserver, JobState};
 use crate::control::moves::{DeadLetterAction, MessageFacts};
 use crate::control::scan::{DeadLetterReader, ReadOrder};
-use crate::control::{ControlError, ControlShared, EntryId, EntryOutcome, EntryResult};
+use crate::control::{
+    ControlError, ControlShared, DeadLetterFilter, EntryId, EntryOutcome, EntryResult,
+};
 
 /// How many entries a job moves at a time.
 const BATCH_SIZE: usize = 32;
@@ -28,8 +31,9 @@ const CANCEL_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) struct JobWorker {
     pub(super) shared: Arc<ControlShared>,
-    /// The job when it began.
-    pub(super) job: JobStatus,
+    pub(super) id: JobId,
+    pub(super) kind: JobKind,
+    pub(super) filter: DeadLetterFilter,
     pub(super) cancelled: CancellationToken,
     pub(super) observer: Arc<dyn JobObserver>,
     /// Locked by the binding that has its turn. The others wait for the lock, in order.
@@ -42,6 +46,7 @@ struct BindingProgress {
     /// Entries that were read but not moved yet.
     pending: VecDeque<(EntryId, MessageFacts)>,
     stall_timer: StallTimer,
+    outcomes: OutcomeWatch,
     /// If set, the job only counts the remaining entries, with this outcome.
     given_up: Option<EntryOutcome>,
 }
@@ -56,23 +61,24 @@ impl JobWorker {
             Some(Err(failure)) => return JobState::Failed(failure),
         };
         let store = &*self.shared.store;
-        let bindings = self.shared.bindings(&self.job.filter);
+        let bindings = self.shared.bindings(&self.filter);
         let progress = |binding: &BindingKey| BindingProgress {
             reader: DeadLetterReader::new(ReadOrder::OldestFirst, binding.clone()),
             pending: VecDeque::new(),
             stall_timer: StallTimer::default(),
+            outcomes: OutcomeWatch::new(&self.shared, self.id),
             given_up: None,
         };
         let mut tracks: Vec<_> = bindings.iter().map(progress).collect();
         let readers = tracks.iter_mut().map(|progress| &mut progress.reader);
-        let ends = join_all(readers.map(|reader| reader.find_last(store, &self.job.filter)));
-        let among = self.shared.count(&bindings, &self.job.filter);
+        let ends = join_all(readers.map(|reader| reader.find_last(store, &self.filter)));
+        let among = self.shared.count(&bindings, &self.filter);
         // If this fails, the turn of the binding does it again, and `among` keeps its first
         // estimate. Reading changes nothing, so it can be cancelled at any time.
         let found = self.cancelled.run_until_cancelled(join(among, ends)).await;
         if let Some((Ok(among), _)) = found {
             self.shared
-                .change_job(self.job.id, |job| job.among = waiting + among);
+                .change_job(self.id, |job| job.among = waiting + among);
         }
         let ended = join_all(
             tracks
@@ -92,7 +98,7 @@ impl JobWorker {
     async fn run_binding(&self, mut progress: BindingProgress) -> Result<(), StoreError> {
         while !self.cancelled.is_cancelled() {
             let turn = self.turn.lock().await;
-            if self.job.kind == JobKind::Purge && !self.may_purge(&progress.reader.binding) {
+            if self.kind == JobKind::Purge && !self.may_purge(&progress.reader.binding) {
                 break;
             }
             let began = Instant::now();
@@ -107,7 +113,10 @@ impl JobWorker {
                 Some(wait) => self.pause(wait.saturating_sub(ended.elapsed())).await,
                 None => break,
             }
+            progress.outcomes.count_ready();
         }
+        let outcomes = progress.outcomes.finish(&progress.reader.binding);
+        self.cancelled.run_until_cancelled(outcomes).await;
         Ok(())
     }
 
@@ -117,7 +126,7 @@ impl JobWorker {
         progress: &mut BindingProgress,
     ) -> Result<Option<Duration>, StoreError> {
         if progress.pending.is_empty() && !progress.reader.is_at_end {
-            let read = progress.reader.read(&*self.shared.store, &self.job.filter);
+            let read = progress.reader.read(&*self.shared.store, &self.filter);
             let found = match self.cancelled.run_until_cancelled(read).await {
                 None => return Ok(None),
                 Some(Ok(found)) => found,
@@ -134,11 +143,11 @@ impl JobWorker {
             };
             let looked_at = found.len() as u64;
             let taken = found.into_iter().filter_map(|found| {
-                let facts = found.facts_if_matched(&self.job.filter)?;
+                let facts = found.facts_if_matched(&self.filter)?;
                 Some((found.id, facts))
             });
             progress.pending.extend(taken);
-            self.shared.change_job(self.job.id, |job| {
+            self.shared.change_job(self.id, |job| {
                 job.looked_at += looked_at;
                 job.matched += progress.pending.len() as u64;
             });
@@ -168,8 +177,7 @@ impl JobWorker {
         let binding = self.shared.topology.binding(&progress.reader.binding)?;
         let is_long = binding.is_sending() && binding.usage().queue.entries > SHORT_QUEUE;
         let now = self.shared.clock.monotonic();
-        (self.job.kind == JobKind::Redrive && is_long)
-            .then(|| progress.stall_timer.is_behind(now))?
+        (self.kind == JobKind::Redrive && is_long).then(|| progress.stall_timer.is_behind(now))?
     }
 
     /// Moves as many of the entries that were read as possible now. Returns how long to wait after
@@ -181,18 +189,24 @@ impl JobWorker {
                 .as_ref()
                 .is_none_or(|binding| binding.leaves_room(size))
         };
-        let mut begun = Vec::with_capacity(BATCH_SIZE);
+        let (mut begun, mut watched) = (Vec::with_capacity(BATCH_SIZE), Vec::new());
         for (id, facts) in progress.pending.iter().take(BATCH_SIZE) {
-            if self.job.kind == JobKind::Redrive && !has_room(facts.size) {
+            if self.kind == JobKind::Redrive && !has_room(facts.size) {
                 break;
             }
-            let change = match self.job.kind {
+            let change = match self.kind {
                 JobKind::Delete | JobKind::Purge => DeadLetterAction::Delete,
                 JobKind::Redrive => DeadLetterAction::Redrive {
                     message_id: self.shared.new_id(),
                     facts: Some(*facts),
                 },
             };
+            watched.push(match (change, &binding) {
+                (DeadLetterAction::Redrive { message_id, .. }, Some(binding)) => {
+                    Some(binding.watch(message_id))
+                }
+                _ => None,
+            });
             let begins = self.shared.begin_move(id, change);
             let Some(outcome) = self.cancelled.run_until_cancelled(begins).await else {
                 break;
@@ -215,7 +229,10 @@ impl JobWorker {
         let batch: Vec<_> = progress.pending.drain(..outcomes.len()).collect();
         let mut held_up = batch.is_empty().then_some(EntryOutcome::QueueFull);
         let (mut results, mut again) = (Vec::new(), VecDeque::new());
-        for ((id, facts), outcome) in batch.into_iter().zip(outcomes) {
+        for (((id, facts), outcome), watched) in batch.into_iter().zip(outcomes).zip(watched) {
+            if let Some(watched) = watched.filter(|_| outcome.is_success()) {
+                progress.outcomes.add(watched);
+            }
             if outcome.is_transient() {
                 again.push_back((id, facts));
                 held_up = held_up.or(Some(outcome));
@@ -247,23 +264,17 @@ impl JobWorker {
     /// Nothing moves at a binding, for the reason `by`, which the job reports. Returns how long to
     /// wait; `None` if the job has waited long enough.
     fn held_up(&self, progress: &mut BindingProgress, by: &EntryOutcome) -> Option<Duration> {
-        let clock = &self.shared.clock;
-        let (binding, by, since) = (&progress.reader.binding, by.clone(), clock.wall());
-        self.shared.change_job(self.job.id, |job| {
-            // A binding that was already held up keeps its first time.
-            let since = job
-                .held_up
-                .get(binding)
-                .map_or(since, |held_up| held_up.since);
-            job.held_up.insert(binding.clone(), JobStall { by, since });
-        });
-        progress.stall_timer.is_held_up(clock.monotonic())
+        self.shared
+            .hold_up_job(self.id, &progress.reader.binding, by.clone());
+        progress
+            .stall_timer
+            .is_held_up(self.shared.clock.monotonic())
     }
 
     /// Something has moved at a binding, so it is not held up any more.
     fn moved(&self, progress: &mut BindingProgress) {
         progress.stall_timer = StallTimer::default();
-        self.shared.change_job(self.job.id, |job| {
+        self.shared.change_job(self.id, |job| {
             job.held_up.remove(&progress.reader.binding);
         });
     }
@@ -271,7 +282,7 @@ impl JobWorker {
     /// Counts and reports the results of entries.
     pub(super) fn on_results(&self, results: impl IntoIterator<Item = EntryResult>) {
         let results: Vec<_> = results.into_iter().collect();
-        self.shared.change_job(self.job.id, |job| {
+        self.shared.change_job(self.id, |job| {
             for EntryResult { outcome, .. } in &results {
                 if outcome.is_success() {
                     job.done += 1;
@@ -280,7 +291,7 @@ impl JobWorker {
                 }
             }
         });
-        if self.job.kind == JobKind::Redrive {
+        if self.kind == JobKind::Redrive {
             // An unanswered entry is counted when it moves.
             for result in results
                 .iter()
@@ -289,7 +300,7 @@ impl JobWorker {
                 self.shared.count_refused(result);
             }
         }
-        self.observer.on_results(self.job.id, &results);
+        self.observer.on_results(self.id, &results);
     }
 
     async fn pause(&self, time: Duration) {

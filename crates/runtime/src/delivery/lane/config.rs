@@ -7,7 +7,7 @@ use bridge_core::{
     Backoff, BindingKey, ConnectionLimits, Dispatch, LinkState, Message, Outgoing, Seq,
     StoredMessage, Timestamp, Topic,
 };
-use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
+use bridge_trail::{MessageOutcome, Trail, TrailRecord};
 
 use crate::delivery::order::{EntryOrigin, LaneEntry};
 use crate::delivery::policy::PolicySettings;
@@ -16,6 +16,7 @@ use crate::route::mapping;
 use crate::route::mapping::MappingError;
 use crate::steps::BindingSteps;
 use crate::telemetry::ages::AgeTracker;
+use crate::telemetry::events::EventHub;
 use crate::telemetry::metrics::BindingMetrics;
 use crate::telemetry::tap::{TapEventKind, TapRecord, Taps};
 use crate::{Annotate, BindingSpec, DeliveryMode};
@@ -44,6 +45,8 @@ pub(crate) struct LaneConfig {
     pub(crate) trail: Trail,
     /// The open taps, which show messages as they pass.
     pub(crate) taps: Taps,
+    /// The sources of the bridge's own events.
+    pub(crate) events: EventHub,
     /// Changes the user properties of each message that is sent.
     pub(crate) annotate: Option<Annotate>,
     pub(crate) memory: Arc<RuntimeMemory>,
@@ -172,24 +175,15 @@ impl LaneConfig {
         took: Duration,
     ) {
         self.trail.record(&stored.message, || {
-            let message_path = MessagePath {
-                binding: Some(self.key.clone()),
-                session: stored.session.clone(),
-                topic: stored.message.topic.clone(),
-                sent_to: Some(sent_to.unwrap_or_else(|| self.sent_to(stored))),
-            };
+            let sent_to = sent_to.unwrap_or_else(|| self.sent_to(stored));
             TrailRecord {
-                id: stored.id,
-                cause: stored.cause.map(|cause| cause.id),
-                message_path,
-                ended,
-                took,
-                outcome,
                 entry,
-                size: stored.message.payload.len() as u64,
-                // The trail sets these two.
-                digest: PayloadDigest::default(),
-                key: None,
+                ..TrailRecord::of(
+                    stored,
+                    (self.key.clone(), Some(sent_to)),
+                    outcome,
+                    (ended, took),
+                )
             }
         });
     }

@@ -263,7 +263,9 @@ impl Reporter {
         for step in run.drops() {
             let mut dropped = original.clone();
             if !std::mem::take(&mut keeps_id) {
-                Arc::make_mut(&mut dropped).id = new_id();
+                let part = Arc::make_mut(&mut dropped);
+                part.id = new_id();
+                part.original = part.original.take().or_else(|| run.original.clone());
             }
             self.dropped_by_step(&dropped, step, time);
         }
@@ -487,6 +489,13 @@ impl Reporter {
                 info.last_refusal,
             ),
             time,
+        );
+        let config = &self.config;
+        (config.events).dead_letter(
+            (&config.key, seq),
+            &entry.message,
+            entry.topic.as_ref(),
+            info,
         );
         self.watchers
             .notify(entry.message.id, WatchResult::Dead(seq, info.reason));

@@ -110,6 +110,7 @@ impl LaneHarness {
             random: || 0,
             trail: Trail::default(),
             taps: Taps::default(),
+            events: crate::EventHub::default(),
             annotate: None,
             memory: crate::memory::RuntimeMemory::new(bridge_core::MemoryBudget::default()),
         };
@@ -243,6 +244,7 @@ fn message(n: u64, topic: &str) -> Arc<StoredMessage> {
     Arc::new(StoredMessage {
         id: MessageId::new(received, random),
         cause: None,
+        original: None,
         stage: MessageStage::Ready,
         session: Name::parse("s").unwrap(),
         received,

@@ -35,6 +35,7 @@ pub(super) fn arrived(entries: &mut LaneEntries, key: &str, now: ClockReading) -
     let message = Arc::new(StoredMessage {
         id: MessageId::new(now.wall, rand::random()),
         cause: None,
+        original: None,
         stage: MessageStage::Ready,
         session: "s".parse().unwrap(),
         received: now.wall,

@@ -124,6 +124,11 @@ impl QueueRecorder {
         self.is_shared
     }
 
+    /// Where the bridge keeps its records.
+    pub(crate) const fn state(&self) -> &Arc<dyn StateStore> {
+        &self.state
+    }
+
     /// The record as it was last read.
     pub fn record(&self) -> QueueRecord {
         self.known.borrow().clone()

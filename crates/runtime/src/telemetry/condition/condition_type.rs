@@ -140,9 +140,9 @@ condition_types! {
     /// Stored data cannot be read, or the database has lost commits.
     StoreDamaged "store_damaged", Warning, "BridgeDiskFails",
         "with a journal, check the disk: `mqtt-bridge journal verify` says what is damaged; with a database, see the runbook";
-    /// The trail cannot be written, or records of it were recently lost.
+    /// The trail or the archive cannot be written, or has recently lost records.
     TrailIncomplete "trail_incomplete", Warning, "BridgeDiskFails",
-        "check the disk or the database with the trail; for checkpoints, check their binding";
+        "check the disk or the database with the trail and the archive; for checkpoints, check their binding";
     /// Messages wait at a replica that is on standby or has ended.
     QueueUnattended "queue_unattended", Warning, "BridgeQueueUnattended",
         "make a standby active for a while; the queue of an ended replica is taken over when its lease ends";

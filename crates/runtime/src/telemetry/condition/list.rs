@@ -50,9 +50,12 @@ pub(crate) enum ConditionChange {
     Ended(Condition, Duration),
 }
 
+/// The identity of a condition: its type, and its summary without the bindings.
+pub(crate) type ConditionKey = (ConditionType, String);
+
 /// The conditions of the present and of the last seconds.
 #[derive(Debug, Default)]
-pub(crate) struct ConditionList(BTreeMap<(ConditionType, String), ListEntry>);
+pub(crate) struct ConditionList(BTreeMap<ConditionKey, ListEntry>);
 
 /// Times are monotonic.
 #[derive(Debug)]
@@ -95,6 +98,14 @@ impl ConditionList {
         conditions
     }
 
+    /// The conditions whose beginning is in the log, and whose end is not.
+    pub(crate) fn logged(&self) -> BTreeMap<ConditionKey, Condition> {
+        let logged = self.0.iter().filter(|(_, entry)| entry.logged.is_some());
+        logged
+            .map(|(key, entry)| (key.clone(), entry.condition.clone()))
+            .collect()
+    }
+
     /// What the log has not said yet about the latest [update](Self::update).
     pub(crate) fn take_changes(&mut self, now: ClockReading) -> Vec<ConditionChange> {
         let changes = self.0.values_mut().filter_map(|entry| {
@@ -125,7 +136,7 @@ impl ConditionList {
 
 impl ListEntry {
     fn new(
-        (kind, summary): &(ConditionType, String),
+        (kind, summary): &ConditionKey,
         symptoms: &[Symptom],
         before: Option<Self>,
         now: ClockReading,

@@ -205,6 +205,8 @@ impl Running {
                 retired: false,
                 moved_from: None,
                 trail_key: None,
+                archive: bridge_runtime::ArchivePolicy::Off,
+                source_id: None,
                 steps: Vec::new(),
                 mode,
                 bindings: vec![binding],

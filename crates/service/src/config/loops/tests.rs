@@ -71,6 +71,8 @@ fn route(number: usize, source: &str, filters: &[&str], bindings: &[(&str, &str)
         ordered_by: None,
         expect_every: None,
         trail_key: None,
+        archive: bridge_runtime::ArchivePolicy::Off,
+        source_id: None,
         steps: Vec::new(),
         mode: DeliveryMode::StoreAndForward,
         bindings: bindings

@@ -26,6 +26,8 @@ impl PendingRoutes<'_> {
         for pending in &mut self.routes {
             pending.check_move(sessions);
             let route = &mut pending.spec;
+            route.source_id =
+                (session_ids.get(&route.source).cloned()).filter(|id| *id != route.source);
             for (binding, section) in route.bindings.iter_mut().zip(&pending.bindings) {
                 binding.retired |= table.retired.contains(&binding.sink);
                 if let Some((bridge, session)) = bridge.zip(session_ids.get(&binding.sink)) {

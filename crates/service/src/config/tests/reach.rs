@@ -125,7 +125,7 @@ status: {{ topic: bridges/b, online: up, offline: down }}"#,
     assert_eq!(session.retain_unavailable, RetainUnavailable::Strip);
     let status = StatusTopic {
         topic: bridge_core::Topic::parse("bridges/b").unwrap(),
-        online: "up".to_owned(),
+        online: Some("up".to_owned()),
         offline: "down".to_owned(),
     };
     assert_eq!(session.status, Some(status));

@@ -28,7 +28,8 @@ prop_compose! {
             _ => MessageOutcome::Delivered,
         };
         TrailRecord {
-            id: MessageId::from_bytes(id), cause: cause.map(MessageId::from_bytes), message_path: message_path(topic),
+            id: MessageId::from_bytes(id), cause: cause.map(MessageId::from_bytes),
+original: None, is_resent: false, message_path: message_path(topic),
             ended: Timestamp::from_millis(ended), took: Duration::from_micros(took), outcome, size,
             digest: PayloadDigest(digest), entry: entry.map(Seq::new), key,
         }

@@ -209,6 +209,7 @@ mod tests {
         let message = StoredMessage {
             id: MessageId::new(received, [7; 10]),
             cause: None,
+            original: None,
             stage: MessageStage::Ready,
             session: Name::parse("plant").unwrap(),
             received,

@@ -1,0 +1,69 @@
+//! Tells an operator that a redrive cannot repair the result of a step, and offers `resend`.
+
+use std::collections::BTreeMap;
+
+use bridge_dlq_admin::client as api;
+use bridge_dlq_admin::types::{DeadLetterQuery, DeadLetterView};
+
+use crate::client::AdminClient;
+use crate::commands::resend::SPLIT_WARNING;
+use crate::output::Text;
+
+const SAME_AGAIN: &str = "a redrive sends the same result again, also if the steps are corrected";
+const NOT_KEPT: &str =
+    "no original was kept; `archive: { keep: 24h }` keeps them, so that they can be resent";
+/// How many commands are offered.
+const MAX_OFFERS: usize = 5;
+
+/// The advice for the dead letters that match `filter`. It is empty if none is a result of steps, or
+/// if the bridge cannot say.
+pub(super) async fn advise_on_filter(client: &AdminClient, filter: &DeadLetterQuery) -> Text {
+    let groups = client.call(api::dead_letter_groups(filter)).await;
+    let groups = groups.into_iter().flat_map(|groups| groups.items);
+    let topic = filter
+        .topic
+        .as_ref()
+        .map(|topic| format!(" '{topic}'"))
+        .unwrap_or_default();
+    advise(groups.filter_map(|it| {
+        let selection = format!("{}/{} --reason {}{topic}", it.route, it.binding, it.reason);
+        Some((it.originals?, selection))
+    }))
+}
+
+/// The same for single dead letters.
+pub(super) fn advise_on_letters<'a>(letters: impl IntoIterator<Item = &'a DeadLetterView>) -> Text {
+    advise(letters.into_iter().filter_map(|it| {
+        let selection = format!("{}/{} --dead-letter {}", it.route, it.binding, it.id);
+        Some((it.original.clone()?, selection))
+    }))
+}
+
+/// `groups` has the state of the originals, and the options that select them.
+fn advise(groups: impl Iterator<Item = (String, String)>) -> Text {
+    let (mut text, mut by_state) = (Text::default(), BTreeMap::<_, Vec<_>>::new());
+    for (state, selection) in groups {
+        by_state
+            .entry(state != "not_kept")
+            .or_default()
+            .push(selection);
+    }
+    if !by_state.is_empty() {
+        text.line(format!(
+            "note: a dead letter here is the result of a step; {SAME_AGAIN}"
+        ));
+    }
+    if let Some(selections) = by_state.get(&true) {
+        text.line(format!(
+            "  to run the present steps on the originals ({SPLIT_WARNING}):"
+        ));
+        for selection in selections.iter().take(MAX_OFFERS) {
+            text.line(format!("    mqtt-bridge resend --binding {selection}"));
+        }
+    }
+    if by_state.contains_key(&false) {
+        let some = if by_state.len() > 1 { "for some, " } else { "" };
+        text.line(format!("  {some}{NOT_KEPT}"));
+    }
+    text
+}

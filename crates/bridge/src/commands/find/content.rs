@@ -1,0 +1,210 @@
+//! `find --text` and `find --where`: each original, with what became of it.
+
+use std::collections::HashSet;
+use std::process::ExitCode;
+use std::time::{Duration, Instant};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use bridge_dlq_admin::client as api;
+use bridge_dlq_admin::types::{MessagePage, MessageQuery, MessageView, OriginalView};
+use serde_json::json;
+
+use super::{FindArgs, add_new, whereabouts};
+use crate::client::AdminClient;
+use crate::exit;
+use crate::output::{self, Progress, Text, format};
+
+/// A search that takes longer shows its progress.
+const QUIET_TIME: Duration = Duration::from_secs(1);
+/// How many characters of a payload are shown.
+const MAX_SHOWN: usize = 500;
+
+/// The results so far.
+#[derive(Default)]
+struct Results {
+    originals: Vec<OriginalView>,
+    messages: Vec<MessageView>,
+    /// Each message at its binding, because the bridge may list it twice.
+    seen: HashSet<[Option<String>; 3]>,
+    /// How many of the originals are complete with their outcomes.
+    complete: usize,
+    searched: u64,
+    gaps: Vec<String>,
+    hints: Vec<String>,
+}
+
+pub(super) async fn find(
+    client: &AdminClient,
+    args: &FindArgs,
+    query: &MessageQuery,
+) -> anyhow::Result<ExitCode> {
+    let (limit, began) = (args.limit.max(1), Instant::now());
+    let (mut results, mut cursor, mut progress) = (Results::default(), None, None);
+    let more = loop {
+        let left = limit.saturating_sub(results.originals.len());
+        // The outcomes of the last originals need pages too.
+        let size = if left == 0 { limit } else { left };
+        let page = client
+            .call(api::messages(query, size, cursor.as_deref()))
+            .await?;
+        if let Some(step) = page.progress {
+            let complete = results.complete(query);
+            if !args.json && !complete.as_ref().is_empty() {
+                progress = None;
+                output::print(complete)?;
+            }
+            if results.originals.len() >= limit
+                && (step.percent < 100 || !page.originals.is_empty())
+            {
+                break true;
+            }
+            results.searched += step.searched;
+            if began.elapsed() >= QUIET_TIME {
+                let text = format!(
+                    ", {} messages searched; Ctrl-C ends the search",
+                    results.searched
+                );
+                progress
+                    .get_or_insert_with(Progress::new)
+                    .update(step.percent.into(), &text, None);
+            }
+        }
+        cursor.clone_from(&page.next);
+        results.add(page);
+        if cursor.is_none() || results.without_original().count() >= limit {
+            break cursor.is_some();
+        }
+    };
+    drop(progress);
+    let mut text = results.complete(query);
+    let found = !(results.originals.is_empty() && results.messages.is_empty());
+    if found {
+        results.hints.clear();
+    }
+    if args.json {
+        let Results {
+            originals,
+            messages,
+            searched,
+            gaps,
+            hints,
+            ..
+        } = results;
+        output::print_json(&json!({
+            "originals": originals, "messages": messages, "searched": searched, "more": more,
+            "gaps": gaps, "hints": hints,
+        }))?;
+        return Ok(exit::status(found));
+    }
+    for message in results.without_original() {
+        text.line(format!(
+            "{}  {}  {}",
+            message.received, message.topic, message.id
+        ));
+        text.line(outcome(message));
+    }
+    if !found {
+        let searched = format::count(results.searched, "archived message");
+        let rest = if results.gaps.is_empty() {
+            ""
+        } else {
+            ", but the search is not complete:"
+        };
+        text.line(format!(
+            "no such message was found among {searched} and the waiting ones{rest}"
+        ));
+    } else if more {
+        text.line(
+            "there may be more: narrow the search, for example with --since, or raise --limit",
+        );
+    }
+    for line in results.gaps.iter().chain(&results.hints) {
+        text.line(line);
+    }
+    output::print(text)?;
+    Ok(exit::status(found))
+}
+
+impl Results {
+    fn add(&mut self, page: MessagePage) {
+        self.originals.extend(page.originals);
+        let is_new = |it: &MessageView| {
+            (self.seen).insert([Some(it.id.clone()), it.route.clone(), it.binding.clone()])
+        };
+        self.messages.extend(page.items.into_iter().filter(is_new));
+        add_new(&mut self.gaps, page.gaps);
+        add_new(&mut self.hints, page.hints);
+    }
+
+    /// Describes the originals that were found since the last call. With a state in the query, it
+    /// removes those that have this state at no binding.
+    fn complete(&mut self, query: &MessageQuery) -> Text {
+        let mut text = Text::default();
+        for original in self.originals.split_off(self.complete) {
+            let outcomes = self
+                .messages
+                .iter()
+                .filter(|it| *original_of(it) == original.id);
+            let mut outcomes: Vec<_> = outcomes.collect();
+            if outcomes.is_empty() && query.state.is_some() {
+                continue;
+            }
+            outcomes.sort_by_key(|it| (&it.route, &it.binding, &it.id));
+            text.line(format!(
+                "{}  {}  {}",
+                original.received, original.topic, original.id
+            ));
+            text.line(format!("  received: {}", payload(&original)));
+            if outcomes.is_empty() {
+                text.line("  neither the trail nor a queue says what became of it");
+            }
+            for message in outcomes {
+                text.line(outcome(message));
+            }
+            self.originals.push(original);
+        }
+        self.complete = self.originals.len();
+        text
+    }
+
+    /// The waiting messages that match by themselves.
+    fn without_original(&self) -> impl Iterator<Item = &MessageView> {
+        let known: HashSet<_> = self.originals.iter().map(|it| &it.id).collect();
+        self.messages
+            .iter()
+            .filter(move |it| !known.contains(original_of(it)))
+    }
+}
+
+fn original_of(message: &MessageView) -> &String {
+    message.original_id.as_ref().unwrap_or(&message.id)
+}
+
+fn outcome(message: &MessageView) -> String {
+    let place = match (&message.route, &message.binding, &message.destination_topic) {
+        (Some(route), Some(binding), Some(topic)) => format!("{route}/{binding} to {topic}"),
+        (Some(route), Some(binding), None) => format!("{route}/{binding}"),
+        _ => "no binding".to_owned(),
+    };
+    format!("  {place}: {}", whereabouts(message))
+}
+
+/// The beginning of the payload, as text or in hexadecimal digits.
+fn payload(original: &OriginalView) -> String {
+    let bytes = STANDARD.decode(&original.payload).unwrap_or_default();
+    let text = original.payload_text.clone().unwrap_or_else(|| {
+        bytes
+            .iter()
+            .take(MAX_SHOWN)
+            .fold("0x".to_owned(), |text, byte| format!("{text}{byte:02x}"))
+    });
+    match text
+        .char_indices()
+        .nth(MAX_SHOWN)
+        .and_then(|(end, _)| text.get(..end))
+    {
+        Some(start) => format!("{start}… ({} bytes; --json shows all)", bytes.len()),
+        None => text,
+    }
+}

@@ -1,0 +1,231 @@
+//! Sends messages of the archive to one binding again.
+
+use std::num::NonZeroU32;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Request, State};
+use axum::response::Response;
+use bridge_core::{BindingKey, Clock, Timestamp};
+use bridge_runtime::{Control, EntryId, InterruptedResend, MessageState, Resend, Selection};
+use bridge_trail::Actor;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use tokio::time::sleep;
+use tracing::warn;
+
+use super::dead_letters::filter::FilterDisplay;
+use super::jobs::{JobAudit, accepted};
+use crate::app::AppState;
+use crate::audit::Auditor;
+use crate::auth::Principal;
+use crate::problem::{Problem, ProblemDetails, ProblemKind};
+use crate::request::{self, Path, Query};
+use crate::types::{JobView, MessageQuery, ResendRequest};
+
+/// The request is a part of the record of the job, which is written again and again.
+const MAX_IDS: usize = 1_000;
+const MAX_RATE: u32 = 1_000_000;
+/// How often a replica looks for resends that nobody works on.
+const RESUME_INTERVAL: Duration = Duration::from_secs(5);
+
+/// A request as the record of its job has it.
+#[derive(Debug, Serialize, Deserialize)]
+struct RecordedRequest {
+    binding: String,
+    /// The time from which its ages count, in milliseconds.
+    at: u64,
+    request: ResendRequest,
+}
+
+/// Send messages of the archive to this binding again, through its present steps, the oldest first.
+///
+/// The job takes only messages that the route takes, and reaches no other binding. It replaces no
+/// newer retained value, and continues after a restart; then a few messages may come twice.
+#[utoipa::path(
+    post, path = "/api/v1/bindings/{route}/{binding}/resend", tag = "jobs", operation_id = "resend",
+    params(
+        ("route" = String, Path, description = "The name of the route", example = "telemetry"),
+        ("binding" = String, Path, description = "The name of the binding", example = "cloud"),
+    ),
+    request_body = ResendRequest,
+    responses(
+        (status = 202, description = "The job has begun", body = JobView),
+        (status = "default", description = "An error", body = ProblemDetails,
+         content_type = "application/problem+json"),
+    ),
+)]
+pub(crate) async fn resend(
+    State(app): State<Arc<AppState>>,
+    who: Principal,
+    Path((route, binding)): Path<(String, String)>,
+    query: Query,
+    request: Request,
+) -> Result<Response, Problem> {
+    query.end()?;
+    let recorded = RecordedRequest {
+        binding: format!("{route}/{binding}"),
+        at: app.clock.wall().as_millis(),
+        request: request::json(request).await?,
+    };
+    let resend = recorded.validate()?;
+    // A dry run says which messages match, so it is a search.
+    let action = if resend.dry_run { "search" } else { "resend" };
+    let (record, control) = (app.audit(&who, action, &resend.about), app.control.clone());
+    let start = move |audited: Arc<JobAudit>| async move { control.resend(resend, audited).await };
+    Ok(accepted(
+        app.spawn_change(JobAudit::start(record, start)).await?,
+    ))
+}
+
+/// Continues each resend that a stop, a crash or the loss of a replica has interrupted. Never returns.
+pub async fn resume_resends(control: Control, clock: Arc<dyn Clock>) {
+    let auditor = Auditor::new(control.trail(), clock);
+    loop {
+        // A store that fails is a condition of its own.
+        for interrupted in control.interrupted_resends().await.unwrap_or_default() {
+            let job = interrupted.id();
+            if let Err(error) = resume(&control, &auditor, interrupted).await {
+                warn!(event = "resend_not_resumed", %job, error, "cannot continue a resend; retrying");
+            }
+        }
+        sleep(RESUME_INTERVAL).await;
+    }
+}
+
+async fn resume(
+    control: &Control,
+    auditor: &Auditor,
+    interrupted: InterruptedResend,
+) -> Result<(), String> {
+    let recorded =
+        RecordedRequest::deserialize(interrupted.request()).map_err(|it| it.to_string())?;
+    let resend = recorded
+        .validate()
+        .map_err(|problem| problem.detail().to_owned())?;
+    // The name has a space, so no token can have it.
+    let actor = Actor {
+        name: "the bridge".to_owned(),
+        via: format!("the interrupted job {}", interrupted.id()),
+        role: None,
+        peer: None,
+        offline: false,
+    };
+    let record = auditor.record(actor, "resend", &resend.about);
+    let start = |audited: Arc<JobAudit>| control.resume_resend(interrupted, resend, audited);
+    let started = JobAudit::start(record, start).await;
+    started
+        .map(drop)
+        .map_err(|problem| problem.detail().to_owned())
+}
+
+impl RecordedRequest {
+    fn validate(&self) -> Result<Resend, Problem> {
+        let (request, now) = (&self.request, Timestamp::from_millis(self.at));
+        let binding = self.binding.parse::<BindingKey>();
+        let binding = binding.map_err(|_| Problem::not_found("there is no such binding"))?;
+        let filter = request.filter.validate(now)?;
+        if !filter.which.matches_binding(&binding) {
+            return Err(invalid(
+                "filter",
+                "its route or binding is not the one in the path",
+            ));
+        }
+        let dead_letters = self.dead_letters(&binding, now)?;
+        if dead_letters.is_some()
+            && filter
+                .state
+                .is_some_and(|it| it != MessageState::DeadLetter)
+        {
+            return Err(invalid("state", "dead letters have no other state"));
+        }
+        let selection = MessageQuery {
+            route: None,
+            binding: None,
+            ..request.filter.clone()
+        };
+        let selects_all = selection == MessageQuery::default() && dead_letters.is_none();
+        if selects_all && !request.confirm && !request.dry_run {
+            let detail =
+                "an empty selection resends all messages of the route: add `\"confirm\": true`";
+            return Err(Problem::new(ProblemKind::ConfirmationNeeded, detail).field("confirm"));
+        }
+        if request
+            .rate
+            .is_some_and(|rate| !(1..=MAX_RATE).contains(&rate))
+        {
+            return Err(invalid(
+                "rate",
+                &format!("it must be a whole number from 1 to {MAX_RATE}"),
+            ));
+        }
+        let of_letters = match &dead_letters {
+            Some(Selection::Ids(ids)) => {
+                format!(", originals of {} named dead letters,", ids.len())
+            }
+            Some(Selection::Matching { filter, .. }) => {
+                format!(", originals of {},", FilterDisplay(filter))
+            }
+            None => String::new(),
+        };
+        Ok(Resend {
+            about: format!(
+                "{}{of_letters} to {binding}",
+                selection.describe("archived messages")
+            ),
+            binding,
+            filter,
+            dead_letters,
+            rate: request.rate.and_then(NonZeroU32::new),
+            dry_run: request.dry_run,
+            request: json!(self),
+        })
+    }
+
+    fn dead_letters(
+        &self,
+        binding: &BindingKey,
+        now: Timestamp,
+    ) -> Result<Option<Selection>, Problem> {
+        match (&self.request.dead_letters, &self.request.dead_letter_ids) {
+            (None, None) => Ok(None),
+            (Some(_), Some(_)) => Err(invalid(
+                "dead_letter_ids",
+                "use either this or `dead_letters`",
+            )),
+            (Some(query), None) => {
+                let (filter, limit) = (query.validate(now)?, usize::MAX);
+                if !filter.matches_binding(binding) {
+                    return Err(invalid(
+                        "dead_letters",
+                        "its route or binding is not the one in the path",
+                    ));
+                }
+                Ok(Some(Selection::Matching { filter, limit }))
+            }
+            (None, Some(ids)) if ids.len() > MAX_IDS => Err(invalid(
+                "dead_letter_ids",
+                &format!("at most {MAX_IDS} are allowed; use `dead_letters`"),
+            )),
+            (None, Some(ids)) => {
+                let parse = |id: &String| {
+                    id.parse()
+                        .ok()
+                        .filter(|id: &EntryId| id.binding == *binding)
+                };
+                let ids: Option<_> = ids.iter().map(parse).collect();
+                let wrong = || {
+                    invalid(
+                        "dead_letter_ids",
+                        "each one must be the id of a dead letter of this binding",
+                    )
+                };
+                Ok(Some(Selection::Ids(ids.ok_or_else(wrong)?)))
+            }
+        }
+    }
+}
+
+fn invalid(field: &'static str, detail: &str) -> Problem {
+    Problem::new(ProblemKind::Invalid, detail).field(field)
+}

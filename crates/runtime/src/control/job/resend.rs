@@ -1,0 +1,154 @@
+//! Sending messages of the archive to one binding again, through its present steps. For the design
+//! see `docs/adr/0061-the-archive-and-resend.md`.
+//!
+//! ```text
+//!   reader thread: archive ─► selection ─► steps ─┐ a few messages at a time
+//!   task:          record ◄─ position ◄─ queue ◄──┘
+//! ```
+//!
+//! The position is recorded only when the messages before it are durable. So after a crash the job
+//! repeats some messages, and leaves none out.
+
+mod reader;
+mod record;
+mod selection;
+mod worker;
+
+use std::num::NonZeroU32;
+use std::sync::Arc;
+
+use bridge_core::BindingKey;
+
+pub use self::record::InterruptedResend;
+use self::record::{RecordKeeper, ResendRecord};
+use self::worker::ResendWorker;
+use super::{JobId, JobObserver, JobState, JobStatus, JobTask};
+use crate::control::{Control, ControlError, ControlShared, MessageFilter, Selection};
+
+/// Which messages of the archive go to which binding.
+#[derive(Debug, Clone)]
+pub struct Resend {
+    /// The binding. It gets only messages that its route takes.
+    pub binding: BindingKey,
+    /// Selects originals. With a state, those of the messages that have this state at the binding.
+    pub filter: MessageFilter,
+    /// Only the originals of these dead letters of the binding. The dead letters stay.
+    pub dead_letters: Option<Selection>,
+    /// At most this many messages per second.
+    pub rate: Option<NonZeroU32>,
+    /// Only run the steps, and count.
+    pub dry_run: bool,
+    /// The selection in words.
+    pub about: String,
+    /// What the caller needs to make this value again after a restart: see
+    /// [`InterruptedResend::request`]. It must have no time that counts from now.
+    pub request: serde_json::Value,
+}
+
+impl Control {
+    /// Starts a job that resends the messages that the archive has now, the oldest first. The job
+    /// lasts beyond a restart: see [`Control::interrupted_resends`].
+    ///
+    /// # Errors
+    ///
+    /// - [`ControlError::NoArchive`] or [`ControlError::NoSuchBinding`].
+    /// - [`ControlError::OnStandby`] if another replica sends the messages of the binding.
+    /// - [`ControlError::NotRecorded`] if the job cannot be saved.
+    /// - [`ControlError::Busy`] if no further job may run, or [`ControlError::Stopping`].
+    pub async fn resend(
+        &self,
+        resend: Resend,
+        observer: Arc<dyn JobObserver>,
+    ) -> Result<JobStatus, ControlError> {
+        let shared = self.running()?;
+        if shared.trail.archive().is_off() {
+            return Err(ControlError::NoArchive);
+        }
+        let binding = shared.topology.binding(&resend.binding);
+        let queue = binding
+            .ok_or(ControlError::NoSuchBinding)?
+            .queue_key
+            .clone();
+        if !resend.dry_run && !shared.sends_here(&queue) {
+            return Err(ControlError::OnStandby);
+        }
+        let record = ResendRecord::new(&queue, resend.request.clone());
+        shared
+            .start_resend(shared.new_id(), resend, (None, record), observer)
+            .await
+    }
+
+    /// Continues a resend behind its recorded position.
+    ///
+    /// # Errors
+    ///
+    /// [`ControlError::Busy`] if another replica was faster, or no further job may run.
+    /// [`ControlError::NotRecorded`] or [`ControlError::Stopping`].
+    pub async fn resume_resend(
+        &self,
+        interrupted: InterruptedResend,
+        resend: Resend,
+        observer: Arc<dyn JobObserver>,
+    ) -> Result<JobStatus, ControlError> {
+        let InterruptedResend { id, record } = interrupted;
+        let records = (Some(record.clone()), record);
+        self.running()?
+            .start_resend(id, resend, records, observer)
+            .await
+    }
+}
+
+impl ControlShared {
+    /// Whether this replica sends the messages of the binding with this queue.
+    fn sends_here(&self, queue: &BindingKey) -> bool {
+        let sink = self
+            .topology
+            .binding(queue)
+            .map(|it| it.config().spec.sink.clone());
+        // The status leaves out the sessions that wait for the lease.
+        self.store.sends(queue)
+            && sink.is_none_or(|sink| self.status.status().sinks.contains_key(&sink))
+    }
+
+    /// `stored` is the record that the store has now.
+    async fn start_resend(
+        self: &Arc<Self>,
+        id: JobId,
+        resend: Resend,
+        (stored, record): (Option<ResendRecord>, ResendRecord),
+        observer: Arc<dyn JobObserver>,
+    ) -> Result<JobStatus, ControlError> {
+        let task = JobTask::Resend {
+            binding: resend.binding.clone(),
+            about: resend.about.clone(),
+            dry_run: resend.dry_run,
+        };
+        let mut job = JobStatus::new(id, task);
+        record.restore(&mut job);
+        let queue = record.queue().ok_or(ControlError::NoSuchBinding)?;
+        let (cancelled, position) = (self.add_job(&job)?, record.position());
+        let state = self.recorder.get().filter(|_| !resend.dry_run);
+        let keeper = RecordKeeper::new(state.map(|it| it.state().clone()), id, record);
+        if let Err(error) = keeper.claim(stored).await {
+            self.jobs().retain(|(job, _)| job.id != id);
+            return Err(error);
+        }
+        let mut worker = ResendWorker::new(self, id, queue, &resend);
+        let shared = self.clone();
+        self.run_job(job.clone(), observer, async move {
+            let state = tokio::select! {
+                biased;
+                () = cancelled.cancelled() => JobState::Cancelled,
+                () = keeper.keep_alive() => JobState::Interrupted,
+                state = worker.run(resend, position, &keeper) => state,
+            };
+            let is_stopped = state != JobState::Done && shared.stopping.is_cancelled();
+            if is_stopped || state == JobState::Interrupted {
+                return JobState::Interrupted;
+            }
+            keeper.remove(&shared.given_up).await;
+            state
+        });
+        Ok(job)
+    }
+}

@@ -1,0 +1,169 @@
+//! Reads the originals of a resend, and runs the steps on them. This blocks a thread of its own.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bridge_core::{BindingKey, MessageId, OriginalRef, RedriveOrigin, StoredMessage};
+use bridge_trail::{ArchiveQuery, ArchivedMessage, GapCause, TrailGap, TrailPosition};
+use tokio::sync::mpsc;
+
+use crate::control::find::selects_original;
+use crate::control::{ControlError, ControlShared, MessageFilter};
+use crate::{BindingSpec, ReplayPolicy, RouteSpec, StepTrial};
+
+/// The names under which a job counts what it could not resend.
+pub(super) const FAILURES: [&str; 5] = [EXPIRED, STEP_FAILED, TOO_LARGE, NOT_ARCHIVED, DAMAGED];
+pub(super) const EXPIRED: &str = "expired";
+pub(super) const STEP_FAILED: &str = "step_failed";
+pub(super) const TOO_LARGE: &str = "too_large";
+pub(super) const NOT_ARCHIVED: &str = "not_archived";
+const DAMAGED: &str = "damaged_blocks";
+
+/// A batch ends with this many messages or bytes, or after this time. A crash repeats at most one.
+const BATCH_MESSAGES: usize = 256;
+const BATCH_BYTES: u64 = 1 << 20;
+const BATCH_TIME: Duration = Duration::from_millis(500);
+
+/// What the reader has found since its previous batch.
+#[derive(Debug, Default)]
+pub(super) struct ResendBatch {
+    /// For each selected original: its position, and the results of the steps or their error.
+    pub(super) originals: Vec<(TrailPosition, Result<Vec<StoredMessage>, String>)>,
+    /// The position after the batch.
+    pub(super) end: Option<TrailPosition>,
+    pub(super) looked_at: u64,
+    /// How much of the archive is read, from 0 to 100.
+    pub(super) percent: u8,
+    /// What could not be read, by the names of [`FAILURES`].
+    pub(super) failed: Vec<(&'static str, u64)>,
+    pub(super) notes: Vec<String>,
+    messages: usize,
+    bytes: u64,
+}
+
+/// The reading half of a resend.
+pub(super) struct OriginalReader {
+    pub(super) shared: Arc<ControlShared>,
+    pub(super) queue: BindingKey,
+    pub(super) filter: MessageFilter,
+    pub(super) query: ArchiveQuery,
+    /// The only originals that are wanted. Each is removed when it is found.
+    pub(super) wanted: Option<BTreeSet<MessageId>>,
+}
+
+impl ResendBatch {
+    fn add_gap(&mut self, gap: &TrailGap) {
+        if matches!(gap.cause, GapCause::Damaged(_)) {
+            self.failed.push((DAMAGED, 1));
+        }
+        self.notes.push(gap.in_archive());
+    }
+}
+
+impl OriginalReader {
+    /// Sends batches until the archive ends, or nobody receives them any more.
+    pub(super) fn run(mut self, batches: &mpsc::Sender<ResendBatch>) -> Result<(), ControlError> {
+        let (shared, query) = (self.shared.clone(), self.query.clone());
+        let unreadable = |error: io::Error| ControlError::Archive(error.to_string());
+        let (archive, mut batch) = (shared.trail.archive(), ResendBatch::default());
+        let is_resumed = query.after.is_some();
+        for gap in archive.coverage(&query).map_err(unreadable)?.1 {
+            batch.add_gap(&gap);
+        }
+        // The steps get a state of their own, so that they thin out the messages as they did live.
+        let trial = StepTrial::beside(&shared.queues.memory.steps);
+        let (mut scan, mut began) = (archive.scan(&query).map_err(unreadable)?, Instant::now());
+        let mut send_if_due = |batch: &mut ResendBatch, percent| {
+            batch.percent = percent;
+            let is_full = batch.messages >= BATCH_MESSAGES || batch.bytes >= BATCH_BYTES;
+            if is_full || began.elapsed() >= BATCH_TIME {
+                let sent = batches.blocking_send(std::mem::take(batch));
+                sent.map_err(|_| ControlError::Stopping)?;
+                began = Instant::now();
+            }
+            Ok::<_, ControlError>(())
+        };
+        while let Some(block) = scan.next_block().map_err(unreadable)? {
+            batch.looked_at += block.count;
+            block.gap.inspect(|gap| batch.add_gap(gap));
+            let topology = shared.topology.current();
+            let mut bindings = topology
+                .routes
+                .iter()
+                .flat_map(|route| route.bindings.iter().map(move |binding| (route, binding)));
+            let target = bindings.find(|(_, binding)| binding.queue_key == self.queue);
+            let (route, binding) = target.ok_or(ControlError::NoSuchBinding)?;
+            for (position, original) in block.messages {
+                if self.selects(route, &original) {
+                    let results = run_steps(&trial, route, binding, original);
+                    let sizes = results.iter().flatten().map(|it| it.message.size());
+                    batch.messages += sizes.clone().count().max(1);
+                    batch.bytes += sizes.sum::<u64>();
+                    batch.originals.push((position, results));
+                }
+                batch.end = Some(position);
+                send_if_due(&mut batch, scan.percent())?;
+            }
+            batch.end = Some(block.end);
+            send_if_due(&mut batch, scan.percent())?;
+        }
+        batch.percent = 100;
+        // After a restart, the originals before the position were not looked for.
+        if let Some(missing) = self.wanted.filter(|it| !it.is_empty() && !is_resumed) {
+            batch.failed.push((NOT_ARCHIVED, missing.len() as u64));
+        }
+        if let Some((count, error)) = self.filter.content.take_failures() {
+            (batch.notes).push(format!(
+                "the expression has failed on {count} messages, first with “{error}”"
+            ));
+        }
+        batches
+            .blocking_send(batch)
+            .map_err(|_| ControlError::Stopping)
+    }
+
+    fn selects(&mut self, route: &RouteSpec, original: &ArchivedMessage) -> bool {
+        self.wanted
+            .as_mut()
+            .is_none_or(|wanted| wanted.remove(&original.id))
+            && route.takes_archived(original)
+            && !(original.is_replay && route.retained_replays == ReplayPolicy::Skip)
+            && selects_original(&self.filter, [route], original)
+            && (self.wanted.is_none() || self.filter.content.has_text(&original.message))
+    }
+}
+
+/// The messages that the binding gets for an original. They get their ids when they are queued.
+fn run_steps(
+    trial: &StepTrial,
+    route: &RouteSpec,
+    binding: &BindingSpec,
+    original: ArchivedMessage,
+) -> Result<Vec<StoredMessage>, String> {
+    let ArchivedMessage {
+        id,
+        received,
+        message,
+        ..
+    } = original;
+    let key = route.trail_key.as_ref().and_then(|key| key.of(&message));
+    let stored = StoredMessage {
+        // With a cause, a message never replaces a newer retained value (I08).
+        cause: Some(RedriveOrigin { id, redrives: 0 }),
+        original: Some(Arc::new(OriginalRef {
+            id,
+            key,
+            is_resent: true,
+        })),
+        ..StoredMessage::new(id, route.source.clone(), received, message)
+    };
+    let now = Duration::from_millis(received.as_millis());
+    let run = trial.run(route, binding, usize::MAX, &stored, now);
+    if let Some(failure) = run.failure {
+        return Err(failure);
+    }
+    let results = run.messages(&stored, &|| MessageId::new(received, rand::random()));
+    Ok(results.into_iter().map(Arc::unwrap_or_clone).collect())
+}

@@ -1,0 +1,339 @@
+//! Puts the messages of a resend into the queue, no faster than the destination takes them. So a live
+//! message waits behind only a few of them.
+
+use std::num::NonZeroU32;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{BindingKey, MessageIds, StoredMessage};
+use bridge_trail::{ArchiveQuery, TrailPosition};
+use futures_util::FutureExt as _;
+use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+
+use super::reader::{EXPIRED, OriginalReader, ResendBatch, STEP_FAILED, TOO_LARGE};
+use super::record::RecordKeeper;
+use super::{Resend, selection};
+use crate::control::job::outcomes::OutcomeWatch;
+use crate::control::job::{JobId, JobState, JobStatus};
+use crate::control::{ControlError, ControlShared, EntryOutcome, inject};
+use crate::delivery::binding::{self, InjectError, RunningBinding};
+
+/// How many messages of the job may be in the queue: at least the first number, or two batches of
+/// the binding, and at most the second.
+const WINDOW: (usize, usize) = (32, 1_024);
+/// The window grows while messages leave the queue within this time, and otherwise shrinks.
+const TARGET_LATENCY: Duration = Duration::from_millis(250);
+/// How often a job that waits looks at its binding again.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// A job counts as held up when it has waited this long for one message.
+const HELD_UP_AFTER: Duration = Duration::from_secs(2);
+/// A slow job saves its position this often, also within a batch.
+const SAVE_INTERVAL: Duration = Duration::from_secs(1);
+const MAX_NOTES: usize = 10;
+/// A job with a rate makes up for at most this much lost time.
+const MAX_BURST: Duration = Duration::from_millis(100);
+
+/// The writing half of a resend.
+pub(super) struct ResendWorker {
+    shared: Arc<ControlShared>,
+    id: JobId,
+    queue: BindingKey,
+    dry_run: bool,
+    rate: Option<NonZeroU32>,
+    /// When the rate allows the next message.
+    next_at: Instant,
+    ids: MessageIds,
+    window: usize,
+    outcomes: OutcomeWatch,
+    /// Each one signals that a message is durable.
+    unstored: Vec<oneshot::Receiver<()>>,
+    saved_at: Instant,
+}
+
+impl ResendWorker {
+    pub(super) fn new(
+        shared: &Arc<ControlShared>,
+        id: JobId,
+        queue: BindingKey,
+        resend: &Resend,
+    ) -> Self {
+        Self {
+            shared: shared.clone(),
+            id,
+            queue,
+            dry_run: resend.dry_run,
+            rate: resend.rate,
+            next_at: Instant::now(),
+            ids: MessageIds::new(rand::random()),
+            window: WINDOW.0,
+            outcomes: OutcomeWatch::new(shared, id),
+            unstored: Vec::new(),
+            saved_at: Instant::now(),
+        }
+    }
+
+    /// Resends the messages behind `after`. The future can be dropped at any time.
+    pub(super) async fn run(
+        &mut self,
+        resend: Resend,
+        after: Option<TrailPosition>,
+        keeper: &RecordKeeper,
+    ) -> JobState {
+        match self.resend_all(resend, after, keeper).await {
+            Ok(()) => JobState::Done,
+            Err(ControlError::OnStandby | ControlError::Stopping) => JobState::Interrupted,
+            Err(failure) => JobState::Failed(failure),
+        }
+    }
+
+    async fn resend_all(
+        &mut self,
+        resend: Resend,
+        after: Option<TrailPosition>,
+        keeper: &RecordKeeper,
+    ) -> Result<(), ControlError> {
+        let (shared, started) = (self.shared.clone(), self.id.created_at());
+        let wanted =
+            selection::originals(&shared, &self.binding()?.key(), &resend, started).await?;
+        if !shared.flush_archive().await {
+            self.note(vec![
+                "the messages of the last seconds may be missing, because the archive is slow"
+                    .to_owned(),
+            ]);
+        }
+        let mut query = ArchiveQuery {
+            oldest_first: true,
+            after,
+            ..resend.filter.archive_query()
+        };
+        let mut last = started;
+        if let Some(wanted) = &wanted {
+            let span = wanted.first().zip(wanted.last());
+            let Some((first, latest)) = span else {
+                return Ok(());
+            };
+            // The reader has to see each wanted original, or it would count as not archived.
+            (query.since, query.text) = (query.since.max(Some(first.created_at())), None);
+            last = latest.created_at();
+        }
+        let end = last.after(Duration::from_millis(1));
+        query.until = Some(query.until.map_or(end, |until| until.min(end)));
+        let wanted = wanted.map(|mut wanted| {
+            wanted.retain(|id| resend.filter.which.matches_message(*id, [None; 2]));
+            wanted
+        });
+        let reader = OriginalReader {
+            shared,
+            queue: self.queue.clone(),
+            filter: resend.filter,
+            query,
+            wanted,
+        };
+        let (sender, mut batches) = mpsc::channel(1);
+        let reading = spawn_blocking(move || reader.run(&sender));
+        while let Some(batch) = batches.recv().await {
+            self.resend_batch(batch, keeper).await?;
+        }
+        reading
+            .await
+            .map_err(|failure| ControlError::Failed(failure.to_string()))??;
+        self.outcomes.finish(&self.queue).await;
+        Ok(())
+    }
+
+    async fn resend_batch(
+        &mut self,
+        batch: ResendBatch,
+        keeper: &RecordKeeper,
+    ) -> Result<(), ControlError> {
+        self.change(|job| {
+            job.looked_at += batch.looked_at;
+            job.among = job.looked_at * 100 / u64::from(batch.percent.max(1));
+        });
+        self.note(batch.notes);
+        for (position, results) in batch.originals {
+            let failure = match results {
+                Ok(messages) => self.resend_original(messages).await?,
+                Err(error) => {
+                    self.change(|job| {
+                        let is_first = !job.failed.contains_key(STEP_FAILED);
+                        job.notes.extend(
+                            is_first.then(|| format!("the first failure of a step: “{error}”")),
+                        );
+                    });
+                    Some(STEP_FAILED)
+                }
+            };
+            self.change(|job| {
+                job.matched += 1;
+                if let Some(name) = failure {
+                    *job.failed.entry(name).or_default() += 1;
+                }
+            });
+            if self.saved_at.elapsed() >= SAVE_INTERVAL {
+                self.save(position, keeper).await?;
+            }
+        }
+        for (name, count) in batch.failed {
+            self.change(|job| *job.failed.entry(name).or_default() += count);
+        }
+        match batch.end {
+            Some(end) => self.save(end, keeper).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Queues the results of the steps for one original. Returns why that is impossible.
+    async fn resend_original(
+        &mut self,
+        messages: Vec<StoredMessage>,
+    ) -> Result<Option<&'static str>, ControlError> {
+        let binding = self.binding()?;
+        let max_bytes = binding.config().spec.queue.max_bytes;
+        for stored in &messages {
+            let expiry = stored.message.properties.message_expiry;
+            if binding.lane().time().has_expired(stored.received, expiry) {
+                return Ok(Some(EXPIRED));
+            }
+            if stored.message.size() > max_bytes {
+                return Ok(Some(TOO_LARGE));
+            }
+        }
+        let count = messages.len() as u64;
+        if self.dry_run {
+            self.change(|job| job.outcomes.queued += count);
+        } else {
+            for stored in messages {
+                self.put(stored).await?;
+            }
+        }
+        self.change(|job| job.done += u64::from(count > 0));
+        Ok(None)
+    }
+
+    /// Puts one message into the queue, as soon as the rate, the window and the queue allow it.
+    async fn put(&mut self, mut stored: StoredMessage) -> Result<(), ControlError> {
+        if let Some(rate) = self.rate {
+            let earliest = Instant::now()
+                .checked_sub(MAX_BURST)
+                .unwrap_or(self.next_at);
+            if self.next_at > Instant::now() {
+                sleep_until(self.next_at).await;
+            }
+            self.next_at = self.next_at.max(earliest) + Duration::from_secs(1) / rate.get();
+        }
+        let (began, mut is_held_up) = (Instant::now(), false);
+        loop {
+            let binding = self.binding()?;
+            stored.id = self.ids.next(self.shared.clock.wall());
+            let Err(by) = self.try_put(&binding, &stored) else {
+                if is_held_up {
+                    self.change(|job| job.held_up.clear());
+                }
+                return Ok(());
+            };
+            if began.elapsed() >= HELD_UP_AFTER {
+                if !self.shared.sends_here(&self.queue) {
+                    return Err(ControlError::OnStandby);
+                }
+                if binding.usage().waiting() == 0 {
+                    self.outcomes.clear();
+                }
+                self.shared.hold_up_job(self.id, &binding.key(), by);
+                is_held_up = true;
+            }
+            match timeout(POLL_INTERVAL, self.outcomes.next()).await {
+                Ok(Some(took)) => self.adapt_window(&binding, took),
+                Ok(None) => sleep(POLL_INTERVAL).await,
+                Err(_) => {}
+            }
+        }
+    }
+
+    fn try_put(
+        &mut self,
+        binding: &Arc<RunningBinding>,
+        stored: &StoredMessage,
+    ) -> Result<(), EntryOutcome> {
+        while let Some(Some(took)) = self.outcomes.next().now_or_never() {
+            self.adapt_window(binding, took);
+        }
+        // While nothing is sent, live messages wait anyway.
+        let window = if binding.is_sending() {
+            self.window
+        } else {
+            WINDOW.1
+        };
+        let batch = binding.config().spec.envelope.batch;
+        let window = window.max(batch.map_or(0, |it| 2 * usize::from(it.max_messages)));
+        if self.outcomes.len() >= window {
+            return Err(EntryOutcome::DestinationBehind);
+        }
+        if !binding.leaves_room(stored.message.size()) && binding.usage().queue.entries > 0 {
+            return Err(EntryOutcome::QueueFull);
+        }
+        // The batches limit the memory, so the message needs no share of it.
+        let share = Arc::new(Semaphore::new(1)).try_acquire_owned();
+        let (tokens, is_stored) = inject::tokens(share.map_err(|_| EntryOutcome::Stopping)?, 1);
+        let watched = binding.watch(stored.id);
+        let to = tokens.into_iter().map(|token| (binding.clone(), token));
+        binding::inject(&Arc::new(stored.clone()), to.collect()).map_err(|error| match error {
+            InjectError::Full => EntryOutcome::QueueFull,
+            InjectError::StoreFails => EntryOutcome::StoreFailed(None),
+        })?;
+        self.outcomes.add(watched);
+        self.unstored.push(is_stored);
+        Ok(())
+    }
+
+    /// A message has left the queue after the time `took`.
+    fn adapt_window(&mut self, binding: &RunningBinding, took: Duration) {
+        let is_fast = took < TARGET_LATENCY + binding.config().spec.envelope.linger();
+        let window = if is_fast {
+            self.window + 1
+        } else {
+            self.window - 1
+        };
+        self.window = window.clamp(WINDOW.0, WINDOW.1);
+    }
+
+    /// Waits until the queued messages are durable, and records that the job is past `position`.
+    async fn save(
+        &mut self,
+        position: TrailPosition,
+        keeper: &RecordKeeper,
+    ) -> Result<(), ControlError> {
+        for is_stored in self.unstored.drain(..) {
+            is_stored.await.map_err(|_| ControlError::Stopping)?;
+        }
+        let mut status = None;
+        self.change(|job| status = Some(job.clone()));
+        if let Some(job) = status {
+            keeper.save(position, &job).await;
+        }
+        self.saved_at = Instant::now();
+        Ok(())
+    }
+
+    fn binding(&self) -> Result<Arc<RunningBinding>, ControlError> {
+        let binding = self.shared.topology.binding(&self.queue);
+        let binding = binding.filter(|binding| binding.queue_key == self.queue);
+        binding.ok_or(ControlError::NoSuchBinding)
+    }
+
+    fn note(&self, notes: Vec<String>) {
+        self.change(|job| {
+            for note in notes {
+                if job.notes.len() < MAX_NOTES && !job.notes.contains(&note) {
+                    job.notes.push(note);
+                }
+            }
+        });
+    }
+
+    fn change(&self, change: impl FnOnce(&mut JobStatus)) {
+        self.shared.change_job(self.id, change);
+    }
+}

@@ -1,0 +1,69 @@
+//! Chooses what a source of events learns from a check. It learns nothing that is only about the
+//! routes of events, because each event could then cause the next one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bridge_core::{BindingKey, LinkState, Name, SourceState};
+
+use super::RuntimeStatus;
+use crate::telemetry::condition::{Condition, ConditionKey};
+use crate::telemetry::events::{EventSource, SinkConnection};
+use crate::topology::Topology;
+use crate::{ReplayPolicy, RouteSpec};
+
+/// Gives `source` the present conditions and the states of the sessions. `is_events` says whether a
+/// session is a source of events.
+pub(super) fn feed(
+    source: &EventSource,
+    is_events: &dyn Fn(&Name) -> bool,
+    topology: &Topology,
+    status: &RuntimeStatus,
+    mut conditions: BTreeMap<ConditionKey, Condition>,
+) {
+    let routes = topology.routes.iter();
+    let (of_events, others): (Vec<_>, Vec<_>) = routes.partition(|it| is_events(&it.source));
+    let is_of_events = |key: &BindingKey| of_events.iter().any(|route| route.name == key.route);
+    conditions.retain(|_, it| it.bindings.is_empty() || !it.bindings.iter().all(is_of_events));
+    source.set_conditions(conditions);
+
+    let sinks = others
+        .iter()
+        .flat_map(|route| &route.bindings)
+        .map(|it| &it.sink);
+    let sessions: BTreeSet<_> = others
+        .iter()
+        .map(|route| &route.source)
+        .chain(sinks)
+        .collect();
+    // A session that waits for the lease has no state here. The active replica publishes it.
+    let states = sessions.into_iter().filter_map(|name| {
+        let reads = status.sources.get(name).map(|it| *it != SourceState::Down);
+        let writes = status.sinks.get(name).map(|it| *it != LinkState::Down);
+        Some((name.clone(), reads.into_iter().chain(writes).min()?))
+    });
+    let own = of_events.iter().filter(|route| {
+        route.source == *source.session() && route.retained_replays != ReplayPolicy::Skip
+    });
+    let receivers = own.flat_map(|route| connections(route, topology, status));
+    source.set_sessions(states.collect(), receivers.collect());
+}
+
+/// The connection of each binding of `route` that is connected. Only the connections of MQTT are
+/// told apart, because only they have a will, which replaces a state.
+fn connections<'a>(
+    route: &'a RouteSpec,
+    topology: &'a Topology,
+    status: &'a RuntimeStatus,
+) -> impl Iterator<Item = (BindingKey, Option<SinkConnection>)> {
+    route.keys().zip(&route.bindings).filter_map(|(key, spec)| {
+        if spec.envelope.order_by.is_some() {
+            return Some((key, None));
+        }
+        let LinkState::Up { epoch, .. } = *status.sinks.get(&spec.sink)? else {
+            return None;
+        };
+        let sink = Arc::downgrade(topology.sinks.get(&spec.sink)?);
+        Some((key, Some(SinkConnection { sink, epoch })))
+    })
+}

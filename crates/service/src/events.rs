@@ -1,0 +1,245 @@
+//! The transport `bridge://events`: the bridge's own events, as an entry of the registry.
+
+use std::num::NonZeroU16;
+use std::sync::Arc;
+
+use bridge_config::{Cursor, Schema};
+use bridge_core::{
+    BoxFuture, Clock, Delivery, Envelope, Name, Outgoing, Permit, Source, SourceState,
+    SourceWindow, TopicFilter, UnsettledMessages,
+};
+use bridge_runtime::{EVENT_FILTERS, EventHub, EventSource};
+use bridge_transport_kit::{
+    BindingTarget, BridgeContext, ConfiguredSession, DesiredSubscriptions, NoLocal, ProbeOptions,
+    ProbeReport, Roles, RouteContext, Session, SessionInfo, SessionReader, SessionSection,
+    SessionState, SessionStats, SessionUse, SessionWriter, Side, SourceUse, TransportProvider,
+};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+/// The only URL of the transport.
+pub(crate) const URL: &str = "bridge://events";
+
+/// The transport.
+#[derive(Debug)]
+pub(crate) struct EventTransport;
+
+/// The events of the bridge itself, as a source: conditions, the states of sessions, and dead letters.
+#[derive(Deserialize, JsonSchema)]
+struct EventSessionSection {
+    /// Always `bridge://events`.
+    url: String,
+}
+
+/// A session of the transport. [`EventSession::start`] starts its reader.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct EventSession {
+    name: Name,
+    bridge: Name,
+    replica: String,
+}
+
+#[derive(Debug)]
+struct EventReader(Arc<EventSource>);
+
+// === impl EventTransport ===
+
+impl TransportProvider for EventTransport {
+    fn schemes(&self) -> Vec<&'static str> {
+        vec!["bridge"]
+    }
+
+    fn session_schema(&self) -> Schema {
+        Schema::of::<EventSessionSection>()
+    }
+
+    fn binding_schema(&self) -> Schema {
+        Schema::of_named([])
+    }
+
+    fn check_source(&self, source: &SourceUse<'_>) {
+        let known: Vec<_> = EVENT_FILTERS
+            .iter()
+            .flat_map(|it| TopicFilter::parse(it))
+            .collect();
+        for (filter, item) in &source.filters {
+            if filter.share_group().is_some() {
+                item.error(
+                    "events cannot be shared: each replica has its own",
+                    "remove `$share/<group>/`",
+                );
+            } else if !known.iter().any(|known| known.overlaps(filter)) {
+                item.error(
+                    "no event has such a topic",
+                    "the topics are conditions/<severity>/<type>, sessions/<session> and \
+                     dead-letters/<route>/<binding>/<topic>",
+                );
+            }
+        }
+        source.section.no_effect("unpack", "events are no bundles");
+    }
+
+    fn read_binding(
+        &self,
+        section: &Cursor<'_>,
+        _: &RouteContext<'_>,
+        _: Envelope,
+    ) -> Option<BindingTarget> {
+        section.at("session").reject(
+            format_args!("`{URL}` is only a source"),
+            "use this session in `from`, and another one here",
+        )
+    }
+
+    fn read_sessions(
+        &'static self,
+        sessions: &[&SessionSection<'_>],
+        bridge: &BridgeContext<'_>,
+    ) -> Vec<(Name, ConfiguredSession)> {
+        let read = |session: &&SessionSection<'_>| {
+            let fields: EventSessionSection = session.section.parse_part()?;
+            if fields.url != URL {
+                return (session.section.at("url"))
+                    .reject("the bridge has no such source", &format!("write `{URL}`"));
+            }
+            let configured = ConfiguredSession {
+                session: Arc::new(EventSession {
+                    name: session.name.clone(),
+                    bridge: bridge.id?.clone(),
+                    replica: bridge.instance.to_owned(),
+                }),
+                identity: None,
+                servers: vec![URL.to_owned()],
+                default_window: NonZeroU16::MIN,
+                no_local: NoLocal::Unavailable,
+                echoes: None,
+            };
+            Some((session.name.clone(), configured))
+        };
+        sessions.iter().filter_map(read).collect()
+    }
+}
+
+// === impl EventSession ===
+
+impl EventSession {
+    pub(crate) fn start(
+        &self,
+        hub: &EventHub,
+        usage: &SessionUse,
+        clock: Arc<dyn Clock>,
+    ) -> Arc<dyn SessionReader> {
+        let source = hub.open(
+            self.name.clone(),
+            (self.bridge.clone(), self.replica.clone()),
+            clock,
+        );
+        source.subscribe(filters(&usage.wanted));
+        Arc::new(EventReader(source))
+    }
+}
+
+impl Session for EventSession {
+    fn info(&self, _: Roles) -> SessionInfo {
+        SessionInfo {
+            transport: "events",
+            urls: vec![URL.to_owned()],
+            ..SessionInfo::default()
+        }
+    }
+
+    fn keeps(&self, _: Side, _: &SessionUse, (new, _): (&dyn Session, &SessionUse)) -> bool {
+        new.downcast_ref() == Some(self)
+    }
+
+    /// Only the service has the events.
+    fn start_reader(
+        &self,
+        _: &SessionUse,
+        _: Arc<dyn Clock>,
+        _: Option<Arc<dyn Permit>>,
+        _: SessionState,
+    ) -> Option<Arc<dyn SessionReader>> {
+        None
+    }
+
+    fn start_writer(
+        &self,
+        _: &SessionUse,
+        _: Arc<dyn Clock>,
+        _: Option<Arc<dyn Permit>>,
+    ) -> Option<Arc<dyn SessionWriter>> {
+        None
+    }
+
+    fn probe<'a>(
+        &'a self,
+        _: &'a SessionUse,
+        _: &'a [Outgoing],
+        _: ProbeOptions,
+    ) -> BoxFuture<'a, Vec<ProbeReport>> {
+        Box::pin(async { Vec::new() })
+    }
+}
+
+// === impl EventReader ===
+
+impl Source for EventReader {
+    fn next(&self) -> BoxFuture<'_, Option<Delivery>> {
+        Box::pin(self.0.next())
+    }
+
+    fn state(&self) -> SourceState {
+        SourceState::Subscribed
+    }
+
+    fn redelivers(&self) -> bool {
+        false
+    }
+
+    fn limit_memory(&self, bytes: u64, reserve: u64) {
+        self.0.limit_memory(bytes + reserve);
+    }
+
+    /// Nobody waits for an acknowledgement, so no event has to be written early.
+    fn window(&self) -> SourceWindow {
+        SourceWindow {
+            messages: u16::MAX.into(),
+            is_declared: true,
+            ..SourceWindow::default()
+        }
+    }
+
+    fn begin_drain(&self) -> UnsettledMessages {
+        self.0.close();
+        UnsettledMessages::Lost
+    }
+
+    fn close(&self) -> BoxFuture<'_, ()> {
+        self.0.close();
+        Box::pin(async {})
+    }
+}
+
+impl SessionReader for EventReader {
+    fn stats(&self) -> SessionStats {
+        SessionStats {
+            connected: true,
+            dropped_overflow: self.0.lost(),
+            ..SessionStats::default()
+        }
+    }
+
+    fn resubscribe(&self, wanted: DesiredSubscriptions) -> BoxFuture<'_, ()> {
+        self.0.subscribe(filters(&wanted));
+        Box::pin(async {})
+    }
+}
+
+fn filters(wanted: &DesiredSubscriptions) -> Vec<TopicFilter> {
+    wanted
+        .subscriptions
+        .iter()
+        .map(|it| it.filter.clone())
+        .collect()
+}
