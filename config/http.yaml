@@ -2,6 +2,7 @@
 # The chapter docs/src/http.md explains it. Fields in comments show their default, or an example.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
+archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7 }

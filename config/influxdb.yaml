@@ -1,6 +1,7 @@
 # Writes each reading as a point to InfluxDB. The recipe docs/src/to-influxdb.md explains it.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
+archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7-influxdb }

@@ -1,6 +1,7 @@
 # Runs beside the broker in the cloud. It unpacks the bundles of metered-plant.yaml, and publishes their messages there.
 bridge: { id: unpacker }
 data_dir: /var/lib/bridge
+archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
   cloud: { url: "mqtt://localhost:1884", client_id: unpacker }

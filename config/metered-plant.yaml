@@ -2,6 +2,7 @@
 # The recipe docs/src/metered-line.md explains both.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
+archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7-metered }

@@ -25,7 +25,7 @@ limits:
   # The memory for everything that grows with messages, topics and routes. The program itself needs up to 32 MiB more.
   # The default is half of the limit of the container or service, or else a quarter of the memory of the machine.
   memory: 128 MiB
-  # The disk space for the journal and the trail in `data_dir`. The default, and the most that they get, is nine tenths of
+  # The disk space for the journal, the trail and the archive in `data_dir`. The default, and the most that they get, is nine tenths of
   # what other files leave of the volume.
   disk: 2 GiB
 
@@ -72,6 +72,14 @@ trail:
   #   binding: telemetry/cloud
   #   topic: bridge/checkpoints
   #   every: 5m
+
+# The archive: each received message as it came, for `mqtt-bridge find --text` and `mqtt-bridge resend`. It is where the
+# trail is, and needs it. Without this section, only the routes that have such a section of their own are archived.
+archive:
+  # How long the bridge keeps a message.
+  keep: 24h
+  # The disk space for the messages. The bridge deletes the oldest ones first.
+  max_bytes: 1 GiB
 
 # How long a stop waits until all received messages are settled. The source keeps the others, and delivers them again
 # after the next start. Messages of QoS 0 and of an ephemeral session are lost.
@@ -299,6 +307,16 @@ sessions:
       online: online
       offline: offline
 
+    # Instead of `status`: only a retained last will. The bridge also publishes it when it stops. A route of events
+    # publishes the other values of the topic.
+    # will:
+    #   topic: bridges/plant-7/uplink
+    #   payload: "0"
+
+  # The bridge's own events, as a source for routes: conditions, the states of sessions, and dead letters.
+  # events:
+  #   url: bridge://events
+
   cloud:
     # If the bridge cannot reach the first broker, it tries the next one, and so on.
     url:
@@ -411,8 +429,11 @@ routes:
     delivery: store_and_forward
 
     # Where a message has the value by which `mqtt-bridge find --key` finds it: the name of a header (in MQTT 5: a user
-    # property), or a field of the payload. The trail records this value. Example; by default there is none.
+    # property), or a field of the received payload. The trail records this value. Example; by default there is none.
     trail_key: .order.id
+
+    # `off` keeps the messages of this route out of the archive. A section like the one at the top puts them in.
+    # archive: off
 
     # true: the route unsubscribes and delivers what waits. Delete it when the bridge reports `removable`.
     retired: false

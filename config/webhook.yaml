@@ -1,6 +1,7 @@
 # Sends one message to a chat when a temperature rises above 80 °C. The recipe docs/src/alarms.md explains it.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
+archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7-alarms }

@@ -137,6 +137,51 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+  "/api/v1/bindings/{route}/{binding}/resend":
+    post:
+      tags:
+      - jobs
+      summary: >-
+        Send messages of the archive to this binding again, through its present steps,
+        the oldest first.
+      description: |-
+        The job takes only messages that the route takes, and reaches no other binding. It replaces no
+        newer retained value, and continues after a restart; then a few messages may come twice.
+      operationId: resend
+      parameters:
+      - name: route
+        in: path
+        description: The name of the route
+        required: true
+        schema:
+          type: string
+        example: telemetry
+      - name: binding
+        in: path
+        description: The name of the binding
+        required: true
+        schema:
+          type: string
+        example: cloud
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/ResendRequest"
+        required: true
+      responses:
+        "202":
+          description: The job has begun
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/JobView"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
   "/api/v1/bindings/{route}/{binding}/resume":
     post:
       tags:
@@ -462,6 +507,78 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+  /api/v1/dead-letters/groups:
+    get:
+      tags:
+      - dead letters
+      summary: >-
+        Count the dead letters that match a filter by binding and reason, each with its
+        most frequent topics.
+      operationId: groups
+      parameters:
+      - name: route
+        in: query
+        description: The name of the route.
+        required: false
+        schema:
+          type: string
+      - name: binding
+        in: query
+        description: The name of the binding.
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: The reason why the message was given up.
+        required: false
+        schema:
+          type: string
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source.
+        required: false
+        schema:
+          type: string
+      - name: contains
+        in: query
+        description: A text that the topic at the source contains.
+        required: false
+        schema:
+          type: string
+      - name: since
+        in: query
+        description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        required: false
+        schema:
+          type: string
+      - name: until
+        in: query
+        description: Given up before this time, or longer ago than this age.
+        required: false
+        schema:
+          type: string
+      - name: message_id
+        in: query
+        description: >-
+          The id of the message. Each binding that has given it up has its own dead
+          letter.
+        required: false
+        schema:
+          type: string
+      responses:
+        "200":
+          description: The groups
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/DeadLetterGroupList"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
   /api/v1/dead-letters/import:
     post:
       tags:
@@ -692,8 +809,8 @@ paths:
       tags:
       - jobs
       summary: >-
-        List the latest jobs, the newest first. A restart of the bridge clears this
-        list.
+        List the latest jobs, the newest first. After a restart of the bridge, the list
+        has only the resends that continue.
       operationId: jobs
       responses:
         "200":
@@ -767,6 +884,9 @@ paths:
       summary: |-
         Find messages at each of their bindings. The waiting messages come first, and then those that
         have left the bridge, the latest first.
+      description: |-
+        A search with `text` or `where` needs the role reader, and the audit log records each page. A page
+        takes about a second; to cancel the search, do not ask for the next one.
       operationId: find
       parameters:
       - name: topic
@@ -782,9 +902,29 @@ paths:
         required: false
         schema:
           type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
       - name: id
         in: query
-        description: The id of the message. This also finds messages that were redriven from it.
+        description: >-
+          The id of the message. This also finds the messages that steps, a redrive or a
+          resend have made from it.
         required: false
         schema:
           type: string
@@ -1553,6 +1693,12 @@ components:
       - deferred
       - dead_letters
       properties:
+        archive_begins:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: How far back the archive reaches; absent without one.
         bindings:
           type: integer
           description: The number of bindings.
@@ -1655,8 +1801,8 @@ components:
           - "null"
           format: int64
           description: >-
-            The budget for the journal and the trail; absent if the messages wait in a
-            database.
+            The budget for the journal, the trail and the archive; absent if the messages
+            wait in a database.
           minimum: 0
         disk_used_bytes:
           type:
@@ -1802,6 +1948,65 @@ components:
               `before_steps` if a redrive runs the steps, `invalid_bundle` for a bundle that could not be
               unpacked. Absent if the message can be sent as it is.
       description: One dead letter with its payload.
+    DeadLetterGroupList:
+      type: object
+      description: Dead letters by binding and reason.
+      required:
+      - items
+      - is_complete
+      properties:
+        is_complete:
+          type: boolean
+          description: Whether the groups have every dead letter that matches the filter.
+        items:
+          type: array
+          items:
+            $ref: "#/components/schemas/DeadLetterGroupView"
+          description: The largest group first.
+    DeadLetterGroupView:
+      type: object
+      description: The dead letters of one binding that have the same reason.
+      required:
+      - route
+      - binding
+      - reason
+      - count
+      - read
+      - topics
+      properties:
+        binding:
+          type: string
+          description: The binding.
+        count:
+          type: integer
+          format: int64
+          description: How many there are.
+          minimum: 0
+        originals:
+          type:
+          - string
+          - "null"
+          description: |-
+            If some are results of steps: whether their originals are `archived`, `partly_archived` or
+            `not_kept`.
+        read:
+          type: integer
+          format: int64
+          description: >-
+            How many of them were read. The other fields are about these, which are the
+            newest.
+          minimum: 0
+        reason:
+          type: string
+          description: The reason.
+        route:
+          type: string
+          description: The route.
+        topics:
+          type: array
+          items:
+            $ref: "#/components/schemas/TopicCount"
+          description: The five most frequent topics at the source.
     DeadLetterPage:
       type: object
       description: One page of a list.
@@ -1977,6 +2182,18 @@ components:
         message_id:
           type: string
           description: The id of the message.
+        original:
+          type:
+          - string
+          - "null"
+          description: "With `original_id`: `archived` or `not_kept`, if that is known."
+        original_id:
+          type:
+          - string
+          - "null"
+          description: |-
+            The id of the received message, if the dead letter is a result of steps. A redrive sends the
+            same result again; a resend runs the present steps on the original.
         payload_bytes:
           type: integer
           format: int64
@@ -2136,7 +2353,7 @@ components:
           description: The name of the binding.
         by:
           type: string
-          description: "`queue_full` or `store_failed`."
+          description: "`queue_full`, `store_failed` or `destination_behind`."
         route:
           type: string
           description: The name of the route.
@@ -2145,7 +2362,7 @@ components:
           format: date-time
           description: >-
             Since when nothing has moved there. After ten minutes, the rest counts as
-            failed.
+            failed; a resend keeps waiting.
     HistoryView:
       type: object
       description: The last hours of the bridge.
@@ -2297,6 +2514,43 @@ components:
           - string
           - "null"
           description: "With `wait`: `delivered`, `refused`, `deferred`, `dropped`, or `queued` if it still waits."
+    JobOutcomesView:
+      type: object
+      description: >-
+        What became of the messages that a job has put into a queue. The others still
+        waited there when it ended.
+      required:
+      - queued
+      - delivered
+      - refused
+      - deferred
+      - dropped
+      properties:
+        deferred:
+          type: integer
+          format: int64
+          description: How many were refused, and are retried.
+          minimum: 0
+        delivered:
+          type: integer
+          format: int64
+          description: How many of them the destination has accepted.
+          minimum: 0
+        dropped:
+          type: integer
+          format: int64
+          description: How many a step or a policy has dropped.
+          minimum: 0
+        queued:
+          type: integer
+          format: int64
+          description: How many messages it has put into a queue, or would put there.
+          minimum: 0
+        refused:
+          type: integer
+          format: int64
+          description: How many have become dead letters.
+          minimum: 0
     JobView:
       type: object
       description: A job and its progress.
@@ -2315,17 +2569,24 @@ components:
       properties:
         about:
           type: string
-          description: The selected dead letters, in words.
+          description: The selected messages, in words.
         among:
           type: integer
           format: int64
-          description: How many dead letters it has to check.
+          description: >-
+            How many dead letters it has to check; for a resend, about how many archived
+            messages.
           minimum: 0
         done:
           type: integer
           format: int64
-          description: How many of the matching ones it has moved or deleted.
+          description: |-
+            How many of the matching ones it has moved, deleted or resent. The steps of a resend have dropped
+            those that are neither here nor in `failed`.
           minimum: 0
+        dry_run:
+          type: boolean
+          description: Whether it only counts what it would do.
         ended:
           type:
           - string
@@ -2353,7 +2614,7 @@ components:
           description: The id of the job.
         kind:
           type: string
-          description: "`redrive`, `delete` or `purge`. A purge also counts waiting messages."
+          description: "`redrive`, `delete`, `purge` or `resend`. A purge also counts waiting messages."
         looked_at:
           type: integer
           format: int64
@@ -2364,13 +2625,25 @@ components:
           format: int64
           description: How many of the checked ones match its filter.
           minimum: 0
+        notes:
+          type: array
+          items:
+            type: string
+          description: >-
+            Why it has failed, and what else an operator should know, such as gaps in the
+            archive.
+        outcomes:
+          $ref: "#/components/schemas/JobOutcomesView"
+          description: What became of its messages.
         started:
           type: string
           format: date-time
           description: When it began.
         state:
           type: string
-          description: "`running`, `done`, `cancelled` or `failed`."
+          description: |-
+            `running`, `done`, `cancelled` or `failed`. A resend that is `interrupted` continues at the next
+            start, or at another replica.
     List_BindingView:
       type: object
       description: A complete list.
@@ -2615,17 +2888,24 @@ components:
             properties:
               about:
                 type: string
-                description: The selected dead letters, in words.
+                description: The selected messages, in words.
               among:
                 type: integer
                 format: int64
-                description: How many dead letters it has to check.
+                description: >-
+                  How many dead letters it has to check; for a resend, about how many archived
+                  messages.
                 minimum: 0
               done:
                 type: integer
                 format: int64
-                description: How many of the matching ones it has moved or deleted.
+                description: |-
+                  How many of the matching ones it has moved, deleted or resent. The steps of a resend have dropped
+                  those that are neither here nor in `failed`.
                 minimum: 0
+              dry_run:
+                type: boolean
+                description: Whether it only counts what it would do.
               ended:
                 type:
                 - string
@@ -2653,7 +2933,7 @@ components:
                 description: The id of the job.
               kind:
                 type: string
-                description: "`redrive`, `delete` or `purge`. A purge also counts waiting messages."
+                description: "`redrive`, `delete`, `purge` or `resend`. A purge also counts waiting messages."
               looked_at:
                 type: integer
                 format: int64
@@ -2664,13 +2944,25 @@ components:
                 format: int64
                 description: How many of the checked ones match its filter.
                 minimum: 0
+              notes:
+                type: array
+                items:
+                  type: string
+                description: >-
+                  Why it has failed, and what else an operator should know, such as gaps in the
+                  archive.
+              outcomes:
+                $ref: "#/components/schemas/JobOutcomesView"
+                description: What became of its messages.
               started:
                 type: string
                 format: date-time
                 description: When it began.
               state:
                 type: string
-                description: "`running`, `done`, `cancelled` or `failed`."
+                description: |-
+                  `running`, `done`, `cancelled` or `failed`. A resend that is `interrupted` continues at the next
+                  start, or at another replica.
           description: The entries.
     List_ReplicaView:
       type: object
@@ -2924,12 +3216,101 @@ components:
           description: |-
             The `cursor` of the next page; absent on the last page. If a search takes too long, a page
             has fewer messages than `limit`, or none, but still a next page.
+        originals:
+          type: array
+          items:
+            $ref: "#/components/schemas/OriginalView"
+          description: |-
+            With `text` or `where`: the matching messages of the archive, the newest first. The `items` of
+            this page and of the next ones say what became of them. An item may come twice.
+        progress:
+          oneOf:
+          - type: "null"
+          - $ref: "#/components/schemas/SearchProgressView"
+            description: |-
+              How far the search has come, if this page has read the archive. Then all outcomes of the
+              earlier originals have been listed.
         trail_begins:
           type:
           - string
           - "null"
           format: date-time
           description: When the trail begins; absent if there is none.
+    MessageQuery:
+      type: object
+      description: Selects messages. Each field narrows the search.
+      properties:
+        binding:
+          type:
+          - string
+          - "null"
+          description: The name of the binding.
+        contains:
+          type:
+          - string
+          - "null"
+          description: A text that the topic at the source or at the destination contains.
+        digest:
+          type:
+          - string
+          - "null"
+          description: >-
+            The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+            compared.
+        id:
+          type:
+          - string
+          - "null"
+          description: >-
+            The id of the message. This also finds the messages that steps, a redrive or a
+            resend have made from it.
+        key:
+          type:
+          - string
+          - "null"
+          description: >-
+            The value that the `trail_key` of the route names. Its first 128 bytes are
+            compared.
+        route:
+          type:
+          - string
+          - "null"
+          description: The name of the route.
+        since:
+          type:
+          - string
+          - "null"
+          description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        state:
+          type:
+          - string
+          - "null"
+          description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered` or `dropped`."
+        text:
+          type:
+          - string
+          - "null"
+          description: |-
+            A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+            This searches the archive, the queues and the dead letters.
+        topic:
+          type:
+          - string
+          - "null"
+          description: A topic filter that matches the topic at the source or at the destination.
+        until:
+          type:
+          - string
+          - "null"
+          description: Received before this time, or longer ago than this age.
+        where:
+          type:
+          - string
+          - "null"
+          description: |-
+            A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+            places as `text`.
+      additionalProperties: false
     MessageRates:
       type: object
       description: Messages per second.
@@ -3038,6 +3419,11 @@ components:
           - string
           - "null"
           description: The value that the `trail_key` of its route names.
+        original_id:
+          type:
+          - string
+          - "null"
+          description: The id of the received message that it was made from, if that is another id.
         payload_b3sum_start:
           type:
           - string
@@ -3069,6 +3455,9 @@ components:
           - string
           - "null"
           description: The replica at which it waits, if that is not the one that answers.
+        resent:
+          type: boolean
+          description: Whether a resend has made it from that message.
         route:
           type:
           - string
@@ -3094,6 +3483,52 @@ components:
           type: string
           description: Where it is, since when, why, and what happens next.
           example: delivered 2026-11-30T14:03:07.120Z after 0.4 ms
+    OriginalView:
+      type: object
+      description: A message of the archive, as the bridge received it.
+      required:
+      - id
+      - session
+      - received
+      - topic
+      - qos
+      - retain
+      - payload
+      - properties
+      properties:
+        id:
+          type: string
+          description: Its id. The messages that were made from it have this `id` or `original_id`.
+        payload:
+          type: string
+          description: The payload in base64.
+        payload_text:
+          type:
+          - string
+          - "null"
+          description: The payload as text, if it is UTF-8.
+        properties:
+          $ref: "#/components/schemas/PropertiesView"
+          description: The MQTT 5 properties.
+        qos:
+          type: integer
+          format: int32
+          description: The quality of service.
+          maximum: 2
+          minimum: 0
+        received:
+          type: string
+          format: date-time
+          description: When it was received.
+        retain:
+          type: boolean
+          description: The retain flag.
+        session:
+          type: string
+          description: The id of the session that received it.
+        topic:
+          type: string
+          description: Its topic.
     PauseResponse:
       type: object
       description: Whether a binding is paused.
@@ -3645,6 +4080,68 @@ components:
           type: string
           format: date-time
           description: When it has shown its bindings last.
+    ResendRequest:
+      type: object
+      description: The messages of the archive to resend.
+      properties:
+        confirm:
+          type: boolean
+          description: >-
+            An empty selection resends everything that the route takes. It needs `true`
+            here.
+          default: false
+        dead_letter_ids:
+          type:
+          - array
+          - "null"
+          items:
+            type: string
+          description: Only the originals of these dead letters.
+          default: null
+          maxItems: 1000
+        dead_letters:
+          oneOf:
+          - type: "null"
+          - $ref: "#/components/schemas/DeadLetterQuery"
+            description: >-
+              Only the originals of the dead letters of the binding that match. The dead
+              letters stay.
+          default: null
+        dry_run:
+          type: boolean
+          description: Only run the steps, and count what would be sent.
+          default: false
+        filter:
+          oneOf:
+          - $ref: "#/components/schemas/MessageQuery"
+            description: |-
+              Selects originals, as in a search; topics are those at the source. With `state`, it selects the
+              originals of the messages that have this state at the binding.
+          default:
+            binding: null
+            contains: null
+            digest: null
+            id: null
+            key: null
+            route: null
+            since: null
+            state: null
+            text: null
+            topic: null
+            until: null
+            where: null
+        rate:
+          type:
+          - integer
+          - "null"
+          format: int32
+          description: >-
+            At most this many messages per second. Without it, the job is as fast as the
+            destination.
+          default: null
+          maximum: 1000000
+          minimum: 1
+      additionalProperties: false
     ResyncResponse:
       type: object
       description: The result of a request to fetch the retained values of a route again.
@@ -3718,6 +4215,24 @@ components:
           items:
             type: string
           description: Its topic filters.
+    SearchProgressView:
+      type: object
+      description: The progress of a search in the archive.
+      required:
+      - searched
+      - percent
+      properties:
+        percent:
+          type: integer
+          format: int32
+          description: How much of the archive all pages so far have searched.
+          maximum: 100
+          minimum: 0
+        searched:
+          type: integer
+          format: int64
+          description: How many archived messages this page has searched.
+          minimum: 0
     SessionView:
       type: object
       description: One session.
@@ -3882,6 +4397,21 @@ components:
         topic:
           type: string
           description: The topic at the source.
+    TopicCount:
+      type: object
+      description: How many dead letters have a topic.
+      required:
+      - topic
+      - count
+      properties:
+        count:
+          type: integer
+          format: int64
+          description: The number of dead letters.
+          minimum: 0
+        topic:
+          type: string
+          description: The topic at the source.
     TryResponse:
       type: object
       description: The result of a try.
@@ -3930,6 +4460,6 @@ tags:
 - name: actions
   description: Who did what
 - name: jobs
-  description: Redrives and deletions of many dead letters
+  description: Resends, and redrives and deletions of many dead letters
 - name: delivery
   description: Paused bindings and test messages

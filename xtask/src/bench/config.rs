@@ -46,8 +46,8 @@ pub(super) struct BridgeConfig {
     pub(super) data_dir: PathBuf,
     pub(super) way: Way,
     pub(super) delivery: &'static str,
-    /// Whether the trail is on.
-    pub(super) trail: bool,
+    /// The lines about the trail and the archive.
+    pub(super) recording: &'static str,
     pub(super) monitor: u16,
 }
 
@@ -57,7 +57,7 @@ impl BridgeConfig {
             data_dir,
             way,
             delivery,
-            trail,
+            recording,
             monitor,
         } = self;
         let (window, bindings) = (way.load.window, 0..way.load.fan_out);
@@ -89,9 +89,7 @@ impl BridgeConfig {
             }
         }
         let _ = writeln!(yaml, "monitor: {{ listen: \"127.0.0.1:{monitor}\" }}");
-        if !trail {
-            yaml.push_str("trail: off\n");
-        }
+        yaml.push_str(recording);
         Ok(yaml)
     }
 }

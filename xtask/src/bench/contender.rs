@@ -1,8 +1,7 @@
 //! The programs that are compared. Each one carries messages between the two brokers.
 
-use std::fmt;
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fmt, fs};
 
 use anyhow::{Context, Result};
 use bridge_testkit::{BridgeProcess, Mosquitto, PortLease};
@@ -18,6 +17,8 @@ pub(super) enum Contender {
     Live,
     /// The live path with `trail: off`
     Untrailed,
+    /// The live path with an archive
+    Archived,
     /// Our bridge with `outbox`: every message goes through the journal
     Outbox,
     /// Mosquitto's built-in bridge, in a broker that does nothing else
@@ -66,9 +67,10 @@ pub(super) enum Running {
 
 impl Contender {
     /// All contenders, in the order in which they run.
-    pub(super) const ALL: [Self; 5] = [
+    pub(super) const ALL: [Self; 6] = [
         Self::Live,
         Self::Untrailed,
+        Self::Archived,
         Self::Outbox,
         Self::Mosquitto,
         Self::Relay,
@@ -76,7 +78,7 @@ impl Contender {
 
     /// Whether it is our bridge.
     pub(super) const fn is_ours(self) -> bool {
-        matches!(self, Self::Live | Self::Untrailed | Self::Outbox)
+        !matches!(self, Self::Mosquitto | Self::Relay)
     }
 
     /// The name in tables and in JSON.
@@ -84,6 +86,7 @@ impl Contender {
         match self {
             Self::Live => "store_and_forward",
             Self::Untrailed => "without trail",
+            Self::Archived => "with archive",
             Self::Outbox => "outbox",
             Self::Mosquitto => "mosquitto",
             Self::Relay => "relay",
@@ -94,7 +97,7 @@ impl Contender {
     /// journals.
     pub(super) async fn start(self, way: Way, bridge: &Path, data_dir: &Path) -> Result<Running> {
         let delivery = match self {
-            Self::Live | Self::Untrailed => "store_and_forward",
+            Self::Live | Self::Untrailed | Self::Archived => "store_and_forward",
             Self::Outbox => "outbox",
             Self::Mosquitto => return Ok(Running::Mosquitto(bridging(way).start().await)),
             Self::Relay => return relay(way),
@@ -106,7 +109,11 @@ impl Contender {
             data_dir: folder.path().join("data"),
             way,
             delivery,
-            trail: self != Self::Untrailed,
+            recording: match self {
+                Self::Untrailed => "trail: off\n",
+                Self::Archived => "archive: { keep: 24h }\n",
+                _ => "",
+            },
             monitor: port.port(),
         };
         let file = folder.path().join("bridge.yaml");

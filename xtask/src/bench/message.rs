@@ -1,14 +1,26 @@
 //! The messages of a run on the wire. Each has its number and the time at which it was published.
 
+use std::fmt::Write as _;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use bridge_testkit::{ProtocolLevel, RawPublish};
+use bridge_testkit::{ProtocolLevel, RawPublish, SeededRng};
 
 use super::load::{Load, topic_of};
 
 /// The number and the time, at the beginning of each payload.
 const STAMP_BYTES: usize = 16;
+
+/// About 4 MB of readings in JSON, which is more than a block of the archive holds.
+static READINGS: LazyLock<String> = LazyLock::new(|| {
+    let mut rng = SeededRng::new(1);
+    (0..50_000).fold(String::new(), |mut text, second| {
+        let [device, temp, pressure] = [500, 10_000, 2_000].map(|bound| rng.below(bound));
+        let _ = write!(text, r#"{{"device":"pump-{device}","time":17985{second:05},"temp":{temp},"pressure":{pressure},"ok":true}}"#);
+        text
+    })
+});
 
 /// Writes and reads the PUBLISH packets of a load, without an allocation for each.
 #[derive(Debug)]
@@ -17,8 +29,10 @@ pub(super) struct MessageFormat {
     heads: Vec<Vec<u8>>,
     /// The empty properties of MQTT 5.
     properties: &'static [u8],
-    /// The payload after the stamp.
-    filling: Vec<u8>,
+    /// The length of the payload after the stamp.
+    filling: usize,
+    /// Each message takes its filling from another place in these, so that the archive has to work.
+    readings: &'static [u8],
 }
 
 /// A message that has arrived at the destination.
@@ -54,7 +68,8 @@ impl MessageFormat {
         Self {
             heads: (0..load.routes).map(head).collect(),
             properties,
-            filling: vec![b'.'; load.payload - STAMP_BYTES],
+            filling: load.payload - STAMP_BYTES,
+            readings: READINGS.as_bytes(),
         }
     }
 
@@ -73,7 +88,18 @@ impl MessageFormat {
         out.extend_from_slice(self.properties);
         out.extend_from_slice(&number.to_be_bytes());
         out.extend_from_slice(&nanos.to_be_bytes());
-        out.extend_from_slice(&self.filling);
+        let start = usize::try_from(number)
+            .unwrap_or_default()
+            .wrapping_mul(self.filling);
+        let end = out.len() + self.filling;
+        let mut part = self
+            .readings
+            .get(start % self.readings.len()..)
+            .unwrap_or_default();
+        while out.len() < end {
+            out.extend_from_slice(part.get(..end - out.len()).unwrap_or(part));
+            part = self.readings;
+        }
     }
 
     /// Reads a PUBLISH of QoS 1. `body` begins after the length of the packet.
@@ -82,7 +108,7 @@ impl MessageFormat {
             let (length, rest) = body.split_first_chunk()?;
             let after_topic = rest.get(usize::from(u16::from_be_bytes(*length))..)?;
             let (&[high, low], rest) = after_topic.split_first_chunk()?;
-            let payload = rest.len().checked_sub(STAMP_BYTES + self.filling.len())?;
+            let payload = rest.len().checked_sub(STAMP_BYTES + self.filling)?;
             let (number, rest) = rest.get(payload..)?.split_first_chunk()?;
             Some(ArrivedMessage {
                 number: u64::from_be_bytes(*number),

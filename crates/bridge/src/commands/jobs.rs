@@ -211,7 +211,11 @@ fn show_progress(progress: &mut Progress, job: &JobView) {
     let (checked, among, done) = (job.looked_at, job.among, job.done);
     let mut text = format!(", {checked} of {among} looked at, {done} done");
     text.extend((failures(job) > 0).then(|| format!(", {} not", failures(job))));
-    progress.update(Progress::percent(checked, among), &text, obstacle(job));
+    progress.update(
+        Progress::percent(checked, among.max(1)),
+        &text,
+        obstacle(job),
+    );
 }
 
 /// Where the job cannot continue now: `held up at telemetry/cloud by queue_full`.

@@ -11,6 +11,7 @@
 mod admin;
 mod admin_cli;
 mod alerts;
+mod archive;
 mod bounds;
 mod brokers;
 mod bundles;
@@ -22,6 +23,7 @@ mod compose;
 mod content;
 mod denied_filters;
 mod disk;
+mod events;
 mod exclusive;
 mod fan_out;
 mod full;

@@ -8,6 +8,7 @@ mod keyboard;
 mod many_routes;
 mod night_call;
 mod operate;
+mod resend;
 mod roles;
 mod screenshots;
 mod stage;

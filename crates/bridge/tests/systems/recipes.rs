@@ -16,8 +16,8 @@ use tokio::process::Command;
 const PROGRAM: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The brokers of the recipes.
-const PLANT: &str = "localhost:1883";
-const CLOUD: &str = "localhost:1884";
+pub(crate) const PLANT: &str = "localhost:1883";
+pub(crate) const CLOUD: &str = "localhost:1884";
 
 fn read(path: &str) -> String {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
@@ -25,7 +25,7 @@ fn read(path: &str) -> String {
 }
 
 /// The first fenced block of a language.
-fn block(page: &str, language: &str) -> String {
+pub(crate) fn block(page: &str, language: &str) -> String {
     let page = read(page);
     let (_, rest) = page.split_once(&format!("```{language}\n")).unwrap();
     rest.split_once("```").unwrap().0.to_owned()
@@ -50,7 +50,7 @@ async fn publish_as_in(page: &str, brokers: &[&Mosquitto]) {
     output_of(Command::new("sh").args(["-ec", &script])).await;
 }
 
-async fn publish<P: AsRef<str>>(broker: &Mosquitto, messages: &[(impl AsRef<str>, P)]) {
+pub(crate) async fn publish<P: AsRef<str>>(broker: &Mosquitto, messages: &[(impl AsRef<str>, P)]) {
     let mut client = RawClient::connect(broker.port(), "sensor").await.unwrap();
     let messages = messages
         .iter()
@@ -60,23 +60,23 @@ async fn publish<P: AsRef<str>>(broker: &Mosquitto, messages: &[(impl AsRef<str>
     client.disconnect().await.unwrap();
 }
 
-async fn subscriber(broker: &Mosquitto, filter: &str) -> RawClient {
+pub(crate) async fn subscriber(broker: &Mosquitto, filter: &str) -> RawClient {
     let mut client = RawClient::connect(broker.port(), "reader").await.unwrap();
     assert_eq!(client.subscribe(&[(filter, 1)]).await.unwrap(), [1]);
     client
 }
 
 /// The next messages, each as `topic payload`.
-async fn next(subscriber: &mut RawClient, count: usize) -> Vec<String> {
+pub(crate) async fn next(subscriber: &mut RawClient, count: usize) -> Vec<String> {
     let messages = subscriber.collect(count, TIMEOUT).await.unwrap();
     let line = |it: &RawPublish| format!("{} {}", it.topic, String::from_utf8_lossy(&it.payload));
     messages.iter().map(line).collect()
 }
 
 /// A running bridge with the file of a recipe.
-struct Recipe {
+pub(crate) struct Recipe {
     bridge: BridgeProcess,
-    installation: Installation,
+    pub(crate) installation: Installation,
 }
 
 impl Recipe {
@@ -86,7 +86,7 @@ impl Recipe {
 
     /// Puts a port of 127.0.0.1 in place of each address. The file must pass `check`, which runs
     /// its `tests`, without a warning.
-    async fn of_text(mut text: String, ports: &[(&str, u16)]) -> Self {
+    pub(crate) async fn of_text(mut text: String, ports: &[(&str, u16)]) -> Self {
         for (address, port) in ports {
             assert!(text.contains(address), "{address} is not in\n{text}");
             text = text.replace(address, &format!("127.0.0.1:{port}"));
@@ -103,7 +103,13 @@ impl Recipe {
     }
 
     /// Waits until a binding has delivered and given up exactly this many messages.
-    async fn settled(&self, route: &str, binding: &str, delivered: u64, dead_letters: u64) {
+    pub(crate) async fn settled(
+        &self,
+        route: &str,
+        binding: &str,
+        delivered: u64,
+        dead_letters: u64,
+    ) {
         let what = format!("{delivered} are delivered, and {dead_letters} are dead letters");
         wait_for(&what, TIMEOUT, async || {
             let now = BindingLedger::of(&self.bridge.metrics().await, route, binding);
@@ -123,7 +129,7 @@ impl Recipe {
     }
 }
 
-async fn command(installation: &Installation, words: &str) -> String {
+pub(crate) async fn command(installation: &Installation, words: &str) -> String {
     let mut command = Command::new(PROGRAM);
     command.env("BRIDGE_CONFIG", installation.config_path());
     output_of(command.args(words.split(' '))).await
@@ -143,7 +149,7 @@ async fn the_readme_delivers_one_message_and_says_which_step_dropped_the_other()
 
     publish_as_in("README.md", &[&plant]).await;
 
-    let expected = [r#"plants/7/sensors/boiler {"temp": 90}"#];
+    let expected = [r#"plants/7/sensors/boiler {"order": 4711, "temp": 90}"#];
     assert_eq!(next(&mut reader, 1).await, expected);
     let words = ["delivered", "dropped", "filter"];
     recipe.finds("sensors/#", &words).await;
@@ -319,4 +325,29 @@ async fn telemetry_reaches_kafka_and_a_command_reaches_its_device() {
         .map(|it| json!([it["key"], it["payload"]]))
         .collect();
     assert_eq!(records, [json!(["sensors/boiler", "21.5"])]);
+}
+
+#[tokio::test]
+async fn the_events_tell_the_chat_and_the_local_broker_that_the_uplink_is_down() {
+    let (plant, mut cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let chat = HttpApp::start().await;
+    let ports = [
+        (PLANT, plant.port()),
+        (CLOUD, cloud.port()),
+        ("localhost:8065", chat.port()),
+    ];
+    let mut reader = subscriber(&plant, "bridge/uplink").await;
+    let _recipe = Recipe::run("events.yaml", &ports).await;
+    while next(&mut reader, 1).await != ["bridge/uplink 1"] {}
+
+    cloud.stop().await;
+
+    while next(&mut reader, 1).await != ["bridge/uplink 0"] {}
+    let text = r#"{"text":"plant-7: critical: destination cloud is not connected"#;
+    let is_told = || {
+        chat.accepted()
+            .iter()
+            .any(|(_, body)| body.starts_with(text))
+    };
+    wait_until("the chat has the notice", TIMEOUT, is_told).await;
 }

@@ -1,5 +1,6 @@
 //! Replicas that share their queue in PostgreSQL.
 
+mod archive;
 mod audit;
 mod database;
 mod faults;

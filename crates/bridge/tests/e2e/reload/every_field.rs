@@ -24,6 +24,8 @@ const CHANGES: &[(&str, &str)] = &[
     ("disk: 2 GiB", "disk: 3 GiB"),
     ("on_audit_failure: continue", "on_audit_failure: refuse"),
     ("keep: 7d", "keep: 30d"),
+    ("keep: 24h", "keep: 48h"),
+    ("# archive: off", "archive: off"),
     ("\n  max_bytes: 1 GiB", "\n  max_bytes: 2 GiB"),
     ("drain_timeout: 30s", "drain_timeout: 20s"),
     ("watch: true", "watch: false"),

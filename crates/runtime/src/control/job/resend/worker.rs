@@ -32,6 +32,8 @@ const HELD_UP_AFTER: Duration = Duration::from_secs(2);
 /// A slow job saves its position this often, also within a batch.
 const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_NOTES: usize = 10;
+/// How many bytes of a payload a dry run shows.
+const MAX_SHOWN: usize = 300;
 /// A job with a rate makes up for at most this much lost time.
 const MAX_BURST: Duration = Duration::from_millis(100);
 
@@ -203,7 +205,11 @@ impl ResendWorker {
         }
         let count = messages.len() as u64;
         if self.dry_run {
-            self.change(|job| job.outcomes.queued += count);
+            self.change(|job| {
+                let first = messages.first().filter(|_| job.outcomes.queued == 0);
+                job.notes.extend(first.map(describe_result));
+                job.outcomes.queued += count;
+            });
         } else {
             for stored in messages {
                 self.put(stored).await?;
@@ -336,4 +342,16 @@ impl ResendWorker {
     fn change(&self, change: impl FnOnce(&mut JobStatus)) {
         self.shared.change_job(self.id, change);
     }
+}
+
+/// Shows what the steps make of an original. It is quoted as `“…”`, so that a viewer does not see it.
+fn describe_result(stored: &StoredMessage) -> String {
+    let payload = &stored.message.payload;
+    let shown = String::from_utf8_lossy(payload.get(..MAX_SHOWN).unwrap_or(payload));
+    let rest = if payload.len() > MAX_SHOWN {
+        " …"
+    } else {
+        ""
+    };
+    format!("the first result of the steps: “{shown}{rest}”")
 }

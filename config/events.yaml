@@ -1,0 +1,33 @@
+# The bridge says itself when something is wrong. The book explains this file: docs/src/events.md.
+bridge: { id: plant-7 }
+data_dir: /var/lib/bridge
+archive: { keep: 24h }    # for `find --text` and `resend`
+
+sessions:
+  # The broker publishes the will, a retained 0, when the bridge dies.
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7, will: { topic: bridge/uplink } }
+  cloud: { url: "mqtt://localhost:1884", client_id: plant-7-up }
+  chat: { url: "${WEBHOOK_URL:-http://localhost:8065/hooks/alarms}" }
+  events: { url: "bridge://events" }
+
+routes:
+  telemetry:
+    from: { session: plant, topics: ["sensors/#"] }
+    bindings: { cloud: { session: cloud } }
+
+  # A chat message when messages stop moving, and one when they move again.
+  trouble:
+    from: { session: events, topics: ["conditions/critical/+"] }
+    steps:
+      - transform: '{text}'
+    bindings: { chat: { session: chat, headers: { Content-Type: application/json } } }
+
+  # A retained 1 or 0 at the local broker.
+  uplink:
+    from: { session: events, topics: ["sessions/cloud"] }
+    bindings: { plant: { session: plant, topic: bridge/uplink } }
+
+  # A copy of each new dead letter, for example on bridge/dead-letters/telemetry/cloud/sensors/boiler.
+  refused:
+    from: { session: events, topics: ["dead-letters/#"] }
+    bindings: { plant: { session: plant, topic: "bridge/{topic}" } }

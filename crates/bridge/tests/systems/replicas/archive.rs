@@ -1,0 +1,82 @@
+//! The archive in a database that replicas share.
+
+use bridge_testkit::{MessageCollector, RawPublish, wait_for};
+
+use crate::replicas::group::{Group, Reading, TIMEOUT};
+
+async fn with_archive() -> Group {
+    let mut group = Group::prepare(Reading::Shared).await;
+    group.top = "archive: { keep: 24h }";
+    group.add().await;
+    group.add().await;
+    group
+}
+
+/// The payloads of the originals that a replica finds, once it says that the search is complete.
+async fn originals(group: &Group, replica: usize, text: &str) -> Option<Vec<String>> {
+    let (mut found, mut cursor) = (Vec::new(), String::new());
+    loop {
+        let page = group
+            .ask(replica, "GET", &format!("messages?text={text}{cursor}"), "")
+            .await;
+        if !page["gaps"].as_array().unwrap().is_empty() {
+            return None;
+        }
+        let originals = page["originals"].as_array().into_iter().flatten();
+        found.extend(originals.map(|it| it["payload_text"].as_str().unwrap().to_owned()));
+        let Some(next) = page["next"].as_str() else {
+            found.sort();
+            return Some(found);
+        };
+        cursor = format!("&cursor={next}");
+    }
+}
+
+#[tokio::test]
+async fn i30_every_replica_finds_the_same_originals() {
+    let group = with_archive().await;
+    let payloads = Vec::from_iter((10..90).map(|number| format!("order {number}")));
+    let arrived = MessageCollector::start(group.destination.port(), "t/#").await;
+    group
+        .publish(
+            payloads
+                .iter()
+                .map(|it| RawPublish::new("orders", it.clone())),
+        )
+        .await;
+    // Each replica gets one of these after its orders.
+    group.publish_numbers(0..2).await;
+    arrived.until(2, TIMEOUT).await;
+    for replica in 0..2 {
+        let found = wait_for("a complete answer", TIMEOUT, async || {
+            originals(&group, replica, "order").await
+        });
+        assert_eq!(found.await, payloads);
+    }
+}
+
+#[tokio::test]
+async fn another_replica_continues_the_resend_of_one_that_was_killed() {
+    const COUNT: u64 = 2_000;
+    let mut group = with_archive().await;
+    let first = MessageCollector::start(group.destination.port(), "t/#").await;
+    group.publish_numbers(0..COUNT).await;
+    first.until(COUNT, TIMEOUT).await;
+    drop(first);
+    let again = MessageCollector::start(group.destination.port(), "t/#").await;
+
+    let request = r#"{"confirm": true, "rate": 300}"#;
+    let job = group
+        .ask(0, "POST", "bindings/all/out/resend", request)
+        .await;
+    assert_eq!(job["state"], "running", "{job}");
+    again.until(COUNT / 4, TIMEOUT).await;
+    group.replicas[0].bridge.kill().await;
+
+    again.until(COUNT, 2 * TIMEOUT).await;
+    assert!(
+        again.tally().duplicates() < COUNT / 2,
+        "{:?}",
+        again.tally()
+    );
+}
