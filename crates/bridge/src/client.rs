@@ -12,4 +12,4 @@ pub(crate) mod remote;
 mod token;
 
 pub(crate) use admin::{AdminClient, block_on};
-pub(crate) use error::ClientError;
+pub(crate) use error::{ClientError, as_usage};

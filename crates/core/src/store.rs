@@ -217,7 +217,8 @@ impl MessageStage {
     }
 }
 
-/// The dead letter that a message was redriven from; it had another id.
+/// The dead letter that a message was redriven from; it had another id. A resent message has its
+/// original here, with no redrives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RedriveOrigin {
     /// The id that the message had as a dead letter.

@@ -14,7 +14,7 @@ export const startJob = (kind, filter) => post(`/api/v1/dead-letters/${kind}`, {
 export function outcomes(job) {
   const { queued, delivered, refused, deferred, dropped } = job.outcomes;
   if (job.dry_run) return `dry run: ${number(queued)} would be sent`;
-  const counts = { delivered, 'refused again': refused, deferred, dropped, queued: queued - delivered - refused - deferred - dropped };
+  const counts = { delivered, [job.of_dead_letters ? 'refused again' : 'refused']: refused, deferred, dropped, 'still queued': queued - delivered - refused - deferred - dropped };
   return Object.entries(counts).filter(([, count]) => count > 0).map(([name, count]) => `${number(count)} ${name}`).join(', ');
 }
 

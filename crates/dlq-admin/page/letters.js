@@ -49,12 +49,12 @@ export function letters(hash) {
       const { now, dead_letters: known } = await get('/api/v1/bridge');
       const asked = kept ?? filterOf(wanted, now);
       const page = await get(`/api/v1/dead-letters${query({ ...asked, limit: PAGE, cursor })}`);
-      if (!cursor) here.groups = (await get(`/api/v1/dead-letters/groups${query(asked)}`)).items;
       Object.assign(here, { cursor, page, asked, known, until: asked.until ?? now });
       listed = page.items;
       newer.hidden = true;
       chosen.clear();
       display(page);
+      if (!cursor) loadGroups(asked);
     } catch (problem) {
       if (problem.status === 401) return;
       here.refused = problem.status === 422;
@@ -102,9 +102,21 @@ export function letters(hash) {
       list.prepend(h('p', { class: 'notice bad' }, `${many(page.unreadable.length, 'entry', 'entries')} cannot be read, because the disk lost them: ${page.unreadable.join(', ')}. They can be deleted.`));
       for (const id of page.unreadable) list.firstChild.append(' ', h('button', { type: 'button', class: 'small needs-admin', click: () => act('delete', { ids: [id] }) }, `Delete ${id}`));
     }
-    summary.replaceChildren(...here.groups.slice(0, GROUPS).map(group));
-    summary.hidden = here.groups.length === 0;
     tools.show(page);
+  }
+
+  /** Counting may take a second, so the list does not wait for it. */
+  async function loadGroups(asked) {
+    here.groups = [];
+    try {
+      const { items } = await get(`/api/v1/dead-letters/groups${query(asked)}`);
+      if (here.asked !== asked) return;
+      here.groups = items.slice(0, GROUPS);
+      summary.replaceChildren(...here.groups.map(group));
+    } catch (problem) {
+      summary.replaceChildren(h('li', { class: 'muted' }, `Cannot count by reason. ${problem.message}`));
+    }
+    summary.hidden = !summary.firstChild;
   }
 
   function group(found) {
@@ -204,7 +216,7 @@ export function letters(hash) {
   async function act(what, selection) {
     const meant = selection ?? (chosen.size > 0
       ? { ids: [...chosen.keys()], letters: [...chosen.values()] }
-      : { filter: { ...here.asked, until: here.until }, total: here.page.total, exact: here.page.total_is_exact, letters: here.page.items, groups: here.groups.slice(0, GROUPS) });
+      : { filter: { ...here.asked, until: here.until }, total: here.page.total, exact: here.page.total_is_exact, letters: here.page.items, groups: here.groups });
     if (await ask(what, meant)) await again();
   }
 

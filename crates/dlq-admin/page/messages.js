@@ -29,7 +29,7 @@ function subjects(text) {
   if (DIGEST.test(text)) return [{ digest: text.toLowerCase() }];
   const subject = searched(text);
   if (text === '' || subject.id || document.body.dataset.role === 'viewer') return [subject];
-  if (/^[.$]/.test(text) && !text.startsWith('$SYS')) return [{ where: text }];
+  if (/^(\.|\$(topic|levels|headers|received)\b)/.test(text)) return [{ where: text }];
   return /(^|\/)[+#](\/|$)/.test(text) ? [subject] : [{ text }, { contains: text }];
 }
 
@@ -74,7 +74,7 @@ export function messages(hash) {
     } catch (problem) {
       if (problem.status !== 401) say(said, problem.message);
     } finally {
-      [bar.hidden, cancel.hidden] = [true, true];
+      [bar.hidden, cancel.hidden, more.hidden] = [true, true, left.length === 0];
     }
   }
 
@@ -110,7 +110,6 @@ export function messages(hash) {
   }
 
   function finish() {
-    more.hidden = left.length === 0;
     all.hidden = count === 0 || (originals.size === 0 && Boolean(subjects(text)[0].text));
     say(said, `${many(count, 'message')}${left.length > 0 ? ' so far' : ''}`);
     if (count > 0 || left.length > 0) return;
@@ -126,7 +125,7 @@ export function messages(hash) {
     const shown = original.payload_text === undefined ? hex(data.subarray(0, SHOWN / 4)) : visibleLines(original.payload_text.slice(0, SHOWN));
     const isCut = original.payload_text === undefined ? data.length > SHOWN / 4 : original.payload_text.length > SHOWN;
     return h('tr', { class: 'original' }, h('th', { scope: 'rowgroup', colspan: COLUMNS.length },
-      h('span', { class: 'sub' }, `Received on ${visible(original.topic)} at ${local(original.received)} · ${bytes(data.length)}`),
+      h('span', { class: 'sub' }, `Received on ${visible(original.topic)} at ${local(original.received)} · ${bytes(data.length)}${original.replay ? ' · a retained value, for a subscription' : ''}`),
       h('code', {}, shown, isCut && ' …')));
   }
 

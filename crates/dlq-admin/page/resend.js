@@ -10,13 +10,13 @@ import { nameOf } from './model.js';
 /** How often the dialog asks for the progress of its job, in milliseconds. */
 const PACE = 500;
 const SAME_AGAIN = 'A redrive sends the same result again, also if the steps are corrected.';
-const SPLIT = 'If a step splits a message, the parts that were delivered come again. The dead letters stay until you delete them.';
+const SPLIT = 'If a step splits a message, the parts that were delivered come again. The dead letters stay: delete them afterwards, or a redrive sends them again.';
 
 /** The advice for dead letters that are results of steps. `originals` is `archived`,
     `partly_archived` or `not_kept`; the other arguments are those of `askResend`. */
 export function offer(originals, binding, request, before = () => {}) {
   if (!originals) return undefined;
-  if (originals === 'not_kept') return h('p', { class: 'hint' }, `${SAME_AGAIN} No original was kept; `, h('code', {}, 'archive: { keep: 24h }'), ' keeps them.');
+  if (originals === 'not_kept') return h('p', { class: 'hint' }, `${SAME_AGAIN} No original was kept, or the archive has deleted it; `, h('code', {}, 'archive: { keep: 24h }'), ' keeps originals for a day.');
   const click = () => {
     before();
     askResend([binding], request);
@@ -30,7 +30,8 @@ export function offer(originals, binding, request, before = () => {}) {
 export async function askResend(bindings, request) {
   const close = () => dialog.close();
   const dialog = h('dialog', { 'aria-labelledby': 'ask-title', class: 'ask', close: () => dialog.remove() });
-  const binding = select('resend-binding', (bindings ?? []).map((name) => [name, name]));
+  const binding = select('resend-binding', bindings?.map((name) => [name, name]) ?? [['', 'choose one']]);
+  binding.required = true;
   const rate = h('input', { type: 'number', name: 'resend-rate', min: 1, max: 1_000_000, placeholder: 'no limit' });
   const said = h('div', { class: 'notice', role: 'status', hidden: true });
   const buttons = [h('button', { value: 'dry' }, 'Dry run'), h('button', { class: 'main' }, 'Resend')];
@@ -44,6 +45,7 @@ export async function askResend(bindings, request) {
     const isDry = event.submitter?.value === 'dry';
     for (const button of buttons) button.disabled = true;
     let job;
+    let mayRun = false;
     try {
       const body = { ...request, rate: Number(rate.value) || undefined, dry_run: isDry, confirm: true };
       job = await post(`/api/v1/bindings/${binding.value}/resend`, body, { within: 60 });
@@ -56,10 +58,11 @@ export async function askResend(bindings, request) {
       tell(isBad ? 'bad' : '', progress(job), ...job.notes);
       announce(progress(job));
     } catch (problem) {
-      tell('bad', problem.status === 0 ? `${problem.message}. The job may run anyway: see the view Jobs.` : problem.message);
+      mayRun = problem.status === 0;
+      tell('bad', mayRun ? `${problem.message}. The job may run anyway: see the view Jobs.` : problem.message);
     }
     // A second click must not send the messages a second time.
-    if (isDry || !job) for (const button of buttons) button.disabled = false;
+    if (isDry || !(job || mayRun)) for (const button of buttons) button.disabled = false;
   }
 
   const ofLetters = request.dead_letters || request.dead_letter_ids || request.filter?.state === 'dead_letter';
@@ -73,7 +76,7 @@ export async function askResend(bindings, request) {
   if (bindings) return;
   try {
     const { items } = await get('/api/v1/bindings');
-    binding.replaceChildren(...items.map(nameOf).map((name) => h('option', { value: name }, name)));
+    binding.append(...items.map(nameOf).map((name) => h('option', { value: name }, name)));
   } catch (problem) {
     tell('bad', problem.message);
   }

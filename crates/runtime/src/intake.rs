@@ -452,7 +452,7 @@ impl Intake {
             let key = routes.trail_key.clone();
             self.trail.with_key(key).record(message, record);
         }
-        let archived_as = routes.archived_as(&bindings);
+        let archived_as = routes.archived_as(&bindings, &delivery);
         let urgency = self.urgency(state, id, &delivery.message, &bindings);
         if let Some(replay) = &delivery.replay {
             delivery.message.qos = replay.qos;
@@ -468,10 +468,8 @@ impl Intake {
         }
         let (session, received) = (self.session.clone(), delivery.received);
         let stored = Arc::new(StoredMessage::new(id, session, received, delivery.message));
-        if let Some(session) = archived_as {
-            self.trail
-                .archive()
-                .keep(&stored, session, delivery.replay.is_some());
+        if let Some((session, kind)) = archived_as {
+            self.trail.archive().keep(&stored, session, kind);
         }
         if routes.has_steps && bindings.iter().any(|binding| binding.steps().is_some()) {
             let is_requested = delivery.replay.is_some_and(|it| it.bindings.is_some());

@@ -76,7 +76,7 @@ impl TransportProvider for EventTransport {
                 );
             }
         }
-        source.section.no_effect("unpack", "events are no bundles");
+        source.section.no_effect("unpack", "events are not bundles");
     }
 
     fn read_binding(
@@ -134,7 +134,7 @@ impl EventSession {
             (self.bridge.clone(), self.replica.clone()),
             clock,
         );
-        source.subscribe(filters(&usage.wanted));
+        source.subscribe(&filters(&usage.wanted));
         Arc::new(EventReader(source))
     }
 }
@@ -231,7 +231,7 @@ impl SessionReader for EventReader {
     }
 
     fn resubscribe(&self, wanted: DesiredSubscriptions) -> BoxFuture<'_, ()> {
-        self.0.subscribe(filters(&wanted));
+        self.0.subscribe(&filters(&wanted));
         Box::pin(async {})
     }
 }

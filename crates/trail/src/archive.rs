@@ -11,6 +11,7 @@ use bridge_core::{Clock, MemoryBudget, Name, StoredMessage, Timestamp};
 
 pub use self::scan::{ArchiveBlock, ArchiveQuery, ArchiveScan};
 use crate::audit::AuditOptions;
+use crate::block::messages::ArrivalKind;
 use crate::gap::{GapCause, TrailGap};
 use crate::query::TrailQuery;
 use crate::recorder::{Recorder, TrailThread};
@@ -81,10 +82,11 @@ impl Archive {
     }
 
     /// Keeps a copy of a message that the session with the id `session` has received.
-    pub fn keep(&self, stored: &StoredMessage, session: &Name, is_replay: bool) {
+    pub fn keep(&self, stored: &StoredMessage, session: &Name, kind: ArrivalKind) {
         if let Some(recorder) = &self.recorder {
-            let head = (stored.id, session, stored.received);
-            recorder.add_message(|columns| columns.push(head, &stored.message, is_replay));
+            recorder.add_message(stored.message.size(), |columns| {
+                columns.push(stored, session, kind)
+            });
         }
     }
 

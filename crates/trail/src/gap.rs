@@ -99,11 +99,11 @@ impl fmt::Display for TrailGap {
             ),
             GapCause::Damaged(segment) => write!(
                 f,
-                "a block of {segment} is damaged: its messages, from {period}, are missing"
+                "a block of {segment} is damaged: the messages that it got {period} are missing"
             ),
             GapCause::Lost(count) => write!(
                 f,
-                "{count} messages from {period} are missing, because the disk or the database was too slow, or failed"
+                "{count} messages that arrived {period} are missing, because the disk or the database was too slow, failed, or had no room"
             ),
             GapCause::Retention => write!(
                 f,

@@ -225,11 +225,16 @@ impl Recorder {
         }
     }
 
-    /// Lets `push` add a message to the archive, unless too many wait already. One message may exceed the limit.
-    pub(crate) fn add_message(&self, push: impl FnOnce(&mut MessageColumns)) {
+    /// Lets `push` add a message to the archive, unless too many wait already. One message may exceed
+    /// that limit, but its `size` must not displace most of the archive.
+    pub(crate) fn add_message(&self, size: u64, push: impl FnOnce(&mut MessageColumns)) {
         let mut guard = self.lock();
         let waiting = &mut *guard;
-        if waiting.message_bytes as u64 >= waiting.budget.archive() || waiting.has_ended {
+        let is_too_large = waiting.max_bytes.is_some_and(|max| size > max / 2);
+        if waiting.message_bytes as u64 >= waiting.budget.archive()
+            || is_too_large
+            || waiting.has_ended
+        {
             waiting.lost += 1;
             return;
         }

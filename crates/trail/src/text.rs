@@ -1,22 +1,35 @@
 //! Finds a text in a message.
 
+use std::fmt::Write as _;
+
 use bridge_core::{Message, Properties};
 use memchr::memmem::Finder;
 
 /// A text that the topic, the value of a header or the payload of a message contains. ASCII letters
-/// match in upper and in lower case.
+/// match in upper and in lower case. The text also matches with the escapes of JSON, such as `M\u00fcller`.
 #[derive(Debug, Clone)]
 pub struct TextSearch {
-    finder: Box<Finder<'static>>,
+    /// One for each spelling.
+    finders: Vec<Finder<'static>>,
     has_letters: bool,
 }
 
 impl TextSearch {
     /// A search for `text`.
     pub fn new(text: &str) -> Self {
+        let mut spellings = vec![text.to_ascii_lowercase()];
+        spellings
+            .extend([false, true].map(|only_ascii| in_json(text, only_ascii).to_ascii_lowercase()));
+        spellings.dedup();
         Self {
-            finder: Box::new(Finder::new(&text.to_ascii_lowercase()).into_owned()),
-            has_letters: text.bytes().any(|byte| byte.is_ascii_alphabetic()),
+            finders: spellings
+                .iter()
+                .map(|it| Finder::new(it).into_owned())
+                .collect(),
+            has_letters: spellings
+                .concat()
+                .bytes()
+                .any(|byte| byte.is_ascii_alphabetic()),
         }
     }
 
@@ -39,10 +52,45 @@ impl TextSearch {
     }
 
     pub(crate) fn is_in(&self, bytes: &[u8]) -> bool {
-        if self.has_letters {
-            self.finder.find(&bytes.to_ascii_lowercase()).is_some()
-        } else {
-            self.finder.find(bytes).is_some()
+        let lowered = self.has_letters.then(|| bytes.to_ascii_lowercase());
+        let bytes = lowered.as_deref().unwrap_or(bytes);
+        self.finders
+            .iter()
+            .any(|finder| finder.find(bytes).is_some())
+    }
+}
+
+/// `text` as it is inside a string of JSON. Many programs write only ASCII, such as Python by default.
+fn in_json(text: &str, only_ascii: bool) -> String {
+    let mut escaped = String::new();
+    for character in text.chars() {
+        match character {
+            '"' | '\\' => escaped.extend(['\\', character]),
+            _ if character.is_ascii() || !only_ascii => escaped.push(character),
+            _ => {
+                for unit in character.encode_utf16(&mut [0; 2]) {
+                    let _ = write!(escaped, "\\u{unit:04x}");
+                }
+            }
         }
+    }
+    escaped
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_matches_with_the_escapes_of_json() {
+        let search = TextSearch::new("\"Müller\" 😀");
+        for payload in [
+            "\"müller\" 😀",
+            r#"\"Müller\" 😀"#,
+            r#"\"M\u00FCller\" \ud83d\ude00"#,
+        ] {
+            assert!(search.is_in(payload.as_bytes()), "{payload}");
+        }
+        assert!(!search.is_in("\"Muller\" 😀".as_bytes()));
     }
 }

@@ -21,7 +21,7 @@ const MAX_PAYLOAD: u64 = 256 << 20;
 #[derive(Debug, Args)]
 #[group(id = "selection")]
 pub(crate) struct SelectionArgs {
-    /// The topic of the messages. It may have wildcards
+    /// The topic of the messages. It may have wildcards. The archive knows only the topic at the source
     #[arg(value_name = "TOPIC")]
     topic: Option<TopicFilter>,
     /// Only messages whose payload, headers or topic contain this text, in capital or small letters

@@ -10,6 +10,7 @@ use serde::Deserialize;
 
 use super::token::TokenSource;
 use crate::client::listener_url::ListenerUrl;
+use crate::exit::UsageError;
 
 /// The bridge or the data folder that a client asks.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -267,5 +268,13 @@ impl ClientError {
                 _ => None,
             },
         }
+    }
+}
+
+/// Only the bridge checks an expression. If it refuses a selection, the command line is wrong.
+pub(crate) fn as_usage(error: ClientError) -> anyhow::Error {
+    match error.status() {
+        Some(422) => UsageError(error.to_string()).into(),
+        _ => error.into(),
     }
 }

@@ -68,7 +68,8 @@ pub(super) fn run(command: &JobsCommand) -> anyhow::Result<ExitCode> {
             };
             let job = client.call(api::job(&id.to_string())).await?;
             if *follow {
-                return follow_to_end(client, job, args.json).await;
+                let job = follow_to_end(client, job, args.json).await?;
+                return Ok(job.as_ref().map_or(exit::status(false), exit_status));
             }
             print_details(&job, args.json)?;
             Ok(exit_status(&job))
@@ -123,7 +124,8 @@ pub(super) async fn start(
     json: bool,
 ) -> anyhow::Result<ExitCode> {
     if !detach {
-        return follow_to_end(client, client.call(call).await?, json).await;
+        let job = follow_to_end(client, client.call(call).await?, json).await?;
+        return Ok(job.as_ref().map_or(exit::status(false), exit_status));
     }
     let render = |job: JobView| {
         let id = output::escape(&job.id);
@@ -134,12 +136,12 @@ pub(super) async fn start(
     Ok(ExitCode::SUCCESS)
 }
 
-/// Shows the progress of a job until it ends, and then its summary.
-async fn follow_to_end(
+/// Shows the progress of a job until it ends, and then its summary. Returns `None` after Ctrl-C.
+pub(super) async fn follow_to_end(
     client: &AdminClient,
     mut job: JobView,
     json: bool,
-) -> anyhow::Result<ExitCode> {
+) -> anyhow::Result<Option<JobView>> {
     let id = output::escape(&job.id);
     let mut progress = if client.is_local() {
         Progress::without_bar()
@@ -162,7 +164,7 @@ async fn follow_to_end(
                     "the job continues in the bridge: `mqtt-bridge jobs show {id}` shows its \
                      progress, `mqtt-bridge jobs cancel {id}` stops it\n"
                 ))?;
-                return Ok(exit::status(false));
+                return Ok(None);
             }
             () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
@@ -179,7 +181,7 @@ async fn follow_to_end(
         add_results(&mut text, &job);
         output::print(text)?;
     }
-    Ok(exit_status(&job))
+    Ok(Some(job))
 }
 
 /// Cancels a job, waits until it has stopped, and returns its last state.
@@ -200,11 +202,13 @@ fn failures(job: &JobView) -> u64 {
     job.failed.values().sum()
 }
 
-fn exit_status(job: &JobView) -> ExitCode {
-    exit::status(
-        is_running(job)
-            || (job.state == "done" && job.failed.is_empty() && job.outcomes.refused == 0),
-    )
+pub(super) fn exit_status(job: &JobView) -> ExitCode {
+    exit::status(is_running(job) || (is_complete(job) && job.outcomes.refused == 0))
+}
+
+/// Whether the job has handled all its messages. A resend that has found none has not done its work.
+pub(super) fn is_complete(job: &JobView) -> bool {
+    job.state == "done" && job.failed.is_empty() && (job.kind != "resend" || job.matched > 0)
 }
 
 fn show_progress(progress: &mut Progress, job: &JobView) {
@@ -288,14 +292,19 @@ fn add_results(text: &mut Text, job: &JobView) {
     let outcomes = job.outcomes;
     let counts = [
         ("delivered", outcomes.delivered),
-        ("refused again", outcomes.refused),
+        (
+            if job.of_dead_letters {
+                "refused again"
+            } else {
+                "refused"
+            },
+            outcomes.refused,
+        ),
         ("deferred", outcomes.deferred),
         ("dropped", outcomes.dropped),
     ];
     let waiting = (outcomes.queued).saturating_sub(counts.iter().map(|(_, count)| count).sum());
-    let counts = counts
-        .into_iter()
-        .chain([("without an answer yet", waiting)]);
+    let counts = counts.into_iter().chain([("still queued", waiting)]);
     let counts = counts
         .filter(|(_, count)| *count > 0)
         .map(|(what, count)| format!("{count} {what}"));
@@ -307,6 +316,9 @@ fn add_results(text: &mut Text, job: &JobView) {
             "{messages} queued: {}",
             counts.collect::<Vec<_>>().join(", ")
         ));
+    }
+    if outcomes.refused > 0 {
+        text.line(format!("the refused ones are new dead letters: `mqtt-bridge dead-letters list --since {}` says why", job.started));
     }
     job.notes.iter().for_each(|note| text.line(note));
 }

@@ -4,16 +4,17 @@ use std::process::ExitCode;
 
 use bridge_core::{BindingKey, Reason};
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{DeadLetterQuery, MessageQuery, ResendRequest};
+use bridge_dlq_admin::types::{DeadLetterQuery, JobView, MessageQuery, ResendRequest};
 use bridge_runtime::EntryId;
 use clap::Args;
 
 use super::{confirm, jobs};
 use crate::args::RemoteArgs;
 use crate::args::selection::SelectionArgs;
-use crate::client::{AdminClient, remote};
+use crate::client::{AdminClient, as_usage, remote};
 use crate::exit::UsageError;
-use crate::output;
+use crate::output::format;
+use crate::{exit, output};
 
 /// What a resend of the originals of dead letters also does.
 pub(super) const SPLIT_WARNING: &str =
@@ -84,22 +85,75 @@ pub(super) fn run(args: &ResendArgs) -> anyhow::Result<ExitCode> {
     remote::connect(&args.remote.connection, async |client| {
         let key = only_binding(client, route.as_ref(), &binding).await?;
         if of_dead_letters {
-            output::eprint(format!(
-                "note: {SPLIT_WARNING}; the dead letters stay until you delete them\n"
-            ))?;
+            output::eprint(format!("note: {SPLIT_WARNING}\n"))?;
         }
-        let question = format!("Resend these messages to {key} of {}", client.target());
-        if !args.dry_run && !args.yes && !confirm::ask(&question)? {
+        if !args.dry_run && !args.yes && !is_confirmed(client, &key, &request).await? {
             return confirm::nothing_done();
         }
-        jobs::start(
-            client,
-            api::resend(&key, &request),
-            args.detach,
-            args.remote.json,
-        )
-        .await
+        let call = api::resend(&key, &request);
+        if args.detach {
+            return jobs::start(client, call, true, args.remote.json).await;
+        }
+        let job = client.call(call).await.map_err(as_usage)?;
+        let job = jobs::follow_to_end(client, job, args.remote.json).await?;
+        if let Some(job) = job
+            .as_ref()
+            .filter(|it| of_dead_letters && !it.dry_run && jobs::is_complete(it))
+        {
+            output::eprint(delete_advice(&key, &request, job))?;
+        }
+        Ok(job.as_ref().map_or(exit::status(false), jobs::exit_status))
     })
+}
+
+/// Shows a dry run, and asks whether to send its messages.
+async fn is_confirmed(
+    client: &AdminClient,
+    key: &BindingKey,
+    request: &ResendRequest,
+) -> anyhow::Result<bool> {
+    let dry_run = ResendRequest {
+        dry_run: true,
+        ..request.clone()
+    };
+    let job = client
+        .call(api::resend(key, &dry_run))
+        .await
+        .map_err(as_usage)?;
+    let job = jobs::follow_to_end(client, job, false).await?;
+    let Some(count) = job.map(|it| it.outcomes.queued).filter(|count| *count > 0) else {
+        return Ok(false);
+    };
+    confirm::ask(&format!(
+        "Send {} to {key} of {}",
+        format::count(count, "message"),
+        client.target()
+    ))
+}
+
+/// Says how to delete the dead letters whose originals `job` has resent.
+fn delete_advice(key: &BindingKey, request: &ResendRequest, job: &JobView) -> String {
+    let only_state = MessageQuery {
+        state: request.filter.state.clone(),
+        ..MessageQuery::default()
+    };
+    let reason = request
+        .dead_letters
+        .as_ref()
+        .and_then(|it| it.reason.as_ref());
+    let reason = reason
+        .map(|reason| format!(" --reason {reason}"))
+        .unwrap_or_default();
+    let selection = match &request.dead_letter_ids {
+        _ if request.filter != only_state => None,
+        Some(ids) => Some(ids.join(" ")),
+        None => Some(format!("--binding {key}{reason} --until {}", job.started)),
+    };
+    let command = selection.map(|it| format!(":\n  mqtt-bridge dead-letters delete {it}"));
+    output::escape_lines(&format!(
+        "the old dead letters stay. Delete them, or a redrive or another resend sends them again{}\n",
+        command.unwrap_or_default()
+    ))
 }
 
 /// The binding with this name. Its route may be left out if no other route has such a binding.
@@ -112,11 +166,14 @@ async fn only_binding(
         return Ok(format!("{route}/{name}").parse()?);
     }
     let bindings = client.call(api::bindings()).await?.items;
-    match Vec::from_iter(bindings.iter().filter(|it| it.binding == name))[..] {
-        [only] => Ok(format!("{}/{name}", only.route).parse()?),
-        _ => Err(UsageError(format!(
-            "not exactly one binding has the name {name}: write ROUTE/BINDING, as `mqtt-bridge status` shows it"
-        ))
-        .into()),
-    }
+    let named: Vec<_> = bindings.iter().filter(|it| it.binding == name).collect();
+    let wrong = match named[..] {
+        [only] => return Ok(format!("{}/{name}", only.route).parse()?),
+        [] => format!("no binding has the name {name}; `mqtt-bridge status` lists the bindings"),
+        [first, ..] => format!(
+            "several routes have a binding {name}: write the route too, as in {}/{name}",
+            first.route
+        ),
+    };
+    Err(UsageError(wrong).into())
 }

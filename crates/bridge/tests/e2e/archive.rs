@@ -21,7 +21,7 @@ pub(crate) async fn command(installation: &Installation, args: &[&str]) -> Said 
 
 /// The output of a command that has to succeed. `words` has no argument with a space.
 pub(crate) async fn output(installation: &Installation, words: &str) -> String {
-    let said = command(installation, &Vec::from_iter(words.split(' '))).await;
+    let said = command(installation, &words.split(' ').collect::<Vec<_>>()).await;
     assert_eq!(said.code, 0, "{words}: {}", said.all());
     said.all()
 }

@@ -149,7 +149,9 @@ async fn events_that_are_refused_cause_no_further_events() {
         .await
         .json();
         let letters = listed["dead_letters"].as_array().unwrap().iter();
-        Vec::from_iter(letters.map(|it| it["topic"].as_str().unwrap().to_owned()))
+        letters
+            .map(|it| it["topic"].as_str().unwrap().to_owned())
+            .collect::<Vec<_>>()
     };
     let has = async |topic: &str| {
         wait_for(topic, TIMEOUT, async || {

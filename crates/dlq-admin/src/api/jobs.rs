@@ -192,7 +192,7 @@ fn summary(job: &JobStatus) -> String {
     let state = job.state.as_str();
     let refused = Some(job.outcomes.refused).filter(|count| *count > 0);
     let refused = refused
-        .map(|count| format!(", {count} refused again"))
+        .map(|count| format!(", {count} refused"))
         .unwrap_or_default();
     format!(
         "{state}: {} of {}, {failed} failed{refused}",
@@ -217,9 +217,16 @@ impl From<JobStatus> for JobView {
             by: held.by.as_str().to_owned(),
             since: held.since.to_string(),
         });
-        let (kind, about, dry_run) = match job.task {
-            JobTask::DeadLetters(kind, filter) => (kind.as_str(), about(kind, &filter), false),
-            JobTask::Resend { about, dry_run, .. } => ("resend", about, dry_run),
+        let (kind, about, of_dead_letters, dry_run) = match job.task {
+            JobTask::DeadLetters(kind, filter) => {
+                (kind.as_str(), about(kind, &filter), true, false)
+            }
+            JobTask::Resend {
+                about,
+                of_dead_letters,
+                dry_run,
+                ..
+            } => ("resend", about, of_dead_letters, dry_run),
         };
         let failure = match &job.state {
             // The error of a store may contain paths of this machine.
@@ -233,6 +240,7 @@ impl From<JobStatus> for JobView {
             id: job.id.to_string(),
             kind: kind.to_owned(),
             about,
+            of_dead_letters,
             dry_run,
             outcomes: JobOutcomesView {
                 queued: job.outcomes.queued,

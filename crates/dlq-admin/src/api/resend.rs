@@ -1,5 +1,6 @@
 //! Sends messages of the archive to one binding again.
 
+use std::collections::HashSet;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +27,7 @@ use crate::types::{JobView, MessageQuery, ResendRequest};
 /// The request is a part of the record of the job, which is written again and again.
 const MAX_IDS: usize = 1_000;
 const MAX_RATE: u32 = 1_000_000;
-/// How often a replica looks for resends that nobody works on.
+/// How often a replica looks for resends that no replica is running.
 const RESUME_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A request as the record of its job has it.
@@ -81,12 +82,15 @@ pub(crate) async fn resend(
 /// Continues each resend that a stop, a crash or the loss of a replica has interrupted. Never returns.
 pub async fn resume_resends(control: Control, clock: Arc<dyn Clock>) {
     let auditor = Auditor::new(control.trail(), clock);
+    let mut logged = HashSet::new();
     loop {
         // A store that fails is a condition of its own.
         for interrupted in control.interrupted_resends().await.unwrap_or_default() {
             let job = interrupted.id();
-            if let Err(error) = resume(&control, &auditor, interrupted).await {
-                warn!(event = "resend_not_resumed", %job, error, "cannot continue a resend; retrying");
+            if let Err(error) = resume(&control, &auditor, interrupted).await
+                && logged.insert((job, error.clone()))
+            {
+                warn!(event = "resend_not_resumed", %job, error, "cannot continue a resend; retrying, and logging each new reason once");
             }
         }
         sleep(RESUME_INTERVAL).await;
@@ -130,6 +134,14 @@ impl RecordedRequest {
                 "filter",
                 "its route or binding is not the one in the path",
             ));
+        }
+        if filter
+            .which
+            .since
+            .zip(filter.which.until)
+            .is_some_and(|(since, until)| since >= until)
+        {
+            return Err(invalid("since", "it must be earlier than `until`"));
         }
         let dead_letters = self.dead_letters(&binding, now)?;
         if dead_letters.is_some()

@@ -55,6 +55,9 @@ pub struct JobView {
     /// `running`, `done`, `cancelled` or `failed`. A resend that is `interrupted` continues at the next
     /// start, or at another replica.
     pub state: String,
+    /// Whether it works on dead letters, or on their originals.
+    #[serde(default)]
+    pub of_dead_letters: bool,
     /// Whether it only counts what it would do.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub dry_run: bool,

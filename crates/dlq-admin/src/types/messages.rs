@@ -159,6 +159,8 @@ pub struct OriginalView {
     pub qos: u8,
     /// The retain flag.
     pub retain: bool,
+    /// Whether it is a retained value that the source has sent for a subscription.
+    pub replay: bool,
     /// The payload in base64.
     pub payload: String,
     /// The payload as text, if it is UTF-8.

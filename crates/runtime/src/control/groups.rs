@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use bridge_core::{BindingKey, Reason, StoreError, Timestamp, Topic};
+use bridge_core::{BindingKey, MessageId, Reason, StoreError, Timestamp, Topic};
 
 use super::scan::{DeadLetterReader, ReadOrder};
 use super::{Control, ControlError, ControlShared, DeadLetter, DeadLetterFilter};
@@ -61,7 +61,7 @@ impl GroupCounter {
             self.topic_bytes += topic.as_str().len() + size_of::<(Topic, u64)>();
             self.topics.insert(topic.clone(), 1);
         }
-        if let Some(at) = letter.step_original().map(|id| id.created_at()) {
+        if let Some(at) = letter.step_original().map(MessageId::created_at) {
             let (first, last) = self.step_originals.unwrap_or((at, at));
             self.step_originals = Some((first.min(at), last.max(at)));
         }

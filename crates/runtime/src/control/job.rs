@@ -77,6 +77,8 @@ pub enum JobTask {
         binding: BindingKey,
         /// The selected messages, in words.
         about: String,
+        /// Whether it resends the originals of dead letters.
+        of_dead_letters: bool,
         /// Whether the job only counts what it would do.
         dry_run: bool,
     },
@@ -337,12 +339,15 @@ impl Control {
     ///
     /// # Errors
     ///
-    /// Returns [`ControlError::Stopping`] if the bridge is stopping. An unknown `id` is not an
-    /// error: the result is `None`.
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::OnStandby`] if
+    /// another replica continues the job. An unknown `id` is not an error: the result is `None`.
     pub fn cancel_job(&self, id: JobId) -> Result<Option<JobStatus>, ControlError> {
         let shared = self.running()?;
         let jobs = shared.jobs();
         let found = jobs.iter().find(|(job, _)| job.id == id);
+        if found.is_some_and(|(job, _)| job.state == JobState::Interrupted) {
+            return Err(ControlError::OnStandby);
+        }
         Ok(found.map(|(job, cancelled)| {
             cancelled.cancel();
             job.clone()

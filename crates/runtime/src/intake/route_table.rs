@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bridge_core::{BindingKey, Delivery, FilterTrie, Name, RetainedReplay, Topic};
-use bridge_trail::TrailKey;
+use bridge_trail::{ArrivalKind, TrailKey};
 
 use super::in_one_order;
 use crate::delivery::binding::RunningBinding;
@@ -148,10 +148,22 @@ impl RouteTable {
     }
 
     /// The id of the session, if the archive keeps a message for these bindings.
-    pub(super) fn archived_as(&self, bindings: &[Arc<RunningBinding>]) -> Option<&Name> {
-        let mut routes = bindings.iter().filter_map(|binding| self.route_of(binding));
-        (self.archived_as.as_ref())
-            .filter(|_| self.archives_all || routes.any(|it| it.archive != ArchivePolicy::Off))
+    pub(super) fn archived_as(
+        &self,
+        bindings: &[Arc<RunningBinding>],
+        delivery: &Delivery,
+    ) -> Option<(&Name, ArrivalKind)> {
+        let session = self.archived_as.as_ref()?;
+        let routes = || bindings.iter().filter_map(|binding| self.route_of(binding));
+        let kind = if self.unpacks && routes().any(|route| !route.unpack.is_empty()) {
+            ArrivalKind::Unpacked
+        } else if delivery.replay.is_some() {
+            ArrivalKind::Replay
+        } else {
+            ArrivalKind::Published
+        };
+        let is_kept = self.archives_all || routes().any(|it| it.archive != ArchivePolicy::Off);
+        is_kept.then_some((session, kind))
     }
 
     /// Reports a message that no route takes, unless the file leaves its topic out with `except`.

@@ -37,7 +37,7 @@ pub(super) fn feed(
         .chain(sinks)
         .collect();
     // A session that waits for the lease has no state here. The active replica publishes it.
-    let states = sessions.into_iter().filter_map(|name| {
+    let connected = sessions.into_iter().filter_map(|name| {
         let reads = status.sources.get(name).map(|it| *it != SourceState::Down);
         let writes = status.sinks.get(name).map(|it| *it != LinkState::Down);
         Some((name.clone(), reads.into_iter().chain(writes).min()?))
@@ -46,7 +46,7 @@ pub(super) fn feed(
         route.source == *source.session() && route.retained_replays != ReplayPolicy::Skip
     });
     let receivers = own.flat_map(|route| connections(route, topology, status));
-    source.set_sessions(states.collect(), receivers.collect());
+    source.set_sessions(connected.collect(), receivers.collect());
 }
 
 /// The connection of each binding of `route` that is connected. Only the connections of MQTT are

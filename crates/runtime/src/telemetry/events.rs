@@ -31,7 +31,7 @@ pub const DEAD_LETTER_EVENTS: &str = "dead-letters";
 const EVENT_OVERHEAD: u64 = 256;
 /// Conditions and states may exceed the limit by this many bytes, so that a flood of dead letters
 /// does not displace them.
-const NOTICE_RESERVE: u64 = 256 << 10;
+const STATE_RESERVE: u64 = 256 << 10;
 
 /// The open sources of events. Cheap to clone.
 #[derive(Debug, Clone, Default)]
@@ -67,7 +67,7 @@ struct EventInbox {
     is_closed: bool,
 }
 
-/// What a source has said last.
+/// The conditions and the states of sessions that a source has last published.
 #[derive(Debug, Default)]
 struct PublishedState {
     conditions: BTreeMap<ConditionKey, Condition>,
@@ -105,7 +105,7 @@ impl EventHub {
         self.0.lock().iter().filter_map(Weak::upgrade).collect()
     }
 
-    /// The store has written a dead letter. If that was an event itself, nothing follows.
+    /// Publishes a copy of a new dead letter, unless that message was an event itself.
     pub(crate) fn dead_letter(
         &self,
         (binding, seq): (&BindingKey, Seq),
@@ -154,8 +154,8 @@ impl EventSource {
     }
 
     /// Replaces the filters. After a change, the next check publishes the states of the sessions again.
-    pub fn subscribe(&self, filters: Vec<TopicFilter>) {
-        let before = std::mem::replace(&mut self.inbox.lock().filters, filters.clone());
+    pub fn subscribe(&self, filters: &[TopicFilter]) {
+        let before = std::mem::replace(&mut self.inbox.lock().filters, filters.to_vec());
         if before != filters {
             self.published.lock().receivers.clear();
         }
@@ -205,7 +205,7 @@ impl EventSource {
             self.publish(
                 &format!("sessions/{name}"),
                 replay,
-                NOTICE_RESERVE,
+                STATE_RESERVE,
                 |topic| Message {
                     retain: true,
                     ..Message::new(topic, if *is_connected { "1" } else { "0" })
@@ -234,15 +234,15 @@ impl EventSource {
             "cause": condition.cause,
             "remedy": kind.remedy(),
             "since": condition.since.to_string(),
-            "sessions": Vec::from_iter(condition.sessions.iter().map(Name::as_str)),
-            "bindings": Vec::from_iter(condition.bindings.iter().map(BindingKey::to_string)),
+            "sessions": condition.sessions.iter().map(Name::as_str).collect::<Vec<_>>(),
+            "bindings": condition.bindings.iter().map(BindingKey::to_string).collect::<Vec<_>>(),
             "bridge": self.bridge.as_str(),
             "replica": self.replica,
         });
         self.publish(
             &format!("conditions/{severity}/{kind}"),
             None,
-            NOTICE_RESERVE,
+            STATE_RESERVE,
             |topic| {
                 let mut message = Message::new(topic, payload.to_string());
                 message.properties.content_type = Some("application/json".to_owned());

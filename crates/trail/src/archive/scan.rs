@@ -139,7 +139,7 @@ impl<'a> ArchiveScan<'a> {
             self.remaining_bytes -= segment.length;
             match self.list(&segment) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                    self.list_deleted(&segment)
+                    self.list_deleted(&segment);
                 }
                 listed => listed?,
             }

@@ -40,7 +40,8 @@ impl Site {
     fn keep(&self, message: Message) -> StoredMessage {
         let (now, session) = (self.clock.wall(), Name::parse("plant").unwrap());
         let stored = StoredMessage::new(self.ids.next(now), session, now, message);
-        self.archive.keep(&stored, &stored.session, false);
+        self.archive
+            .keep(&stored, &stored.session, ArrivalKind::Published);
         stored
     }
 

@@ -12,7 +12,9 @@
 use bridge_core::codec::{
     ByteReader, DecodeError, decode_properties, encode_properties, put_long, put_short, put_varint,
 };
-use bridge_core::{Bytes, Message, MessageId, Name, Properties, QoS, Timestamp, Topic};
+use bridge_core::{
+    Bytes, Message, MessageId, Name, Properties, QoS, StoredMessage, Timestamp, Topic,
+};
 
 use super::columns::{Codec, CompressedBytes, IdCompressor, put_difference, read_difference};
 use super::records::BlockSummary;
@@ -26,6 +28,18 @@ const MAX_BYTES: usize = 2 << 20;
 const RETAIN: u8 = 0b0_0100;
 const REPLAY: u8 = 0b0_1000;
 const PROPERTIES: u8 = 0b1_0000;
+const UNPACKED: u8 = 0b10_0000;
+
+/// How a message came to the bridge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ArrivalKind {
+    /// Somebody has published it.
+    Published,
+    /// It is a retained value that a subscription has caused.
+    Replay,
+    /// It was in a bundle.
+    Unpacked,
+}
 
 /// A message as the bridge has received it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,8 +50,8 @@ pub struct ArchivedMessage {
     pub session: Name,
     /// When it was received. Of two retained values of a topic, the newer one has the later time.
     pub received: Timestamp,
-    /// Whether it is a retained value that a subscription has caused.
-    pub is_replay: bool,
+    /// How it came.
+    pub kind: ArrivalKind,
     /// The message.
     pub message: Message,
 }
@@ -74,12 +88,8 @@ impl MessageColumns {
         self.count >= MAX_MESSAGES || self.bytes() >= MAX_BYTES
     }
 
-    pub(crate) fn push(
-        &mut self,
-        (id, session, received): (MessageId, &Name, Timestamp),
-        message: &Message,
-        is_replay: bool,
-    ) {
+    pub(crate) fn push(&mut self, stored: &StoredMessage, session: &Name, kind: ArrivalKind) {
+        let (id, received, message) = (stored.id, stored.received, &stored.message);
         let arrived = id.created_at();
         let (earliest, latest) = self.span.unwrap_or((arrived, arrived));
         self.span = Some((earliest.min(arrived), latest.max(arrived)));
@@ -94,7 +104,8 @@ impl MessageColumns {
         numbers.push(
             message.qos as u8
                 | flag(message.retain, RETAIN)
-                | flag(is_replay, REPLAY)
+                | flag(kind == ArrivalKind::Replay, REPLAY)
+                | flag(kind == ArrivalKind::Unpacked, UNPACKED)
                 | flag(has_properties, PROPERTIES),
         );
         put_varint(numbers, message.payload.len() as u64);
@@ -169,7 +180,11 @@ impl<'a> MessageBlock<'a> {
                 id,
                 session: session.ok_or(DecodeError("a name is invalid"))?,
                 received,
-                is_replay: flags & REPLAY != 0,
+                kind: match flags & (REPLAY | UNPACKED) {
+                    0 => ArrivalKind::Published,
+                    REPLAY => ArrivalKind::Replay,
+                    _ => ArrivalKind::Unpacked,
+                },
                 message: Message {
                     topic: Topic::from_bytes(topic)
                         .map_err(|_| DecodeError("a topic is invalid"))?,

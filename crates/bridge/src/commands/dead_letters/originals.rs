@@ -10,14 +10,28 @@ use crate::commands::resend::SPLIT_WARNING;
 use crate::output::Text;
 
 const SAME_AGAIN: &str = "a redrive sends the same result again, also if the steps are corrected";
-const NOT_KEPT: &str =
-    "no original was kept; `archive: { keep: 24h }` keeps them, so that they can be resent";
+const NOT_KEPT: &str = "no original was kept, or the archive has deleted it; `archive: { keep: 24h }` keeps originals for a day";
 /// How many commands are offered.
 const MAX_OFFERS: usize = 5;
 
 /// The advice for the dead letters that match `filter`. It is empty if none is a result of steps, or
 /// if the bridge cannot say.
 pub(super) async fn advise_on_filter(client: &AdminClient, filter: &DeadLetterQuery) -> Text {
+    // `resend` has no option for these, and must not take more dead letters than the filter.
+    if [
+        &filter.since,
+        &filter.until,
+        &filter.contains,
+        &filter.message_id,
+    ]
+    .iter()
+    .any(|it| it.is_some())
+    {
+        let page = client
+            .call(api::dead_letters(filter, MAX_OFFERS, None))
+            .await;
+        return advise_on_letters(page.iter().flat_map(|page| &page.items));
+    }
     let groups = client.call(api::dead_letter_groups(filter)).await;
     let groups = groups.into_iter().flat_map(|groups| groups.items);
     let topic = filter

@@ -11,7 +11,7 @@ use bridge_dlq_admin::types::{MessagePage, MessageQuery, MessageView, OriginalVi
 use serde_json::json;
 
 use super::{FindArgs, add_new, whereabouts};
-use crate::client::AdminClient;
+use crate::client::{AdminClient, as_usage};
 use crate::exit;
 use crate::output::{self, Progress, Text, format};
 
@@ -47,7 +47,8 @@ pub(super) async fn find(
         let size = if left == 0 { limit } else { left };
         let page = client
             .call(api::messages(query, size, cursor.as_deref()))
-            .await?;
+            .await
+            .map_err(as_usage)?;
         if let Some(step) = page.progress {
             let complete = results.complete(query);
             if !args.json && !complete.as_ref().is_empty() {
@@ -81,6 +82,12 @@ pub(super) async fn find(
     let found = !(results.originals.is_empty() && results.messages.is_empty());
     if found {
         results.hints.clear();
+    }
+    if results.originals.is_empty() && (query.topic.is_some() || query.contains.is_some()) {
+        results.hints.push(
+            "the archive knows only the topic at the source, not the one at the destination"
+                .to_owned(),
+        );
     }
     if args.json {
         let Results {
@@ -155,7 +162,12 @@ impl Results {
                 "{}  {}  {}",
                 original.received, original.topic, original.id
             ));
-            text.line(format!("  received: {}", payload(&original)));
+            let how = if original.replay {
+                " as a retained value, for a subscription"
+            } else {
+                ""
+            };
+            text.line(format!("  received{how}: {}", payload(&original)));
             if outcomes.is_empty() {
                 text.line("  neither the trail nor a queue says what became of it");
             }

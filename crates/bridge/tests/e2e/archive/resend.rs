@@ -82,12 +82,26 @@ routes:
     )
     .await;
     assert_says(&resent.all(), &["2 delivered", "1 refused again"]);
-    let mut bodies = Vec::from_iter(app.accepted().into_iter().map(|(_, body)| body));
+    let advice = resent
+        .err
+        .lines()
+        .find_map(|it| it.strip_prefix("  mqtt-bridge "))
+        .unwrap();
+    output(&installation, &format!("{advice} --yes")).await;
+    until(&bridge, "only the new one is left", |it| {
+        it.dead_letters == 1
+    })
+    .await;
+    let mut bodies = app
+        .accepted()
+        .into_iter()
+        .map(|(_, body)| body)
+        .collect::<Vec<_>>();
     bodies.sort();
     assert_eq!(bodies, [r#"{"nr":1,"temp":90}"#, r#"{"nr":2,"temp":20}"#]);
     assert_says(
         &output(&installation, "find --where .order==1").await,
-        &["dead letter", "delivered", "resent"],
+        &["dead letter", "resent: delivered"],
     );
     assert_says(&output(&installation, "actions").await, &["resend"]);
 }
@@ -251,10 +265,10 @@ async fn a_resend_of_100_000_messages_survives_kills_while_live_messages_flow() 
     )
     .await;
     let resent = MessageCollector::start(line.destination.port(), "old/#").await;
-    let mut live = RawClient::connect(line.destination.port(), "live")
+    let mut reader = RawClient::connect(line.destination.port(), "live")
         .await
         .unwrap();
-    live.subscribe(&[("live/#", 1)]).await.unwrap();
+    reader.subscribe(&[("live/#", 1)]).await.unwrap();
 
     output(
         &line.installation,
@@ -265,7 +279,7 @@ async fn a_resend_of_100_000_messages_survives_kills_while_live_messages_flow() 
         resent.until((round + 1) * COUNT / 5, 4 * TIMEOUT).await;
         line.publish([RawPublish::new("live/1", round.to_string())])
             .await;
-        while live.recv(TIMEOUT).await.unwrap().text() != round.to_string() {}
+        while reader.recv(TIMEOUT).await.unwrap().text() != round.to_string() {}
         assert!(
             resent.distinct() < COUNT,
             "the live message has waited for the resend"
@@ -278,4 +292,210 @@ async fn a_resend_of_100_000_messages_survives_kills_while_live_messages_flow() 
     let again = resent.tally().duplicates();
     assert!(again < COUNT / 3, "{again} came twice");
     println!("{again} came twice");
+}
+
+#[tokio::test]
+async fn a_dead_letter_that_was_redriven_twice_still_has_its_original() {
+    let destination = Mosquitto::builder().config_line("max_packet_size 150");
+    let (source, destination) = tokio::join!(Mosquitto::start(), destination.start());
+    let line = Line::between(source, destination, |config| config.top(ARCHIVE)).await;
+    let mut receiver = line.subscriber().await;
+    let payload = format!(r#"{{"order":1,"note":"{}"}}"#, "x".repeat(200));
+    line.publish([RawPublish::new("t", payload)]).await;
+    until(&line.bridge, "it is refused", |it| it.dead_letters == 1).await;
+    for _ in 0..3 {
+        let redriven = command(
+            &line.installation,
+            &["dead-letters", "redrive", "--all", "--yes", "--wait", "20s"],
+        )
+        .await;
+        assert_says(&redriven.all(), &["refused"]);
+    }
+    (line.installation).edit(|text| {
+        text.replace(
+            "    bindings:",
+            "    steps: [{ transform: '{order}' }]\n    bindings:",
+        )
+    });
+    output(&line.installation, "reload").await;
+
+    output(
+        &line.installation,
+        "resend --binding out --state dead_letter --yes",
+    )
+    .await;
+
+    assert_eq!(
+        receiver.recv(TIMEOUT).await.unwrap().text(),
+        r#"{"order":1}"#
+    );
+}
+
+#[tokio::test]
+async fn a_resend_that_selects_nothing_or_is_not_confirmed_is_no_success() {
+    let line = Line::start(|config| config.top(ARCHIVE)).await;
+    line.publish([order(4711, 90), order(47110, 90)]).await;
+    line.drained(2).await;
+    for (selection, expected) in [
+        ("other/# --yes", ["exit 1", "the one at the source"]),
+        ("--since 1m --until 5m --yes", ["exit 2", "earlier than"]),
+        ("--dead-letter all~out~99 --yes", ["exit 1", "not_found 1"]),
+        ("--text 4711", ["exit 2", "Send 2 messages to all/out"]),
+    ] {
+        let args: Vec<_> = ["resend", "--binding", "out"]
+            .into_iter()
+            .chain(selection.split(' '))
+            .collect();
+        assert_says(&command(&line.installation, &args).await.all(), &expected);
+    }
+    assert_eq!(line.drained(2).await.delivered, 2);
+}
+
+#[tokio::test]
+async fn a_resend_replaces_no_value_that_its_binding_has_never_seen() {
+    let line = Line::start(|config| {
+        config
+            .topics(&["w/#"])
+            .top(ARCHIVE)
+            .route("direction: both")
+    })
+    .await;
+    let other = "  other:\n    from: { session: plant, topics: [y] }\n    bindings: { out: { session: cloud, topic: copy/w/1 } }\n";
+    let value = |topic: &str, text: &'static str| RawPublish::new(topic, text).retained();
+    let has = async |prefix: &str, expected: &[&str]| {
+        let is_there = async || {
+            (values_below(line.destination.port(), prefix).await == expected).then_some(())
+        };
+        wait_for(&format!("{expected:?}"), TIMEOUT, is_there).await;
+    };
+    line.publish([
+        value("w/1", "old"),
+        value("w/gone", "old"),
+        value("w/gone", ""),
+        value("w/kept", "old"),
+    ])
+    .await;
+    has("w/", &["1=old", "kept=old"]).await;
+    // The newer value comes from the other side.
+    publish(line.destination.port(), [value("w/1", "new")]).await;
+    wait_for("it has crossed", TIMEOUT, async || {
+        values_below(line.source.port(), "w/")
+            .await
+            .contains(&"1=new".to_owned())
+            .then_some(())
+    })
+    .await;
+    output(
+        &line.installation,
+        "resend --binding all/out --text old --yes",
+    )
+    .await;
+    assert_eq!(
+        values_below(line.destination.port(), "w/").await,
+        ["1=new", "kept=old"]
+    );
+
+    // A new binding has seen no deletion, and no value of another route.
+    let copy = "  copy:\n    from: { session: plant, topics: ['w/#'], retained_replays: skip }\n    bindings: { out: { session: cloud, add_prefix: copy/ } }\n";
+    line.installation
+        .edit(|text| format!("{text}{other}{copy}"));
+    output(&line.installation, "reload").await;
+    line.publish([value("y", "newest")]).await;
+    has("copy/w/", &["1=newest"]).await;
+    output(
+        &line.installation,
+        "resend --binding copy/out --text old --yes",
+    )
+    .await;
+    assert_eq!(
+        values_below(line.destination.port(), "copy/w/").await,
+        ["1=newest", "kept=old"]
+    );
+}
+
+#[tokio::test]
+async fn a_rename_and_a_stop_neither_end_a_resend_nor_repeat_a_message() {
+    const COUNT: u64 = 600;
+    let mut line = Line::start(|config| config.top(ARCHIVE)).await;
+    line.publish((0..COUNT).map(|number| numbered("t", number, 64)))
+        .await;
+    line.drained(COUNT).await;
+    let resent = MessageCollector::start(line.destination.port(), "t/#").await;
+    output(
+        &line.installation,
+        "resend --binding out --all --rate 100/s --yes --detach",
+    )
+    .await;
+
+    resent.until(50, TIMEOUT).await;
+    (line.installation)
+        .edit(|text| text.replace("      out:\n", "      renamed:\n        id: all/out\n"));
+    output(&line.installation, "reload").await;
+    resent.until(250, TIMEOUT).await;
+    line.bridge.sigterm();
+    line.bridge.wait().await;
+    line.bridge.relaunch();
+
+    resent.until(COUNT, TIMEOUT).await;
+    assert_eq!(resent.tally().duplicates(), 0);
+}
+
+#[tokio::test]
+async fn a_huge_message_does_not_empty_the_archive_and_a_resend_counts_it() {
+    let line = Line::start(|config| config.top("archive: { max_bytes: 1 MiB }")).await;
+    line.publish([order(1, 90), RawPublish::new("t", vec![0; 600_000])])
+        .await;
+    line.drained(2).await;
+    let said = command(
+        &line.installation,
+        &["resend", "--binding", "out", "--all", "--yes"],
+    )
+    .await;
+    assert_says(&said.all(), &["exit 1", "1 delivered", "not_archived 1"]);
+}
+
+#[tokio::test]
+async fn a_route_that_unpacks_gets_only_what_came_in_bundles() {
+    let line = Line::start(|config| config.topics(&["t/#"]).top(ARCHIVE)).await;
+    let routes = "  pack:
+    from: { session: cloud, topics: [loose] }
+    bindings: { out: { session: plant, topic: t/packed, batch: { topic: bundles, linger: 10ms } } }
+  unpack:
+    from: { session: own, topics: [bundles], unpack: ['t/#'] }
+    bindings: { out: { session: cloud } }
+  plain:
+    from: { session: own, topics: ['t/#'] }
+    bindings: { out: { session: cloud, add_prefix: plain/ } }
+";
+    let own = format!(
+        "sessions:\n  own: {{ url: '{}', client_id: own }}\n",
+        line.source.url()
+    );
+    line.installation
+        .edit(|text| text.replace("sessions:\n", &own) + routes);
+    output(&line.installation, "reload").await;
+    wait_for("all routes have subscribed", TIMEOUT, async || {
+        let status = command(&line.installation, &["status"]).await.out;
+        (status.matches("subscribed").count() == 3).then_some(())
+    })
+    .await;
+    publish(
+        line.destination.port(),
+        [RawPublish::new("loose", "in a bundle")],
+    )
+    .await;
+    line.publish([RawPublish::new("t/plain", "by itself")])
+        .await;
+    for (route, payload) in [("unpack", "in a bundle"), ("plain", "by itself")] {
+        BindingLedger::until(&line.bridge, (route, "out"), route, TIMEOUT, |it| {
+            it.delivered == 1
+        })
+        .await;
+        let dry_run = output(
+            &line.installation,
+            &format!("resend --binding {route}/out --all --dry-run"),
+        )
+        .await;
+        assert_says(&dry_run, &["1 of 1 would be resent", payload]);
+    }
 }

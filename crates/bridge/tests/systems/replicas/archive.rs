@@ -35,13 +35,15 @@ async fn originals(group: &Group, replica: usize, text: &str) -> Option<Vec<Stri
 #[tokio::test]
 async fn i30_every_replica_finds_the_same_originals() {
     let group = with_archive().await;
-    let payloads = Vec::from_iter((10..90).map(|number| format!("order {number}")));
+    let payloads = (10..90)
+        .map(|number| format!("order {number}"))
+        .collect::<Vec<_>>();
     let arrived = MessageCollector::start(group.destination.port(), "t/#").await;
     group
         .publish(
             payloads
                 .iter()
-                .map(|it| RawPublish::new("orders", it.clone())),
+                .map(|it| RawPublish::new("t/orders", it.clone())),
         )
         .await;
     // Each replica gets one of these after its orders.

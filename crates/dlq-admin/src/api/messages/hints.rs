@@ -83,7 +83,7 @@ fn archive_gaps(search: &ArchiveSearch) -> Vec<String> {
     }
     if let Some((_, error)) = &search.failures {
         gaps.push(format!(
-            "some messages do not count as matches, because the expression fails on them: “{error}”"
+            "the expression fails on some messages, for example on those that are not JSON; they do not count as matches: “{error}”"
         ));
     }
     gaps

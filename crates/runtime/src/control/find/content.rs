@@ -242,10 +242,7 @@ impl Control {
             }
             ContentStage::Waiting => {
                 from.left = SearchProgress::End;
-                let mut page = locate(filter, &from)?;
-                let is_shown = |id| at.originals.contains(&id);
-                (page.messages).retain(|it| !is_shown(it.original.or(it.cause).unwrap_or(it.id)));
-                page
+                locate(filter, &from)?
             }
         };
         search.failures = filter.content.take_failures();
@@ -278,7 +275,10 @@ impl ControlShared {
     ) {
         let archive = self.trail.archive();
         let mut query = filter.archive_query();
-        search.is_off = archive.is_off();
+        if archive.is_off() {
+            search.problem = archive.problem();
+            search.is_off = search.problem.is_none();
+        }
         let mut read = || match at.archive {
             SearchProgress::End => Ok(None),
             _ if archive.is_off() => Ok(None),

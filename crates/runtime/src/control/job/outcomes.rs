@@ -14,7 +14,7 @@ use crate::control::ControlShared;
 use crate::delivery::lane::{WatchReceiver, WatchResult};
 
 /// How many messages a job watches at one binding. The outcomes of further ones are not counted.
-const MAX_WATCHED: usize = 4_096;
+pub(super) const MAX_WATCHED: usize = 4_096;
 /// At its end, a job waits this long for each further outcome.
 const OUTCOME_TIMEOUT: Duration = Duration::from_secs(3);
 

@@ -12,18 +12,26 @@
 mod reader;
 mod record;
 mod selection;
+mod values;
 mod worker;
 
 use std::num::NonZeroU32;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bridge_core::BindingKey;
+use tokio::time::timeout;
 
 pub use self::record::InterruptedResend;
 use self::record::{RecordKeeper, ResendRecord};
 use self::worker::ResendWorker;
 use super::{JobId, JobObserver, JobState, JobStatus, JobTask};
-use crate::control::{Control, ControlError, ControlShared, MessageFilter, Selection};
+use crate::control::{
+    Control, ControlError, ControlShared, MessageFilter, MessageState, Selection,
+};
+
+/// How long a job that is interrupted tries to save its position.
+const LAST_SAVE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Which messages of the archive go to which binding.
 #[derive(Debug, Clone)]
@@ -61,8 +69,11 @@ impl Control {
         observer: Arc<dyn JobObserver>,
     ) -> Result<JobStatus, ControlError> {
         let shared = self.running()?;
-        if shared.trail.archive().is_off() {
-            return Err(ControlError::NoArchive);
+        let archive = shared.trail.archive();
+        if archive.is_off() {
+            return Err(archive
+                .problem()
+                .map_or(ControlError::NoArchive, ControlError::Archive));
         }
         let binding = shared.topology.binding(&resend.binding);
         let queue = binding
@@ -121,6 +132,8 @@ impl ControlShared {
         let task = JobTask::Resend {
             binding: resend.binding.clone(),
             about: resend.about.clone(),
+            of_dead_letters: resend.dead_letters.is_some()
+                || resend.filter.state == Some(MessageState::DeadLetter),
             dry_run: resend.dry_run,
         };
         let mut job = JobStatus::new(id, task);
@@ -144,6 +157,8 @@ impl ControlShared {
             };
             let is_stopped = state != JobState::Done && shared.stopping.is_cancelled();
             if is_stopped || state == JobState::Interrupted {
+                // If this fails, the next run repeats some messages.
+                let _ = timeout(LAST_SAVE_TIMEOUT, worker.save(&keeper)).await;
                 return JobState::Interrupted;
             }
             keeper.remove(&shared.given_up).await;

@@ -94,7 +94,7 @@ condition_types! {
         "redrive or delete dead letters, or raise the limits in `dead_letters`";
     /// The latest messages of a binding have all become deferred messages or dead letters.
     DestinationRefusing "destination_refusing", Critical, "BridgeMessagesStopped",
-        "correct what the cause names (a step, the login, the address in the binding, or the access rules of the destination), then redrive any dead letters";
+        "correct what the cause names (a step, the login, the address in the binding, or the access rules of the destination), then redrive any dead letters, or resend their originals if a step had changed them";
     /// A destination is connected, and takes no messages without saying why.
     DestinationStalled "destination_stalled", Critical, "BridgeMessagesStopped",
         "check whether the destination hangs, and whether the network to it is very slow";
@@ -118,7 +118,7 @@ condition_types! {
         "allow these topics at the destination before the messages become dead letters; `mqtt-bridge find --state deferred` lists them";
     /// Bindings have dead letters.
     DeadLetters "dead_letters", Warning, "BridgeDeadLetters",
-        "look at them with `mqtt-bridge dead-letters list`, remove the cause, then redrive or delete them";
+        "look at them with `mqtt-bridge dead-letters list`, remove the cause, then redrive or delete them; if the result of a step was refused, `dead-letters show` says how to resend the original";
     /// A policy has recently dropped messages.
     MessagesDropped "messages_dropped", Warning, "BridgeMessagesDropped",
         "`mqtt-bridge find --state dropped` lists them; change the limit or the policy if this is not intended";

@@ -13,7 +13,7 @@ use crate::events::URL;
 pub(super) fn check_mode(route: &Cursor<'_>, mode: DeliveryMode) {
     let why = match mode {
         DeliveryMode::StoreAndForward => return,
-        DeliveryMode::Outbox => "with `outbox`, the notice of a full disk would wait for that disk",
+        DeliveryMode::Outbox => "with `outbox`, the event of a full disk would wait for that disk",
         DeliveryMode::DirectHold { .. } => {
             "with `direct_hold`, a stop would lose the events that wait"
         }

@@ -6,20 +6,31 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{BindingKey, MessageId, OriginalRef, RedriveOrigin, StoredMessage};
-use bridge_trail::{ArchiveQuery, ArchivedMessage, GapCause, TrailGap, TrailPosition};
+use bridge_trail::{ArchiveQuery, ArchivedMessage, ArrivalKind, GapCause, TrailGap, TrailPosition};
 use tokio::sync::mpsc;
 
+use super::values::LatestValues;
 use crate::control::find::selects_original;
 use crate::control::{ControlError, ControlShared, MessageFilter};
 use crate::{BindingSpec, ReplayPolicy, RouteSpec, StepTrial};
 
 /// The names under which a job counts what it could not resend.
-pub(super) const FAILURES: [&str; 5] = [EXPIRED, STEP_FAILED, TOO_LARGE, NOT_ARCHIVED, DAMAGED];
+pub(super) const FAILURES: [&str; 7] = [
+    EXPIRED,
+    STEP_FAILED,
+    TOO_LARGE,
+    NOT_FOUND,
+    NOT_ARCHIVED,
+    DAMAGED,
+    DELETED,
+];
 pub(super) const EXPIRED: &str = "expired";
 pub(super) const STEP_FAILED: &str = "step_failed";
 pub(super) const TOO_LARGE: &str = "too_large";
-pub(super) const NOT_ARCHIVED: &str = "not_archived";
+pub(super) const NOT_FOUND: &str = "not_found";
+const NOT_ARCHIVED: &str = "not_archived";
 const DAMAGED: &str = "damaged_blocks";
+const DELETED: &str = "deleted_blocks";
 
 /// A batch ends with this many messages or bytes, or after this time. A crash repeats at most one.
 const BATCH_MESSAGES: usize = 256;
@@ -55,9 +66,12 @@ pub(super) struct OriginalReader {
 
 impl ResendBatch {
     fn add_gap(&mut self, gap: &TrailGap) {
-        if matches!(gap.cause, GapCause::Damaged(_)) {
-            self.failed.push((DAMAGED, 1));
-        }
+        self.failed.extend(match gap.cause {
+            GapCause::Damaged(_) => Some((DAMAGED, 1)),
+            GapCause::Deleted(_) => Some((DELETED, 1)),
+            GapCause::Lost(count) => Some((NOT_ARCHIVED, count)),
+            _ => None,
+        });
         self.notes.push(gap.in_archive());
     }
 }
@@ -69,11 +83,15 @@ impl OriginalReader {
         let unreadable = |error: io::Error| ControlError::Archive(error.to_string());
         let (archive, mut batch) = (shared.trail.archive(), ResendBatch::default());
         let is_resumed = query.after.is_some();
-        for gap in archive.coverage(&query).map_err(unreadable)?.1 {
-            batch.add_gap(&gap);
+        // The first run has counted these.
+        if !is_resumed {
+            for gap in archive.coverage(&query).map_err(unreadable)?.1 {
+                batch.add_gap(&gap);
+            }
         }
         // The steps get a state of their own, so that they thin out the messages as they did live.
         let trial = StepTrial::beside(&shared.queues.memory.steps);
+        let mut values = LatestValues::default();
         let (mut scan, mut began) = (archive.scan(&query).map_err(unreadable)?, Instant::now());
         let mut send_if_due = |batch: &mut ResendBatch, percent| {
             batch.percent = percent;
@@ -87,7 +105,13 @@ impl OriginalReader {
         };
         while let Some(block) = scan.next_block().map_err(unreadable)? {
             batch.looked_at += block.count;
-            block.gap.inspect(|gap| batch.add_gap(gap));
+            if let Some(gap) = &block.gap {
+                // The retention has been faster than the job.
+                batch
+                    .failed
+                    .extend((gap.cause == GapCause::Retention).then_some((DELETED, 1)));
+                batch.add_gap(gap);
+            }
             let topology = shared.topology.current();
             let mut bindings = topology
                 .routes
@@ -97,7 +121,13 @@ impl OriginalReader {
             let (route, binding) = target.ok_or(ControlError::NoSuchBinding)?;
             for (position, original) in block.messages {
                 if self.selects(route, &original) {
-                    let results = run_steps(&trial, route, binding, original);
+                    let mut results = run_steps(&trial, route, binding, original);
+                    for stored in results.iter_mut().flatten().filter(|it| it.message.retain) {
+                        values
+                            .refresh(archive, stored.received, &topology.routes, binding)
+                            .map_err(unreadable)?;
+                        stored.message.retain = !values.has_newer(stored, route, binding);
+                    }
                     let sizes = results.iter().flatten().map(|it| it.message.size());
                     batch.messages += sizes.clone().count().max(1);
                     batch.bytes += sizes.sum::<u64>();
@@ -111,8 +141,13 @@ impl OriginalReader {
         }
         batch.percent = 100;
         // After a restart, the originals before the position were not looked for.
-        if let Some(missing) = self.wanted.filter(|it| !it.is_empty() && !is_resumed) {
-            batch.failed.push((NOT_ARCHIVED, missing.len() as u64));
+        match self.wanted.map_or(0, |missing| missing.len() as u64) {
+            0 => {}
+            _ if is_resumed => batch.notes.push(
+                "the job was interrupted, so it cannot say whether the archive had every original"
+                    .to_owned(),
+            ),
+            missing => batch.failed.push((NOT_ARCHIVED, missing)),
         }
         if let Some((count, error)) = self.filter.content.take_failures() {
             (batch.notes).push(format!(
@@ -129,7 +164,8 @@ impl OriginalReader {
             .as_mut()
             .is_none_or(|wanted| wanted.remove(&original.id))
             && route.takes_archived(original)
-            && !(original.is_replay && route.retained_replays == ReplayPolicy::Skip)
+            && !(original.kind == ArrivalKind::Replay
+                && route.retained_replays == ReplayPolicy::Skip)
             && selects_original(&self.filter, [route], original)
             && (self.wanted.is_none() || self.filter.content.has_text(&original.message))
     }

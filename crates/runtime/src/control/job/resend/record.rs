@@ -46,7 +46,7 @@ pub(super) struct ResendRecord {
     notes: Vec<String>,
 }
 
-/// A resend that nobody works on.
+/// A resend that no replica is running.
 #[derive(Debug, Clone)]
 pub struct InterruptedResend {
     pub(super) id: JobId,
@@ -193,8 +193,10 @@ impl RecordKeeper {
     /// Removes the record of a job that has ended. This retries until `given_up`, because otherwise
     /// the next start would continue the job.
     pub(super) async fn remove(&self, given_up: &CancellationToken) {
+        let owner = self.record.lock().await.owner;
+        let is_own = |old: Option<&ResendRecord>| old.is_some_and(|old| old.owner == owner);
         let removing = async {
-            while self.replace(|_| true, None).await.is_err() {
+            while self.replace(is_own, None).await.is_err() {
                 sleep(HEARTBEAT_INTERVAL).await;
             }
         };

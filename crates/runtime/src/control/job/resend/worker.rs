@@ -15,14 +15,14 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use super::reader::{EXPIRED, OriginalReader, ResendBatch, STEP_FAILED, TOO_LARGE};
 use super::record::RecordKeeper;
 use super::{Resend, selection};
-use crate::control::job::outcomes::OutcomeWatch;
+use crate::control::job::outcomes::{MAX_WATCHED, OutcomeWatch};
 use crate::control::job::{JobId, JobState, JobStatus};
 use crate::control::{ControlError, ControlShared, EntryOutcome, inject};
 use crate::delivery::binding::{self, InjectError, RunningBinding};
 
-/// How many messages of the job may be in the queue: at least the first number, or two batches of
-/// the binding, and at most the second.
-const WINDOW: (usize, usize) = (32, 1_024);
+/// How many messages of the job may be in the queue. If the binding sends batches, two of them may.
+const MIN_WINDOW: usize = 32;
+const MAX_WINDOW: usize = 1_024;
 /// The window grows while messages leave the queue within this time, and otherwise shrinks.
 const TARGET_LATENCY: Duration = Duration::from_millis(250);
 /// How often a job that waits looks at its binding again.
@@ -32,6 +32,8 @@ const HELD_UP_AFTER: Duration = Duration::from_secs(2);
 /// A slow job saves its position this often, also within a batch.
 const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_NOTES: usize = 10;
+const MORE_NOTES: &str = "there are more gaps or problems; a narrower selection shows them";
+const NOTHING_MATCHES: &str = "no archived message of the route matches; a topic is the one at the source, and a time is that of the receipt";
 /// How many bytes of a payload a dry run shows.
 const MAX_SHOWN: usize = 300;
 /// A job with a rate makes up for at most this much lost time.
@@ -51,6 +53,8 @@ pub(super) struct ResendWorker {
     outcomes: OutcomeWatch,
     /// Each one signals that a message is durable.
     unstored: Vec<oneshot::Receiver<()>>,
+    /// All selected messages up to here are queued.
+    position: Option<TrailPosition>,
     saved_at: Instant,
 }
 
@@ -69,9 +73,10 @@ impl ResendWorker {
             rate: resend.rate,
             next_at: Instant::now(),
             ids: MessageIds::new(rand::random()),
-            window: WINDOW.0,
+            window: MIN_WINDOW,
             outcomes: OutcomeWatch::new(shared, id),
             unstored: Vec::new(),
+            position: None,
             saved_at: Instant::now(),
         }
     }
@@ -84,7 +89,13 @@ impl ResendWorker {
         keeper: &RecordKeeper,
     ) -> JobState {
         match self.resend_all(resend, after, keeper).await {
-            Ok(()) => JobState::Done,
+            Ok(()) => {
+                self.change(|job| {
+                    job.notes
+                        .extend((job.matched == 0).then(|| NOTHING_MATCHES.to_owned()))
+                });
+                JobState::Done
+            }
             Err(ControlError::OnStandby | ControlError::Stopping) => JobState::Interrupted,
             Err(failure) => JobState::Failed(failure),
         }
@@ -97,8 +108,11 @@ impl ResendWorker {
         keeper: &RecordKeeper,
     ) -> Result<(), ControlError> {
         let (shared, started) = (self.shared.clone(), self.id.created_at());
-        let wanted =
-            selection::originals(&shared, &self.binding()?.key(), &resend, started).await?;
+        let (binding, mut report) = (self.binding()?.key(), ResendBatch::default());
+        let wanted = selection::originals(&shared, &binding, &resend, started, &mut report).await?;
+        if after.is_none() {
+            self.resend_batch(report, keeper).await?;
+        }
         if !shared.flush_archive().await {
             self.note(vec![
                 "the messages of the last seconds may be missing, because the archive is slow"
@@ -122,10 +136,6 @@ impl ResendWorker {
         }
         let end = last.after(Duration::from_millis(1));
         query.until = Some(query.until.map_or(end, |until| until.min(end)));
-        let wanted = wanted.map(|mut wanted| {
-            wanted.retain(|id| resend.filter.which.matches_message(*id, [None; 2]));
-            wanted
-        });
         let reader = OriginalReader {
             shared,
             queue: self.queue.clone(),
@@ -174,17 +184,16 @@ impl ResendWorker {
                     *job.failed.entry(name).or_default() += 1;
                 }
             });
+            self.position = Some(position);
             if self.saved_at.elapsed() >= SAVE_INTERVAL {
-                self.save(position, keeper).await?;
+                self.save(keeper).await?;
             }
         }
         for (name, count) in batch.failed {
             self.change(|job| *job.failed.entry(name).or_default() += count);
         }
-        match batch.end {
-            Some(end) => self.save(end, keeper).await,
-            None => Ok(()),
-        }
+        self.position = batch.end.or(self.position);
+        self.save(keeper).await
     }
 
     /// Queues the results of the steps for one original. Returns why that is impossible.
@@ -270,11 +279,11 @@ impl ResendWorker {
         let window = if binding.is_sending() {
             self.window
         } else {
-            WINDOW.1
+            MAX_WINDOW
         };
         let batch = binding.config().spec.envelope.batch;
         let window = window.max(batch.map_or(0, |it| 2 * usize::from(it.max_messages)));
-        if self.outcomes.len() >= window {
+        if self.outcomes.len() >= window.min(MAX_WATCHED) {
             return Err(EntryOutcome::DestinationBehind);
         }
         if !binding.leaves_room(stored.message.size()) && binding.usage().queue.entries > 0 {
@@ -302,21 +311,22 @@ impl ResendWorker {
         } else {
             self.window - 1
         };
-        self.window = window.clamp(WINDOW.0, WINDOW.1);
+        self.window = window.clamp(MIN_WINDOW, MAX_WINDOW);
     }
 
-    /// Waits until the queued messages are durable, and records that the job is past `position`.
-    async fn save(
-        &mut self,
-        position: TrailPosition,
-        keeper: &RecordKeeper,
-    ) -> Result<(), ControlError> {
-        for is_stored in self.unstored.drain(..) {
-            is_stored.await.map_err(|_| ControlError::Stopping)?;
+    /// Waits until the queued messages are durable, and records the position. The future can be dropped at any time.
+    pub(super) async fn save(&mut self, keeper: &RecordKeeper) -> Result<(), ControlError> {
+        while let Some(is_stored) = self.unstored.last_mut() {
+            let is_stored = is_stored.await;
+            self.unstored.pop();
+            // No position behind this message may be saved.
+            is_stored
+                .inspect_err(|_| self.position = None)
+                .map_err(|_| ControlError::Stopping)?;
         }
         let mut status = None;
         self.change(|job| status = Some(job.clone()));
-        if let Some(job) = status {
+        if let Some((position, job)) = self.position.zip(status) {
             keeper.save(position, &job).await;
         }
         self.saved_at = Instant::now();
@@ -325,14 +335,32 @@ impl ResendWorker {
 
     fn binding(&self) -> Result<Arc<RunningBinding>, ControlError> {
         let binding = self.shared.topology.binding(&self.queue);
-        let binding = binding.filter(|binding| binding.queue_key == self.queue);
-        binding.ok_or(ControlError::NoSuchBinding)
+        let is_own = |binding: &Arc<RunningBinding>| binding.queue_key == self.queue;
+        // During a rename, the names and the bindings change one after the other.
+        let search = || {
+            self.shared
+                .topology
+                .current()
+                .bindings
+                .values()
+                .find(|it| is_own(it))
+                .cloned()
+        };
+        binding
+            .filter(is_own)
+            .or_else(search)
+            .ok_or(ControlError::NoSuchBinding)
     }
 
     fn note(&self, notes: Vec<String>) {
         self.change(|job| {
             for note in notes {
-                if job.notes.len() < MAX_NOTES && !job.notes.contains(&note) {
+                let note = if job.notes.len() < MAX_NOTES || job.notes.contains(&note) {
+                    note
+                } else {
+                    MORE_NOTES.to_owned()
+                };
+                if !job.notes.contains(&note) {
                     job.notes.push(note);
                 }
             }
