@@ -2632,6 +2632,9 @@ components:
           description: >-
             Why it has failed, and what else an operator should know, such as gaps in the
             archive.
+        of_dead_letters:
+          type: boolean
+          description: Whether it works on dead letters, or on their originals.
         outcomes:
           $ref: "#/components/schemas/JobOutcomesView"
           description: What became of its messages.
@@ -2951,6 +2954,9 @@ components:
                 description: >-
                   Why it has failed, and what else an operator should know, such as gaps in the
                   archive.
+              of_dead_letters:
+                type: boolean
+                description: Whether it works on dead letters, or on their originals.
               outcomes:
                 $ref: "#/components/schemas/JobOutcomesView"
                 description: What became of its messages.
@@ -3493,6 +3499,7 @@ components:
       - topic
       - qos
       - retain
+      - replay
       - payload
       - properties
       properties:
@@ -3520,6 +3527,9 @@ components:
           type: string
           format: date-time
           description: When it was received.
+        replay:
+          type: boolean
+          description: Whether it is a retained value that the source has sent for a subscription.
         retain:
           type: boolean
           description: The retain flag.

@@ -155,7 +155,9 @@ async fn a_large_redrive_is_a_job_that_is_followed_to_its_end() {
     assert_eq!(redriven.code, 0, "{}", redriven.all());
     assert_eq!(
         redriven.out,
-        format!("redrive of all dead letters: done; {MANY} of {MANY} moved\n")
+        format!(
+            "redrive of all dead letters: done; {MANY} of {MANY} moved\n{MANY} messages queued: {MANY} delivered\n"
+        )
     );
     assert!(redriven.err.contains("100 %"), "{}", redriven.err);
     let jobs = site.ask("jobs show --json").await.json();

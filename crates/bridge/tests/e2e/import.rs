@@ -7,7 +7,9 @@ mod switch;
 
 use std::collections::BTreeMap;
 
-use bridge_testkit::{ClientOptions, Mosquitto, Nats, ProtocolLevel, RawPublish, wait_until};
+use bridge_testkit::{
+    ClientOptions, Mosquitto, Nats, ProtocolLevel, RawPublish, wait_for, wait_until,
+};
 
 use self::site::{BridgeCase, BridgedSite, run_result_of};
 use crate::setup::{TIMEOUT, publish, subscriber};
@@ -44,6 +46,7 @@ async fn observe(case: &BridgeCase, is_imported: bool) -> (Observations, String)
     let mut site = BridgedSite::start(case, is_imported).await;
     publish_everywhere(&mut site, case, "before", &[(1, true)]).await;
     site.connect().await;
+    until_states(&site, case, "1").await;
     publish_everywhere(
         &mut site,
         case,
@@ -55,6 +58,7 @@ async fn observe(case: &BridgeCase, is_imported: bool) -> (Observations, String)
     let mut all = Observations::new();
     record(&mut site, &mut all, "first retains", true).await;
     site.disconnect().await;
+    until_states(&site, case, "0").await;
     publish_everywhere(
         &mut site,
         case,
@@ -64,6 +68,7 @@ async fn observe(case: &BridgeCase, is_imported: bool) -> (Observations, String)
     .await;
     site.until_received().await;
     site.connect().await;
+    until_states(&site, case, "1").await;
     publish_everywhere(&mut site, case, "after", &PLAIN).await;
     site.settle().await;
     record(&mut site, &mut all, "retains", !case.two_way).await;
@@ -78,6 +83,23 @@ async fn observe(case: &BridgeCase, is_imported: bool) -> (Observations, String)
         }
     }
     (all, site.report())
+}
+
+/// Waits until the local broker has this state for each connection that publishes one.
+async fn until_states(site: &BridgedSite, case: &BridgeCase, state: &str) {
+    let notifying = case
+        .connections
+        .iter()
+        .filter(|it| !it.contains("notifications false"))
+        .count();
+    wait_for(state, TIMEOUT, async || {
+        let values = site.brokers[0].retained_values().await;
+        let states = values
+            .iter()
+            .filter(|it| it.topic.ends_with("state") && it.text() == state);
+        (states.count() >= notifying).then_some(())
+    })
+    .await;
 }
 
 /// Adds the messages that have arrived and, `with_retained`, the retained messages and values.
@@ -135,12 +157,11 @@ async fn compare(case: BridgeCase, crossing: &str, differences: &[&str]) {
     found.sort();
     assert!(found == differences, "the differences are {found:#?}");
     for difference in found {
-        let warning = match difference.strip_prefix("only we: ") {
-            Some(seen) if seen.contains("old value") => "may not cross",
-            Some(_) => continue,
-            None => "the state of the connection is no longer published",
-        };
-        assert!(report.contains(warning), "{difference}\n{report}");
+        let is_warned = !difference.contains("old value") || report.contains("may not cross");
+        assert!(
+            is_warned && difference.starts_with("only we: "),
+            "{difference}\n{report}"
+        );
     }
 }
 
@@ -284,7 +305,7 @@ async fn tls_with_a_client_certificate_and_logins() {
 }
 
 #[tokio::test]
-async fn notifications_reach_only_the_remote_broker() {
+async fn notifications_reach_both_brokers() {
     let case = BridgeCase {
         connections: &[
             "clientid edge\ntopic a out 1",
@@ -293,20 +314,10 @@ async fn notifications_reach_only_the_remote_broker() {
         topics: &[&["a"]],
         ..BridgeCase::default()
     };
-    let differences = [
-        "only Mosquitto: local first retains $SYS/broker/connection/edge/state: 1",
-        "only Mosquitto: local first retains state: 1",
-        "only Mosquitto: local gets $SYS/broker/connection/edge/state: 0",
-        "only Mosquitto: local gets $SYS/broker/connection/edge/state: 1",
-        "only Mosquitto: local gets state: 0",
-        "only Mosquitto: local gets state: 1",
-        "only Mosquitto: local retains $SYS/broker/connection/edge/state: 1",
-        "only Mosquitto: local retains state: 1",
-    ];
     compare(
         case,
         "remote1 gets $SYS/broker/connection/edge/state: 0",
-        &differences,
+        &[],
     )
     .await;
 }

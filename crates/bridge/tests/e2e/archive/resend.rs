@@ -360,7 +360,7 @@ async fn a_resend_replaces_no_value_that_its_binding_has_never_seen() {
             .route("direction: both")
     })
     .await;
-    let other = "  other:\n    from: { session: plant, topics: [y] }\n    bindings: { out: { session: cloud, topic: copy/w/1 } }\n";
+    let other = "  other:\n    from: { session: plant, topics: [other] }\n    bindings: { out: { session: cloud, topic: copy/w/1 } }\n";
     let value = |topic: &str, text: &'static str| RawPublish::new(topic, text).retained();
     let has = async |prefix: &str, expected: &[&str]| {
         let is_there = async || {
@@ -400,7 +400,7 @@ async fn a_resend_replaces_no_value_that_its_binding_has_never_seen() {
     line.installation
         .edit(|text| format!("{text}{other}{copy}"));
     output(&line.installation, "reload").await;
-    line.publish([value("y", "newest")]).await;
+    line.publish([value("other", "newest")]).await;
     has("copy/w/", &["1=newest"]).await;
     output(
         &line.installation,

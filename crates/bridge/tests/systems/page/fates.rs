@@ -128,7 +128,7 @@ async fn the_night_call_answers_ten_fates_with_one_search_each() {
         .await;
     desk.browser.sees("2 messages").await;
     desk.browser
-        .find("//tbody/tr[2]//button[.='Try now']")
+        .find("(//button[.='Try now'])[2]")
         .await
         .click()
         .await;
