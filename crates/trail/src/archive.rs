@@ -85,7 +85,7 @@ impl Archive {
     pub fn keep(&self, stored: &StoredMessage, session: &Name, kind: ArrivalKind) {
         if let Some(recorder) = &self.recorder {
             recorder.add_message(stored.message.size(), |columns| {
-                columns.push(stored, session, kind)
+                columns.push(stored, session, kind);
             });
         }
     }

@@ -92,7 +92,7 @@ impl ResendWorker {
             Ok(()) => {
                 self.change(|job| {
                     job.notes
-                        .extend((job.matched == 0).then(|| NOTHING_MATCHES.to_owned()))
+                        .extend((job.matched == 0).then(|| NOTHING_MATCHES.to_owned()));
                 });
                 JobState::Done
             }
