@@ -22,7 +22,7 @@ const NOT_QUICK: [&str; 5] = [
 /// The packages that have more unit tests with all features.
 const WITH_FEATURES: [&str; 3] = ["bridge", "bridge-lease", "bridge-service"];
 /// What the quick tests need.
-const QUICK_REQUIREMENTS: [&str; 4] = ["cargo-nextest", "Mosquitto", "namespaces", "IPv6"];
+const QUICK_REQUIREMENTS: [&str; 5] = ["cargo-nextest", "Mosquitto", "jq", "namespaces", "IPv6"];
 
 /// The quick tests of the program `e2e`: each invariant between real Mosquittos, and random faults.
 const QUICK_SYSTEM_TESTS: &[&str] = &[

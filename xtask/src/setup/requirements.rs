@@ -68,6 +68,13 @@ pub(crate) const TESTS: &[Requirement] = &[
         only_for: None,
     },
     Requirement {
+        name: "jq",
+        why: "expressions are compared with it",
+        origin: Origin::Apt("jq"),
+        is_met: || has("jq"),
+        only_for: None,
+    },
+    Requirement {
         name: "mosquitto_pub",
         why: "a test runs the commands of the book",
         origin: Origin::Apt("mosquitto-clients"),

@@ -29,7 +29,7 @@ pub(crate) enum Failure {
     OutOfFuel,
     #[error("the expression needs too much stack for this message")]
     OutOfStack,
-    #[error("the output has a number that is infinite or NaN; look for a division by zero")]
+    #[error("the output has a number that is infinite or NaN")]
     NotFinite,
     #[error("the output has a string that is not UTF-8")]
     NotUtf8,
@@ -43,6 +43,20 @@ pub(crate) enum Failure {
     SeveralOutputs,
     #[error("the expression gave more than {MAX_PARTS} outputs")]
     TooManyParts,
+    #[error(
+        "the update of `reduce` or `foreach`, or a replacement, gave no output or several; use `if … else . end` in place of `select`"
+    )]
+    NotOneUpdate,
+    #[error(
+        "`\\w`, `\\b`, `\\d`, `\\s` and the flag `i` know only ASCII, and this text or pattern has other letters or spaces; list the characters, as in `[^ ,]` or `[üÜ]`"
+    )]
+    NotAscii,
+    #[error("`$` cannot be used on a text that ends with a line break; use `rtrim` first")]
+    FinalLineBreak,
+    #[error(
+        "a pattern cannot have `\\<`, `\\>`, `++`, `*+` or `?+`; write `<` and `>` without a backslash"
+    )]
+    OtherMeaning,
     #[error("the filter gave {0}, not true or false; use a comparison such as `!= null`")]
     NotBoolean(&'static str),
     #[error("`{0}` gave null; a field is probably missing")]

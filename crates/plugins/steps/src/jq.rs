@@ -2,8 +2,11 @@
 
 mod builtins;
 mod order;
+mod paths;
 mod program;
 mod regex;
+mod rewrite;
+mod time;
 mod value;
 
 pub(crate) use self::order::{MAX_EXACT, number_cost, sorted_fields};

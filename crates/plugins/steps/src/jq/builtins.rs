@@ -1,42 +1,48 @@
 //! The functions that an expression may call.
 //!
 //! A function of jaq is there only if [`ALLOWED`] names it. Left out are those that see the machine
-//! (`env`, `now`, `input`, `halt`, `debug`), and `path` and `pick`: a payload could make their list of
-//! keys so long that dropping it overflows the stack. The functions that jaq has only for its own value
-//! type, or that do work which that type cannot see, are written here.
+//! (`env`, `now`, `input`, `halt`, `debug`). Written here are the functions that jaq has only for its own
+//! value type, that do work which that type cannot see, or that differ from those of jq.
 
 use std::sync::LazyLock;
 
 use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
+use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD};
+use jaq_core::box_iter::box_once;
 use jaq_core::load::parse::Def;
 use jaq_core::native::{self, Fun, bome, unary, v};
-use jaq_core::{Cv, Error, RunPtr, ValR, ValT as _, ValXs};
+use jaq_core::{Bind, Cv, Error, RunPtr, ValR, ValT as _, ValX, ValXs};
 use jaq_json::{Num, Val};
 use jaq_std::ValT as _;
-use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 
 use super::order::compare;
 use super::regex::{SearchParts, search};
 use super::value::{Metered, MeteredJq, error};
-use crate::failure::MAX_DIGITS;
-use crate::guard::{charge, charge_bytes};
+use super::{paths, time};
+use crate::failure::{Failure, MAX_DIGITS};
+use crate::guard::{charge, charge_bytes, stop};
 use crate::json;
 
 /// Before you add a name: each loop and each allocation of the function must go through [`Metered`].
 const ALLOWED: &str = "
-    empty error error_empty null true false not select type tostring @text
-    isboolean isnumber isstring isarray isobject isinfinite isfinite isnormal nan infinite
-    values nulls booleans numbers finites normals strings arrays objects iterables scalars
-    range repeat recurse while until first last nth limit skip isempty all any
-    getpath setpath delpaths del map map_values walk
-    keys keys_unsorted key_values to_entries from_entries with_entries
-    add flatten reverse sort sort_by group_by unique unique_by
+    empty error error_empty null true false not select tostring @text
+    isfinite isnormal values nulls booleans numbers finites normals strings arrays objects iterables scalars
+    repeat recurse while until first last isempty all any path map
+    keys keys_unsorted key_values to_entries
+    add sort sort_by group_by unique unique_by
     min max min_by max_by min_by_or_empty max_by_or_empty abs floor round ceil
-    split explode implode utf8bytelength ascii_downcase ascii_upcase
+    split explode utf8bytelength ascii_downcase ascii_upcase
     startswith endswith ltrimstr rtrimstr trim ltrim rtrim
-    test match capture capture_of_match scan scan_ splits sub gsub todate fromdate";
+    match capture capture_of_match splits fromdate";
+
+/// Functions of jaq that accept too much. `builtins.jq` checks the arguments, and calls them by the second name.
+const WRAPPED: [(&str, &str); 4] = [
+    ("range", "_range"),
+    ("limit", "_limit"),
+    ("skip", "_skip"),
+    ("implode", "_implode"),
+];
 
 /// What `@uri` escapes: all but the unreserved characters of RFC 3986.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
@@ -48,8 +54,8 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
 /// The built-ins that are written in jq. Each one calls only itself and those before it.
 pub(super) static DEFINITIONS: LazyLock<Vec<Def>> = LazyLock::new(|| {
     let ours = jaq_core::load::parse(include_str!("builtins.jq"), |parser| parser.defs());
-    jaq_core::defs()
-        .chain(jaq_std::defs())
+    let theirs = jaq_core::defs().chain(jaq_std::defs());
+    theirs
         .filter(|definition| is_allowed(definition.name))
         .chain(ours.into_iter().flatten())
         .collect()
@@ -60,21 +66,70 @@ pub(super) fn functions() -> impl Iterator<Item = Fun<MeteredJq>> {
     let ours = OURS
         .iter()
         .map(|&(name, arguments, run)| native::run::<MeteredJq>((name, v(arguments), run)));
+    let with_filters = WITH_FILTERS.iter().map(|&(name, count, run)| {
+        native::run::<MeteredJq>((name, vec![Bind::Fun(()); count].into(), run))
+    });
     jaq_core::funs::<MeteredJq>()
         .chain(jaq_std::base_funs::<MeteredJq>())
-        .filter(|(name, ..)| is_allowed(name))
+        .filter_map(|(name, arguments, run)| {
+            let wrapped = WRAPPED
+                .iter()
+                .find(|(theirs, _)| *theirs == name)
+                .map(|(_, ours)| *ours);
+            Some((
+                wrapped.or(is_allowed(name).then_some(name))?,
+                arguments,
+                run,
+            ))
+        })
         .chain(ours)
+        .chain(with_filters)
 }
 
 fn is_allowed(name: &str) -> bool {
     ALLOWED.split_ascii_whitespace().any(|word| word == name)
 }
 
+/// The arguments of these functions are filters, not values.
+const WITH_FILTERS: &[(&str, usize, RunPtr<MeteredJq>)] = &[
+    ("_modify", 2, |cv| box_once(paths::modify(cv))),
+    ("_one", 1, |cv| box_once(only_output(cv))),
+    ("walk", 1, |(mut context, value)| {
+        let (update, context) = context.pop_fun();
+        paths::walk(value, &|value| update.run((context.clone(), value)))
+    }),
+];
+
 const OURS: &[(&str, usize, RunPtr<MeteredJq>)] = &[
+    ("type", 0, |cv| {
+        bome(Ok(Metered(Val::utf8_str(type_of(&cv.1.0)))))
+    }),
+    ("isboolean", 0, |cv| is_type(cv, "boolean")),
+    ("isnumber", 0, |cv| is_type(cv, "number")),
+    ("isstring", 0, |cv| is_type(cv, "string")),
+    ("isarray", 0, |cv| is_type(cv, "array")),
+    ("isobject", 0, |cv| is_type(cv, "object")),
+    ("nan", 0, |_| bome(Ok(f64::NAN.into()))),
+    ("infinite", 0, |_| bome(Ok(f64::INFINITY.into()))),
+    ("isinfinite", 0, |cv| {
+        bome(Ok(cv.1.as_f64().is_some_and(f64::is_infinite).into()))
+    }),
+    ("setpath", 2, |(mut context, value)| {
+        let (new, path) = (context.pop_var(), context.pop_var());
+        bome(paths::as_list(&path.0).and_then(|path| paths::set_path(value, path, new)))
+    }),
+    ("delpaths", 1, |cv| unary(cv, paths::delete_paths)),
     ("length", 0, |cv| bome(length(cv.1))),
     ("has", 1, |cv| unary(cv, has)),
     ("contains", 1, |cv| {
-        unary(cv, |whole, part| Ok(contains(&whole.0, &part.0).into()))
+        unary(cv, |whole, part| {
+            if type_of(&whole.0) != type_of(&part.0) {
+                return Err(error(format_args!(
+                    "cannot check whether {whole} contains {part}"
+                )));
+            }
+            Ok(contains(&whole.0, &part.0).into())
+        })
     }),
     ("indices", 1, |cv| unary(cv, indices)),
     ("tonumber", 0, |cv| bome(to_number(cv.1))),
@@ -90,7 +145,13 @@ const OURS: &[(&str, usize, RunPtr<MeteredJq>)] = &[
     }),
     ("@base64d", 0, |cv| {
         encode(cv, |bytes| {
-            let decoded = BASE64_STANDARD.decode(bytes).map_err(error)?;
+            let unpadded = bytes
+                .strip_suffix(b"==")
+                .or(bytes.strip_suffix(b"="))
+                .unwrap_or(bytes);
+            let decoded = BASE64_STANDARD_NO_PAD
+                .decode(unpadded)
+                .map_err(|_| error("the string is not base64"))?;
             Ok(Metered::from_utf8_bytes(decoded))
         })
     }),
@@ -100,11 +161,14 @@ const OURS: &[(&str, usize, RunPtr<MeteredJq>)] = &[
             Ok(percent_encode(bytes, RESERVED).to_string().into())
         })
     }),
-    ("todateiso8601", 0, |cv| {
-        bome(to_time(&cv.1).map(|time| time.to_string().into()))
+    ("fromdateiso8601", 0, |cv| bome(time::from_iso_8601(&cv.1))),
+    ("localtime", 1, |cv| unary(cv, time::break_down)),
+    ("mktime", 1, |cv| unary(cv, time::to_seconds)),
+    ("strptime", 1, |cv| unary(cv, time::parse)),
+    ("strflocaltime", 2, |(mut context, value)| {
+        let (zone, format) = (context.pop_var(), context.pop_var());
+        bome(time::format(&value, &format, &zone))
     }),
-    ("fromdateiso8601", 0, |cv| bome(from_date(cv.1))),
-    ("strftime", 1, |cv| unary(cv, format_time)),
     ("isnan", 0, |cv| {
         bome(Ok(cv.1.as_f64().is_some_and(f64::is_nan).into()))
     }),
@@ -118,9 +182,39 @@ const OURS: &[(&str, usize, RunPtr<MeteredJq>)] = &[
     ("sin", 0, |cv| math(cv, f64::sin)),
     ("cos", 0, |cv| math(cv, f64::cos)),
     ("tan", 0, |cv| math(cv, f64::tan)),
+    ("asin", 0, |cv| math(cv, f64::asin)),
+    ("acos", 0, |cv| math(cv, f64::acos)),
+    ("atan", 0, |cv| math(cv, f64::atan)),
+    ("cbrt", 0, |cv| math(cv, f64::cbrt)),
+    ("exp2", 0, |cv| math(cv, f64::exp2)),
     ("pow", 2, |cv| bome(math_of_two(cv, f64::powf))),
     ("atan2", 2, |cv| bome(math_of_two(cv, f64::atan2))),
 ];
+
+const fn type_of(value: &Val) -> &'static str {
+    match value {
+        Val::Null => "null",
+        Val::Bool(_) => "boolean",
+        Val::Num(_) => "number",
+        Val::TStr(_) | Val::BStr(_) => "string",
+        Val::Arr(_) => "array",
+        Val::Obj(_) => "object",
+    }
+}
+
+fn is_type<'a>(cv: Cv<'a, MeteredJq>, name: &str) -> ValXs<'a, Metered> {
+    bome(Ok((type_of(&cv.1.0) == name).into()))
+}
+
+fn only_output((mut context, value): Cv<'_, MeteredJq>) -> ValX<'_, Metered> {
+    let (filter, context) = context.pop_fun();
+    let mut outputs = filter.run((context, value));
+    match (outputs.next().transpose()?, outputs.next().transpose()?) {
+        (Some(output), None) => Ok(output),
+        // The versions of jq differ in this case, so `try` must not hide it.
+        _ => stop(Failure::NotOneUpdate),
+    }
+}
 
 fn length(value: Metered) -> ValR<Metered> {
     Ok(match &value.0 {
@@ -211,32 +305,6 @@ fn from_json(text: Metered) -> ValR<Metered> {
 /// A format such as `@base64`, which takes any value as its string.
 fn encode(cv: Cv<'_, MeteredJq>, encode: fn(&[u8]) -> ValR<Metered>) -> ValXs<'_, Metered> {
     bome(cv.1.into_string().try_as_bytes().and_then(encode))
-}
-
-#[allow(clippy::cast_possible_truncation)]
-fn to_time(seconds: &Metered) -> ValR<Timestamp, Metered> {
-    charge(30);
-    let micros = (seconds.as_float()? * 1e6).round();
-    let time = Timestamp::from_microsecond(micros as i64).ok();
-    time.filter(|_| micros.is_finite())
-        .ok_or_else(|| error("the number is not a time in seconds since 1970"))
-}
-
-#[allow(clippy::cast_precision_loss)]
-fn from_date(text: Metered) -> ValR<Metered> {
-    charge(50);
-    let time = text.as_str()?.parse::<Timestamp>();
-    let time = time.map_err(|_| error("the string is not a time such as 2026-01-31T12:00:00Z"))?;
-    Ok((time.as_microsecond() as f64 / 1e6).into())
-}
-
-fn format_time(seconds: Metered, format: Metered) -> ValR<Metered> {
-    let format = format.as_str()?;
-    // A few characters of the format can ask for 255 of padding.
-    charge(format.len().saturating_mul(16));
-    let time = to_time(&seconds)?.to_zoned(jiff::tz::TimeZone::UTC);
-    let text = jiff::fmt::strtime::format(format, &time);
-    text.map(Metered::from).map_err(error)
 }
 
 fn math(cv: Cv<'_, MeteredJq>, function: fn(f64) -> f64) -> ValXs<'_, Metered> {

@@ -2,16 +2,19 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::mem::take;
 use std::rc::Rc;
 
 use bridge_core::{InvalidStep, StepInput};
 use jaq_core::compile::Undefined;
 use jaq_core::load::lex::{StrPart, Tok, Token};
+use jaq_core::load::parse::Def;
 use jaq_core::load::{self, Arena, File, Lexer, Loader};
 use jaq_core::{Compiler, Ctx, Exn, ValR, ValT as _, Vars};
 use jaq_json::Val;
 
 use super::builtins::{DEFINITIONS, functions};
+use super::rewrite::{UnboundedPath, rewrite};
 use super::value::{Metered, MeteredJq, MeteredTerms};
 use crate::failure::{Failure, MAX_DEPTH};
 use crate::{guard, json};
@@ -21,6 +24,9 @@ const MAX_SOURCE_BYTES: usize = 8 * 1024;
 /// The parser and the compiler of jaq may recurse once for each byte. Only the part of this stack that
 /// they use becomes memory.
 const COMPILER_STACK: usize = MAX_SOURCE_BYTES * 16 * 1024;
+
+/// The name under which the expression is compiled.
+const MAIN: &str = "_expression";
 
 type Variable = (&'static str, fn(&StepInput<'_>) -> ValR<Metered>);
 
@@ -125,17 +131,29 @@ fn compile(
 ) -> Result<jaq_core::Filter<MeteredJq>, InvalidStep> {
     check_tokens(source, &Lexer::new(source).lex().unwrap_or_default())?;
     let arena = Arena::default();
+    let load = |definitions: Vec<_>, code| {
+        let modules = Loader::new(definitions).load(&arena, File { code, path: () });
+        modules.map_err(|errors| syntax_error(source, errors.first().map(|(_, error)| error)))
+    };
+    load(Vec::new(), source)?;
+    let mut body =
+        load::parse(source, |parser| parser.term()).ok_or_else(|| syntax_error(source, None))?;
+    rewrite(&mut body).map_err(|UnboundedPath| {
+        InvalidStep::new(
+            "a path of an assignment, or of `del`, `path` or `pick`, has a loop, too many parts, or a function that gives no path",
+            "make it of fields, indexes, `.[]`, `..`, `select`, `first`, `last`, `getpath` and `if`",
+        )
+    })?;
+    // jaq compiles only a text, or definitions.
+    let main = Def {
+        name: MAIN,
+        args: Vec::new(),
+        body,
+    };
     let mut needed = BTreeSet::new();
     loop {
         let definitions = DEFINITIONS.iter().filter(|d| needed.contains(d.name));
-        // The path tells the expression from the definitions.
-        let file = File {
-            code: source,
-            path: true,
-        };
-        let modules = Loader::new(definitions.cloned())
-            .load(&arena, file)
-            .map_err(|errors| syntax_error(source, errors.first().map(|(_, error)| error)))?;
+        let modules = load(definitions.cloned().chain([main.clone()]).collect(), MAIN)?;
         let compiled = Compiler::<_, MeteredJq>::default()
             .with_funs(functions())
             .with_global_vars(variables.iter().map(|(name, _)| *name))
@@ -147,8 +165,9 @@ fn compile(
         let known = needed.len();
         needed.extend(files.iter().flat_map(|(_, errors)| errors).map(|e| e.0));
         if needed.len() == known {
-            let errors = files.iter().filter(|(file, _)| file.path);
-            let errors = errors.flat_map(|(_, errors)| errors);
+            let errors = files.iter().flat_map(|(_, errors)| errors);
+            let errors =
+                errors.filter(|e| source.as_bytes().as_ptr_range().contains(&e.0.as_ptr()));
             return Err(undefined(source, errors.min_by_key(|e| e.0.as_ptr())));
         }
     }
@@ -159,6 +178,7 @@ fn compile(
 /// - jaq panics on the variable of an `import`,
 /// - jaq recurses for each part of a path such as `.a[0].b`, and calls none of our code meanwhile.
 fn check_tokens(source: &str, tokens: &[Token<&str>]) -> Result<(), InvalidStep> {
+    check_precedence(source, tokens)?;
     let mut path_parts = 0;
     for (index, Token(text, kind)) in tokens.iter().enumerate() {
         let refuse = |message: String, remedy| {
@@ -171,6 +191,9 @@ fn check_tokens(source: &str, tokens: &[Token<&str>]) -> Result<(), InvalidStep>
         {
             let remedy = "write the expression without definitions and modules";
             return refuse(format!("`{text}` is not available"), remedy);
+        }
+        if *text == MAIN {
+            return refuse(format!("`{text}` is not available"), "use another name");
         }
         if text.starts_with(['.', '[']) {
             path_parts += 1;
@@ -188,6 +211,73 @@ fn check_tokens(source: &str, tokens: &[Token<&str>]) -> Result<(), InvalidStep>
             })?,
             _ => {}
         }
+    }
+    Ok(())
+}
+
+/// Refuses the operators that jaq would group in another way than jq. The parsed expression no longer
+/// shows where parentheses were.
+fn check_precedence(source: &str, tokens: &[Token<&str>]) -> Result<(), InvalidStep> {
+    /// What has come since the last operator that ends its reach.
+    #[derive(Default)]
+    struct Open {
+        product: bool,
+        assignment: bool,
+        operator: bool,
+    }
+    let (mut open, mut outer, mut follows_operator) = (Open::default(), Vec::new(), true);
+    for (index, Token(text, kind)) in tokens.iter().enumerate() {
+        let is_field = matches!(tokens.get(index + 1), Some(Token(":", _)));
+        let remedy = match *text {
+            "%" if open.product => Some("write `(a * b) % c` or `a * (b % c)`"),
+            "//" if open.assignment => Some("write `.a = (.b // c)` or `(.a = .b) // c`"),
+            "as" if open.operator && !is_field => {
+                Some("write `(a + b) as $x` or `a + (b as $x | c)`")
+            }
+            _ => None,
+        };
+        if let Some(remedy) = remedy {
+            let message = format!(
+                "`{text}` needs parentheses here, because the versions of jq group it in different ways"
+            );
+            return Err(InvalidStep::new(message, remedy).at(load::span(source, text)));
+        }
+        let is_operator = match *text {
+            "|" | "," | ";" | ":" | "then" | "elif" | "else" => {
+                open = Open::default();
+                true
+            }
+            "if" | "reduce" | "foreach" => {
+                outer.push((*text, take(&mut open)));
+                true
+            }
+            "try" if !is_field => {
+                open.operator = true;
+                true
+            }
+            "end" | "as" => {
+                let ended = outer.pop_if(|(word, _)| (*word == "if") == (*text == "end"));
+                open = ended.map_or(open, |(_, before)| before);
+                false
+            }
+            "*" | "/" | "%" | "+" | "-" | "<" | "<=" | ">" | ">=" | "==" | "!=" | "and" | "or"
+            | "//" => {
+                // A sign does not end a product.
+                open.product = matches!(*text, "*" | "/") || (open.product && follows_operator);
+                open.operator = true;
+                true
+            }
+            _ if matches!(kind, Tok::Sym) && text.ends_with('=') => {
+                open = Open {
+                    product: false,
+                    assignment: true,
+                    operator: true,
+                };
+                true
+            }
+            _ => false,
+        };
+        follows_operator = is_operator;
     }
     Ok(())
 }

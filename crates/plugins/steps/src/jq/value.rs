@@ -4,7 +4,6 @@
 //! generic one, is bounded by what is charged here. No value is deeper than [`MAX_DEPTH`], because
 //! dropping a value is recursive. The names in an object are always strings.
 
-use std::cell::Cell;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::{fmt, ops};
@@ -15,10 +14,11 @@ use jaq_core::data::HasLut;
 use jaq_core::ops::Math;
 use jaq_core::path::Opt;
 use jaq_core::val::Range;
-use jaq_core::{DataT, Error, Exn, Lut, ValR, ValT, ValX};
+use jaq_core::{DataT, Error, Lut, ValR, ValT, ValX};
 use jaq_json::{Num, Rc, Val};
 
 use super::order::{MAX_EXACT, compare, number_cost};
+use super::paths::slice_bounds;
 use crate::failure::{Failure, MAX_DEPTH, MAX_DIGITS};
 use crate::guard::{charge, charge_bytes, charge_item, charge_nested, stop};
 use crate::json;
@@ -103,8 +103,28 @@ impl Metered {
         self.0
     }
 
+    fn slice(&self, bounds: ops::Range<usize>) -> ValR<Self> {
+        charge_slice(&self.0);
+        let (start, end) = (bounds.start.into(), bounds.end.into());
+        let slice = self.0.clone().range(Some(&start)..Some(&end));
+        slice
+            .map(Self)
+            .map_err(|_| error("cannot slice this value"))
+    }
+
+    /// The integer part of a number, with which `%` calculates.
+    fn truncated(self) -> ValR<Self> {
+        match self.0 {
+            Val::Num(Num::Float(_) | Num::Dec(_)) => Ok(self.as_float()?.trunc().into()),
+            _ => Ok(self),
+        }
+    }
+
     fn calculate(self, op: Math, right: Self) -> ValR<Self> {
         match (op, &self.0, &right.0) {
+            (Math::Div | Math::Rem, Val::Num(_), Val::Num(_)) if right.as_float()? == 0.0 => {
+                return Err(error("cannot divide by zero"));
+            }
             (Math::Rem, Val::Num(Num::Int(_)), Val::Num(Num::Int(_)))
             | (Math::Add, Val::Null, _)
             | (Math::Add, _, Val::Null) => charge(1),
@@ -142,15 +162,13 @@ impl Metered {
         match op.run(self.0, right.0) {
             Ok(Val::Num(number)) if !matches!(number, Num::Dec(_)) => Ok(Self::number(number)),
             Ok(value) => Ok(Self(value)),
-            Err(_) => Err(error(
-                "cannot calculate the remainder of a division by zero",
-            )),
+            Err(_) => Err(error("cannot calculate with these values")),
         }
     }
 }
 
 /// `left` is the name of the type of the value that has no such index.
-fn index_error(left: &str, index: &Val) -> Error<Metered> {
+pub(super) fn index_error(left: &str, index: &Val) -> Error<Metered> {
     match index {
         Val::TStr(name) if name.len() <= 40 => {
             error(format_args!("cannot index {left} with {index}"))
@@ -162,10 +180,10 @@ fn index_error(left: &str, index: &Val) -> Error<Metered> {
     }
 }
 
-fn check_depth(value: &Val, depth: usize) {
+pub(super) fn check_depth(value: &Val, depth: usize) {
     let check = |child| check_depth(child, depth + 1);
     match value {
-        Val::Arr(_) | Val::Obj(_) if depth == MAX_DEPTH => stop(Failure::TooDeep),
+        Val::Arr(_) | Val::Obj(_) if depth >= MAX_DEPTH => stop(Failure::TooDeep),
         Val::Arr(items) => {
             charge(2 + items.len() / 2);
             items.iter().for_each(check);
@@ -179,7 +197,7 @@ fn check_depth(value: &Val, depth: usize) {
 }
 
 /// Pays for a copy of an array or an object that shares the children.
-fn charge_copy(value: &Val) {
+pub(super) fn charge_copy(value: &Val) {
     match value {
         Val::Arr(items) => charge(8 + 5 * items.len()),
         Val::Obj(fields) => {
@@ -192,7 +210,7 @@ fn charge_copy(value: &Val) {
 }
 
 /// jaq changes a value in place if nothing else refers to it.
-fn charge_copy_if_shared(value: &Val) {
+pub(super) fn charge_copy_if_shared(value: &Val) {
     match value {
         Val::Arr(items) if Rc::strong_count(items) == 1 => {}
         Val::Obj(fields) if Rc::strong_count(fields) == 1 => {}
@@ -212,34 +230,6 @@ fn charge_slice(value: &Val) {
     match value {
         Val::TStr(text) => charge_bytes(32 + 4 * text.len()),
         _ => charge_copy(value),
-    }
-}
-
-fn unmetered<'a>(range: &Range<&'a Metered>) -> Range<&'a Val> {
-    range.start.map(|start| &start.0)..range.end.map(|end| &end.0)
-}
-
-/// Carries an exception of the right side of `|=` past [`Val`], which knows only its own exceptions.
-#[derive(Default)]
-struct UpdateException<'a>(Cell<Option<Exn<'a, Metered>>>);
-
-impl<'a> UpdateException<'a> {
-    fn catch(
-        &self,
-        outputs: impl Iterator<Item = ValX<'a, Metered>>,
-    ) -> impl Iterator<Item = ValX<'a, Val>> {
-        outputs.map(|output| {
-            output.map(Metered::into_child).map_err(|exception| {
-                self.0.set(Some(exception));
-                Error::new(Val::Null).into()
-            })
-        })
-    }
-
-    fn rethrow(&self, result: ValX<'a, Val>, otherwise: &str) -> ValX<'a, Metered> {
-        result
-            .map(Metered)
-            .map_err(|_| self.0.take().unwrap_or_else(|| error(otherwise).into()))
     }
 }
 
@@ -282,8 +272,15 @@ impl ValT for Metered {
     fn index(self, index: &Self) -> ValR<Self> {
         charge_nested(6);
         match (&self.0, &index.0) {
-            (Val::Null, _) | (Val::Arr(_), Val::Num(_)) => {}
+            (Val::Null, Val::Num(_) | Val::TStr(_) | Val::Obj(_)) => return Ok(self),
+            (Val::Arr(_), Val::Num(_)) => {}
             (Val::Obj(_), Val::TStr(name)) => charge_bytes(name.len()),
+            (Val::Arr(items), Val::Obj(slice)) => {
+                return self.slice(slice_bounds(slice, items.len())?);
+            }
+            (Val::TStr(_), Val::Obj(slice)) => {
+                return self.slice(slice_bounds(slice, self.as_str()?.chars().count())?);
+            }
             (value, index) => return Err(index_error(type_name(value), index)),
         }
         let child = self.0.index(&index.0);
@@ -291,65 +288,20 @@ impl ValT for Metered {
     }
 
     fn range(self, range: Range<&Self>) -> ValR<Self> {
-        charge_slice(&self.0);
-        let name = type_name(&self.0);
-        let slice = self.0.range(unmetered(&range)).map(Self);
-        slice.map_err(|_| error(format_args!("cannot slice {name} with these bounds")))
+        self.index(&(range.start.cloned()..range.end.cloned()).into())
     }
 
-    fn map_values<'a, I: Iterator<Item = ValX<'a, Self>>>(
-        self,
-        opt: Opt,
-        update: impl Fn(Self) -> I,
-    ) -> ValX<'a, Self> {
-        charge_nested(3);
-        charge_copy(&self.0);
-        let thrown = UpdateException::default();
-        let result = self
-            .0
-            .map_values(opt, |old| thrown.catch(update(Self(old))));
-        thrown.rethrow(result, "only an array or an object has items to update")
+    // Each assignment is rewritten to `_modify`, so jaq calls none of the next three.
+    fn map_values<'a, I>(self, _: Opt, _: impl Fn(Self) -> I) -> ValX<'a, Self> {
+        Err(Error::path_expr(self).into())
     }
 
-    fn map_index<'a, I: Iterator<Item = ValX<'a, Self>>>(
-        self,
-        index: &Self,
-        opt: Opt,
-        update: impl Fn(Self) -> I,
-    ) -> ValX<'a, Self> {
-        charge_nested(12);
-        match (&self.0, &index.0) {
-            // To delete an item moves those behind it.
-            (Val::Arr(items), Val::Num(number)) => charge(number_cost(number) + items.len() / 8),
-            (Val::Obj(_), Val::TStr(name)) => charge_bytes(name.len()),
-            _ => {
-                return opt.fail(self, |value| {
-                    index_error(type_name(&value.0), &index.0).into()
-                });
-            }
-        }
-        charge_copy_if_shared(&self.0);
-        let thrown = UpdateException::default();
-        let update = |old| thrown.catch(update(Self(old)));
-        let result = self.0.map_index(&index.0, opt, update);
-        thrown.rethrow(result, "the array has no such index")
+    fn map_index<'a, I>(self, _: &Self, _: Opt, _: impl Fn(Self) -> I) -> ValX<'a, Self> {
+        Err(Error::path_expr(self).into())
     }
 
-    fn map_range<'a, I: Iterator<Item = ValX<'a, Self>>>(
-        self,
-        range: Range<&Self>,
-        opt: Opt,
-        update: impl Fn(Self) -> I,
-    ) -> ValX<'a, Self> {
-        charge_nested(12);
-        charge_slice(&self.0);
-        charge_copy_if_shared(&self.0);
-        let thrown = UpdateException::default();
-        let result = self.0.map_range(unmetered(&range), opt, |old| {
-            let outputs = thrown.catch(update(Self(old)));
-            outputs.inspect(|new| new.iter().for_each(charge_slice))
-        });
-        thrown.rethrow(result, "cannot update this slice")
+    fn map_range<'a, I>(self, _: Range<&Self>, _: Opt, _: impl Fn(Self) -> I) -> ValX<'a, Self> {
+        Err(Error::path_expr(self).into())
     }
 
     fn as_bool(&self) -> bool {
@@ -457,7 +409,15 @@ impl From<String> for Metered {
 
 impl From<Range<Self>> for Metered {
     fn from(range: Range<Self>) -> Self {
-        Self((range.start.map(Self::into_child)..range.end.map(Self::into_child)).into())
+        charge(60);
+        let bounds = [("start", range.start), ("end", range.end)].into_iter();
+        let field = |(name, bound): (&'static str, Option<Self>)| {
+            (
+                Val::utf8_str(name),
+                bound.map_or(Val::Null, Self::into_child),
+            )
+        };
+        Self(Val::obj(bounds.map(field).collect()))
     }
 }
 
@@ -505,7 +465,15 @@ macro_rules! operators {
     )*};
 }
 
-operators!(Add add, Sub sub, Mul mul, Div div, Rem rem);
+operators!(Add add, Sub sub, Mul mul, Div div);
+
+impl ops::Rem for Metered {
+    type Output = ValR<Self>;
+
+    fn rem(self, right: Self) -> ValR<Self> {
+        self.truncated()?.calculate(Math::Rem, right.truncated()?)
+    }
+}
 
 impl ops::Neg for Metered {
     type Output = ValR<Self>;

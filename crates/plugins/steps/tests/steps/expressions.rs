@@ -73,8 +73,9 @@ fn a_plain_text_is_a_string_and_damaged_json_is_a_failure() {
 
 #[test]
 fn an_output_is_always_json_or_a_text() {
-    assert_fails(transform("{a: (1 / .)}").run("0"), "infinite");
-    assert_fails(transform("\"v=\\(0 / .)\"").run("0"), "NaN");
+    assert_fails(transform("{a: (1 / .)}").run("0"), "divide by zero");
+    assert_fails(transform("{a: log}").run("0"), "infinite");
+    assert_fails(transform("\"v=\\(nan)\"").run("0"), "NaN");
     assert_fails(transform("{(.): 1}").run("1"), "name of a field");
     assert_fails(transform(".[1] = 1").run("{}"), "cannot index");
     assert_fails(transform("[@base64d]").run("/w=="), "not UTF-8");
@@ -119,7 +120,7 @@ fn expressions_give_what_jq_gives() {
         (r#"{text: "\($topic) is at \(.temp) °C"}"#, r#"{"temp":90}"#, r#"{"text":"sensors/boiler is at 90 °C"}"#),
         (".", r#"{"z":21.50,"id":123456789012345678901234567890,"s":"\n\u00e9"}"#, r#"{"z":21.50,"id":123456789012345678901234567890,"s":"\né"}"#),
         ("[. * 1.8 + 32, . / 2, . % 7, -., 01.5]", "20", "[68,10,6,-20,1.5]"),
-        ("[$received * 1000 | round, (. / 1000 | todate, strftime(\"%F %H\"))]", "0", r#"[1800000000123,"2027-01-15T08:00:00.123Z","2027-01-15 08"]"#),
+        ("[$received * 1000 | round, (. / 1000 | todate, strftime(\"%F %H\"))]", "0", r#"[1800000000123,"2027-01-15T08:00:00Z","2027-01-15 08"]"#),
         ("[join(\",\"), ([] | join(\",\"))]", r#"["a",null,1]"#, r#"["a,,1",""]"#),
         ("fromdate", "2027-01-15T09:00:00+01:00", "1800000000"),
         ("map(tonumber? // null)", r#"["021.5"," 7","","1 2","nan",3]"#, "[21.5,7,null,null,null,3]"),
@@ -170,8 +171,7 @@ fn a_compile_error_points_at_its_place() {
 
 #[test]
 fn an_expression_cannot_see_or_end_the_process() {
-    let sources =
-        "env $ENV now input inputs halt halt_error debug stderr localtime path(.) pick(.a)";
+    let sources = "env $ENV now input inputs halt halt_error debug stderr localtime _expression";
     for source in sources.split(' ') {
         assert!(Filter::new(jq(source)).is_err(), "{source}");
     }

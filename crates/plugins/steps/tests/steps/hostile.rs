@@ -100,8 +100,8 @@ fn i25_a_number_in_the_payload_cannot_make_a_loop_endless() {
             "cannot calculate",
         ),
         ("[range(.)]", n, FUEL),
-        ("last(range(0; 1; .))", "0", FUEL),
-        ("last(range(\"\"; .; \"\"))", "x", FUEL),
+        ("last(range(1e18; 2e18; .))", "0.5", FUEL),
+        ("last(range(\"\"; .; \"\"))", "x", "must be a number"),
         ("nth(.; repeat(1))", n, FUEL),
         ("until(. < 0; . + 1)", "0", FUEL),
         ("[recurse(.a)]", "{}", FUEL),
@@ -110,7 +110,7 @@ fn i25_a_number_in_the_payload_cannot_make_a_loop_endless() {
         ("[range(.) | {a: ., b: \"\\(.)\"}]", n, FUEL),
         ("[range(.) | todate]", n, FUEL),
         ("[range(.) | 1e299 | round]", n, FUEL),
-        ("[range(.) | 1e308 % 3e-308]", n, FUEL),
+        ("[range(.) | 1e299 % 3e200]", n, FUEL),
     ]);
 }
 
@@ -180,7 +180,7 @@ fn i25_quadratic_work_on_a_large_payload_is_stopped() {
         (". as $all | map($all[1:] | length)", &medium, FUEL),
         (". as $all | map($all | .[0] = 1 | length)", &medium, FUEL),
         (
-            "map(. * 7919 % 20011) | until(false; sort | reverse)",
+            "map((. * 7919) % 20011) | until(false; sort | reverse)",
             &medium,
             FUEL,
         ),
@@ -216,14 +216,35 @@ fn i25_deep_recursion_is_stopped() {
         (
             ". as $p | null | setpath($p; 1)",
             &numbers(50_000),
-            "cannot index",
+            "levels deep",
         ),
         (
-            "reduce range(.) as $i (.; .) = 1",
-            "100000",
-            "too much stack",
+            ". as $p | null | path(getpath($p))",
+            &numbers(50_000),
+            "at most 128",
         ),
+        (". as $p | null | .[$p] = 1", "1000000000000", FUEL),
     ]);
+    for source in [
+        "reduce range(.) as $i (.; .a) = 1",
+        "path(repeat(.a))",
+        "del(recurse(.a))",
+        "pick(until(false; .a))",
+        "_modify(repeat(.a); 1)",
+    ] {
+        let refused = Transform::new(jq(source)).unwrap_err();
+        assert!(
+            refused.message.contains("has a loop"),
+            "{source}: {refused:?}"
+        );
+    }
+    assert!(
+        transform(&format!(
+            "[path({})] | length",
+            vec![".a".repeat(128); 8].join(" | ")
+        ))
+        .passes("t", "{}")
+    );
 }
 
 #[test]
@@ -272,7 +293,7 @@ fn i25_numbers_that_jaq_cannot_order_are_sorted() {
         ][n * n % 7 % 4]
     };
     let payload = format!("[{}]", list(60, |n| item(n).into()));
-    let source = ". + map(0 / 0) | sort | [.[:-1], .[1:]] | transpose | all(.[0] <= .[1])";
+    let source = ". + map(nan) | sort | [.[:-1], .[1:]] | transpose | all(.[0] <= .[1])";
     assert!(filter(source).passes("t", payload));
 }
 

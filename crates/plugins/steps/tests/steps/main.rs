@@ -5,4 +5,5 @@
 mod chain;
 mod expressions;
 mod hostile;
+mod jq;
 mod state;
