@@ -182,7 +182,7 @@ async fn refused_messages(views: &Views) {
         .show(
             &bridge,
             Type::DeadLetters,
-            "all/out has dead letters: payload_format_invalid",
+            "all/out has dead letters: 1 payload_format_invalid",
         )
         .await;
     views
