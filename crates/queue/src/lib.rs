@@ -26,6 +26,7 @@
 //! let message = StoredMessage {
 //!     id: MessageId::new(Timestamp::default(), [0; 10]),
 //!     cause: None,
+//!     original: None,
 //!     stage: MessageStage::Ready,
 //!     session: Name::parse("plant")?,
 //!     received: Timestamp::default(),
