@@ -11,7 +11,7 @@ use bridge_core::{Clock, MemoryBudget, Name, StoredMessage, Timestamp};
 
 pub use self::scan::{ArchiveBlock, ArchiveQuery, ArchiveScan};
 use crate::audit::AuditOptions;
-use crate::block::messages::ArrivalKind;
+use crate::block::messages::ReceiveKind;
 use crate::gap::{GapCause, TrailGap};
 use crate::query::TrailQuery;
 use crate::recorder::{Recorder, TrailThread};
@@ -82,7 +82,7 @@ impl Archive {
     }
 
     /// Keeps a copy of a message that the session with the id `session` has received.
-    pub fn keep(&self, stored: &StoredMessage, session: &Name, kind: ArrivalKind) {
+    pub fn keep(&self, stored: &StoredMessage, session: &Name, kind: ReceiveKind) {
         if let Some(recorder) = &self.recorder {
             recorder.add_message(stored.message.size(), |columns| {
                 columns.push(stored, session, kind);

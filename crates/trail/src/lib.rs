@@ -50,7 +50,7 @@ use tracing::warn;
 
 pub use self::archive::{Archive, ArchiveBlock, ArchiveQuery, ArchiveScan};
 pub use self::audit::AuditOptions;
-pub use self::block::messages::{ArchivedMessage, ArrivalKind};
+pub use self::block::messages::{ArchivedMessage, ReceiveKind};
 pub use self::chain::{ChainHash, InvalidChainHash};
 use self::chain_event::ChainEvent;
 pub use self::chain_event::{ActionEnd, ActionEntries, Actor, OperatorAction, RetentionRecord};

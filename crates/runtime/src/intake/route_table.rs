@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bridge_core::{BindingKey, Delivery, FilterTrie, Name, RetainedReplay, Topic};
-use bridge_trail::{ArrivalKind, TrailKey};
+use bridge_trail::{ReceiveKind, TrailKey};
 
 use super::in_one_order;
 use crate::delivery::binding::RunningBinding;
@@ -152,15 +152,15 @@ impl RouteTable {
         &self,
         bindings: &[Arc<RunningBinding>],
         delivery: &Delivery,
-    ) -> Option<(&Name, ArrivalKind)> {
+    ) -> Option<(&Name, ReceiveKind)> {
         let session = self.archived_as.as_ref()?;
         let routes = || bindings.iter().filter_map(|binding| self.route_of(binding));
         let kind = if self.unpacks && routes().any(|route| !route.unpack.is_empty()) {
-            ArrivalKind::Unpacked
+            ReceiveKind::Unpacked
         } else if delivery.replay.is_some() {
-            ArrivalKind::Replay
+            ReceiveKind::Replay
         } else {
-            ArrivalKind::Published
+            ReceiveKind::Published
         };
         let is_kept = self.archives_all || routes().any(|it| it.archive != ArchivePolicy::Off);
         is_kept.then_some((session, kind))

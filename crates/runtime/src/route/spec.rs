@@ -11,7 +11,7 @@ use bridge_core::{
     BatchLimits, BindingKey, Envelope, Message, Name, QoS, Quantity, Step, StepId, StoredMessage,
     Subscription, Template, Topic, TopicFilter, bundle,
 };
-use bridge_trail::{ArchivedMessage, ArrivalKind, TrailKey};
+use bridge_trail::{ArchivedMessage, ReceiveKind, TrailKey};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -94,7 +94,7 @@ impl RouteSpec {
     pub fn takes_archived(&self, archived: &ArchivedMessage) -> bool {
         let id = self.source_id.as_ref().unwrap_or(&self.source);
         (archived.session == *id || self.moved_from.as_ref() == Some(&archived.session))
-            && (archived.kind == ArrivalKind::Unpacked) != self.unpack.is_empty()
+            && (archived.kind == ReceiveKind::Unpacked) != self.unpack.is_empty()
             && self.matches(&archived.message.topic)
     }
 

@@ -41,7 +41,7 @@ impl Site {
         let (now, session) = (self.clock.wall(), Name::parse("plant").unwrap());
         let stored = StoredMessage::new(self.ids.next(now), session, now, message);
         self.archive
-            .keep(&stored, &stored.session, ArrivalKind::Published);
+            .keep(&stored, &stored.session, ReceiveKind::Published);
         stored
     }
 

@@ -32,7 +32,7 @@ const UNPACKED: u8 = 0b10_0000;
 
 /// How a message came to the bridge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ArrivalKind {
+pub enum ReceiveKind {
     /// Somebody has published it.
     Published,
     /// It is a retained value that a subscription has caused.
@@ -51,7 +51,7 @@ pub struct ArchivedMessage {
     /// When it was received. Of two retained values of a topic, the newer one has the later time.
     pub received: Timestamp,
     /// How it came.
-    pub kind: ArrivalKind,
+    pub kind: ReceiveKind,
     /// The message.
     pub message: Message,
 }
@@ -88,7 +88,7 @@ impl MessageColumns {
         self.count >= MAX_MESSAGES || self.bytes() >= MAX_BYTES
     }
 
-    pub(crate) fn push(&mut self, stored: &StoredMessage, session: &Name, kind: ArrivalKind) {
+    pub(crate) fn push(&mut self, stored: &StoredMessage, session: &Name, kind: ReceiveKind) {
         let (id, received, message) = (stored.id, stored.received, &stored.message);
         let arrived = id.created_at();
         let (earliest, latest) = self.span.unwrap_or((arrived, arrived));
@@ -104,8 +104,8 @@ impl MessageColumns {
         numbers.push(
             message.qos as u8
                 | flag(message.retain, RETAIN)
-                | flag(kind == ArrivalKind::Replay, REPLAY)
-                | flag(kind == ArrivalKind::Unpacked, UNPACKED)
+                | flag(kind == ReceiveKind::Replay, REPLAY)
+                | flag(kind == ReceiveKind::Unpacked, UNPACKED)
                 | flag(has_properties, PROPERTIES),
         );
         put_varint(numbers, message.payload.len() as u64);
@@ -181,9 +181,9 @@ impl<'a> MessageBlock<'a> {
                 session: session.ok_or(DecodeError("a name is invalid"))?,
                 received,
                 kind: match flags & (REPLAY | UNPACKED) {
-                    0 => ArrivalKind::Published,
-                    REPLAY => ArrivalKind::Replay,
-                    _ => ArrivalKind::Unpacked,
+                    0 => ReceiveKind::Published,
+                    REPLAY => ReceiveKind::Replay,
+                    _ => ReceiveKind::Unpacked,
                 },
                 message: Message {
                     topic: Topic::from_bytes(topic)

@@ -7,7 +7,7 @@ use bridge_runtime::{
     ArchivedMessage, EntryId, FoundMessage, FoundPage, MessageLocation, MessageOutcome,
     PayloadDigest, RedriveVerdict,
 };
-use bridge_trail::ArrivalKind;
+use bridge_trail::ReceiveKind;
 
 use super::hints::gaps;
 use crate::api::delivery::why;
@@ -85,7 +85,7 @@ impl From<ArchivedMessage> for OriginalView {
             id: original.id.to_string(),
             session: original.session.to_string(),
             received: original.id.created_at().to_string(),
-            replay: original.kind == ArrivalKind::Replay,
+            replay: original.kind == ReceiveKind::Replay,
             topic: message.topic.to_string(),
             qos: message.qos as u8,
             retain: message.retain,

@@ -19,14 +19,14 @@ const TAKE_PATHS: [&str; 4] = ["path", "del", "pick", "_modify"];
 const SELECTORS: &str = "
     select empty error values nulls booleans numbers finites normals strings arrays objects iterables scalars";
 
-type Node<'s> = Term<&'s str>;
+type ParsedTerm<'s> = Term<&'s str>;
 
 /// The left side of an assignment, or the argument of `path`, may give a path of any length.
 #[derive(Debug)]
 pub(super) struct UnboundedPath;
 
 /// Rewrites `term` and all its parts.
-pub(super) fn rewrite(term: &mut Node<'_>) -> Result<(), UnboundedPath> {
+pub(super) fn rewrite(term: &mut ParsedTerm<'_>) -> Result<(), UnboundedPath> {
     children(term).into_iter().try_for_each(rewrite)?;
     *term = match take(term) {
         Term::BinOp(left, op, right) => binary(*left, op, *right),
@@ -48,7 +48,7 @@ pub(super) fn rewrite(term: &mut Node<'_>) -> Result<(), UnboundedPath> {
     check_path(term)
 }
 
-fn check_path(term: &Node<'_>) -> Result<(), UnboundedPath> {
+fn check_path(term: &ParsedTerm<'_>) -> Result<(), UnboundedPath> {
     let path = match term {
         Term::Call(name, arguments) if TAKE_PATHS.contains(name) => arguments.first(),
         Term::BinOp(_, BinaryOp::Pipe(Some(Pattern::Var(RIGHT))), body) => return check_path(body),
@@ -61,7 +61,11 @@ fn check_path(term: &Node<'_>) -> Result<(), UnboundedPath> {
         .ok_or(UnboundedPath)
 }
 
-fn binary<'s>(left: Node<'s>, op: BinaryOp<&'s str>, right: Node<'s>) -> Node<'s> {
+fn binary<'s>(
+    left: ParsedTerm<'s>,
+    op: BinaryOp<&'s str>,
+    right: ParsedTerm<'s>,
+) -> ParsedTerm<'s> {
     let with_right = |op, left| Term::BinOp(Box::new(left), op, Box::new(Term::Var(RIGHT)));
     let modify = |paths, update| Term::Call("_modify", vec![paths, update]);
     let body = match op {
@@ -81,7 +85,7 @@ fn binary<'s>(left: Node<'s>, op: BinaryOp<&'s str>, right: Node<'s>) -> Node<'s
 }
 
 /// Whether `term` surely has exactly one output, unless it fails.
-fn is_single(term: &Node<'_>) -> bool {
+fn is_single(term: &ParsedTerm<'_>) -> bool {
     match term {
         Term::Id | Term::Num(_) | Term::Var(_) | Term::Arr(_) => true,
         Term::Str(_, parts) => parts.iter().all(is_single_part),
@@ -97,12 +101,12 @@ fn is_single(term: &Node<'_>) -> bool {
     }
 }
 
-fn is_single_part(part: &StrPart<&str, Node<'_>>) -> bool {
+fn is_single_part(part: &StrPart<&str, ParsedTerm<'_>>) -> bool {
     !matches!(part, StrPart::Term(term) if !is_single(term))
 }
 
 /// The most parts that `term` adds to a path; `None` if it may loop.
-fn path_parts(term: &Node<'_>) -> Option<usize> {
+fn path_parts(term: &ParsedTerm<'_>) -> Option<usize> {
     Some(match term {
         Term::Recurse => MAX_DEPTH,
         Term::Path(start, path) => path_parts(start)? + path.0.len(),
@@ -133,7 +137,7 @@ fn path_parts(term: &Node<'_>) -> Option<usize> {
     })
 }
 
-fn children<'a, 's>(term: &'a mut Node<'s>) -> Vec<&'a mut Node<'s>> {
+fn children<'a, 's>(term: &'a mut ParsedTerm<'s>) -> Vec<&'a mut ParsedTerm<'s>> {
     let mut found = Vec::new();
     match term {
         Term::Id | Term::Recurse | Term::Num(_) | Term::Var(_) | Term::Break(_) | Term::Def(..) => {
@@ -183,7 +187,7 @@ fn children<'a, 's>(term: &'a mut Node<'s>) -> Vec<&'a mut Node<'s>> {
 }
 
 /// Adds the expressions for the names of fields in a pattern.
-fn add_names<'a, 's>(pattern: &'a mut Pattern<&'s str>, found: &mut Vec<&'a mut Node<'s>>) {
+fn add_names<'a, 's>(pattern: &'a mut Pattern<&'s str>, found: &mut Vec<&'a mut ParsedTerm<'s>>) {
     match pattern {
         Pattern::Var(_) => {}
         Pattern::Arr(items) => items.iter_mut().for_each(|item| add_names(item, found)),

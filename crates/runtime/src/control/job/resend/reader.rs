@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{BindingKey, MessageId, OriginalRef, RedriveOrigin, StoredMessage};
-use bridge_trail::{ArchiveQuery, ArchivedMessage, ArrivalKind, GapCause, TrailGap, TrailPosition};
+use bridge_trail::{ArchiveQuery, ArchivedMessage, GapCause, ReceiveKind, TrailGap, TrailPosition};
 use tokio::sync::mpsc;
 
 use super::values::LatestValues;
@@ -164,7 +164,7 @@ impl OriginalReader {
             .as_mut()
             .is_none_or(|wanted| wanted.remove(&original.id))
             && route.takes_archived(original)
-            && !(original.kind == ArrivalKind::Replay
+            && !(original.kind == ReceiveKind::Replay
                 && route.retained_replays == ReplayPolicy::Skip)
             && selects_original(&self.filter, [route], original)
             && (self.wanted.is_none() || self.filter.content.has_text(&original.message))
