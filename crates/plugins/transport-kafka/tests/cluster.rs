@@ -29,6 +29,9 @@ fn cluster() -> (
     MockCluster<'static, DefaultProducerContext>,
     Arc<SessionSettings<KafkaOptions>>,
 ) {
+    // The transport does this before its first client. Here the cluster is the first user of OpenSSL,
+    // which would then free its memory at the exit, under the threads of clients that still close.
+    openssl_sys::init();
     let cluster = MockCluster::new(3).unwrap();
     cluster.create_topic("t", 1, 3).unwrap();
     let port = cluster
