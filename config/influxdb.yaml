@@ -5,16 +5,14 @@ archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7-influxdb }
-  influx: { url: "http://localhost:8086/write?db=plant&precision=ms" }
+  influx: { url: "http://localhost:8086/write?db=plant" }
 
 routes:
   readings:
     from: { session: plant, topics: ["sensors/+"] }
     steps:
-      # A tag needs a backslash before a space, a comma and `=`. `numbers` lets nothing but a number into the line.
-      - transform: |
-          ($levels[1] | gsub("(?<c>[ ,=])"; "\\" + .c)) as $sensor
-          | "readings,sensor=\($sensor) value=\(.value | numbers) \(.time | numbers)"
+      - time: .time
+      - influx_line: { measurement: readings, tags: '{sensor: $levels[1]}', fields: '{value: (.value | tonumber)}' }
     bindings:
       influx: { session: influx, batch: { linger: 100ms }, compression: gzip }
 
@@ -22,7 +20,7 @@ routes:
 tests:
   point:
     messages: [{ topic: sensors/boiler 2, payload: '{"value": 21.5, "time": 1700000000123}' }]
-    expect: { readings/influx: ['readings,sensor=boiler\ 2 value=21.5 1700000000123'] }
+    expect: { readings/influx: ['readings,sensor=boiler\ 2 value=21.5 1700000000123000000'] }
   no-number:
     messages: [{ topic: sensors/boiler, payload: '{"value": "warm", "time": 1700000000123}' }]
     expect: { readings/influx: [step_failed] }

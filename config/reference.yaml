@@ -438,8 +438,8 @@ routes:
     # true: the route unsubscribes and delivers what waits. Delete it when the bridge reports `removable`.
     retired: false
 
-    # What is done to each message before it is stored, in this order: filter, transform, split, on_change, sample and
-    # dedupe; see docs/src/steps.md. A message on which a step fails becomes a dead letter. Example; by default there are none.
+    # What is done to each message before it is stored, in this order: filter, transform, decode, aggregate, alarm and
+    # more; see docs/src/steps.md. A message on which a step fails becomes a dead letter. Example; by default there are none.
     steps:
       - filter: '.temp != null'
 
@@ -602,6 +602,10 @@ routes:
 #         retain: false
 #         # The time since the message before.
 #         after: 0s
-#       - { topic: sensors/boiler, payload: '{"temp": 20.1}' }
-#     # Required. The payloads that a binding gets, in their order. The word step_failed stands for a dead letter.
-#     expect: { telemetry/cloud: ['{"temp": 20}'] }
+#       - { topic: sensors/boiler, payload_base64: eyJ0ZW1wIjogMjAuMX0= }
+#     # The time that passes after the last message.
+#     wait: 0s
+#     # Required. All messages that a binding sends, in their order. A single value is the payload, or the reason of a dead letter.
+#     expect:
+#       telemetry/cloud:
+#         - { payload: '{"temp": 20}', topic: sensors/boiler, headers: { unit: celsius }, columns: {}, at: 0s }

@@ -1,4 +1,4 @@
-# Sends one message to a chat when a temperature rises above 80 °C. The recipe docs/src/alarms.md explains it.
+# Tells a chat when a sensor is too hot, cool again, or silent. The recipe docs/src/alarms.md explains it.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
 archive: { keep: 24h }    # for `find --text` and `resend`
@@ -12,18 +12,25 @@ routes:
   alarms:
     from: { session: plant, topics: ["sensors/+/temperature"], retained_replays: skip }
     steps:
-      # Passes a reading when its sensor crosses the limit, and otherwise once an hour.
-      - on_change: { value: '(.temp | numbers) > 80', heartbeat: 1h }
-      - filter: '.temp > 80'
-      - transform: '{text: "\($levels[1]) is at \(.temp) °C"}'
+      - alarm: { raise: '(.temp | tonumber) > 80', clear: '(.temp | tonumber) < 75', silent_after: 10m }
+      - transform: |
+          {text: ($levels[1] +
+            if .cause == "silence" then (if .state == "raised" then " is silent" else " is back" end)
+            elif .state == "raised" then " is at \(.reading.temp) °C"
+            else " is cool again" end)}
     bindings:
       chat: { session: chat, headers: { Content-Type: application/json } }
 
 # `mqtt-bridge check` runs these.
 tests:
-  one-alarm:
+  hot-cool-silent:
     messages:
-      - { topic: sensors/boiler/temperature, payload: '{"temp": 70}' }
       - { topic: sensors/boiler/temperature, payload: '{"temp": 90}' }
-      - { topic: sensors/boiler/temperature, payload: '{"temp": 91}' }
-    expect: { alarms/chat: ['{"text": "boiler is at 90 °C"}'] }
+      - { topic: sensors/boiler/temperature, payload: '{"temp": 79}' }
+      - { topic: sensors/boiler/temperature, payload: '{"temp": 70}', after: 1m }
+    wait: 1h
+    expect:
+      alarms/chat:
+        - '{"text": "boiler is at 90 °C"}'
+        - '{"text": "boiler is cool again"}'
+        - { payload: '{"text": "boiler is silent"}', at: 11m }

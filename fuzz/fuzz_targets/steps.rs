@@ -4,10 +4,8 @@
 
 use std::cell::Cell;
 
+use bridge_core::{ArrivalKind, Payload, Remembered, Step, StepInput, StepOutput, StepState, Timestamp, Topic, UserProperties};
 use bridge_config::types::Expression;
-use bridge_core::{
-    Payload, Remembered, Step, StepInput, StepOutput, StepState, Timestamp, Topic, UserProperties,
-};
 use bridge_steps::{OnChange, OnChangeSettings, Split};
 use bytes::Bytes;
 
@@ -46,6 +44,7 @@ libfuzzer_sys::fuzz_target!(|input: &[u8]| {
             topic: &topic,
             headers: &UserProperties::default(),
             received: Timestamp::from_millis(1_800_000_000_123),
+arrival: ArrivalKind::First,
             payload,
             work: &work,
         };

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, bail};
-use bridge_testkit::{AEDES_VERSION, aedes_folder, find_program};
+use bridge_testkit::{NPM_PACKAGES, find_program, npm_folder};
 
 pub(crate) use self::requirements::{
     BUILD, CHECKS, PODMAN, SCHEMATHESIS, TESTS, schemathesis_folder,
@@ -37,8 +37,8 @@ enum Origin {
     Conda(fn() -> PathBuf, &'static [&'static str]),
     /// The crate with the name of the requirement.
     Crate,
-    /// The broker aedes from npm.
-    Aedes,
+    /// Packages of npm.
+    Npm,
     /// The kernel has it or not.
     Machine,
 }
@@ -97,7 +97,7 @@ impl Requirement {
             Origin::Pip(..) => "pip, into the folder target".to_owned(),
             Origin::Conda(..) => "conda-forge with micromamba, into the folder target".to_owned(),
             Origin::Crate => "conda-forge or crates.io, into the folder target".to_owned(),
-            Origin::Aedes => "npm, into the folder target".to_owned(),
+            Origin::Npm => "npm, into the folder target".to_owned(),
             Origin::Machine => "cannot be installed".to_owned(),
         }
     }
@@ -123,7 +123,7 @@ fn install_all(missing: &[Requirement]) {
         match requirement.origin {
             Origin::Apt(package) => packages.push(package),
             Origin::Crate => crates.push(requirement.name),
-            Origin::Pip(..) | Origin::Conda(..) | Origin::Aedes | Origin::Machine => {}
+            Origin::Pip(..) | Origin::Conda(..) | Origin::Npm | Origin::Machine => {}
         }
     }
     // One unknown package fails the whole command.
@@ -139,7 +139,7 @@ fn install_all(missing: &[Requirement]) {
         match requirement.origin {
             Origin::Pip(folder, packages) => report(python_packages(&folder(), packages)),
             Origin::Conda(folder, packages) => report(conda_packages(&folder(), packages)),
-            Origin::Aedes => report(install_aedes()),
+            Origin::Npm => report(install_npm_packages()),
             Origin::Apt(_) | Origin::Crate | Origin::Machine => {}
         }
     }
@@ -226,21 +226,21 @@ pub(crate) fn succeed(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// Installs the broker aedes with npm, into a folder of its own below `target`.
-fn install_aedes() -> Result<()> {
+/// Installs the packages of npm, into a folder of its own below `target`.
+fn install_npm_packages() -> Result<()> {
     let Some(npm) = find_program("npm") else {
         bail!("there is no npm on this machine");
     };
-    let folder = aedes_folder();
-    // Install into another folder first, and rename it at the end. So an existing aedes folder is
+    let folder = npm_folder();
+    // Install into another folder first, and rename it at the end. So an existing folder is
     // always complete.
-    let unfinished = folder.with_file_name("aedes-unfinished");
+    let unfinished = folder.with_file_name("npm-unfinished");
     let mut command = Command::new(npm);
     command
         .args(["install", "--no-audit", "--no-fund", "--loglevel=error"])
         .arg("--prefix")
         .arg(&unfinished)
-        .arg(format!("aedes@{AEDES_VERSION}"));
+        .args(NPM_PACKAGES);
     succeed(&mut command)?;
     fs::rename(&unfinished, &folder)
         .with_context(|| format!("cannot move {} to its place", unfinished.display()))

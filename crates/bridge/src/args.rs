@@ -191,3 +191,20 @@ pub(crate) fn parse_wait(text: &str) -> Result<Duration, &'static str> {
     wait.filter(|wait| *wait <= Duration::from_secs(MAX_WAIT_SECONDS))
         .ok_or("it must be a duration above 0 with a unit, such as 10s; the limit is 60s")
 }
+
+impl SourceArgs {
+    /// The bridge that has this configuration file.
+    pub(crate) const fn of_file(config: PathBuf) -> Self {
+        let connection = ConnectionArgs {
+            url: None,
+            config: Some(config),
+            token_file: None,
+            ca_file: None,
+            timeout: Duration::from_secs(30),
+        };
+        Self {
+            data_dir: None,
+            connection,
+        }
+    }
+}

@@ -74,7 +74,8 @@ pub use source::{
 };
 pub use state::{MemoryState, StateStore};
 pub use step::{
-    InvalidStep, Payload, Remembered, Step, StepError, StepId, StepInput, StepOutput, StepState,
+    ArrivalKind, Durability, DurableState, InvalidStep, Payload, Remembered, Step, StepError,
+    StepId, StepInput, StepOutput, StepState,
 };
 pub use store::selector::DeadLetterSelector;
 pub use store::{

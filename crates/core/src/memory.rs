@@ -82,6 +82,16 @@ impl MemoryBudget {
         self.share(4)
     }
 
+    /// For what all steps keep across a restart. What they use of it is taken from the index.
+    pub const fn durable_step_state(self) -> u64 {
+        self.share(16)
+    }
+
+    /// How many entries of the index take as much memory as `bytes`.
+    pub const fn as_index_entries(bytes: u64) -> u64 {
+        bytes / INDEX_ENTRY_BYTES
+    }
+
     /// How many entries the index of the store may have: one for each message at each binding.
     pub const fn index_entries(self) -> u64 {
         self.share(42) / INDEX_ENTRY_BYTES

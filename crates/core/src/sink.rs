@@ -280,6 +280,8 @@ pub type AnswerFuture = BoxFuture<'static, Answer>;
 pub enum Answer {
     /// A destination without MQTT reason codes has accepted the message.
     Accepted,
+    /// The destination has stored nothing, because it already has this message or a newer one.
+    Skipped,
     /// A destination without MQTT reason codes has refused the message, with this explanation.
     Refused(Refusal, String),
     /// The address of the message takes nothing at present, or refuses the login. Other addresses of
@@ -319,7 +321,9 @@ impl Answer {
     pub const fn is_final(&self) -> bool {
         matches!(
             self,
-            Self::Accepted | Self::Refused(Refusal::Rejected | Refusal::TooLarge, _)
+            Self::Accepted
+                | Self::Skipped
+                | Self::Refused(Refusal::Rejected | Refusal::TooLarge, _)
         )
     }
 
@@ -331,7 +335,7 @@ impl Answer {
             | Self::Overloaded { detail, .. } => Some(detail),
             Self::Failed { detail, .. } => detail.as_mut(),
             Self::Answered { reason_string, .. } => reason_string.as_mut(),
-            Self::Accepted | Self::Unanswered(_) => None,
+            Self::Accepted | Self::Skipped | Self::Unanswered(_) => None,
         }
     }
 }

@@ -58,6 +58,12 @@ pub trait Source: Send + Sync + fmt::Debug {
     /// The current state of the source.
     fn state(&self) -> SourceState;
 
+    /// Completes when the server has answered a new request, or the connection has ended. Until then,
+    /// [`Source::state`] may not know of a connection that is dead. The default completes at once.
+    fn round_trip(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+
     /// Why there is no connection, if the transport knows the reason.
     fn outage(&self) -> Option<Outage> {
         None

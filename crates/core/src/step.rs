@@ -1,5 +1,5 @@
 //! The contract of a step: one thing that is done to a message on its way. For the design see
-//! `docs/adr/0048-steps-run-before-the-store.md`.
+//! `docs/adr/0048-steps-run-before-the-store.md` and `docs/adr/0064-durable-steps.md`.
 
 use std::any::Any;
 use std::cell::{Cell, OnceCell};
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::{Timestamp, Topic, UserProperties};
+use crate::{MessageId, Timestamp, Topic, UserProperties};
 
 /// The most bytes of the text of a [`StepError`].
 const MAX_ERROR_BYTES: usize = 500;
@@ -35,6 +35,54 @@ pub trait Step: Send + Sync + fmt::Debug {
         input: &StepInput<'_>,
         state: &mut dyn StepState,
     ) -> Result<StepOutput, StepError>;
+
+    /// Whether the step uses [`StepState::durable`].
+    fn durability(&self) -> Durability {
+        Durability::Volatile
+    }
+
+    /// The timer of `key` has expired, at the time `now`. The key has no timer any more.
+    ///
+    /// # Errors
+    /// The error is logged, and the changes of this call are undone.
+    fn on_timer(
+        &self,
+        key: &[u8],
+        now: Timestamp,
+        state: &mut dyn DurableState,
+    ) -> Result<(), StepError> {
+        let _ = (key, now, state);
+        Ok(())
+    }
+
+    /// A digest of the files that the step has read when it was built. A reload compares it.
+    fn files_digest(&self) -> &[u8] {
+        &[]
+    }
+}
+
+/// What a step keeps across a restart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Durability {
+    /// Nothing.
+    Volatile,
+    /// What it makes its results of, such as the sums of a window. A resend begins without it.
+    Results,
+    /// What it needs to read later messages, such as their names and types. A resend gets a copy.
+    Lookup,
+}
+
+/// How a message has come to the steps.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ArrivalKind {
+    /// For the first time.
+    First,
+    /// The steps may have seen it before: it is a redelivery, or a retained value that a subscription
+    /// has caused.
+    Repeated,
+    /// An operator has redriven or injected it, for one binding. It is out of order, so its changes of
+    /// the [`DurableState`] and its emitted results are discarded.
+    Redriven,
 }
 
 /// The message that a step gets.
@@ -46,6 +94,8 @@ pub struct StepInput<'a> {
     pub headers: &'a UserProperties,
     /// When the bridge received the message.
     pub received: Timestamp,
+    /// How it has come.
+    pub arrival: ArrivalKind,
     /// The payload, as the step before has left it.
     pub payload: &'a Payload,
     /// The work that all steps have spent on the received message, also on the other parts of a
@@ -61,6 +111,8 @@ pub enum StepOutput {
     Pass,
     /// The message ends here.
     Drop,
+    /// The message ends here, as a part of the result with this id, which the step emits later.
+    Merge(MessageId),
     /// One message goes on for each of these payloads. No payload at all is a failure.
     Replace(Vec<Payload>),
 }
@@ -70,6 +122,8 @@ pub enum StepOutput {
 pub struct Payload {
     bytes: Bytes,
     parsed: Rc<OnceCell<Rc<dyn Any>>>,
+    /// The reading's own time. Payloads that a step makes of this one inherit it.
+    pub time: Option<Timestamp>,
 }
 
 /// What one step of the configuration remembers, by key.
@@ -84,6 +138,49 @@ pub trait StepState {
 
     /// Remembers `value` under `key`. A key of any length takes 16 bytes.
     fn remember(&mut self, key: &[u8], value: Bytes);
+
+    /// The state that survives a restart.
+    ///
+    /// # Errors
+    /// The [`Step::durability`] is volatile.
+    fn durable(&mut self) -> Result<&mut dyn DurableState, StepError> {
+        Err(StepError::new("the step has no durable state"))
+    }
+}
+
+/// What one step keeps across restarts, by key. Nothing is forgotten unless the step deletes it.
+///
+/// ```text
+///  message ─► apply ─► emitted results settle ─► changes are on disk ─► source is acknowledged
+/// ```
+///
+/// The changes and the results of one message take effect together, and not at all if the step fails
+/// on one of its parts. After a crash the source delivers the message again, so a result may be
+/// emitted twice.
+pub trait DurableState {
+    /// What the step has saved last under `key`. It may be from a step with other settings.
+    fn load(&self, key: &[u8]) -> Option<Bytes>;
+
+    /// Saves `value` under `key`, and starts or removes the timer of the key. Saving the same value and
+    /// the same timer again needs no write.
+    ///
+    /// A timer counts only while the source delivers messages. After a restart or an outage, it begins
+    /// again with its whole duration.
+    ///
+    /// # Errors
+    /// The memory budget has no room for it.
+    fn save(&mut self, key: &[u8], value: Bytes, timer: Option<Duration>) -> Result<(), StepError>;
+
+    /// Deletes `key` and its timer.
+    fn delete(&mut self, key: &[u8]);
+
+    /// An id for a result. It depends only on the route, the step, `name` and `time`, which should not
+    /// be in the future.
+    fn result_id(&self, name: &[u8], time: Timestamp) -> MessageId;
+
+    /// Sends a new message through the later steps. It has QoS 1, no headers, and the topic of the
+    /// message; for a timer, that is the last message that has saved the key.
+    fn emit(&mut self, id: MessageId, payload: Payload);
 }
 
 /// A value in a [`StepState`].
@@ -91,7 +188,8 @@ pub trait StepState {
 pub struct Remembered {
     /// The value.
     pub value: Bytes,
-    /// How long ago the step remembered it, on the monotonic clock.
+    /// How long ago the step remembered it, on the monotonic clock. For readings with a time of their own,
+    /// it is the distance between these times, in either direction.
     pub age: Duration,
 }
 
@@ -124,6 +222,15 @@ pub struct StepId {
     kind: [u8; Self::MAX_KIND_BYTES],
 }
 
+// === impl StepInput ===
+
+impl StepInput<'_> {
+    /// The reading's own time, or else when it was received.
+    pub fn time(&self) -> Timestamp {
+        self.payload.time.unwrap_or(self.received)
+    }
+}
+
 // === impl Payload ===
 
 impl Payload {
@@ -132,6 +239,7 @@ impl Payload {
         Self {
             bytes: bytes.into(),
             parsed: Rc::default(),
+            time: None,
         }
     }
 
@@ -140,7 +248,15 @@ impl Payload {
         Self {
             bytes: bytes.into(),
             parsed: Rc::new(OnceCell::from(Rc::new(value) as Rc<dyn Any>)),
+            time: None,
         }
+    }
+
+    /// The same payload with a time of its own.
+    #[must_use]
+    pub const fn at(mut self, time: Timestamp) -> Self {
+        self.time = Some(time);
+        self
     }
 
     /// The bytes.
@@ -234,6 +350,18 @@ impl StepId {
             position,
             kind,
         }
+    }
+
+    /// Whether the step is in the list of a binding.
+    pub const fn is_of_binding(self) -> bool {
+        self.of_binding
+    }
+
+    /// The id at another position. Steps of one kind and list differ in nothing else.
+    #[must_use]
+    pub const fn at(mut self, position: u8) -> Self {
+        self.position = position;
+        self
     }
 
     /// Reads the text that `Display` writes.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::{
-    BindingKey, DeadLetterSelector, Message, MessageId, Name, Reason, Seq, Timestamp, Topic,
+    BindingKey, DeadLetterSelector, Message, MessageId, Name, Reason, Seq, StepId, Timestamp, Topic,
 };
 
 /// A future behind a pointer, so that the contracts can be used as trait objects.
@@ -236,6 +236,11 @@ pub struct OriginalRef {
     pub key: Option<String>,
     /// Whether a resend has made the message.
     pub is_resent: bool,
+    /// The reading's own time, if a step has named it.
+    pub time: Option<Timestamp>,
+    /// Set if a step has emitted the message, so that it has no single original; `id` is then the id of
+    /// that result. The position counts only the steps of this kind, so it outlasts most edits.
+    pub emitted_by: Option<StepId>,
 }
 
 /// Where a put places a message.
@@ -320,6 +325,19 @@ impl DeadLetterInfo {
     }
 }
 
+impl OriginalRef {
+    /// Names the message with this id, and says nothing else.
+    pub const fn of(id: MessageId) -> Self {
+        Self {
+            id,
+            key: None,
+            is_resent: false,
+            time: None,
+            emitted_by: None,
+        }
+    }
+}
+
 impl StoredMessage {
     /// A message that `session` has received.
     pub const fn new(id: MessageId, session: Name, received: Timestamp, message: Message) -> Self {
@@ -336,7 +354,26 @@ impl StoredMessage {
 
     /// The id of the received message, if steps or a resend have made this one from it.
     pub fn original_id(&self) -> Option<MessageId> {
-        self.original.as_ref().map(|original| original.id)
+        let original = self.original.as_ref();
+        original.and_then(|it| it.emitted_by.is_none().then_some(it.id))
+    }
+
+    /// See [`OriginalRef::emitted_by`].
+    pub fn emitted_by(&self) -> Option<StepId> {
+        self.original.as_ref()?.emitted_by
+    }
+
+    /// See [`OriginalRef::time`].
+    pub fn own_time(&self) -> Option<Timestamp> {
+        self.original.as_ref()?.time
+    }
+
+    /// When the message was received, redriven or emitted. The id of an emitted result is older.
+    pub fn arrived(&self) -> Timestamp {
+        match (self.emitted_by(), self.cause) {
+            (Some(_), None) => self.received,
+            _ => self.id.created_at(),
+        }
     }
 
     /// How often the message was redriven.

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use self::filter::TemplateFilter;
 pub use self::parse::{InvalidTemplate, TemplateProblem};
 pub use self::shape::TopicShape;
-use crate::{InvalidTopic, JsonPath, MessageId, Name, NotJson, StoredMessage, Timestamp, Topic};
+use crate::{InvalidTopic, JsonPath, MessageId, Name, NotJson, StoredMessage, Topic};
 
 /// A parsed template such as `plants/7/{topic}`.
 ///
@@ -27,6 +27,7 @@ use crate::{InvalidTopic, JsonPath, MessageId, Name, NotJson, StoredMessage, Tim
 /// | `{.order.id}` | the value at this [`JsonPath`] in the payload |
 /// | `{payload}` | the whole payload |
 /// | `{id}`, `{received}` | the id of the message, and the time of its arrival (RFC 3339) |
+/// | `{time}` | the reading's own time, or else that of its arrival |
 /// | `{{`, `}}` | a brace |
 ///
 /// Filters change a value: `{topic|replace('/', '.')}`, `default('none')`, `unix_time('ms')`, `tojson`.
@@ -71,6 +72,7 @@ enum TemplateField {
     Payload,
     Id,
     Received,
+    Time,
 }
 
 /// The values that a template can use.
@@ -409,8 +411,13 @@ impl TemplateField {
                 let id = stored.map_or(MessageId::from_bytes([0; 16]), |stored| stored.id);
                 Some(id.to_string().into())
             }
-            Self::Received => {
-                let time = stored.map_or(Timestamp::default(), |stored| stored.received);
+            Self::Received | Self::Time => {
+                let own = stored
+                    .and_then(StoredMessage::own_time)
+                    .filter(|_| *self == Self::Time);
+                let time = own
+                    .or(stored.map(|stored| stored.received))
+                    .unwrap_or_default();
                 Some(time.to_string().into())
             }
         })

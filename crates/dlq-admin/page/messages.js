@@ -12,8 +12,8 @@ const SHOWN = 2000;
 const MESSAGE_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 const DIGEST = /^[0-9a-f]{64}$/i;
 const TIMES = [['', 'any time'], ['10m', 'the last 10 min'], ['1h', 'the last hour'], ['24h', 'the last 24 hours'], ['7d', 'the last 7 days']];
-const STATES = ['queued', 'deferred', 'dead_letter', 'delivered', 'dropped', 'in_progress'];
-const KINDS = { delivered: 'good', queued: 'busy', in_progress: 'busy', deferred: 'warn', dead_letter: 'bad', dropped: 'bad' };
+const STATES = ['queued', 'deferred', 'dead_letter', 'delivered', 'merged', 'dropped', 'in_progress'];
+const KINDS = { delivered: 'good', merged: 'good', queued: 'busy', in_progress: 'busy', deferred: 'warn', dead_letter: 'bad', dropped: 'bad' };
 const COLUMNS = [['Topic'], ['Where it is'], ['Binding'], ['Received'], ['Actions', 'unseen']];
 
 /** What a search field means: an id, a topic with wildcards, or a part of a topic. */

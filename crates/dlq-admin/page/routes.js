@@ -192,7 +192,7 @@ function showBinding(row, binding, route, model) {
 
 /** What a step has done since the start. */
 function stepText(step) {
-  const counts = ['dropped', 'added', 'failed'].filter((name) => step[name] > 0).map((name) => `${number(step[name])} ${name}`);
+  const counts = ['dropped', 'merged', 'added', 'failed'].filter((name) => step[name] > 0).map((name) => `${number(step[name])} ${name}`);
   return [step.step, counts.join(', ')].filter(Boolean).join(': ');
 }
 

@@ -8,7 +8,7 @@ import { bytes, clock, many, number, visible, words } from './format.js';
 const KEPT = 200;
 /** The number of characters that are shown of a payload. */
 const PAYLOAD = 300;
-const KINDS = { delivered: 'good', sent: 'good', queued: 'busy', deferred: 'warn', dead_letter: 'bad', dropped: 'bad' };
+const KINDS = { delivered: 'good', merged: 'good', before_steps: 'busy', sent: 'good', queued: 'busy', deferred: 'warn', dead_letter: 'bad', dropped: 'bad' };
 const COLUMNS = [['Time'], ['Topic'], ['Binding'], ['Outcome'], ['Size', 'num']];
 
 export function tail(hash) {

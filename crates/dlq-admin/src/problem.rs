@@ -251,6 +251,7 @@ impl From<ControlError> for Problem {
             ControlError::OnStandby | ControlError::NotResynced(_) => {
                 Self::new(ProblemKind::NotResynced, error.to_string())
             }
+            ControlError::StateQueue => Self::new(ProblemKind::Invalid, error.to_string()),
             ControlError::StillSending => Self::new(ProblemKind::BeingSent, error.to_string()),
             ControlError::NotRecorded(why) => {
                 // The error may contain paths of this machine, so the answer does not repeat it.

@@ -24,8 +24,8 @@ mod waiting;
 use std::sync::{Arc, OnceLock, Weak};
 
 use bridge_core::{
-    BindingKey, Clock, MemoryBudget, MessageId, PeerQueues, ReadFrom, ReadLimit, RetainedError,
-    Seq, Store, StoreError,
+    BindingKey, Clock, MemoryBudget, MessageId, Name, PeerQueues, ReadFrom, ReadLimit,
+    RetainedError, Seq, Store, StoreError,
 };
 use bridge_trail::Trail;
 use futures_util::future::try_join_all;
@@ -101,6 +101,9 @@ pub enum ControlError {
     /// The configuration has no such binding.
     #[error("there is no such binding")]
     NoSuchBinding,
+    /// The queue is not one of messages.
+    #[error("this queue has the state of steps, and no messages; put the steps back, or purge it")]
+    StateQueue,
     /// A removed binding waits for the answers to messages that it has sent.
     #[error(
         "the removed binding has stopped sending, and still waits for its destination; try again"
@@ -393,10 +396,17 @@ impl Control {
             .unwrap_or_default()
     }
 
-    /// Lets the steps forget all messages, because another replica may have sent newer ones.
-    pub fn forget_step_state(&self) {
+    /// Lets the steps forget all messages, because another replica may have sent newer ones. The durable
+    /// steps of the sessions for which `is_exclusive` holds read their state again.
+    pub fn forget_step_state(&self, is_exclusive: impl Fn(&Name) -> bool) {
         if let Ok(shared) = self.running() {
             shared.queues.memory.steps.forget_all();
+            for (route, state) in &shared.topology.current().states {
+                // With a lease, only the routes of exclusive sessions move to another replica.
+                if is_exclusive(&route.source) {
+                    state.outdated.notify_one();
+                }
+            }
         }
     }
 

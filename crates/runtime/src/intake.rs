@@ -5,6 +5,7 @@ mod bundles;
 mod retained_order;
 mod route_table;
 mod steps;
+mod timers;
 
 use std::collections::VecDeque;
 use std::pin::{Pin, pin};
@@ -12,9 +13,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, Clock, Delivery, DeliveryStore, DiscardReason, DiscardedMessage, FilterTrie,
-    MarkOwnedError, Message, MessageId, MessageIds, Name, ReadLimit, Source, SourceWindow,
-    StoredMessage, Subscription, Topic, TopicFilter, UnsettledMessages,
+    ArrivalKind, Backoff, Clock, Delivery, DeliveryStore, DiscardReason, DiscardedMessage,
+    FilterTrie, MarkOwnedError, Message, MessageId, MessageIds, Name, ReadLimit, Source,
+    SourceWindow, StoredMessage, Subscription, Topic, TopicFilter, UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use parking_lot::{RwLock, RwLockReadGuard};
@@ -27,7 +28,7 @@ use tracing::warn;
 use self::bundles::OpenBundle;
 use self::retained_order::RetainedOrder;
 use self::route_table::RouteTable;
-use self::steps::StepDebt;
+use self::steps::{StepArrival, StepDebt};
 use crate::RouteSpec;
 use crate::delivery::binding;
 use crate::delivery::binding::RunningBinding;
@@ -36,6 +37,7 @@ use crate::settlement::window::WindowTracker;
 use crate::settlement::{self, SettlementToken, Urgency};
 use crate::telemetry::ages::ClockReading;
 use crate::telemetry::metrics::SourceMetrics;
+use crate::telemetry::tap::Taps;
 use crate::topology::Topology;
 
 /// The memory for the unsettled messages of one session has this many parts. Their size changes with
@@ -92,6 +94,7 @@ pub(crate) struct Router {
     routes: RwLock<RouteTable>,
     /// Wakes the intake, which marks the subscriptions of new routes as owned.
     replaced: Notify,
+    replaced_for_timers: Notify,
 }
 
 impl Router {
@@ -101,7 +104,11 @@ impl Router {
             Notify::new(),
         );
         replaced.notify_one();
-        Self { routes, replaced }
+        Self {
+            routes,
+            replaced,
+            replaced_for_timers: Notify::new(),
+        }
     }
 
     /// Replaces the routes. After this call, the bindings of the earlier routes get no more
@@ -110,6 +117,7 @@ impl Router {
         let table = RouteTable::new(session, topology);
         *self.routes.write() = table;
         self.replaced.notify_one();
+        self.replaced_for_timers.notify_one();
     }
 
     /// The current routes. They do not change while the guard exists.
@@ -158,6 +166,7 @@ pub(crate) struct Intake {
     pub(crate) memory: Arc<RuntimeMemory>,
     /// Records the messages that no binding gets, and has the archive.
     pub(crate) trail: Trail,
+    pub(crate) taps: Taps,
     /// Signals that the intake has ended.
     pub(crate) _ended: DropGuard,
 }
@@ -184,6 +193,7 @@ impl Intake {
             biased;
             () = self.record_discarded() => {}
             () = self.serve(&stop) => {}
+            () = self.run_timers() => {}
         }
         self.store.delay_puts(&self.session, None);
         self.session
@@ -292,7 +302,21 @@ impl Intake {
                 state.now = ClockReading::of(&*self.clock);
                 state.source_window = self.source.window();
             }
-            let routes = self.router.routes();
+            let routes = loop {
+                let unloaded = {
+                    let routes = self.router.routes();
+                    let Some(unloaded) = routes.unloaded_state() else {
+                        break routes;
+                    };
+                    unloaded
+                };
+                tokio::select! {
+                    biased;
+                    () = &mut over => return,
+                    // A reload may remove the route meanwhile.
+                    _ = tokio::time::timeout(Duration::from_secs(1), unloaded.loaded()) => {}
+                }
+            };
             let topic = bundle
                 .as_ref()
                 .map_or(&delivery.message.topic, |it| &it.topic);
@@ -472,9 +496,24 @@ impl Intake {
             self.trail.archive().keep(&stored, session, kind);
         }
         if routes.has_steps && bindings.iter().any(|binding| binding.steps().is_some()) {
-            let is_requested = delivery.replay.is_some_and(|it| it.bindings.is_some());
-            let (message, source) = ((&stored, is_requested), (delivery.acknowledge, share));
-            self.dispatch_through_steps(message, &bindings, source, &urgency, &mut state.debt);
+            let is_repeated = delivery.redelivered || delivery.replay.is_some();
+            let arrival = StepArrival {
+                stored: &stored,
+                kind: if is_repeated {
+                    ArrivalKind::Repeated
+                } else {
+                    ArrivalKind::First
+                },
+                is_requested: delivery.replay.is_some_and(|it| it.bindings.is_some()),
+                urgency: &urgency,
+            };
+            self.receive_through_steps(
+                routes,
+                arrival,
+                &bindings,
+                (delivery.acknowledge, share),
+                &mut state.debt,
+            );
         } else if bindings.len() == 1 {
             let token = SettlementToken::whole(delivery.acknowledge, share, urgency);
             binding::dispatch(&stored, &bindings, [token], state.now);

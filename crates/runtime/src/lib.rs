@@ -45,12 +45,12 @@ pub use route::response_topic::ResponseTopic;
 pub use route::settings::{BindingSection, RouteDirection, RouteSection, SourceSection};
 pub use route::spec::{
     ArchivePolicy, BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec,
-    DeliveryMode, OnDeadLettersFull, OnExpired, OnFull, Qos0Policy, QueueBounds, ReplayPolicy,
-    RetainPolicy, RouteSpec, StepSpec,
+    DeliveryMode, DurableStep, OnDeadLettersFull, OnExpired, OnFull, Qos0Policy, QueueBounds,
+    ReplayPolicy, RetainPolicy, RouteSpec, StepSpec, is_state_queue,
 };
 pub use runtime::{Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport};
 pub use status::{BindingStatus, Budgets, RuntimeStatus, ServiceFacts, StatusReader};
-pub use steps::{StepCounts, StepRun, StepTrial};
+pub use steps::{StepCounts, StepResult, StepTrial};
 pub use telemetry::condition::{Condition, ConditionType, Severity, Symptom};
 pub use telemetry::events::{DEAD_LETTER_EVENTS, EVENT_FILTERS, EventHub, EventSource};
 pub use telemetry::tap::{Annotate, TapEventKind, TapFilter, TapReceiver, TapRecord};

@@ -27,7 +27,7 @@ const MAX_SOURCE_RESERVE: u64 = 80 << 20;
 /// The memory of all sources and bindings of a runtime.
 #[derive(Debug)]
 pub(crate) struct RuntimeMemory {
-    budget: MemoryBudget,
+    pub(crate) budget: MemoryBudget,
     /// For messages that are in flight, or read ahead.
     pub(crate) buffers: Arc<MemoryPool>,
     /// For the keys that wait, and for their parked and deferred messages.
@@ -100,7 +100,7 @@ impl RuntimeMemory {
             budget,
             buffers: MemoryPool::new(budget.bindings()),
             keys: MemoryPool::new(budget.waiting_topics()),
-            steps: StepMemory::new(budget.step_state()),
+            steps: StepMemory::new(budget),
             reads: Arc::new(Semaphore::new(MAX_READS)),
             overdrafts: Arc::new(Semaphore::new(ALL_OVERDRAFTS)),
             unsettled: AtomicU64::new(budget.sources()),

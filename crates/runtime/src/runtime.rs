@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, Clock, DeliveryStore, MemoryBudget, Name, Sink, Source, Store, StoreError,
+    Backoff, BindingKey, Clock, DeliveryStore, MemoryBudget, Name, Sink, Source, Store, StoreError,
 };
 use bridge_trail::Trail;
 use futures_util::future::join_all;
@@ -106,6 +106,8 @@ pub struct Runtime {
     retirement: Option<DropGuard>,
     /// For each source and destination, the guard that ends its restorer.
     restorers: BTreeMap<(Name, Name), DropGuard>,
+    /// For each queue of step state, the guard that ends its writer.
+    state_writers: BTreeMap<BindingKey, DropGuard>,
     intakes: JoinSet<Name>,
     workers: JoinSet<()>,
     stop_intake: IntakeStop,
@@ -151,6 +153,7 @@ impl Runtime {
             intake_handles: BTreeMap::new(),
             retirement: None,
             restorers: BTreeMap::new(),
+            state_writers: BTreeMap::new(),
             intakes: JoinSet::new(),
             workers: JoinSet::new(),
             stop_intake: IntakeStop::default(),

@@ -1,7 +1,11 @@
 //! Runs the steps of a route and of its bindings on one message. For the design see
 //! `docs/adr/0048-steps-run-before-the-store.md`.
 
+mod durable;
 mod state;
+mod table;
+mod trial;
+mod writer;
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -10,12 +14,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Message, MessageId, MessageStage, OriginalRef, Payload, PayloadFormat, Step, StepError, StepId,
-    StepInput, StepOutput, StoredMessage,
+    ArrivalKind, BindingKey, Durability, Message, MessageId, MessageStage, Name, OriginalRef,
+    Payload, PayloadFormat, QoS, Step, StepError, StepId, StepInput, StepOutput, StoredMessage,
+    Timestamp, Topic,
 };
+use bridge_trail::{DropPolicy, MessageOutcome};
+use tracing::error;
 
+pub(crate) use self::durable::RouteState;
+use self::durable::StateTransaction;
 pub(crate) use self::state::{PendingMessage, StateAccess, StepMemory};
-use crate::{BindingSpec, RouteSpec, StepSpec};
+pub use self::trial::{StepResult, StepTrial};
+pub(crate) use self::writer::StateWriter;
+use crate::{BindingSpec, DurableStep, RetainPolicy, RouteSpec, StepSpec};
 
 /// A receiver takes messages with the same value of this header for copies of one message.
 const IDEMPOTENCY_HEADER: &str = "idempotency-key";
@@ -28,16 +39,18 @@ pub(crate) const TIME_SLICE: Duration = Duration::from_millis(2);
 
 /// What the steps have made of one message so far.
 #[derive(Debug, Clone)]
-pub struct StepRun {
+pub(crate) struct StepRun {
     /// The payloads that go on. Steps that change nothing keep the pointer.
-    pub payloads: Rc<[Payload]>,
+    pub(crate) payloads: Rc<[Payload]>,
     /// What each step has done, unless it has let all messages go on. After a failure, this is the
     /// only entry.
-    pub counts: Vec<StepCounts>,
+    pub(crate) counts: Vec<StepCounts>,
     /// The id of the step that has failed, and its error. Then no payload goes on.
-    pub failure: Option<String>,
+    pub(crate) failure: Option<String>,
     /// Names the received message, if the steps have changed it or have failed on it.
     pub(crate) original: Option<Arc<OriginalRef>>,
+    /// The results that have taken in the merged messages.
+    merged: Vec<MessageId>,
     work: u64,
 }
 
@@ -48,15 +61,13 @@ pub struct StepCounts {
     pub step: StepId,
     /// The messages that it has dropped.
     pub dropped: u64,
-    /// How many more messages it has made than it got.
+    /// The messages that it has made a part of a result.
+    pub merged: u64,
+    /// The further parts of splits, and the results that it has emitted.
     pub added: u64,
     /// The messages that it has failed on.
     pub failed: u64,
 }
-
-/// Runs steps without a bridge, with a state of its own.
-#[derive(Debug)]
-pub struct StepTrial(StepMemory);
 
 /// A route that has steps, or whose bindings have some.
 #[derive(Debug)]
@@ -65,6 +76,17 @@ pub(crate) struct RouteSteps {
     /// Names the state of the steps. A changed route gets a new one, because its bindings may not
     /// have got the messages that the steps remember.
     generation: u64,
+    durable: Vec<DurableStep>,
+    /// Set if there are durable steps.
+    pub(crate) state: Option<Arc<RouteState>>,
+}
+
+/// A new message of a durable step.
+pub(crate) struct EmittedResult {
+    pub(crate) stored: StoredMessage,
+    pub(crate) state: Arc<RouteState>,
+    /// The queue of the binding of the step; `None` for a step of the route.
+    pub(crate) queue: Option<BindingKey>,
 }
 
 /// The steps that the messages of one binding go through.
@@ -83,49 +105,42 @@ pub(crate) struct StepPass<'a> {
     pub(crate) unchanged: StepRun,
     /// The results of the steps of each route, by its generation.
     routes: Vec<(u64, StepRun)>,
+    arrival: ArrivalKind,
+    /// The durable states that the message has changed.
+    pub(crate) changed: Vec<Arc<RouteState>>,
+    pub(crate) emitted: Vec<EmittedResult>,
 }
 
 // === impl StepRun ===
 
 impl StepRun {
-    pub(crate) fn new(message: &Message) -> Self {
+    pub(crate) fn new(stored: &StoredMessage) -> Self {
+        let mut payload = Payload::new(stored.message.payload.clone());
+        payload.time = stored.own_time();
         Self {
-            payloads: Rc::new([Payload::new(message.payload.clone())]),
+            payloads: Rc::new([payload]),
             counts: Vec::new(),
             failure: None,
             original: None,
+            merged: Vec::new(),
             work: 0,
         }
     }
 
-    /// Runs `steps`. Their state has the name `scope`.
-    fn through(
-        mut self,
-        steps: &[StepSpec],
-        scope: (u64, usize),
-        stored: &StoredMessage,
-        state: &mut StateAccess<'_>,
-    ) -> Self {
-        for (position, spec) in steps.iter().enumerate() {
-            state.select(scope, position);
-            let mut counts = StepCounts::new(spec.id);
-            if let Err(error) = self.apply(&*spec.step, stored, state, &mut counts) {
-                counts = StepCounts::new(spec.id);
-                counts.failed = 1;
-                (self.payloads, self.counts) = (Rc::new([]), Vec::new());
-                self.failure = Some(format!("{}: {error}", spec.id));
-            }
-            if counts != StepCounts::new(spec.id) {
-                self.counts.push(counts);
-            }
-        }
-        self
+    /// No message goes on, and only the failure counts.
+    fn fail(&mut self, step: StepId, error: &StepError) {
+        let counts = StepCounts {
+            failed: 1,
+            ..StepCounts::new(step)
+        };
+        (self.payloads, self.counts, self.merged) = (Rc::new([]), vec![counts], Vec::new());
+        self.failure = Some(format!("{step}: {error}"));
     }
 
     fn apply(
         &mut self,
         step: &dyn Step,
-        stored: &StoredMessage,
+        (stored, arrival): (&StoredMessage, ArrivalKind),
         state: &mut StateAccess<'_>,
         counts: &mut StepCounts,
     ) -> Result<(), StepError> {
@@ -138,17 +153,28 @@ impl StepRun {
                 topic: &message.topic,
                 headers: &message.properties.user_properties,
                 received: stored.received,
+                arrival,
                 payload,
                 work: &work,
             };
-            let output = catch_unwind(AssertUnwindSafe(|| step.apply(&input, state)));
-            let output = output.map_err(|_| StepError::new("the step has panicked"))??;
+            state.own_time = payload.time;
+            let output = without_panic(|| step.apply(&input, state))?;
             state.decided(matches!(output, StepOutput::Drop));
             is_changed |= !matches!(output, StepOutput::Pass);
             match output {
                 StepOutput::Pass => next.push(payload.clone()),
                 StepOutput::Drop => counts.dropped += 1,
-                StepOutput::Replace(new) => {
+                StepOutput::Merge(_) if arrival == ArrivalKind::Redriven => {
+                    return Err(StepError::new("a redriven message cannot be merged"));
+                }
+                StepOutput::Merge(result) => {
+                    counts.merged += 1;
+                    self.merged.push(result);
+                }
+                StepOutput::Replace(mut new) => {
+                    for part in &mut new {
+                        part.time = part.time.or(payload.time);
+                    }
                     let added = (new.len() as u64).checked_sub(1);
                     counts.added += added.ok_or_else(|| StepError::new("there is no output"))?;
                     let sizes = new.iter().map(|it| envelope + it.bytes().len() as u64);
@@ -180,8 +206,18 @@ impl StepRun {
             let mut stored = original.clone();
             stored.stage = MessageStage::Ready;
             stored.original = stored.original.or_else(|| self.original.clone());
+            if payload.time != stored.own_time()
+                && let Some(original) = &mut stored.original
+            {
+                Arc::make_mut(original).time = payload.time;
+            }
             if index > 0 {
-                stored.id = new_id();
+                let is_result = original.emitted_by().is_some() && original.cause.is_none();
+                stored.id = if is_result {
+                    id_of_part(original.id, index)
+                } else {
+                    new_id()
+                };
                 renew_idempotency_key(&mut stored);
             }
             let (message, bytes) = (&mut stored.message, payload.bytes());
@@ -194,9 +230,14 @@ impl StepRun {
         self.payloads.iter().enumerate().map(message).collect()
     }
 
-    /// The step for each message that was dropped.
-    pub(crate) fn drops(&self) -> impl Iterator<Item = StepId> {
-        (self.counts.iter()).flat_map(|counts| (0..counts.dropped).map(|_| counts.step))
+    /// The outcome of each message that was dropped or merged.
+    pub(crate) fn outcomes(&self) -> impl Iterator<Item = MessageOutcome> {
+        let dropped = |counts: &StepCounts| {
+            let outcome = MessageOutcome::Dropped(DropPolicy::Step(counts.step));
+            (0..counts.dropped).map(move |_| outcome)
+        };
+        let merged = self.merged.iter().copied().map(MessageOutcome::Merged);
+        self.counts.iter().flat_map(dropped).chain(merged)
     }
 }
 
@@ -205,72 +246,120 @@ impl StepCounts {
         Self {
             step,
             dropped: 0,
+            merged: 0,
             added: 0,
             failed: 0,
         }
     }
 }
 
-// === impl StepTrial ===
-
-impl Default for StepTrial {
-    fn default() -> Self {
-        Self(StepMemory::new(MAX_BYTES))
-    }
-}
-
-impl StepTrial {
-    /// A trial whose state is no larger than that of the live steps.
-    pub(crate) fn beside(live: &StepMemory) -> Self {
-        Self(StepMemory::new(live.max_bytes.min(MAX_BYTES)))
-    }
-
-    /// Runs the first `count` steps that a message for `binding` goes through. The message arrives
-    /// at the time `now`. Use one trial for one binding.
-    pub fn run(
-        &self,
-        route: &RouteSpec,
-        binding: &BindingSpec,
-        count: usize,
-        stored: &StoredMessage,
-        now: Duration,
-    ) -> StepRun {
-        let mut pass = StepPass::new(stored, &self.0, now);
-        let steps = route.steps_of(binding).take(count).cloned();
-        if pass.clears(binding, 0) {
-            return pass.unchanged;
-        }
-        let steps: Vec<_> = steps.collect();
-        (pass.unchanged).through(&steps, (0, 0), stored, &mut pass.state)
-    }
-}
-
 // === impl RouteSteps ===
 
 impl RouteSteps {
-    /// The steps of `route`, with the state of `before` if the route has not changed.
-    pub(crate) fn new(route: &RouteSpec, before: Option<BindingSteps>) -> Option<Arc<Self>> {
+    /// The steps of `route`, with the memory of `before` if the route has not changed.
+    pub(crate) fn new(
+        route: &RouteSpec,
+        before: Option<BindingSteps>,
+        state: Option<Arc<RouteState>>,
+    ) -> Option<Arc<Self>> {
         let before = before.map(|steps| steps.route);
-        before.filter(|it| it.spec == *route).or_else(|| {
-            route.has_steps().then(|| {
-                let (spec, generation) = (route.clone(), rand::random());
-                Arc::new(Self { spec, generation })
-            })
+        (before.filter(|it| it.spec == *route)).or_else(|| {
+            route
+                .has_steps()
+                .then(|| Arc::new(Self::of(route.clone(), state)))
         })
+    }
+
+    fn of(spec: RouteSpec, state: Option<Arc<RouteState>>) -> Self {
+        let (durable, generation) = (spec.durable_steps(), rand::random());
+        state.as_ref().inspect(|state| state.set_steps(&durable));
+        Self {
+            spec,
+            generation,
+            durable,
+            state,
+        }
+    }
+
+    /// Runs the first timer that expires at `until` on the clock of the state, and returns its results.
+    /// `None` if there is no such timer.
+    pub(crate) fn run_timer(&self, until: Duration, now: Timestamp) -> Option<Vec<EmittedResult>> {
+        let state = self.state.as_ref()?;
+        let (key, topic) = state.table.lock().expire(until)?;
+        state.changed.notify_one();
+        let is_fed = |at| {
+            self.spec
+                .bindings
+                .get(at)
+                .is_some_and(|it| self.spec.feeds(it))
+        };
+        let mut fed = self
+            .durable
+            .iter()
+            .filter(|step| step.binding.is_none_or(is_fed));
+        let Some((step, key)) =
+            fed.find_map(|step| Some((step, key.strip_prefix(&step.name[..])?)))
+        else {
+            return Some(Vec::new());
+        };
+        let mut transaction = StateTransaction::new(state, step, &topic).without_limit();
+        if let Err(error) = without_panic(|| step.spec.step.on_timer(key, now, &mut transaction)) {
+            error!(event = "step_timer_failed", route = %self.spec.name, step = %step.spec.id, %topic, %error, "a timer of a step has failed, so its result is missing");
+            return Some(Vec::new());
+        }
+        let results = transaction.commit().1.into_iter();
+        Some(
+            results
+                .map(|result| self.result(state, step, result, (&self.spec.source, &topic, now)))
+                .collect(),
+        )
+    }
+
+    fn result(
+        &self,
+        state: &Arc<RouteState>,
+        step: &DurableStep,
+        (id, payload): (MessageId, Payload),
+        (session, topic, now): (&Name, &Topic, Timestamp),
+    ) -> EmittedResult {
+        let mut message = Message::new(topic.clone(), payload.bytes().clone());
+        message.qos = QoS::AtLeastOnce;
+        let original = OriginalRef {
+            time: payload.time,
+            emitted_by: Some(step.stable_id),
+            ..OriginalRef::of(id)
+        };
+        let binding = step.binding.and_then(|at| self.spec.bindings.get(at));
+        EmittedResult {
+            stored: StoredMessage {
+                original: Some(Arc::new(original)),
+                ..StoredMessage::new(id, session.clone(), now, message)
+            },
+            state: state.clone(),
+            queue: binding.map(|it| it.queue_key.clone()),
+        }
     }
 }
 
 // === impl StepPass ===
 
 impl<'a> StepPass<'a> {
-    pub(crate) fn new(stored: &'a StoredMessage, memory: &'a StepMemory, now: Duration) -> Self {
+    pub(crate) fn new(
+        stored: &'a StoredMessage,
+        memory: &'a StepMemory,
+        now: Duration,
+        arrival: ArrivalKind,
+    ) -> Self {
         let mut state = StateAccess::new(memory, &stored.message.topic, now);
         state.is_retained = stored.message.retain;
         Self {
             stored,
             state,
-            unchanged: StepRun::new(&stored.message),
+            unchanged: StepRun::new(stored),
             routes: Vec::new(),
+            arrival,
+            changed: Vec::new(),
+            emitted: Vec::new(),
         }
     }
 
@@ -279,50 +368,141 @@ impl<'a> StepPass<'a> {
     /// `uses_state` is false for a message that is not simply the next one for all bindings of the
     /// route. The steps take it for new, and also the next message of its key.
     pub(crate) fn run(&mut self, steps: &BindingSteps, uses_state: bool) -> StepRun {
-        let RouteSteps { spec, generation } = &*steps.route;
-        let binding = spec.bindings.get(steps.index);
-        let Some(binding) = binding.filter(|binding| !self.clears(binding, *generation)) else {
+        let (route, stored) = (&*steps.route, self.stored);
+        let Some(binding) = route.spec.bindings.get(steps.index) else {
             return self.unchanged.clone();
         };
-        let (stored, state) = (self.stored, &mut self.state);
-        state.set_bypass(!uses_state);
-        let known = self.routes.iter().find(|(route, _)| route == generation);
+        if let Some(run) = self.clear(route, binding) {
+            return run;
+        }
+        self.state.set_bypass(!uses_state);
+        let known = self.routes.iter().find(|(it, _)| *it == route.generation);
         let known = known.map(|(_, run)| run.clone());
         let run = known.unwrap_or_else(|| {
-            let run =
-                (self.unchanged.clone()).through(&spec.steps, (*generation, 0), stored, state);
-            self.routes.push((*generation, run.clone()));
+            let run = self.through(self.unchanged.clone(), route, None, &route.spec.steps);
+            self.routes.push((route.generation, run.clone()));
             run
         });
-        let scope = (*generation, steps.index + 1);
-        let mut run = run.through(&binding.steps, scope, stored, state);
+        let mut run = self.through(run, route, Some(steps.index), &binding.steps);
         // A message that is simply dropped keeps its id and its payload.
         let is_changed = match &*run.payloads {
-            [] => run.failure.is_some() || run.drops().nth(1).is_some(),
+            [] => run.failure.is_some() || run.outcomes().nth(1).is_some(),
             _ => !Rc::ptr_eq(&run.payloads, &self.unchanged.payloads),
         };
         run.original = is_changed.then(|| {
-            let key = spec.trail_key.as_ref();
+            let key = route.spec.trail_key.as_ref();
+            let id = stored.cause.map_or(stored.id, |cause| cause.id);
             Arc::new(OriginalRef {
-                id: stored.cause.map_or(stored.id, |cause| cause.id),
                 key: key.and_then(|key| key.of(&stored.message)),
-                is_resent: false,
+                ..OriginalRef::of(id)
             })
         });
         run
     }
 
-    /// Whether the message clears a retained value. Then it passes all steps, and they forget the
-    /// earlier messages of its topic.
-    fn clears(&self, binding: &BindingSpec, generation: u64) -> bool {
-        let message = &self.stored.message;
-        let clears =
-            message.payload.is_empty() && (message.retain || binding.retain.apply(message));
-        if clears {
-            self.state.clear_topic(generation);
+    /// Runs the `steps` of `route`, or of its `binding` with this index.
+    fn through(
+        &mut self,
+        mut run: StepRun,
+        route: &RouteSteps,
+        binding: Option<usize>,
+        steps: &[StepSpec],
+    ) -> StepRun {
+        let own = route.durable.iter().filter(|step| step.binding == binding);
+        let first = match self.stored.emitted_by() {
+            Some(id) if id.is_of_binding() == binding.is_some() => {
+                let Some(emitter) = own.clone().find(|step| step.stable_id == id) else {
+                    run.fail(
+                        id,
+                        &StepError::new(
+                            "this message is a result of a step that is no longer there",
+                        ),
+                    );
+                    return run;
+                };
+                let added = (self.arrival != ArrivalKind::Redriven).into();
+                run.counts.push(StepCounts {
+                    added,
+                    ..StepCounts::new(emitter.spec.id)
+                });
+                emitter.index + 1
+            }
+            Some(id) if id.is_of_binding() => steps.len(),
+            _ => 0,
+        };
+        for (index, spec) in steps.iter().enumerate().skip(first) {
+            let scope = (route.generation, binding.map_or(0, |at| at + 1));
+            self.state.select(scope, index);
+            let durable = route
+                .state
+                .as_ref()
+                .zip(own.clone().find(|step| step.index == index));
+            let topic = &self.stored.message.topic;
+            self.state.transaction =
+                durable.map(|(state, step)| StateTransaction::new(state, step, topic));
+            let mut counts = StepCounts::new(spec.id);
+            let applied = run.apply(
+                &*spec.step,
+                (self.stored, self.arrival),
+                &mut self.state,
+                &mut counts,
+            );
+            if let Err(error) = applied {
+                run.fail(spec.id, &error);
+                break;
+            }
+            run.counts
+                .extend((counts != StepCounts::new(spec.id)).then_some(counts));
+            if let Some((state, step)) = durable.filter(|_| self.arrival != ArrivalKind::Redriven) {
+                self.commit(route, state, step);
+            }
         }
-        clears
+        run
     }
+
+    fn commit(&mut self, route: &RouteSteps, state: &Arc<RouteState>, step: &DurableStep) {
+        let committed = self.state.transaction.take().map(StateTransaction::commit);
+        let ((is_changed, results), stored) = (committed.unwrap_or_default(), self.stored);
+        if is_changed && !self.changed.iter().any(|known| Arc::ptr_eq(known, state)) {
+            self.changed.push(state.clone());
+        }
+        let origin = (&stored.session, &stored.message.topic, stored.received);
+        self.emitted.extend(
+            results
+                .into_iter()
+                .map(|result| route.result(state, step, result, origin)),
+        );
+    }
+
+    /// The result for a message that clears a retained value. The steps forget the earlier messages of
+    /// its topic. It passes them, unless the destination cannot have that value.
+    fn clear(&self, route: &RouteSteps, binding: &BindingSpec) -> Option<StepRun> {
+        let message = &self.stored.message;
+        (message.payload.is_empty() && (message.retain || binding.retain.apply(message)))
+            .then_some(())?;
+        self.state.clear_topic(route.generation);
+        let mut run = self.unchanged.clone();
+        let drops = |it: &&StepSpec| {
+            binding.retain == RetainPolicy::Never || it.step.durability() == Durability::Results
+        };
+        if let Some(spec) = route.spec.steps_of(binding).find(drops) {
+            run.payloads = Rc::new([]);
+            run.counts.push(StepCounts {
+                dropped: 1,
+                ..StepCounts::new(spec.id)
+            });
+        }
+        Some(run)
+    }
+}
+
+fn without_panic<T>(call: impl FnOnce() -> Result<T, StepError>) -> Result<T, StepError> {
+    catch_unwind(AssertUnwindSafe(call)).map_err(|_| StepError::new("the step has panicked"))?
+}
+
+/// The id of a further part of a result, which is as stable as that of the result.
+fn id_of_part(result: MessageId, index: usize) -> MessageId {
+    MessageId::from_bytes((u128::from_be_bytes(result.to_bytes()) ^ index as u128).to_be_bytes())
 }
 
 /// Replaces the idempotency key of a further result of a split by its id. The position of the result

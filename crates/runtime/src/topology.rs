@@ -9,6 +9,7 @@ use tokio::sync::Semaphore;
 
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::queues::{NewestValues, SharedNames};
+use crate::steps::RouteState;
 use crate::telemetry::unrouted::UnroutedMessages;
 use crate::{BindingSpec, RouteSpec};
 
@@ -23,6 +24,8 @@ pub(crate) struct Topology {
     pub(crate) bindings: BTreeMap<BindingKey, Arc<RunningBinding>>,
     /// Bindings that are not in the configuration any more, until they have ended.
     pub(crate) removed: Vec<Arc<RunningBinding>>,
+    /// The routes that have durable steps, with their state.
+    pub(crate) states: Vec<(RouteSpec, Arc<RouteState>)>,
     pub(crate) retirement: Arc<RetirementProgress>,
     /// The retained values that routes with `moved_from` have got from their new sessions.
     pub(crate) moved_values: Arc<NewestValues>,

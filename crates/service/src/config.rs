@@ -9,6 +9,7 @@ pub(crate) mod routes;
 mod sessions;
 pub(crate) mod steps;
 pub(crate) mod store;
+pub(crate) mod trials;
 mod two_way;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,7 +31,7 @@ use serde::Deserialize;
 use self::archive::ArchiveSections;
 use self::limits::LimitSettings;
 use self::sessions::{SessionTable, TransportSchemas};
-use self::steps::{StepKind, TestSection};
+use self::steps::StepKind;
 use self::store::{SharedQueue, StoreConfig, StoreKind};
 
 /// A checked configuration.
@@ -307,7 +308,7 @@ pub(crate) fn schema(
                 .with_list_of("steps", &step)
                 .with_sections("bindings", bindings)],
         )
-        .with_sections("tests", [Schema::of::<TestSection>()])
+        .with_sections("tests", [Schema::of::<trials::TestSection>()])
 }
 
 /// Reads the whole file. The last of `transports` gets the sessions whose scheme is unknown.
@@ -368,6 +369,7 @@ pub(crate) fn read(
         has_shared_store: shared_queue.is_some(),
     });
     routes.apply_changes(bridge_id.as_ref(), &table, &sessions);
+    routes.check_durable_steps(&sessions, shared_queue.is_some());
     let routes = routes::connect(routes, &sessions);
 
     let identities = sessions

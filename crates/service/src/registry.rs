@@ -11,7 +11,7 @@ use bridge_core::escape::escape;
 use bridge_core::{InvalidStep, Step};
 use bridge_transport_kit::TransportProvider;
 
-use crate::config::steps::{self, StepKind};
+use crate::config::steps::StepKind;
 use crate::config::store::StoreKind;
 use crate::config::{self, Config};
 use crate::error::ServiceError;
@@ -61,6 +61,13 @@ impl Registry {
             .with_step("on_change", bridge_steps::OnChange::new)
             .with_step("sample", bridge_steps::Sampler::new)
             .with_step("dedupe", bridge_steps::Dedupe::new)
+            .with_step("decode", bridge_steps::Decode::new)
+            .with_step("validate", bridge_steps::Validate::new)
+            .with_step("time", bridge_steps::OwnTime::new)
+            .with_step("aggregate", bridge_steps::Aggregate::new)
+            .with_step("alarm", bridge_steps::Alarm::new)
+            .with_step("influx_line", bridge_steps::InfluxLine::new)
+            .with_step("sparkplug_rebirth", bridge_steps::SparkplugRebirth::new)
     }
 
     /// Adds a store, which a file chooses by its name under `store`. It replaces a store that has
@@ -171,7 +178,7 @@ impl Registry {
             Ok(source) => bridge_config::validate(source, folder, host, |root| {
                 let config = config::read(root, &self.transports, &self.store_kinds(), &self.steps);
                 let tested = config.as_ref().filter(|_| runs_tests);
-                steps::read_tests(root, tested.map(|config| &config.routes[..]));
+                config::trials::read(root, tested.map(|config| &config.routes[..]));
                 config
             }),
             Err(ConfigErrors(report)) => (None, report),

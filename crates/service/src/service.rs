@@ -417,11 +417,13 @@ impl Service {
         self.background
             .spawn(process_task(self.clock.clone(), recording));
         let (permit, control) = (self.sessions.exclusive_permit.clone(), self.control());
+        let observer = self.observer();
         self.background
             .spawn(process_task(self.clock.clone(), async move {
                 loop {
                     term_changed(permit.as_ref(), term(permit.as_ref())).await;
-                    control.forget_step_state();
+                    let config = observer.config();
+                    control.forget_step_state(|session| config.is_exclusive(session));
                 }
             }));
     }

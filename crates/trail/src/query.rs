@@ -122,7 +122,7 @@ impl TrailQuery {
             && match self.end {
                 None => true,
                 Some(OutcomeKind::Delivered) => block.failed < block.records as u64,
-                Some(OutcomeKind::DeadLetter | OutcomeKind::Dropped) => block.failed > 0,
+                Some(_) => block.failed > 0,
             }
             && self.digest.is_none_or(|digest| records.has_digest(digest));
         match self.wanted_key() {

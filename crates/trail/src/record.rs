@@ -100,6 +100,8 @@ pub enum MessageOutcome {
     DeadLetter(Reason),
     /// A policy of the configuration dropped it.
     Dropped(DropPolicy),
+    /// A step has made it a part of the result with this id.
+    Merged(MessageId),
     /// The bridge acknowledged it, but gave it to no binding.
     Discarded(DiscardReason),
 }
@@ -111,6 +113,8 @@ pub enum OutcomeKind {
     Delivered,
     /// [`MessageOutcome::DeadLetter`]
     DeadLetter,
+    /// [`MessageOutcome::Merged`]
+    Merged,
     /// [`MessageOutcome::Dropped`] or [`MessageOutcome::Discarded`]
     Dropped,
 }
@@ -121,6 +125,7 @@ impl MessageOutcome {
         match self {
             Self::Delivered | Self::Sent => OutcomeKind::Delivered,
             Self::DeadLetter(_) => OutcomeKind::DeadLetter,
+            Self::Merged(_) => OutcomeKind::Merged,
             Self::Dropped(_) | Self::Discarded(_) => OutcomeKind::Dropped,
         }
     }
@@ -143,12 +148,14 @@ pub enum DropPolicy {
     Qos0,
     /// An operator has purged a queue that had no binding.
     Purged,
+    /// The destination already had this message, or a newer one.
+    Skipped,
     /// This step has dropped the message.
     Step(StepId),
 }
 
 impl DropPolicy {
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 8] = [
         Self::Oldest,
         Self::Newest,
         Self::Expired,
@@ -156,6 +163,7 @@ impl DropPolicy {
         Self::DeadLettersFull,
         Self::Qos0,
         Self::Purged,
+        Self::Skipped,
     ];
 
     /// The name in metrics. The API and the trail use `Display`, which also says which step it was.
@@ -168,6 +176,7 @@ impl DropPolicy {
             Self::DeadLettersFull => "dead_letters_full",
             Self::Qos0 => "drop_qos0",
             Self::Purged => "purged",
+            Self::Skipped => "skipped",
             Self::Step(_) => "step",
         }
     }
@@ -178,6 +187,9 @@ impl DropPolicy {
             Self::Step(step) => return format!("the step {step} did not let it pass").into(),
             Self::Oldest => "the queue was full, and on_full is drop_oldest",
             Self::Newest => "the queue was full, and on_full is drop_newest",
+            Self::Skipped => {
+                "the destination has skipped it, because it has this message or a newer one"
+            }
             Self::Expired => "the message had expired",
             Self::TooLarge => "the message was too large for the journal",
             Self::DeadLettersFull => "there was no room for more dead letters",
@@ -197,16 +209,18 @@ impl fmt::Display for DropPolicy {
 }
 
 const DEAD_LETTER: &str = "dead_letter:";
+const MERGED: &str = "merged:";
 const DROPPED: &str = "dropped:";
 
 impl fmt::Display for MessageOutcome {
-    /// `delivered`, `sent`, `dead_letter:<reason>` or `dropped:<policy>`. The trail stores this
-    /// text.
+    /// `delivered`, `sent`, `dead_letter:<reason>`, `merged:<id>` or `dropped:<policy>`. The trail
+    /// stores this text.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Delivered => f.write_str("delivered"),
             Self::Sent => f.write_str("sent"),
             Self::DeadLetter(reason) => write!(f, "{DEAD_LETTER}{reason}"),
+            Self::Merged(result) => write!(f, "{MERGED}{result}"),
             Self::Dropped(policy) => write!(f, "{DROPPED}{policy}"),
             Self::Discarded(reason) => write!(f, "{DROPPED}{}", reason.as_str()),
         }
@@ -224,6 +238,8 @@ impl FromStr for MessageOutcome {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let outcome = if let Some(reason) = text.strip_prefix(DEAD_LETTER) {
             reason.parse().ok().map(Self::DeadLetter)
+        } else if let Some(result) = text.strip_prefix(MERGED) {
+            result.parse().ok().map(Self::Merged)
         } else if let Some(limit) = text.strip_prefix(DROPPED) {
             let policy = DropPolicy::ALL.into_iter().find(|l| l.as_str() == limit);
             let policy = policy.or_else(|| StepId::parse(limit).map(DropPolicy::Step));
@@ -302,6 +318,7 @@ mod tests {
             .chain([MessageOutcome::Dropped(DropPolicy::Step(StepId::new(
                 false, 1, "filter",
             )))])
+            .chain([MessageOutcome::Merged(MessageId::from_bytes([7; 16]))])
             .chain(DiscardReason::ALL.map(MessageOutcome::Discarded))
             .chain([MessageOutcome::Delivered, MessageOutcome::Sent])
         {

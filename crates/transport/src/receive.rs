@@ -381,6 +381,10 @@ impl Source for MqttReader {
         }
     }
 
+    fn round_trip(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.shared.acks.line.round_trip())
+    }
+
     fn outage(&self) -> Option<Outage> {
         self.shared.counters.outage()
     }

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use bridge_testkit::systems::{KAFKA_PACKAGES, kafka_folder};
 use bridge_testkit::{
-    CONDA_BROKERS, aedes_folder, conda_brokers_folder, find_program, postgres_folder,
+    CONDA_BROKERS, conda_brokers_folder, find_program, npm_folder, postgres_folder,
 };
 
 use super::{Origin, Requirement, has_packages, tools};
@@ -195,17 +195,17 @@ pub(crate) const TESTS: &[Requirement] = &[
     },
     Requirement {
         name: "npm",
-        why: "it installs aedes",
+        why: "it installs aedes and sparkplug-client",
         origin: Origin::Apt("npm"),
         is_met: || has("npm"),
-        only_for: Some("test(aedes)"),
+        only_for: Some("test(/aedes|sparkplug_client/)"),
     },
     Requirement {
         name: "aedes",
-        why: "another broker",
-        origin: Origin::Aedes,
-        is_met: || aedes_folder().is_dir(),
-        only_for: Some("test(aedes)"),
+        why: "another broker, and sparkplug-client as a Sparkplug node",
+        origin: Origin::Npm,
+        is_met: || npm_folder().is_dir(),
+        only_for: Some("test(/aedes|sparkplug_client/)"),
     },
     Requirement {
         name: "Prometheus",

@@ -57,8 +57,8 @@ pub(crate) struct SelectionArgs {
     /// Only messages received before this time, in the same format
     #[arg(long, value_name = "WHEN")]
     until: Option<TimeSpec>,
-    /// Only messages in this state: `queued`, `deferred`, `dead_letter`, `delivered`, `dropped` or
-    /// `in_progress`
+    /// Only messages in this state: `queued`, `deferred`, `dead_letter`, `delivered`, `merged`,
+    /// `dropped` or `in_progress`
     #[arg(long, value_name = "STATE", value_parser = MessageState::parse)]
     state: Option<MessageState>,
 }

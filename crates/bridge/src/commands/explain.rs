@@ -1,16 +1,18 @@
 //! `mqtt-bridge explain`: shows which routes take a topic, and where they send it.
 
+mod archived;
 mod steps;
 
 use std::fmt::Write as _;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::Context as _;
 use bridge_config::ColorMode;
-use bridge_core::quantity::{show_duration, show_size};
+use bridge_core::quantity::{TimeSpec, show_duration, show_size};
 use bridge_core::{
-    Clock as _, Message, Name, SystemClock, Template, TemplateContext, Timestamp, Topic,
-    TopicFilter,
+    Clock as _, Message, Name, SystemClock, Template, TemplateContext, TemplateValue, Timestamp,
+    Topic, TopicFilter,
 };
 use bridge_runtime::{
     BindingSpec, CatchUpOrder, DeliveryMode, OnDeadLettersFull, OnExpired, OnFull, RetainPolicy,
@@ -21,26 +23,42 @@ use bridge_transport_kit::SessionInfo;
 use clap::Args;
 use serde_json::{Value, json};
 
-use self::steps::StepResult;
+use self::steps::{StepOutcome, TrialRun};
 use crate::args::ConfigArgs;
 use crate::{exit, output};
 
 /// The arguments of `mqtt-bridge explain`.
 #[derive(Debug, Args)]
 pub(super) struct ExplainArgs {
-    /// The topic of a message
-    topic: String,
+    /// The topic of a message; with --since, a topic filter
+    #[arg(required_unless_present = "since")]
+    topic: Option<String>,
     #[command(flatten)]
     config: ConfigArgs,
     /// Only routes that read from this session
     #[arg(long, value_name = "NAME")]
     session: Option<Name>,
     /// The payload of the message: shows what each step makes of it
-    #[arg(long, value_name = "TEXT", allow_hyphen_values = true)]
+    #[arg(
+        long,
+        value_name = "TEXT",
+        allow_hyphen_values = true,
+        group = "message"
+    )]
     payload: Option<String>,
+    /// Like --payload, with the content of this file
+    #[arg(long, value_name = "FILE", group = "message")]
+    payload_file: Option<PathBuf>,
     /// A header of the message, for the steps; may be repeated
-    #[arg(long, value_name = "NAME=VALUE", requires = "payload", value_parser = parse_header)]
+    #[arg(long, value_name = "NAME=VALUE", requires = "message", value_parser = parse_header)]
     header: Vec<(String, String)>,
+    /// Try the messages that the archive has since this time, such as 15m or 1h. Nothing is sent
+    #[arg(long, value_name = "WHEN", conflicts_with_all = ["message", "session"])]
+    since: Option<TimeSpec>,
+    /// With --since: a changed copy of the configuration file. Shows what it would send differently; exit
+    /// status 1 if there is a difference
+    #[arg(long, value_name = "FILE", requires = "since")]
+    changed: Option<PathBuf>,
     /// Answer in JSON
     #[arg(long)]
     json: bool,
@@ -54,7 +72,13 @@ fn parse_header(text: &str) -> Result<(String, String), &'static str> {
 /// Explains the topic. The exit status is 1 if no route takes it.
 pub(super) fn run(args: &ExplainArgs) -> anyhow::Result<ExitCode> {
     let config = args.config.load()?;
-    let session = args.session.as_ref();
+    if let Some(since) = args.since {
+        return archived::run(args, &config, since);
+    }
+    let (session, topic) = (
+        args.session.as_ref(),
+        args.topic.as_deref().unwrap_or_default(),
+    );
     if let Some(session) = session
         && !config.sessions.contains_key(session)
     {
@@ -63,13 +87,19 @@ pub(super) fn run(args: &ExplainArgs) -> anyhow::Result<ExitCode> {
             args.config.path().display()
         );
     }
-    let topic = Topic::parse(&args.topic)
-        .with_context(|| format!("`{}` is not the topic of one message", args.topic))?;
-    let message = args.payload.clone().map(|payload| {
-        let mut message = Message::new(topic.clone(), payload);
-        message.properties.user_properties = args.header.clone().into();
-        (message, SystemClock::new().wall())
-    });
+    let topic = Topic::parse(topic)
+        .with_context(|| format!("`{topic}` is not the topic of one message"))?;
+    let read = |path: &PathBuf| {
+        std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))
+    };
+    let payload = args.payload_file.as_ref().map(read).transpose()?;
+    let message = payload
+        .or(args.payload.clone().map(String::into_bytes))
+        .map(|payload| {
+            let mut message = Message::new(topic.clone(), payload);
+            message.properties.user_properties = args.header.clone().into();
+            (message, SystemClock::new().wall())
+        });
     let explanation = Explanation::of(&config, &topic, session, message.as_ref());
     if args.json {
         output::print_json(&explanation.to_json())?;
@@ -103,10 +133,12 @@ struct BindingMatch<'a> {
     binding: &'a BindingSpec,
     /// The topic at the destination, or why the topic template gives none.
     topic: Result<Topic, String>,
-    /// The parameters and the headers, for a message that has no headers of its own.
+    /// The parameters, and the headers that the binding adds.
     parameters: Vec<(String, String)>,
     headers: Vec<(String, String)>,
-    steps: Vec<StepResult>,
+    steps: Vec<StepOutcome>,
+    /// Like `topic`, for the further results of the steps.
+    further: Vec<Result<Topic, String>>,
 }
 
 impl<'a> Explanation<'a> {
@@ -201,18 +233,18 @@ impl<'a> Explanation<'a> {
                 parameters,
                 headers,
                 steps,
+                further,
             } in &taken.bindings
             {
                 let sink = self.info(&binding.sink);
-                let published = match topic {
+                let published = |topic: &Result<Topic, String>| match topic {
                     Ok(topic) => paint.green(&output::escape(topic.as_str())),
                     Err(why) => paint.red(&format!("cannot be published: {why}")),
                 };
-                let _ = writeln!(
-                    out,
-                    "  {} {published}",
-                    paint.bold(&format!("{} →", binding.name)),
-                );
+                let arrow = paint.bold(&format!("{} →", binding.name));
+                for topic in [topic].into_iter().chain(further) {
+                    let _ = writeln!(out, "  {arrow} {}", published(topic));
+                }
                 for line in steps.iter().flat_map(|step| step.render(paint)) {
                     let _ = writeln!(out, "      {line}");
                 }
@@ -313,6 +345,7 @@ impl<'a> Explanation<'a> {
                      parameters,
                      headers,
                      steps,
+                     further,
                  }| {
                     json!({
                         "binding": binding.name.as_str(),
@@ -320,6 +353,7 @@ impl<'a> Explanation<'a> {
                         "broker": self.broker(&binding.sink),
                         "topic": topic.as_ref().ok().map(Topic::as_str),
                         "problem": topic.as_ref().err(),
+                        "further": further.iter().map(|it| json!({ "topic": it.as_ref().ok().map(Topic::as_str), "problem": it.as_ref().err() })).collect::<Value>(),
                         "qos": binding.qos.map_or(json!("keep"), |qos| json!(qos as u8)),
                         "retain": match binding.retain {
                             RetainPolicy::Keep => "keep",
@@ -351,7 +385,7 @@ impl<'a> Explanation<'a> {
                                 CatchUpOrder::LiveFirst => "live_first",
                             },
                         },
-                        "steps": steps.iter().map(StepResult::to_json).collect::<Value>(),
+                        "steps": steps.iter().map(StepOutcome::to_json).collect::<Value>(),
                         "max_hops": binding.max_hops,
                         "response_topics": response_topics(binding)
                             .map(|(from, to, back)| json!({ "from": from, "to": to, "route": back.as_str() }))
@@ -427,40 +461,9 @@ impl<'a> RouteMatch<'a> {
             .filter(|subscription| !route.unpack.is_empty() || subscription.filter.matches(topic))
             .map(|subscription| subscription.filter.to_string())
             .collect();
-        let context = TemplateContext::example(topic, &route.source, &route.name)
-            .with_stand_in("<from the message>");
-        let render = |(name, template): &(String, Template), may_be_secret: bool| {
-            let masked = may_be_secret.then(|| template.masked("•••"));
-            let value = match masked.as_ref().unwrap_or(template).render(&context) {
-                Ok(value) => value,
-                Err(why) => format!("cannot be filled in: {why}"),
-            };
-            (name.clone(), value)
-        };
-        let parameter = |pair: &(String, Template)| render(pair, pair.0.starts_with("query."));
-        let id = |name: &String| (name.clone(), "<the id of the message>".to_owned());
-        let bindings = route
-            .bindings
-            .iter()
-            .filter(|binding| !binding.retired)
-            .map(|binding| BindingMatch {
-                binding,
-                steps: StepResult::all(route, binding, message),
-                topic: binding
-                    .topic
-                    .render_topic(&context)
-                    .map_err(|e| e.to_string()),
-                parameters: (binding.envelope.shown_settings.iter().cloned())
-                    .chain(binding.envelope.parameters.iter().map(parameter))
-                    .collect(),
-                headers: binding
-                    .envelope
-                    .headers
-                    .iter()
-                    .map(|header| render(header, true))
-                    .chain(binding.envelope.id_header.iter().map(id))
-                    .collect(),
-            })
+        let bindings = route.bindings.iter().filter(|binding| !binding.retired);
+        let bindings = bindings
+            .map(|binding| BindingMatch::of(route, binding, topic, message))
             .collect();
         let mut subscriptions = route.subscriptions.iter();
         Some(Self {
@@ -470,6 +473,63 @@ impl<'a> RouteMatch<'a> {
                 && subscriptions.all(|asked| asked.no_local || !asked.filter.matches(topic)),
             bindings,
         })
+    }
+}
+
+impl<'a> BindingMatch<'a> {
+    /// The templates get the first result of the steps. Without one, they get stand-ins.
+    fn of(
+        route: &RouteSpec,
+        binding: &'a BindingSpec,
+        topic: &Topic,
+        message: Option<&(Message, Timestamp)>,
+    ) -> Self {
+        let run = message.map(|message| TrialRun::of(route, binding, usize::MAX, message));
+        let results: Vec<_> = run
+            .iter()
+            .flat_map(|run| run.results.iter().flatten())
+            .collect();
+        let context = match results.first() {
+            Some(first) => TemplateContext::of(first, &route.name),
+            None => TemplateContext::example(topic, &route.source, &route.name)
+                .with_stand_in("<from the message>"),
+        };
+        let render = |(name, template): &(String, Template), may_be_secret: bool| {
+            let masked = may_be_secret.then(|| template.masked("•••"));
+            let value = match masked.as_ref().unwrap_or(template).value(&context) {
+                Ok(TemplateValue::Missing) => "<no value>".to_owned(),
+                Ok(value) => String::from_utf8_lossy(value.as_bytes()).into_owned(),
+                Err(why) => format!("cannot be filled in: {why}"),
+            };
+            (name.clone(), value)
+        };
+        let parameter = |pair: &(String, Template)| render(pair, pair.0.starts_with("query."));
+        let id = |name: &String| (name.clone(), "<the id of the message>".to_owned());
+        let sent = run
+            .iter()
+            .flat_map(|run| results.iter().map(|it| run.trial.outgoing(it)));
+        let mut topics = sent.map(|it| {
+            it.map(|it| it.message.topic)
+                .map_err(|(reason, why)| format!("{reason} ({why})"))
+        });
+        let envelope = &binding.envelope;
+        Self {
+            binding,
+            steps: StepOutcome::all(route, binding, message),
+            topic: (topics.next()).unwrap_or_else(|| {
+                binding
+                    .topic
+                    .render_topic(&context)
+                    .map_err(|it| it.to_string())
+            }),
+            further: topics.collect(),
+            parameters: (envelope.shown_settings.iter().cloned())
+                .chain(envelope.parameters.iter().map(parameter))
+                .collect(),
+            headers: (envelope.headers.iter().map(|header| render(header, true)))
+                .chain(envelope.id_header.iter().map(id))
+                .collect(),
+        }
     }
 }
 

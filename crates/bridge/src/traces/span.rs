@@ -23,8 +23,7 @@ pub(super) fn of(passed: &TapRecord) -> Option<SpanData> {
     if !context.is_sampled() {
         return None;
     }
-    let start_time =
-        UNIX_EPOCH.checked_add(Duration::from_millis(stored.id.created_at().as_millis()))?;
+    let start_time = UNIX_EPOCH.checked_add(Duration::from_millis(stored.arrived().as_millis()))?;
     let mut attributes = vec![
         text("messaging.system", "mqtt"),
         text("messaging.destination.name", cut(&passed.sent_to)),
@@ -42,6 +41,7 @@ pub(super) fn of(passed: &TapRecord) -> Option<SpanData> {
         MessageOutcome::Delivered => ("delivered", None),
         MessageOutcome::Sent => ("sent", None),
         MessageOutcome::DeadLetter(reason) => ("dead_letter", Some(reason.as_str().to_string())),
+        MessageOutcome::Merged(result) => ("merged", Some(result.to_string())),
         MessageOutcome::Dropped(policy) => ("dropped", Some(policy.to_string())),
         MessageOutcome::Discarded(reason) => ("dropped", Some(reason.as_str().to_owned())),
     };

@@ -15,6 +15,7 @@ mod deployment;
 mod docs;
 mod import;
 mod offline;
+mod step_cases;
 mod steps;
 
 use std::fmt::Write as _;

@@ -23,6 +23,7 @@ mod compose;
 mod content;
 mod denied_filters;
 mod disk;
+mod durable_steps;
 mod events;
 mod exclusive;
 mod fan_out;

@@ -1,6 +1,8 @@
 //! Each recipe runs from its file in `config/`, with the commands of its page, against real servers.
 //! The tests replace only the addresses and the data folder, and add a monitor.
 
+mod devices;
+
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
@@ -95,7 +97,13 @@ impl Recipe {
         let installation = Installation::with(|port| {
             format!("{text}monitor: {{ listen: \"127.0.0.1:{port}\" }}\n")
         });
-        command(&installation, "check --deny-warnings").await;
+        // MQTT 3.1.1 always has a warning.
+        let strict = if text.contains("3.1.1") {
+            ""
+        } else {
+            " --deny-warnings"
+        };
+        command(&installation, &format!("check{strict}")).await;
         Self {
             bridge: installation.bridge(PROGRAM).start().await,
             installation,
@@ -228,20 +236,23 @@ async fn readings_become_points_in_influxdb_and_no_payload_adds_a_line() {
     let injection = r#"{"value": "1 1\nreadings,sensor=forged value=1", "time": 1}"#;
     let others = [
         ("sensors/oven", injection),
-        ("sensors/oven", r#"{"value": 1, "time": 1.5}"#),
-        ("sensors/a b,c=d", r#"{"value": 7, "time": 2}"#),
+        ("sensors/oven", r#"{"value": 1, "time": "noon"}"#),
+        ("sensors/a b,c=d", r#"{"value": 7, "time": 2.5}"#),
     ];
     publish(&plant, &others).await;
 
     recipe.settled("readings", "influx", 3, 2).await;
     assert_eq!(
         query("SELECT+*+FROM+readings").await["results"][0]["series"][0]["values"],
-        json!([[2, "a b,c=d", 7], [1_700_000_000_123_u64, "boiler", 21.5]])
+        json!([
+            [2500, "a b,c=d", 7],
+            [1_700_000_000_123_u64, "boiler", 21.5]
+        ])
     );
 }
 
 #[tokio::test]
-async fn a_webhook_gets_one_alarm_each_time_that_a_sensor_becomes_hot() {
+async fn a_webhook_gets_one_alarm_and_one_all_clear_each_time() {
     const TOPIC: &str = "sensors/boiler/temperature";
     let (plant, chat) = tokio::join!(Mosquitto::start(), HttpApp::start());
     let ports = [(PLANT, plant.port()), ("localhost:8065", chat.port())];
@@ -252,14 +263,18 @@ async fn a_webhook_gets_one_alarm_each_time_that_a_sensor_becomes_hot() {
     let later = later.map(|temp| (TOPIC, format!(r#"{{"temp": {temp}}}"#)));
     publish(&plant, &later).await;
 
-    recipe.settled("alarms", "chat", 2, 1).await;
-    wait_until("two requests", TIMEOUT, || chat.accepted().len() == 2).await;
-    for ((head, body), temp) in chat.accepted().iter().zip(["90", "81.5"]) {
+    recipe.settled("alarms", "chat", 3, 1).await;
+    wait_until("three requests", TIMEOUT, || chat.accepted().len() == 3).await;
+    for ((head, body), words) in
+        chat.accepted()
+            .iter()
+            .zip(["at 90 °C", "cool again", "at 81.5 °C"])
+    {
         assert_eq!(head.target, "/hooks/alarms");
         assert_eq!(head.header("content-type"), Some("application/json"));
-        assert_eq!(*body, format!(r#"{{"text":"boiler is at {temp} °C"}}"#));
+        assert_eq!(*body, format!(r#"{{"text":"boiler is {words}"}}"#));
     }
-    let words = ["on_change", "filter", "step_failed"];
+    let words = ["route.1.alarm", "step_failed"];
     recipe.finds("sensors/boiler/#", &words).await;
 }
 
@@ -296,6 +311,38 @@ async fn a_metered_line_carries_every_change_in_a_tenth_of_the_bytes_of_the_read
         bytes("bridge_session_sent_bytes_total") + bytes("bridge_session_received_bytes_total");
     let plain: usize = readings.iter().map(|it| it.0.len() + it.1.len()).sum();
     assert!(on_the_line * 10 < plain as u64, "{on_the_line} of {plain}");
+}
+
+#[tokio::test]
+async fn a_later_reading_closes_a_window_and_find_names_the_result_of_a_reading() {
+    let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let recipe = Recipe::run(
+        "averages.yaml",
+        &[(PLANT, plant.port()), (CLOUD, cloud.port())],
+    )
+    .await;
+    let mut reader = subscriber(&cloud, "plants/#").await;
+
+    publish_as_in("docs/src/time.md", &[&plant]).await;
+
+    let result = r#"{"start":"2023-11-14T22:00:00.000Z","mean":21.5,"min":20,"max":23}"#;
+    assert_eq!(
+        next(&mut reader, 1).await,
+        [format!("plants/7/sensors/boiler/15m {result}")]
+    );
+    recipe.finds("sensors/#", &["merged", "delivered"]).await;
+    let found = command(&recipe.installation, "find sensors/# --state merged").await;
+    let id = found
+        .lines()
+        .last()
+        .unwrap()
+        .split_whitespace()
+        .last()
+        .unwrap();
+    assert_eq!(found.matches(id).count(), 2, "{found}");
+    recipe
+        .finds(&format!("--id {id}"), &["sensors/boiler/15m", "delivered"])
+        .await;
 }
 
 #[cfg(feature = "kafka")]

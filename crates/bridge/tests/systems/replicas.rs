@@ -9,6 +9,7 @@ mod group;
 mod letters;
 mod moving;
 mod pair;
+mod step_state;
 mod takeover;
 mod unbound;
 mod whole;

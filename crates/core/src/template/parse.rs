@@ -173,6 +173,7 @@ fn field(text: &str) -> Result<TemplateField, TemplateProblem> {
         ("payload", _) => TemplateField::Payload,
         ("id", _) => TemplateField::Id,
         ("received", _) => TemplateField::Received,
+        ("time", _) => TemplateField::Time,
         (_, Some(("topic", selector))) => range(selector)?,
         (_, Some(("header", name))) if !name.is_empty() => TemplateField::Header(name.to_owned()),
         (_, Some(("json", pointer))) => {

@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::{InvalidJsonPath, Message, MessageStage, TopicFilter};
+use crate::{InvalidJsonPath, Message, MessageStage, Timestamp, TopicFilter};
 
 fn name(text: &str) -> Name {
     Name::parse(text).unwrap()

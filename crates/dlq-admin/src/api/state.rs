@@ -328,6 +328,7 @@ impl From<&StepCounts> for StepView {
         Self {
             step: counts.step.to_string(),
             dropped: counts.dropped,
+            merged: counts.merged,
             added: counts.added,
             failed: counts.failed,
         }

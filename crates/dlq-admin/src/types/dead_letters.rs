@@ -132,6 +132,13 @@ pub struct DeadLetterDetail {
     #[schema(value_type = Option<String>)]
     #[serde(default, skip_serializing_if = "MessageStage::is_ready")]
     pub stage: MessageStage,
+    /// The reading's own time, if a step has named it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<String>,
+    /// Set for a result of a step such as `aggregate`. A redrive runs only the steps behind that one. The
+    /// number counts the steps of its kind.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub emitted_by: Option<String>,
 }
 
 /// One page of a list.

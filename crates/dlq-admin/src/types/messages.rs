@@ -38,7 +38,7 @@ pub struct MessageQuery {
     pub since: Option<String>,
     /// Received before this time, or longer ago than this age.
     pub until: Option<String>,
-    /// `in_progress`, `queued`, `deferred`, `dead_letter`, `delivered` or `dropped`.
+    /// `in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`.
     pub state: Option<String>,
 }
 
@@ -81,7 +81,7 @@ pub struct MessageView {
     pub resent: bool,
     /// The length of the payload; for a message that was too large to receive, of its packet.
     pub payload_bytes: u64,
-    /// `in_progress`, `queued`, `deferred`, `dead_letter`, `delivered` or `dropped`.
+    /// `in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`.
     pub state: String,
     /// Where it is, since when, why, and what happens next.
     #[schema(example = "delivered 2026-11-30T14:03:07.120Z after 0.4 ms")]

@@ -254,7 +254,9 @@ pub struct StepView {
     pub step: String,
     /// The messages that it has dropped.
     pub dropped: u64,
-    /// How many more messages it has made than it got.
+    /// The messages that it has made a part of a result.
+    pub merged: u64,
+    /// The further parts of splits, and the results that it has emitted.
     pub added: u64,
     /// The messages that it has failed on; they became dead letters.
     pub failed: u64,

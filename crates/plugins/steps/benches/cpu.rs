@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bridge_config::types::Expression;
 use bridge_core::{
-    Payload, Remembered, Step, StepInput, StepState, Timestamp, Topic, UserProperties,
+    ArrivalKind, Payload, Remembered, Step, StepInput, StepState, Timestamp, Topic, UserProperties,
 };
 use bridge_steps::{Filter, Transform};
 use bytes::Bytes;
@@ -47,6 +47,7 @@ fn main() -> BenchResult<()> {
             topic: &topic,
             headers: &UserProperties::default(),
             received: Timestamp::from_millis(0),
+            arrival: ArrivalKind::First,
             payload: &Payload::new(black_box(bytes.clone())),
             work: &Cell::new(0),
         };

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use jaq_json::Val;
 
 use crate::failure::{Failure, MAX_BYTES, MAX_PARTS};
-use crate::jq::{Program, type_name};
+use crate::jq::Program;
 use crate::{guard, json};
 
 /// Passes a message if the expression gives `true`, and drops it if the expression gives `false`.
@@ -33,10 +33,11 @@ impl Filter {
 
 impl Step for Filter {
     fn apply(&self, input: &StepInput<'_>, _: &mut dyn StepState) -> Result<StepOutput, StepError> {
-        guard::run(input, || match self.0.output(input)? {
-            Val::Bool(true) => Ok(StepOutput::Pass),
-            Val::Bool(false) => Ok(StepOutput::Drop),
-            other => Err(Failure::NotBoolean(type_name(&other))),
+        let passes = guard::run(input, || self.0.holds(input))?;
+        Ok(if passes {
+            StepOutput::Pass
+        } else {
+            StepOutput::Drop
         })
     }
 }

@@ -12,7 +12,9 @@ pub(crate) const MAX_PARTS: usize = 1000;
 /// The error in a dead letter. It is also logged, so it names the type of a value, not the value.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Failure {
-    #[error("the payload is not JSON: {error} at byte {offset}")]
+    #[error(
+        "the payload is not JSON: {error} at byte {offset}; `$text` or the step `decode` can read other payloads"
+    )]
     NotJson {
         error: hifijson::Error,
         offset: usize,
@@ -57,8 +59,20 @@ pub(crate) enum Failure {
         "a pattern cannot have `\\<`, `\\>`, `++`, `*+` or `?+`; write `<` and `>` without a backslash"
     )]
     OtherMeaning,
-    #[error("the filter gave {0}, not true or false; use a comparison such as `!= null`")]
+    #[error("the condition gave {0}, not true or false; use a comparison such as `!= null`")]
     NotBoolean(&'static str),
     #[error("`{0}` gave null; a field is probably missing")]
     NullKey(&'static str),
+    #[error("`{0}` gave more than 1 KiB")]
+    KeyTooLong(&'static str),
+    #[error("`{field}` gave {got}, not {wanted}")]
+    WrongType {
+        field: &'static str,
+        got: &'static str,
+        wanted: &'static str,
+    },
+    #[error("the time {0}")]
+    Time(&'static str),
+    #[error("InfluxDB cannot store this: {0}")]
+    Influx(&'static str),
 }

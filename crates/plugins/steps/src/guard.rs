@@ -6,10 +6,10 @@
 //! jaq cannot be interrupted, and an expression could catch an error with `try`. So [`stop`] unwinds
 //! the stack up to [`run`]. It does not call the panic hook.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
-use bridge_core::{StepError, StepInput};
+use bridge_core::{Payload, StepError, StepInput};
 
 use crate::failure::Failure;
 
@@ -31,6 +31,7 @@ thread_local! {
     // The operators of a value have no argument that could carry these.
     static FUEL_LEFT: Cell<u64> = const { Cell::new(0) };
     static STACK_START: Cell<usize> = const { Cell::new(0) };
+    static PAYLOAD: RefCell<Option<Payload>> = const { RefCell::new(None) };
 }
 
 /// Does `work` with the fuel that the message has left. The other functions of this module may only be
@@ -41,7 +42,9 @@ pub(crate) fn run<T>(
 ) -> Result<T, StepError> {
     FUEL_LEFT.set(FUEL.saturating_sub(input.work.get()));
     STACK_START.set(stack_address());
+    PAYLOAD.set(Some(input.payload.clone()));
     let result = catch_unwind(AssertUnwindSafe(work));
+    PAYLOAD.take();
     input.work.set(FUEL - FUEL_LEFT.get());
     result
         .unwrap_or_else(|cause| match cause.downcast() {
@@ -49,6 +52,11 @@ pub(crate) fn run<T>(
             Err(panic) => resume_unwind(panic),
         })
         .map_err(StepError::new)
+}
+
+/// The payload of the message that [`run`] works on.
+pub(crate) fn payload() -> Option<Payload> {
+    PAYLOAD.with_borrow(Clone::clone)
 }
 
 /// Ends [`run`] with this failure.

@@ -10,5 +10,5 @@ mod time;
 mod value;
 
 pub(crate) use self::order::{MAX_EXACT, number_cost, sorted_fields};
-pub(crate) use self::program::{Program, payload_value};
+pub(crate) use self::program::Program;
 pub(crate) use self::value::type_name;

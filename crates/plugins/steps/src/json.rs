@@ -4,6 +4,7 @@
 
 use std::borrow::Cow;
 
+use bridge_core::Payload;
 use bytes::Bytes;
 use hifijson::num::LexWrite as _;
 use hifijson::str::LexAlloc as _;
@@ -14,8 +15,15 @@ use jaq_json::{Map, Num, Rc, Val};
 use crate::failure::{Failure, MAX_BYTES, MAX_DEPTH, MAX_DIGITS};
 use crate::guard::{charge, charge_bytes, stop};
 
+/// The payload as a value. It is parsed once for all steps.
+pub(crate) fn payload_value(payload: &Payload) -> Result<Val, Failure> {
+    payload
+        .parsed(read_payload)
+        .map(std::rc::Rc::unwrap_or_clone)
+}
+
 /// The value of `.`: the payload as JSON, or a plain text such as `ON` as a string.
-pub(crate) fn read_payload(payload: &Bytes) -> Result<Val, Failure> {
+fn read_payload(payload: &Bytes) -> Result<Val, Failure> {
     if payload.len() > MAX_BYTES {
         return Err(Failure::PayloadTooLarge(payload.len()));
     }

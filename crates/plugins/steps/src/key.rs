@@ -12,6 +12,9 @@ use crate::guard::{self, charge, charge_bytes};
 use crate::jq::{MAX_EXACT, Program, number_cost, sorted_fields};
 use crate::json;
 
+/// The longest key that is kept in full.
+const MAX_KEY_BYTES: usize = 1024;
+
 /// The key under which a step remembers a message: the topic, or the output of an expression.
 #[derive(Debug)]
 pub(crate) struct StateKey {
@@ -33,8 +36,15 @@ pub(crate) fn compile_field(
     field: &'static str,
     expression: Option<Expression>,
 ) -> Result<Option<Program>, InvalidStep> {
-    let program = expression.map(|expression| Program::compile(&expression.0));
-    program.transpose().map_err(|error| error.in_field(field))
+    expression.map(|it| compile(field, &it)).transpose()
+}
+
+/// Compiles the expression in the setting `field`.
+pub(crate) fn compile(
+    field: &'static str,
+    expression: &Expression,
+) -> Result<Program, InvalidStep> {
+    Program::compile(&expression.0).map_err(|error| error.in_field(field))
 }
 
 // === impl StateKey ===
@@ -54,12 +64,7 @@ impl StateKey {
             return Ok(input.topic.as_str().as_bytes().into());
         };
         guard::run(input, || {
-            let key = match program.output(input)? {
-                // All messages without the field would be repeats of each other.
-                Val::Null => return Err(Failure::NullKey(self.field)),
-                Val::Arr(parts) if parts.contains(&Val::Null) => {
-                    return Err(Failure::NullKey(self.field));
-                }
+            let key = match self.output(program, input)? {
                 // So `$topic` gives the same key as no expression.
                 Val::TStr(text) => text.to_vec(),
                 value => {
@@ -73,6 +78,28 @@ impl StateKey {
             charge_bytes(key.len());
             Ok(key.into())
         })
+    }
+
+    /// The key as JSON, for a step that shows it in its results.
+    pub(crate) fn json(&self, input: &StepInput<'_>) -> Result<Vec<u8>, StepError> {
+        guard::run(input, || {
+            let key = json::to_vec(&match &self.program {
+                Some(program) => self.output(program, input)?,
+                None => Val::utf8_str(input.topic.as_str().to_owned()),
+            });
+            (key.len() <= MAX_KEY_BYTES)
+                .then_some(key)
+                .ok_or(Failure::KeyTooLong(self.field))
+        })
+    }
+
+    /// All messages without the field would have one key, so `null` is a failure.
+    fn output(&self, program: &Program, input: &StepInput<'_>) -> Result<Val, Failure> {
+        match program.output(input)? {
+            Val::Null => Err(Failure::NullKey(self.field)),
+            Val::Arr(parts) if parts.contains(&Val::Null) => Err(Failure::NullKey(self.field)),
+            key => Ok(key),
+        }
     }
 }
 

@@ -2,8 +2,9 @@
 //! `docs/adr/0047-expressions-are-metered-jq.md`.
 //!
 //! [`Filter`], [`Transform`] and [`Split`] run a jq expression. [`OnChange`], [`Sampler`] and [`Dedupe`]
-//! drop repeats; the runtime keeps their state. No step does I/O or reads a clock, and no payload can
-//! make one take more than a bounded amount of time, memory and stack.
+//! drop repeats. [`Decode`], [`Validate`] and [`InfluxLine`] read and write formats. [`OwnTime`] names the time
+//! of a reading, which [`Aggregate`] and [`Alarm`] follow. The runtime keeps all state. No step does I/O or reads a
+//! clock, and no payload can make one take more than a bounded amount of time, memory and stack.
 //!
 //! ```
 //! use bridge_config::types::Expression;
@@ -17,15 +18,29 @@
 // The constructors are entries of the registry, which passes settings by value.
 #![allow(clippy::needless_pass_by_value)]
 
+mod aggregate;
+mod alarm;
+mod decode;
 mod expressions;
 mod failure;
 mod guard;
+mod influx;
 mod jq;
 mod json;
 mod key;
 mod on_change;
+mod own_time;
 mod repeats;
+mod validate;
 
+pub use self::aggregate::{Aggregate, AggregateSettings, LatePolicy};
+pub use self::alarm::{Alarm, AlarmSettings};
+pub use self::decode::{
+    Decode, DecodeSettings, PayloadEncoding, RebirthSettings, SparkplugRebirth,
+};
 pub use self::expressions::{Filter, Split, Transform};
+pub use self::influx::{InfluxLine, InfluxSettings};
 pub use self::on_change::{OnChange, OnChangeSettings};
+pub use self::own_time::{OwnTime, TimeSettings, TimeUnit};
 pub use self::repeats::{Dedupe, DedupeSettings, SampleSettings, Sampler};
+pub use self::validate::{Validate, ValidateSettings};

@@ -10,7 +10,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::guard;
-use crate::jq::{Program, payload_value};
+use crate::jq::Program;
+use crate::json::payload_value;
 use crate::key::{StateKey, ValueFingerprint, compile_field};
 
 /// The state of a key is a digest of this length, and then each number for the deadband as an `f64`.
@@ -73,7 +74,7 @@ impl OnChange {
         guard::run(input, || {
             let value = match &self.value {
                 Some(program) => program.output(input)?,
-                None => payload_value(input)?,
+                None => payload_value(input.payload)?,
             };
             let ignored: Vec<_> = self.ignore.iter().map(JsonPath::levels).collect();
             let mut fingerprint = ValueFingerprint {

@@ -1,5 +1,6 @@
 //! Makes a message of a request, and answers when all bindings have settled it (I07).
 
+use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,7 +12,8 @@ use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Body as _;
 use hyper::header::{
-    ACCEPT, ALLOW, AUTHORIZATION, CONTENT_TYPE, ORIGIN, RETRY_AFTER, WWW_AUTHENTICATE,
+    ACCEPT, ACCEPT_ENCODING, ALLOW, AUTHORIZATION, CONTENT_TYPE, ORIGIN, RETRY_AFTER,
+    WWW_AUTHENTICATE,
 };
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
@@ -24,6 +26,7 @@ use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::warn;
 
+use crate::encoding::ContentCoding;
 use crate::headers::is_of_the_message;
 use crate::idempotency::{KeyedRequest, KnownKeys};
 use crate::login::Authorization;
@@ -56,6 +59,10 @@ const TOO_SLOW: Declined = (
 const TOO_LARGE: Declined = (
     StatusCode::PAYLOAD_TOO_LARGE,
     "the body is larger than max_body_size",
+);
+const UNKNOWN_ENCODING: Declined = (
+    StatusCode::UNSUPPORTED_MEDIA_TYPE,
+    "the Content-Encoding has to be one of gzip, deflate and identity",
 );
 const NO_SECRET: Declined = (
     StatusCode::SERVICE_UNAVAILABLE,
@@ -130,6 +137,7 @@ impl HttpEndpoint {
             .header(CONTENT_TYPE, "application/problem+json");
         let response = match status {
             StatusCode::SERVICE_UNAVAILABLE => response.header(RETRY_AFTER, 5),
+            StatusCode::UNSUPPORTED_MEDIA_TYPE => response.header(ACCEPT_ENCODING, "gzip, deflate"),
             StatusCode::METHOD_NOT_ALLOWED => response.header(ALLOW, "POST, PUT"),
             StatusCode::UNAUTHORIZED if self.settings.options.login.username.is_some() => {
                 response.header(WWW_AUTHENTICATE, "Basic realm=\"bridge\"")
@@ -156,7 +164,7 @@ impl HttpEndpoint {
             ));
         }
         let topic = self.topic(head.uri.path())?;
-        let (payload, memory) = self.read(body, slot).await?;
+        let (mut payload, mut memory) = self.read(body, slot).await?;
         let signature = self.settings.options.signature.as_ref();
         if let Some(signature) = signature {
             self.check_signature(signature, &head, &payload, peer)
@@ -166,6 +174,23 @@ impl HttpEndpoint {
         }
         // From here on the client waits for the bridge.
         slot.inspect(|slot| slot.protect());
+        if let Some(coding) =
+            ContentCoding::take_from(&mut head.headers).map_err(|_| UNKNOWN_ENCODING)?
+        {
+            // Two requests that each waited with their memory could wait for each other.
+            drop(memory.take());
+            let limit = self.settings.options.max_body_size;
+            memory = Some(self.reserve(limit).await?);
+            payload = coding
+                .decode(&payload, limit)
+                .map_err(|error| match error.kind() {
+                    io::ErrorKind::FileTooLarge => TOO_LARGE,
+                    _ => (
+                        StatusCode::BAD_REQUEST,
+                        "the body does not have its Content-Encoding",
+                    ),
+                })?;
+        }
         let time_limit = self.settings.options.settle_timeout;
         let message = message(&head, topic, payload);
         let name = signature.and_then(SignatureSettings::id_header);

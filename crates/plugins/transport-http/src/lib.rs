@@ -13,6 +13,7 @@
 
 mod body;
 mod connection;
+mod encoding;
 mod endpoint;
 mod headers;
 mod idempotency;

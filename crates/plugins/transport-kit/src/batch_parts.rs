@@ -77,6 +77,18 @@ impl<'a> BatchParts<'a> {
         }
     }
 
+    /// Like [`Self::answer`], for a request that was accepted, except for the messages that the
+    /// destination has skipped. `is_skipped` gets their positions in the request.
+    pub fn accept(&mut self, is_skipped: impl Fn(usize) -> bool) {
+        let mut position = 0..;
+        if let Some(part) = self.parts.last_mut() {
+            for slot in part.extract_if(.., |_| position.next().is_some_and(&is_skipped)) {
+                slot.answer = Some(Answer::Skipped);
+            }
+        }
+        self.answer(Answer::Accepted);
+    }
+
     fn is_closing(&self) -> bool {
         let first = self.parts.last().and_then(|part| part.first());
         let closing = first.and_then(|slot| slot.closing.as_ref());

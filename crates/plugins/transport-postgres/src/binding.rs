@@ -1,7 +1,7 @@
 //! The fields of a binding, and the rules between them.
 
 use bridge_config::Cursor;
-use bridge_config::types::{Pairs, at_least_one};
+use bridge_config::types::{Pairs, at_least_one, one_or_list};
 use bridge_core::{Envelope, PluginSettings, Template, Topic};
 use bridge_transport_kit::TemplateText;
 use schemars::JsonSchema;
@@ -19,11 +19,30 @@ pub(crate) struct PostgresBinding {
     /// The default is the column with `{id}`.
     #[schemars(length(min = 1))]
     id_column: Option<String>,
+    /// Keeps one row for each key, with its newest reading, in place of one row for each message.
+    #[serde(skip_serializing)]
+    upsert: Option<Upsert>,
+}
+
+/// Which row a message replaces, and when.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Deserialize, JsonSchema)]
+pub(crate) struct Upsert {
+    /// The columns of the primary key, or of a unique index.
+    #[schemars(transform = at_least_one("column"), transform = one_or_list)]
+    pub(crate) key: Vec<String>,
+    /// The column with the time of the reading; a message does not replace a row with a later time.
+    pub(crate) newest: String,
+}
+
+pub(crate) fn upsert(settings: &PluginSettings) -> Option<&Upsert> {
+    settings.get::<PostgresBinding>()?.upsert.as_ref()
 }
 
 /// The column that identifies a message, if the binding with these `settings` has one.
 pub(crate) fn id_column(settings: &PluginSettings) -> Option<&str> {
-    let binding: &PostgresBinding = settings.get()?;
+    let binding = settings
+        .get::<PostgresBinding>()
+        .filter(|it| it.upsert.is_none())?;
     let with_id = binding
         .columns
         .0
@@ -61,6 +80,22 @@ pub(crate) fn check(section: &Cursor<'_>, example: &Topic, envelope: &Envelope) 
         let message = format!("this is not the name of a column: {NAME_RULE}");
         section.at("columns").key(name).error(message, "");
     }
+    if let Some(Upsert { key, newest }) =
+        upsert(&envelope.settings).filter(|_| section.at("columns").is_valid())
+    {
+        section.no_effect("id_column", "`upsert` has the key");
+        let named = key
+            .iter()
+            .map(|name| ("key", name))
+            .chain([("newest", newest)]);
+        for (field, name) in named.filter(|(_, name)| !columns(envelope).any(|(it, _)| it == *name))
+        {
+            section.at("upsert").key(field).error(
+                format_args!("`columns` does not have the column `{name}`"),
+                "add it there",
+            );
+        }
+    }
     if let Some(id) = id_column(&envelope.settings)
         && section.at("columns").is_valid()
     {
@@ -72,6 +107,10 @@ pub(crate) fn check(section: &Cursor<'_>, example: &Topic, envelope: &Envelope) 
             Some((_, value)) if value.is_fixed() => section.key("id_column").error(
                 "this column has the same value for all messages, so only the first would get a row",
                 remedy,
+            ),
+            Some((_, value)) if !value.reads_message() => section.key("id_column").error(
+                "this column has the same value for all messages of a topic, so only the first would get a row",
+                "to keep the newest one, write `upsert: { key: …, newest: … }` in its place",
             ),
             Some(_) => {}
         }

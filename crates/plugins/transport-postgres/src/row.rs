@@ -8,7 +8,7 @@ use bridge_transport_kit::headers;
 use bytes::BytesMut;
 use tokio_postgres::types::{IsNull, ToSql, Type, to_sql_checked};
 
-use crate::binding::{COLUMN_PREFIX, id_column, quoted, quoted_table};
+use crate::binding::{COLUMN_PREFIX, Upsert, id_column, quoted, quoted_table, upsert};
 
 /// What all rows of one statement have in common.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -17,6 +17,7 @@ pub(crate) struct RowLayout {
     pub(crate) table: String,
     pub(crate) columns: Vec<String>,
     pub(crate) id_column: Option<String>,
+    pub(crate) upsert: Option<Upsert>,
 }
 
 /// The bytes of a `text` or of a `bytea`. The database checks the encoding of a text.
@@ -29,6 +30,7 @@ impl RowLayout {
             table: outgoing.message.topic.to_string(),
             columns: cells(outgoing).map(|(name, _)| name.to_owned()).collect(),
             id_column: id_column(&outgoing.settings).map(str::to_owned),
+            upsert: upsert(&outgoing.settings).cloned(),
         }
     }
 
@@ -73,6 +75,28 @@ pub(crate) fn by_column<'a>(
     columns
 }
 
+/// The first of these `columns` in which a row has a time without a zone. The database would read it in the
+/// zone of its own settings.
+pub(crate) fn local_time<'a>(rows: &[&'a Outgoing], columns: &[String]) -> Option<&'a str> {
+    let is_local = |time: &[u8]| {
+        let clock = time
+            .get(10..)
+            .filter(|_| time.first().is_some_and(u8::is_ascii_digit));
+        clock.is_some_and(|clock| {
+            clock
+                .iter()
+                .all(|byte| byte.is_ascii_digit() || b"Tt :.,".contains(byte))
+        })
+    };
+    let mut all = rows
+        .iter()
+        .filter(|_| !columns.is_empty())
+        .flat_map(|row| cells(row));
+    let found =
+        all.find(|(name, value)| is_local(value.as_bytes()) && columns.iter().any(|it| it == name));
+    found.map(|(name, _)| name)
+}
+
 /// A statement that creates a table for a test message. The values of such a message show which
 /// columns are ids and times. The type of a JSON value is not known.
 pub(crate) fn create_table(test: &Outgoing) -> Option<String> {
@@ -88,7 +112,10 @@ pub(crate) fn create_table(test: &Outgoing) -> Option<String> {
         let key = if is_id { " PRIMARY KEY" } else { "" };
         format!("{} {kind}{key}", quoted(name))
     };
-    let columns: Vec<_> = cells(test).map(column).collect();
+    let key =
+        upsert(&test.settings).map(|it| it.key.iter().map(|name| quoted(name)).collect::<Vec<_>>());
+    let key = key.map(|names| format!("PRIMARY KEY ({})", names.join(", ")));
+    let columns: Vec<_> = cells(test).map(column).chain(key).collect();
     let table = quoted_table(test.message.topic.as_str())?;
     Some(format!("CREATE TABLE {table} ({});", columns.join(", ")))
 }

@@ -135,7 +135,7 @@ impl Sender for RowSender {
                      or the index also has a column that is not in `columns`",
                     crate::binding::quoted(id)
                 )),
-                (Ok(_), None) => Some(
+                (Ok(_), None) if layout.upsert.is_none() => Some(
                     "a repeated send adds a second row: add a unique column with `{id}`".to_owned(),
                 ),
                 _ => None,
@@ -186,40 +186,54 @@ impl RowConnection {
         };
         let mut parts = BatchParts::new(slots);
         while let Some(part) = parts.next_part() {
-            let answer = self.insert(&layout, &part, began).await?;
-            parts.answer(answer);
+            match self.insert(&layout, &part, began).await? {
+                Ok(skipped) => parts.accept(|at| skipped.binary_search(&at).is_ok()),
+                Err(answer) => parts.answer(answer),
+            }
         }
         Ok(())
     }
 
-    /// Inserts all `rows` or none. They are blamed only if the table was read after `began`: a
-    /// migration may have changed it.
+    /// Inserts all `rows` or none, and returns the positions of those that were skipped, in their order. Rows
+    /// are blamed only if the table was read after `began`: a migration may have changed it.
     async fn insert(
         &mut self,
         layout: &RowLayout,
         rows: &[&Outgoing],
         began: Instant,
-    ) -> Result<Answer, LinkFault> {
+    ) -> Result<Result<Vec<usize>, Answer>, LinkFault> {
         let mut failed: Option<(Arc<InsertStatement>, Answer)> = None;
         loop {
             let (read_at, insert) = match self.table(layout).await? {
                 (read_at, Ok(insert)) => (read_at, insert),
-                (_, Err(answer)) => return Ok(answer),
+                (_, Err(answer)) => return Ok(Err(answer)),
             };
             let is_second = failed.is_some();
             if let Some((_, answer)) = failed.filter(|(before, _)| *before == insert) {
-                return Ok(answer);
+                return Ok(Err(answer));
             }
-            let Err(error) = self.execute("", &insert, rows).await? else {
-                return Ok(Answer::Accepted);
+            let answer = if let Some(column) = row::local_time(rows, &insert.time_columns) {
+                let detail = format!(
+                    "not sent: the time for the column \"{column}\" has no zone; read it with the step `time`, and write `{{time}}`"
+                );
+                Answer::Refused(Refusal::Rejected, detail)
+            } else {
+                match self.execute("", &insert, rows).await? {
+                    Ok(skipped) => {
+                        let position =
+                            |row: &Row| usize::try_from(row.try_get::<_, i64>(0).ok()? - 1).ok();
+                        return Ok(Ok(skipped.iter().filter_map(position).collect()));
+                    }
+                    Err(error) => answer::of_rows(&error, layout, &insert, rows.len())?,
+                }
             };
-            match answer::of_rows(&error, layout, &insert, rows.len())? {
+            match answer {
                 answer @ Answer::Unavailable(_) => {
                     self.remember(layout, Err(answer.clone()));
-                    return Ok(answer);
+                    return Ok(Err(answer));
                 }
-                answer @ Answer::Refused(..) if read_at > began => return Ok(answer),
-                answer if is_second => return Ok(answer),
+                answer @ Answer::Refused(..) if read_at > began => return Ok(Err(answer)),
+                answer if is_second => return Ok(Err(answer)),
                 answer => failed = Some((insert, answer)),
             }
             self.tables.remove(layout);
@@ -265,7 +279,7 @@ impl RowConnection {
         };
         // The planner finds all other reasons, for example a view that takes no rows.
         match self.execute("EXPLAIN ", &insert, &[]).await? {
-            Ok(()) => Ok(Ok(Arc::new(insert))),
+            Ok(_) => Ok(Ok(Arc::new(insert))),
             Err(error) => answer::of_table(&error).map(Err),
         }
     }
@@ -275,7 +289,7 @@ impl RowConnection {
         prefix: &str,
         insert: &InsertStatement,
         rows: &[&Outgoing],
-    ) -> Result<Result<(), Error>, LinkFault> {
+    ) -> Result<Result<Vec<Row>, Error>, LinkFault> {
         let columns = row::by_column(rows, &insert.arrays);
         let parameters = columns.iter().zip(&insert.arrays);
         let parameters: Vec<SqlParameter<'_>> = parameters
@@ -283,7 +297,7 @@ impl RowConnection {
             .collect();
         let bytes = rows.iter().map(|row| row.message.size()).sum();
         let sql = format!("{prefix}{}", insert.sql);
-        Ok(self.run(&sql, &parameters, bytes).await?.map(drop))
+        self.run(&sql, &parameters, bytes).await
     }
 
     /// Runs one statement in a transaction of its own.

@@ -56,13 +56,16 @@ pub(crate) struct TableColumn {
     sequence_index: Option<String>,
 }
 
-/// The statement for any number of rows. It has one parameter for each column: an array of its values.
+/// The statement for any number of rows. It has one parameter for each column: an array of its values. It
+/// returns the positions of the rows that it has skipped, from 1.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct InsertStatement {
     pub(crate) sql: String,
     pub(crate) arrays: Vec<Type>,
     /// Whether a row is skipped if the table has its id.
     pub(crate) skips_repeats: bool,
+    /// The columns of the type `timestamptz`.
+    pub(crate) time_columns: Vec<String>,
     /// The unique indexes whose values come from a sequence, and not from the message.
     pub(crate) sequence_indexes: Vec<String>,
 }
@@ -93,38 +96,94 @@ impl InsertStatement {
     ) -> Result<Self, (Refusal, String)> {
         let written = compare(layout, table, columns)?;
         check_rights(layout, table, columns)?;
-        let (mut values, mut parameters, mut arrays) = (Vec::new(), Vec::new(), Vec::new());
-        for (column, number) in written.iter().zip(1..) {
-            values.push(format!("{}::{}", quoted(&column.name), column.base_type));
-            parameters.push(format!("${number}"));
-            arrays.push(match column.base_type.as_str() {
-                "bytea" => Type::BYTEA_ARRAY,
-                _ => Type::TEXT_ARRAY,
-            });
-        }
-        let (values, parameters) = (values.join(", "), parameters.join(", "));
-        let names = list(written.into_iter());
-        // Without a target, this would also skip a new message that breaks another unique index.
-        let key = list(columns.iter().filter(|column| column.is_in_key));
-        let on_conflict = match key.as_str() {
-            "" => String::new(),
-            key => format!(" ON CONFLICT ({key}) DO NOTHING"),
+        let array = |column: &&TableColumn| match column.base_type.as_str() {
+            "bytea" => Type::BYTEA_ARRAY,
+            _ => Type::TEXT_ARRAY,
         };
+        // Without a target, `ON CONFLICT` would also skip a new message that breaks another unique index.
+        let key: Vec<_> = match &layout.upsert {
+            Some(upsert) => upsert.key.iter().collect(),
+            None => columns
+                .iter()
+                .filter(|it| it.is_in_key)
+                .map(|it| &it.name)
+                .collect(),
+        };
+        let times = written
+            .iter()
+            .filter(|it| it.base_type == "timestamp with time zone");
         let others = columns
             .iter()
             .filter(|it| !layout.columns.contains(&it.name));
         // A default such as `now()` gives a repeated row another key.
         let key_has_default = others.clone().any(|column| column.is_in_key);
         Ok(Self {
-            sql: format!(
-                "INSERT INTO {table} ({names}) SELECT {values} \
-                 FROM unnest({parameters}) AS batch ({names}){on_conflict}"
-            ),
-            arrays,
+            sql: insert_sql(layout, table, &written, &key),
+            arrays: written.iter().map(array).collect(),
+            time_columns: times.map(|it| it.name.clone()).collect(),
             skips_repeats: !key.is_empty() && !key_has_default,
             sequence_indexes: others.filter_map(|it| it.sequence_index.clone()).collect(),
         })
     }
+}
+
+/// The statement that inserts the `written` columns. In it, the value for column 1 has the name `c1`.
+fn insert_sql(
+    layout: &RowLayout,
+    table: &str,
+    written: &[&TableColumn],
+    key: &[&String],
+) -> String {
+    let join = |parts: &mut dyn Iterator<Item = String>| parts.collect::<Vec<_>>().join(", ");
+    let alias = |name: &String| {
+        Some(format!(
+            "c{}",
+            layout.columns.iter().position(|it| it == name)? + 1
+        ))
+    };
+    let typed = |(column, number): (&&TableColumn, usize)| match column.base_type.as_str() {
+        // JSON has one type of number, and devices write 21 as `21.0` or `2.1e1`.
+        kind @ ("smallint" | "integer" | "bigint") => format!(
+            "CASE WHEN c{number}::numeric % 1 = 0 THEN c{number}::numeric::{kind} ELSE c{number}::{kind} END AS c{number}"
+        ),
+        kind => format!("c{number}::{kind} AS c{number}"),
+    };
+    let names = list(written.iter().copied());
+    let aliases = join(&mut (1..=written.len()).map(|number| format!("c{number}")));
+    let batch = format!(
+        "(SELECT {}, n FROM unnest({}) WITH ORDINALITY AS batch ({aliases}, n)) AS batch",
+        join(&mut written.iter().zip(1..).map(typed)),
+        join(&mut (1..=written.len()).map(|number| format!("${number}"))),
+    );
+    let insert = format!("INSERT INTO {table} AS stored ({names}) SELECT {aliases} FROM");
+    let key_names = join(&mut key.iter().map(|name| quoted(name)));
+    let key_values = match key
+        .iter()
+        .map(|name| alias(name))
+        .collect::<Option<Vec<_>>>()
+    {
+        _ if key.is_empty() => return format!("{insert} {batch}"),
+        None => return format!("{insert} {batch} ON CONFLICT ({key_names}) DO NOTHING"),
+        Some(values) => values.join(", "),
+    };
+    let (order, action) = layout.upsert.as_ref().map_or(("n".to_owned(), "NOTHING".to_owned()), |upsert| {
+        let others = layout.columns.iter().filter(|name| !key.contains(name) || **name == upsert.newest);
+        let values = join(&mut others.map(|name| format!("{0} = excluded.{0}", quoted(name))));
+        let time = quoted(&upsert.newest);
+        (
+            format!("{} DESC NULLS LAST, n DESC", alias(&upsert.newest).unwrap_or_default()),
+            format!("UPDATE SET {values} WHERE stored.{time} IS NULL OR stored.{time} <= excluded.{time}"),
+        )
+    });
+    // One statement cannot write a row twice. A key with NULL equals no other key.
+    format!(
+        "WITH ranked AS (SELECT *, ({key_values}) IS NOT NULL AS has_key, \
+                row_number() OVER (PARTITION BY {key_values} ORDER BY {order}) AS place FROM {batch}), \
+            written AS ({insert} ranked WHERE place = 1 OR NOT has_key ORDER BY n \
+                ON CONFLICT ({key_names}) DO {action} RETURNING {key_names}) \
+         SELECT n FROM ranked WHERE has_key AND (SELECT count(*) FROM written) < (SELECT count(*) FROM ranked) \
+            AND (place > 1 OR (({key_values}) IN (SELECT * FROM written)) IS NOT TRUE) ORDER BY n"
+    )
 }
 
 /// The columns of the table that the binding writes, in the order of the binding.

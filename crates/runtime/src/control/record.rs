@@ -57,6 +57,7 @@ impl Control {
     /// - [`ControlError::NoSuchBinding`] if the configuration does not have `to`.
     /// - [`ControlError::QueueInUse`] if it has `from`, and [`ControlError::NoSuchQueue`] if `from` has
     ///   no messages.
+    /// - [`ControlError::StateQueue`] if `from` has the state of steps.
     /// - [`ControlError::StillSending`] if `from` was just removed, and has messages in flight.
     /// - [`ControlError::NotRecorded`] if the store fails, and [`ControlError::Stopping`].
     pub async fn move_queue(&self, from: &BindingKey, to: &BindingKey) -> Result<(), ControlError> {
@@ -66,6 +67,9 @@ impl Control {
         }
         shared.require_unbound(from)?;
         let (from, to) = (self.queue_key(from), self.queue_key(to));
+        if crate::is_state_queue(&from) {
+            return Err(ControlError::StateQueue);
+        }
         let recorder = shared.recorder.get();
         let recorder = recorder.ok_or(ControlError::NotRecorded(StoreError::Closed))?;
         let ended = timeout(END_TIMEOUT, shared.until_ended(&from)).await;

@@ -8,11 +8,12 @@ mod record;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bridge_core::{
-    BindingKey, DeadLetterSelector, DeliveryStore, Move, MoveResult, PutTarget, QueueId, ReadFrom,
-    ReadLimit, Reason, Seq, Store, StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp,
-    Topic, View,
+    BindingKey, DeadLetterSelector, DeliveryStore, MemoryBudget, Move, MoveResult, PutTarget,
+    QueueId, ReadFrom, ReadLimit, Reason, Seq, Store, StoreFuture, StoreUsage, StoredEntry,
+    StoredMessage, Timestamp, Topic, View,
 };
 use futures_util::future::{join_all, try_join_all};
 use parking_lot::RwLock;
@@ -197,7 +198,8 @@ impl DeliveryStore for BindingQueues {
     fn usage(&self, binding: &BindingKey) -> StoreUsage {
         let mut all = StoreUsage::default();
         self.each(binding, |name| all += self.store.usage(name));
-        let total = self.store.indexed_entries();
+        let step_state = self.memory.steps.durable.used.load(Ordering::Relaxed);
+        let total = self.store.indexed_entries() + MemoryBudget::as_index_entries(step_state);
         self.memory.index().restrict(&mut all, total);
         all
     }
@@ -282,7 +284,8 @@ impl Store for BindingQueues {
     }
 
     fn bindings(&self) -> Vec<BindingKey> {
-        let stored = self.store.bindings();
+        let (mut stored, names) = (self.store.bindings(), self.names.current());
+        stored.retain(|key| !names.states.contains_key(key));
         let names: BTreeSet<_> = stored.iter().map(|key| self.name_of(key)).collect();
         names.into_iter().collect()
     }

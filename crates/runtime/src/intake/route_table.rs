@@ -9,6 +9,7 @@ use bridge_trail::{ReceiveKind, TrailKey};
 use super::in_one_order;
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::queues::NewestValues;
+use crate::steps::{RouteState, RouteSteps};
 use crate::telemetry::unrouted::UnroutedMessages;
 use crate::topology::Topology;
 use crate::{ArchivePolicy, ReplayPolicy, RetainPolicy, RouteSpec};
@@ -36,6 +37,8 @@ pub(super) struct RouteTable {
     pub(super) retains_always: bool,
     /// Whether a route or a binding has steps.
     pub(super) has_steps: bool,
+    /// The steps of each route that has durable ones, and the index of that route.
+    durable: Vec<(Arc<RouteSteps>, usize)>,
     /// The id of the session, if the archive keeps the messages of one of its routes.
     archived_as: Option<Name>,
     /// Whether the archive keeps all messages of the session.
@@ -87,7 +90,12 @@ impl RouteTable {
         let mut own = all().filter(|route| route.source == *session);
         let id = own.find_map(|route| route.source_id.as_ref());
         let is_archived = all().any(|route| route.archive != ArchivePolicy::Off);
+        let steps = routes
+            .iter()
+            .zip(0..)
+            .filter_map(|((_, fed), index)| Some((fed.first()?.steps()?.route, index)));
         Self {
+            durable: steps.filter(|(steps, _)| steps.state.is_some()).collect(),
             session: session.clone(),
             archived_as: is_archived.then(|| id.unwrap_or(session).clone()),
             archives_all: all().all(|route| route.archive == ArchivePolicy::Bridge),
@@ -110,6 +118,34 @@ impl RouteTable {
     pub(super) fn routes(&self) -> impl Iterator<Item = &RouteSpec> {
         let routes = self.routes.iter().map(|(route, _)| route);
         routes.filter(|route| route.subscribes_at(&self.session))
+    }
+
+    /// The steps whose timers follow this session. A retired route hears no device, so it has none.
+    pub(super) fn with_timers(&self) -> impl Iterator<Item = &RouteSteps> {
+        let all = self.durable.iter().map(|(steps, _)| &**steps);
+        all.filter(|steps| steps.spec.subscribes_at(&self.session))
+    }
+
+    /// A durable state that no message may pass yet.
+    pub(super) fn unloaded_state(&self) -> Option<Arc<RouteState>> {
+        let mut states = self
+            .durable
+            .iter()
+            .filter_map(|(steps, _)| steps.state.as_ref());
+        states.find(|state| !state.is_loaded()).cloned()
+    }
+
+    /// The bindings of the route that has this state.
+    pub(super) fn bindings_with(&self, state: &RouteState) -> Vec<Arc<RunningBinding>> {
+        let has_it = |steps: &RouteSteps| {
+            steps
+                .state
+                .as_ref()
+                .is_some_and(|it| it.queue == state.queue)
+        };
+        let found = self.durable.iter().find(|(steps, _)| has_it(steps));
+        let route = found.and_then(|(_, index)| self.routes.get(*index));
+        route.map(|(_, fed)| fed.clone()).unwrap_or_default()
     }
 
     fn route_of(&self, binding: &RunningBinding) -> Option<&RouteSpec> {

@@ -4,17 +4,19 @@ use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use bridge_core::{Acknowledge, MessageStage, Reason, Receipt, StoredMessage};
+use bridge_core::{Acknowledge, ArrivalKind, MessageStage, Reason, Receipt, StoredMessage};
 use bridge_trail::Trail;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use super::route_table::RouteTable;
 use super::{Intake, UNSETTLED_PARTS};
 use crate::delivery::binding;
 use crate::delivery::binding::RunningBinding;
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
 use crate::settlement::{self, SettlementToken, Urgency};
-use crate::steps::{BindingSteps, PendingMessage, StepPass, StepRun, TIME_SLICE};
+use crate::steps::{BindingSteps, EmittedResult, PendingMessage, StepPass, StepRun, TIME_SLICE};
 use crate::telemetry::ages::ClockReading;
+use crate::telemetry::tap::TapEventKind;
 
 /// What the intake has to make up for before its next message, because steps have run, or a bundle
 /// was opened.
@@ -25,6 +27,16 @@ pub(super) struct StepDebt {
     /// How long the intake has worked since other tasks had a turn.
     pub(super) busy: Duration,
     pub(super) has_dropped: bool,
+}
+
+/// A message for the steps.
+#[derive(Clone, Copy)]
+pub(super) struct StepArrival<'a> {
+    pub(super) stored: &'a Arc<StoredMessage>,
+    pub(super) kind: ArrivalKind,
+    /// A binding has asked for this retained value again.
+    pub(super) is_requested: bool,
+    pub(super) urgency: &'a Urgency,
 }
 
 /// The end of all messages that the steps have made of a received one.
@@ -93,18 +105,75 @@ impl Drop for StepOutputs {
 }
 
 impl Intake {
-    /// Runs the steps, and gives each binding its results. `is_requested` says that a binding has
-    /// asked for this retained value again.
-    pub(super) fn dispatch_through_steps(
+    /// Runs the steps on a message of the source, and on the results that they emit.
+    pub(super) fn receive_through_steps(
         &self,
-        (stored, is_requested): (&Arc<StoredMessage>, bool),
+        routes: &RouteTable,
+        arrival: StepArrival<'_>,
         bindings: &[Arc<RunningBinding>],
-        (acknowledge, mut share): (Receipt, OwnedSemaphorePermit),
-        urgency: &Urgency,
+        source: (Receipt, OwnedSemaphorePermit),
         debt: &mut StepDebt,
     ) {
+        let _turn = self.memory.steps.turn.lock();
+        let mut states = bindings
+            .iter()
+            .filter_map(|it| it.steps()?.route.state.clone());
+        // Another thread has unloaded the state since the intake has looked.
+        if states.any(|state| !state.is_loaded()) {
+            return source.0.leave();
+        }
+        let emitted = self.dispatch_through_steps(arrival, bindings, source, debt);
+        self.dispatch_results(routes, emitted, debt);
+    }
+
+    /// Sends emitted results through the later steps. Call it with the turn of the steps.
+    pub(super) fn dispatch_results(
+        &self,
+        routes: &RouteTable,
+        results: Vec<EmittedResult>,
+        debt: &mut StepDebt,
+    ) {
+        for EmittedResult {
+            stored,
+            state,
+            queue,
+        } in results
+        {
+            let (receipt, mut bindings) =
+                (state.receipt_for_result(), routes.bindings_with(&state));
+            bindings.retain(|it| queue.as_ref().is_none_or(|queue| it.queue_key == *queue));
+            let share = self.unsettled.clone().try_acquire_many_owned(0).ok();
+            // If the receipt is dropped, the state is read again, and the step emits the result again.
+            let Some(share) = share.filter(|_| !bindings.is_empty()) else {
+                continue;
+            };
+            let arrival = StepArrival {
+                stored: &Arc::new(stored),
+                kind: ArrivalKind::First,
+                is_requested: false,
+                // All later messages of the route wait for it.
+                urgency: &Urgency::SourceWaits,
+            };
+            let emitted = self.dispatch_through_steps(arrival, &bindings, (receipt, share), debt);
+            self.dispatch_results(routes, emitted, debt);
+        }
+    }
+
+    /// Runs the steps, and gives each binding its messages. Returns the emitted results.
+    fn dispatch_through_steps(
+        &self,
+        StepArrival {
+            stored,
+            kind,
+            is_requested,
+            urgency,
+        }: StepArrival<'_>,
+        bindings: &[Arc<RunningBinding>],
+        (acknowledge, mut share): (Receipt, OwnedSemaphorePermit),
+        debt: &mut StepDebt,
+    ) -> Vec<EmittedResult> {
         let began = self.clock.monotonic();
-        let mut pass = StepPass::new(stored, &self.memory.steps, began);
+        let mut pass = StepPass::new(stored, &self.memory.steps, began, kind);
         pass.state.recognise(&stored.message);
         let new_id = || self.ids.next(stored.id.created_at());
         let all: Vec<_> = bindings.iter().map(|binding| binding.steps()).collect();
@@ -116,6 +185,12 @@ impl Intake {
                 Some(steps) => pass.run(steps, !is_requested && has_whole_route(&all, steps)),
                 None => pass.unchanged.clone(),
             };
+            if self.taps.are_open() && run.original.is_some() {
+                let event = TapEventKind::BeforeSteps;
+                binding
+                    .config()
+                    .show(stored, stored.received, Duration::ZERO, None, event);
+            }
             if !run.counts.is_empty() {
                 debt.has_dropped = true;
                 let mut lane = binding.lane();
@@ -136,7 +211,10 @@ impl Intake {
         }
         debt.busy += self.clock.monotonic().saturating_sub(began);
 
-        let (mut outputs, mut count, mut bytes) = (Vec::new(), failures.len(), 0);
+        // The write of the state waits for an emitted result, so the result must not wait for that write.
+        pass.changed.retain(|_| stored.emitted_by().is_none());
+        let (mut outputs, mut count, mut bytes) =
+            (Vec::new(), failures.len() + pass.changed.len(), 0);
         for (run, group) in &groups {
             for message in run.messages(stored, &new_id) {
                 count += group.len();
@@ -152,7 +230,9 @@ impl Intake {
             debt.memory.push((lacking, memory.clone()));
         }
         // An empty permit always exists. It shows the bindings whether the source has ended.
-        let Some(empty) = share.split(0) else { return };
+        let Some(empty) = share.split(0) else {
+            return pass.emitted;
+        };
         let followed = &pass.state.followed;
         let mut whole = settlement::tokens(acknowledge, share, followed.len() + 1, &Urgency::None);
         let end = StepOutputs {
@@ -166,15 +246,20 @@ impl Intake {
             message.follow(token);
         }
         let mut tokens = settlement::tokens(Receipt::new(end), empty, count, urgency).into_iter();
+        for (state, token) in pass.changed.iter().zip(tokens.by_ref()) {
+            state.settle_after_write(token);
+        }
         let now = ClockReading::of(&*self.clock);
         for (message, group) in outputs {
             binding::dispatch(&message, group, tokens.by_ref().take(group.len()), now);
         }
         for ((binding, failure, reference), token) in failures.into_iter().zip(tokens) {
             let mut original = StoredMessage::clone(stored);
-            (original.stage, original.original) = (MessageStage::BeforeSteps, reference);
+            original.stage = MessageStage::BeforeSteps;
+            original.original = original.original.or(reference);
             binding.arrive_failed(&Arc::new(original), token, Reason::StepFailed, failure);
         }
+        pass.emitted
     }
 
     /// Waits for the memory of the messages that the steps have made (I34) and for the trail (I30),

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use bridge_config::types::{duration, rate, size};
 use bridge_core::{
-    BatchLimits, BindingKey, Envelope, Message, Name, QoS, Quantity, Step, StepId, StoredMessage,
-    Subscription, Template, Topic, TopicFilter, bundle,
+    BatchLimits, BindingKey, Bytes, Durability, Envelope, Message, Name, QoS, Quantity, QueueId,
+    Step, StepId, StoredMessage, Subscription, Template, Topic, TopicFilter, bundle,
 };
 use bridge_trail::{ArchivedMessage, ReceiveKind, TrailKey};
 use schemars::JsonSchema;
@@ -72,13 +72,84 @@ pub enum ArchivePolicy {
 pub struct StepSpec {
     /// Its name in metrics and in the trail.
     pub id: StepId,
-    /// Its settings. Two steps with the same id and the same settings are equal.
+    /// Its settings. Two steps with the same id, settings and files are equal.
     pub settings: serde_json::Value,
     /// The step.
     pub step: Arc<dyn Step>,
 }
 
+/// A step whose state survives a restart.
+#[derive(Debug, Clone)]
+pub struct DurableStep {
+    /// The step.
+    pub spec: StepSpec,
+    /// The index of its binding; `None` for a step of the route.
+    pub binding: Option<usize>,
+    /// The index of the step in its list.
+    pub index: usize,
+    /// Like the id of the step, but the position counts only steps of its kind.
+    pub(crate) stable_id: StepId,
+    /// Names its state within the route: the id of its binding, its stable id, and NUL.
+    pub name: Bytes,
+}
+
+/// The key of a queue of step state has these in place of a binding and of a session.
+const STATE_QUEUE: (&str, &str) = ("steps", "step-state");
+
+/// Whether `key` is that of a queue that has the state of steps, and no messages.
+pub fn is_state_queue(key: &BindingKey) -> bool {
+    QueueId::of(key)
+        .is_some_and(|id| (id.binding.binding.as_str(), id.session.as_str()) == STATE_QUEUE)
+}
+
 impl RouteSpec {
+    /// The steps of the route and of its bindings whose state survives a restart.
+    pub fn durable_steps(&self) -> Vec<DurableStep> {
+        let of_bindings = self.bindings.iter().enumerate();
+        let of_bindings = of_bindings.map(|(at, binding)| (Some((at, binding)), &binding.steps));
+        let mut all = Vec::new();
+        for (binding, steps) in [(None, &self.steps)].into_iter().chain(of_bindings) {
+            let durable = steps.iter().enumerate();
+            for (index, spec) in
+                durable.filter(|(_, it)| it.step.durability() != Durability::Volatile)
+            {
+                let same = steps
+                    .iter()
+                    .take(index + 1)
+                    .filter(|it| it.id.at(0) == spec.id.at(0));
+                let stable_id = spec.id.at(same.count().try_into().unwrap_or(u8::MAX));
+                let owner = binding.map(|(_, it)| QueueId::binding_of(&it.queue_key).to_string());
+                all.push(DurableStep {
+                    spec: spec.clone(),
+                    binding: binding.map(|(at, _)| at),
+                    index,
+                    stable_id,
+                    name: format!("{}:{stable_id}\0", owner.unwrap_or_default()).into(),
+                });
+            }
+        }
+        all
+    }
+
+    /// The queue for the state of its durable steps, if it has any. It has the route of the id of the
+    /// first binding, so that it outlasts a rename.
+    pub fn state_queue(&self) -> Option<BindingKey> {
+        let mut steps = self
+            .bindings
+            .iter()
+            .flat_map(|binding| self.steps_of(binding));
+        steps.find(|it| it.step.durability() != Durability::Volatile)?;
+        let (first, name) = (&self.bindings.first()?.queue_key, |text| {
+            Name::parse(text).ok()
+        });
+        let id = QueueId {
+            binding: BindingKey::new(first.route.clone(), name(STATE_QUEUE.0)?),
+            session: name(STATE_QUEUE.1)?,
+            bridge: QueueId::of(first).map_or_else(|| first.route.clone(), |id| id.bridge),
+        };
+        Some(id.key())
+    }
+
     /// The keys of its bindings, in their order.
     pub fn keys(&self) -> impl Iterator<Item = BindingKey> {
         let bindings = self.bindings.iter();
@@ -444,7 +515,9 @@ pub enum OnExpired {
 
 impl PartialEq for StepSpec {
     fn eq(&self, other: &Self) -> bool {
-        self.id == other.id && self.settings == other.settings
+        self.id == other.id
+            && self.settings == other.settings
+            && self.step.files_digest() == other.step.files_digest()
     }
 }
 

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use bridge_core::{Name, Sink, Source, process_task};
+use bridge_core::{BindingKey, Name, Sink, Source, process_task};
 use tokio::sync::Notify;
 use tokio_util::sync::DropGuard;
 
@@ -18,7 +18,7 @@ use crate::delivery::lane::LaneConfig;
 use crate::delivery::worker;
 use crate::reconcile::restore::Restorer;
 use crate::reconcile::retirement;
-use crate::steps::{BindingSteps, RouteSteps};
+use crate::steps::{BindingSteps, RouteState, RouteSteps, StateWriter};
 use crate::topology::Topology;
 
 /// The source sessions.
@@ -75,7 +75,13 @@ impl Runtime {
         self.store.memory.set_bindings(bindings.sum());
         for route in &routes {
             let first = route.keys().find_map(|key| before.bindings.get(&key));
-            let steps = RouteSteps::new(route, first.and_then(|binding| binding.steps()));
+            let state = route
+                .state_queue()
+                .map(|queue| self.route_state(queue, &before));
+            topology
+                .states
+                .extend(state.clone().map(|state| (route.clone(), state)));
+            let steps = RouteSteps::new(route, first.and_then(|binding| binding.steps()), state);
             let mut of_route = route.sources().filter_map(|name| sources.get(name));
             let redelivers = of_route.all(|source| source.redelivers());
             for (index, (key, spec)) in route.keys().zip(&route.bindings).enumerate() {
@@ -103,6 +109,8 @@ impl Runtime {
         }
         topology.routes = routes;
         self.route_sources(&mut topology, sources);
+        self.state_writers
+            .retain(|queue, _| topology.states.iter().any(|(_, it)| it.queue == *queue));
         for binding in running.into_values().filter(|it| !it.has_ended()) {
             binding.remove();
             topology.removed.push(binding.clone());
@@ -172,6 +180,27 @@ impl Runtime {
         let work = worker::run(binding.clone(), self.stop_workers.clone());
         self.workers.spawn(process_task(clock, work));
         binding
+    }
+
+    /// The existing state with this queue, or a new one.
+    fn route_state(&mut self, queue: BindingKey, before: &Topology) -> Arc<RouteState> {
+        if let Some((_, known)) = before.states.iter().find(|(_, it)| it.queue == queue) {
+            return known.clone();
+        }
+        let (memory, clock) = (self.store.memory.clone(), self.overview.clock.clone());
+        let state = RouteState::new(queue.clone(), memory.steps.durable.clone());
+        let stop = self.stop_workers.child_token();
+        self.state_writers.insert(queue, stop.clone().drop_guard());
+        let writer = StateWriter {
+            state: state.clone(),
+            store: self.store.store.clone(),
+            clock: clock.clone(),
+            memory,
+            backoff: self.backoff,
+            stop,
+        };
+        self.workers.spawn(process_task(clock, writer.run()));
+        state
     }
 
     /// Runs `work` until the result is dropped or the runtime stops.

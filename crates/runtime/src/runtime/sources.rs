@@ -96,6 +96,7 @@ impl Runtime {
             unsettled: intake_handle.room.clone(),
             memory: self.store.memory.clone(),
             trail: self.control.trail.clone(),
+            taps: self.control.taps.clone(),
             _ended: intake_handle.ended.clone().drop_guard(),
         };
         let work = intake.run(intake_handle.stop.clone());

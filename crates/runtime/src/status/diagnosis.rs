@@ -13,6 +13,7 @@ use bridge_core::{
 use super::trend::BindingTrend;
 use crate::delivery::lane::LaneStatus;
 use crate::delivery::order::FaultKind;
+use crate::steps::RouteState;
 use crate::telemetry::ages::ClockReading;
 use crate::telemetry::condition::{BINDINGS, ConditionType as Type, RECENT, Symptom};
 use crate::{BindingSpec, OnDeadLettersFull, OnFull, RouteSpec, covered_outage};
@@ -467,10 +468,16 @@ pub(crate) fn orphaned_queue(
         format!("; it belongs to the binding id {binding}, the session id {session} and the bridge id {bridge}")
     });
     let summary = format!("no binding of the file claims the queue of {BINDINGS}");
-    let cause = format!(
-        "waiting at {name}: {waiting}, dead letters: {dead}{}",
-        owner.unwrap_or_default()
-    );
+    let cause = if crate::is_state_queue(stored) {
+        format!(
+            "{name} has the open windows, alarms or births of steps that the file no longer has"
+        )
+    } else {
+        format!(
+            "waiting at {name}: {waiting}, dead letters: {dead}{}",
+            owner.unwrap_or_default()
+        )
+    };
     let orphaned =
         (waiting + dead > 0).then(|| Symptom::new(Type::QueueOrphaned, summary).because(cause));
     let all = orphaned.into_iter().chain((dead > 0).then(dead_letters));
@@ -588,4 +595,20 @@ impl Symptom {
             _ => store_failing().because(failure),
         }
     }
+}
+
+/// Says that the messages of a route wait for the store to read or write the state of its steps.
+pub(crate) fn step_state(route: &RouteSpec, state: &RouteState, now: Duration) -> Option<Symptom> {
+    let (since, error) = state.waiting.lock().clone()?;
+    (now >= since + STUCK_AFTER).then(|| {
+        let summary = format!(
+            "source {} is held up by the steps of {}",
+            route.source, route.name
+        );
+        let error = error.unwrap_or_else(|| "it does not answer".to_owned());
+        let cause = format!("the store cannot read or write their state: {error}");
+        Symptom::new(Type::SourceHeldUp, summary)
+            .because(cause)
+            .at(route.keys())
+    })
 }

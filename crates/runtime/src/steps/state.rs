@@ -8,10 +8,13 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Bytes, Message, Remembered, StepState, Topic};
+use bridge_core::{
+    Bytes, DurableState, MemoryBudget, Message, Remembered, StepError, StepState, Timestamp, Topic,
+};
 use foldhash::fast::RandomState;
 use parking_lot::{Mutex, MutexGuard};
 
+use super::durable::{StateBudget, StateTransaction};
 use crate::settlement::SettlementToken;
 
 /// The memory of one key beside its value, with the free places of its table.
@@ -23,8 +26,12 @@ type KeyDigest = [u8; 16];
 /// The state of all steps.
 #[derive(Debug)]
 pub(crate) struct StepMemory {
-    pub(super) max_bytes: u64,
+    max_bytes: u64,
     tables: Mutex<StateTables>,
+    pub(crate) durable: StateBudget,
+    /// Held while a message or a timer changes durable state and gives out its results. So no record has a
+    /// part of this, and results keep their order. It is taken before the lock of a lane.
+    pub(crate) turn: Mutex<()>,
 }
 
 /// When the young table has half of the memory, it replaces the old one. A key that is used moves to
@@ -70,6 +77,10 @@ pub(crate) struct StateAccess<'a> {
     memory: &'a StepMemory,
     topic: &'a Topic,
     now: Duration,
+    /// The reading's own time, which counts in place of `now`.
+    pub(super) own_time: Option<Timestamp>,
+    /// Set while a durable step runs.
+    pub(super) transaction: Option<StateTransaction>,
     /// The generation of the route, the binding, and the position of the step.
     step: [u64; 3],
     /// Nothing is recalled, and a key is forgotten instead of remembered.
@@ -89,9 +100,13 @@ pub(crate) struct StateAccess<'a> {
 // === impl StepMemory ===
 
 impl StepMemory {
-    pub(crate) fn new(max_bytes: u64) -> Self {
-        let tables = Mutex::default();
-        Self { max_bytes, tables }
+    pub(crate) fn new(budget: MemoryBudget) -> Self {
+        Self {
+            max_bytes: budget.step_state(),
+            tables: Mutex::default(),
+            durable: StateBudget::new(budget.durable_step_state()),
+            turn: Mutex::default(),
+        }
     }
 
     pub(crate) fn forget_all(&self) {
@@ -191,6 +206,8 @@ impl<'a> StateAccess<'a> {
             memory,
             topic,
             now,
+            own_time: None,
+            transaction: None,
             step: [0; 3],
             bypass: false,
             was_left: false,
@@ -232,6 +249,11 @@ impl<'a> StateAccess<'a> {
         self.write(self.clearing_key(generation), &[], None);
     }
 
+    fn time(&self) -> Duration {
+        self.own_time
+            .map_or(self.now, |time| Duration::from_millis(time.as_millis()))
+    }
+
     fn clearing_key(&self, generation: u64) -> KeyDigest {
         digest([generation, u64::MAX, 0], self.topic.as_str().as_bytes())
     }
@@ -242,7 +264,7 @@ impl<'a> StateAccess<'a> {
         tables.writes += 1;
         let entry = StateEntry {
             value: value.into(),
-            at: self.now,
+            at: self.time(),
             number: tables.writes,
             is_retained: self.is_retained,
             message,
@@ -277,7 +299,7 @@ impl StepState for StateAccess<'_> {
         self.recalled.extend(entry.message.clone());
         let remembered = Remembered {
             value: Bytes::copy_from_slice(&entry.value),
-            age: self.now.saturating_sub(entry.at),
+            age: self.time().abs_diff(entry.at),
         };
         tables.insert(key, entry, self.memory.max_bytes);
         Some(remembered)
@@ -295,6 +317,13 @@ impl StepState for StateAccess<'_> {
             .get_or_insert_with(|| Arc::new(unsettled()))
             .clone();
         self.write(key, &value, Some(own));
+    }
+
+    fn durable(&mut self) -> Result<&mut dyn DurableState, StepError> {
+        match &mut self.transaction {
+            Some(transaction) => Ok(transaction),
+            None => Err(StepError::new("the step has not declared its durability")),
+        }
     }
 }
 
@@ -317,7 +346,11 @@ mod tests {
 
     #[test]
     fn i34_the_state_stays_within_its_memory_and_keeps_the_keys_that_are_used() {
-        let (memory, topic) = (StepMemory::new(100_000), Topic::parse("t").unwrap());
+        let memory = StepMemory {
+            max_bytes: 100_000,
+            ..StepMemory::new(MemoryBudget::default())
+        };
+        let topic = Topic::parse("t").unwrap();
         let mut state = StateAccess::new(&memory, &topic, Duration::ZERO);
         state.remember(b"used", "value".into());
         for number in 0..10_000_u32 {

@@ -54,8 +54,8 @@ pub(crate) struct RuntimeMetrics {
     purged: IntCounterVec,
     injected: IntCounterVec,
     imported: IntCounterVec,
-    /// What steps have dropped, added and failed on.
-    steps: [IntCounterVec; 3],
+    /// What steps have dropped, merged, added and failed on.
+    steps: [IntCounterVec; 4],
     step_keys_evicted: IntCounterVec,
     step_keys: IntGaugeVec,
     queue_depth: IntGaugeVec,
@@ -228,8 +228,13 @@ impl RuntimeMetrics {
                     &with_step,
                 )?,
                 counter(
+                    "step_merged_total",
+                    "Messages that a step has made a part of a result. They do not count as received.",
+                    &with_step,
+                )?,
+                counter(
                     "step_added_total",
-                    "How many more messages a step has made than it got. They count as received.",
+                    "The further parts of splits, and the results that a step has emitted. They count as received.",
                     &with_step,
                 )?,
                 counter(
@@ -332,8 +337,8 @@ impl RuntimeMetrics {
         counters.chain(gauges).chain(histograms).collect()
     }
 
-    fn by_kind(&self) -> ([&IntCounterVec; 25], [&IntGaugeVec; 16], [&HistogramVec; 2]) {
-        let [step_dropped, step_added, step_failed] = &self.steps;
+    fn by_kind(&self) -> ([&IntCounterVec; 26], [&IntGaugeVec; 16], [&HistogramVec; 2]) {
+        let [step_dropped, step_merged, step_added, step_failed] = &self.steps;
         let counters = [
             &self.source_received,
             &self.source_redelivered,
@@ -357,6 +362,7 @@ impl RuntimeMetrics {
             &self.injected,
             &self.imported,
             step_dropped,
+            step_merged,
             step_added,
             step_failed,
             &self.step_keys_evicted,
@@ -583,8 +589,8 @@ impl BindingMetrics {
         self.by_cause(&self.all.dropped, policy.as_str()).inc();
     }
 
-    /// The counters of the messages that a step has dropped, added and failed on.
-    pub(crate) fn step(&self, step: StepId) -> [IntCounter; 3] {
+    /// The counters of the messages that a step has dropped, merged, added and failed on.
+    pub(crate) fn step(&self, step: StepId) -> [IntCounter; 4] {
         let step = step.to_string();
         (self.all.steps.each_ref()).map(|family| self.by_cause(family, &step))
     }

@@ -60,6 +60,8 @@ pub struct TapRecord {
 /// An event of a message while it passes the bridge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TapEventKind {
+    /// The message as it was received, if the steps change it. Only taps with payloads show this.
+    BeforeSteps,
     /// The message was queued.
     Queued,
     /// The destination refused the message, or an older one of its topic. The bridge retries it for
@@ -79,6 +81,7 @@ pub(crate) struct TooManyTaps(pub(crate) usize);
 impl fmt::Display for TapEventKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::BeforeSteps => f.write_str("before_steps"),
             Self::Queued => f.write_str("queued"),
             Self::Deferred(reason) => write!(f, "deferred:{reason}"),
             Self::Ended(outcome) => outcome.fmt(f),
@@ -219,6 +222,7 @@ impl TapSender {
         let topic = &passed.stored.message.topic;
         let has_ended = matches!(passed.event, TapEventKind::Ended(_));
         if (self.only_ended && !has_ended)
+            || (passed.event == TapEventKind::BeforeSteps && !payload)
             || !is(route, &passed.binding.route)
             || !is(binding, &passed.binding.binding)
             || !topics.matches_either(topic, Some(&passed.sent_to))

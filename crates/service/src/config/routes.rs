@@ -1,6 +1,7 @@
 //! The section `routes`: joins each route and each binding with its session.
 
 mod changes;
+mod durable;
 mod events;
 mod ordered_by;
 

@@ -66,6 +66,10 @@ pub(crate) async fn plan_with(
         }
     }
     let mut objections = lost_sources(old, new, status);
+    objections.extend(lost_steps(old, new, stored.map(|it| it.store)));
+    for kept in new.routes.iter().filter_map(RouteSpec::state_queue) {
+        usages.remove(&kept);
+    }
     for (queue, usage) in &usages {
         let (earlier, later) = (before.get(queue), after.get(queue));
         let has_messages = usage.waiting() + usage.dead_letters.entries > 0;
@@ -200,6 +204,35 @@ fn lost_binding(
         ));
     }
     Some(lines.join("; "))
+}
+
+/// The objections to a file that lacks a durable step of `old`, if its route may have a state.
+fn lost_steps(old: &Config, new: &Config, store: Option<&dyn Store>) -> Vec<Objection> {
+    let mut objections = Vec::new();
+    for (route, queue) in old
+        .routes
+        .iter()
+        .filter_map(|it| Some((it, it.state_queue()?)))
+    {
+        let later = new
+            .routes
+            .iter()
+            .find(|it| it.state_queue().as_ref() == Some(&queue));
+        let kept = later.map(RouteSpec::durable_steps).unwrap_or_default();
+        let mut steps = route.durable_steps().into_iter();
+        if let Some(lost) = steps.find(|step| !kept.iter().any(|it| it.name == step.name))
+            && store.is_none_or(|store| store.usage(&queue).waiting() > 0)
+        {
+            objections.push(Objection {
+                text: format!(
+                    "the step {} of route {} would lose its open windows, alarms or births: keep it; after a rename, give the bindings their old `id`",
+                    lost.spec.id, route.name
+                ),
+                id: QueueId::binding_of(&queue).to_string(),
+            });
+        }
+    }
+    objections
 }
 
 /// The objections to routes that no longer read from a source that keeps messages for them.

@@ -280,6 +280,9 @@ fn publish(value: &mut Value) {
     if schema.remove("x-single").is_some() {
         other = schema.get("items").cloned();
     }
+    if let Some(Value::String(field)) = schema.remove("x-short") {
+        other = (schema.get("properties").and_then(|all| all.get(field))).cloned();
+    }
     if schema.remove("x-off").is_some() {
         other = Some(json!({ "enum": ["off"] }));
     }

@@ -214,6 +214,11 @@ pub fn one_or_list(schema: &mut Schema) {
     schema.insert("x-single".to_owned(), json!(true));
 }
 
+/// For a struct that may also be written as one value, which is then its `field`.
+pub fn short_for(field: &'static str) -> impl FnMut(&mut Schema) {
+    move |schema| drop(schema.insert("x-short".to_owned(), json!(field)))
+}
+
 /// For an `Option` of a struct that has its defaults if it is left out, and is `None` for `off`.
 pub fn or_off(schema: &mut Schema) {
     schema.insert("x-off".to_owned(), json!(true));

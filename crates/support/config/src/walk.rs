@@ -280,6 +280,16 @@ impl Cursor<'_> {
         if schema.get("x-off").is_some() && self.written() == "off" {
             return Some(Json::Null);
         }
+        if let Some(name) = keyword(schema, "x-short").as_str()
+            && let Value::Scalar { .. } = self.node?.value
+        {
+            let mut fields = self.fields(schema);
+            fields.insert(
+                name.to_owned(),
+                self.value(keyword(keyword(schema, "properties"), name))?,
+            );
+            return Some(fields.into());
+        }
         match keyword(schema, "type").as_str() {
             Some("array") => self.list(schema),
             Some("object") if keyword(schema, "additionalProperties").is_object() => {

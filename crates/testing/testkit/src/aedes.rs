@@ -13,8 +13,8 @@ use crate::wait::wait_for;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The version that the tests use.
-pub const AEDES_VERSION: &str = "1.2.0";
+/// The packages of npm that the tests use: a broker, and a Sparkplug node.
+pub const NPM_PACKAGES: [&str; 2] = ["aedes@1.2.0", "sparkplug-client@3.2.4"];
 
 /// A running aedes, which supports MQTT 3.1.1. It is killed on drop.
 #[derive(Debug)]
@@ -24,10 +24,10 @@ pub struct Aedes {
     _folder: TempDir,
 }
 
-/// The folder in which `cargo xtask setup` installs aedes with npm: the parent of `node_modules`.
-pub fn aedes_folder() -> PathBuf {
+/// The folder in which `cargo xtask setup` installs the [`NPM_PACKAGES`]: the parent of `node_modules`.
+pub fn npm_folder() -> PathBuf {
     let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
-    workspace.join(format!("target/aedes-{AEDES_VERSION}"))
+    workspace.join(format!("target/npm-{}", NPM_PACKAGES.join("-")))
 }
 
 impl Aedes {
@@ -36,7 +36,7 @@ impl Aedes {
     /// # Panics
     /// If it is not installed or does not start; the message contains its log.
     pub async fn denying(denied: &str) -> Self {
-        let package = aedes_folder().join("node_modules/aedes");
+        let package = npm_folder().join("node_modules/aedes");
         let node = find_program("node").filter(|_| package.is_dir());
         let Some(node) = node else {
             panic!("node or its package is not installed: run `cargo xtask setup`");

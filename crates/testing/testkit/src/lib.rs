@@ -79,7 +79,7 @@ mod websocket_front;
 
 pub use acceptor::Acceptor;
 pub use activemq::ActiveMq;
-pub use aedes::{AEDES_VERSION, Aedes, aedes_folder};
+pub use aedes::{Aedes, NPM_PACKAGES, npm_folder};
 pub use api_server::{ApiServer, KUBERNETES_PACKAGES, helm, kubernetes_folder};
 pub use certificates::{CertificateAuthority, CertifiedKeyFiles};
 pub use client::{ClientOptions, PublishReport, RawClient};

@@ -3,21 +3,69 @@
 use std::time::Duration;
 
 use bridge_config::ColorMode;
-use bridge_core::{Message, MessageId, MessageStage, StepId, StoredMessage, Timestamp};
-use bridge_runtime::{BindingSpec, RouteSpec, StepRun, StepTrial};
+use bridge_core::{Message, MessageId, StepId, StoredMessage, Timestamp};
+use bridge_runtime::{BindingSpec, RouteSpec, StepResult, StepTrial};
 use serde_json::{Value, json};
 
 use crate::output;
 
-/// One step of a binding.
-pub(super) struct StepResult {
-    step: StepId,
-    /// The payloads after this step, or its error; `None` if no message has reached it.
-    outputs: Option<Result<Vec<String>, String>>,
-    is_unchanged: bool,
+/// Longer than any timer.
+const FOR_EVER: Duration = Duration::from_secs(10 * 366 * 24 * 60 * 60);
+
+/// What the first steps of a binding make of one message, if no other one comes.
+pub(super) struct TrialRun {
+    pub(super) trial: StepTrial,
+    pub(super) results: Vec<StepResult>,
 }
 
-impl StepResult {
+/// One step of a binding.
+pub(super) struct StepOutcome {
+    step: StepId,
+    /// The messages after this step, or its error; `None` if no message has reached it.
+    outputs: Option<Result<Vec<ShownMessage>, String>>,
+    /// The messages before it.
+    inputs: Vec<ShownMessage>,
+}
+
+#[derive(Clone, PartialEq)]
+struct ShownMessage {
+    payload: String,
+    time: Option<Timestamp>,
+    /// How long after the message a timer has made it.
+    delay: Duration,
+}
+
+impl TrialRun {
+    /// Runs the first `count` steps.
+    pub(super) fn of(
+        route: &RouteSpec,
+        binding: &BindingSpec,
+        count: usize,
+        (message, now): &(Message, Timestamp),
+    ) -> Self {
+        let (mut route, mut binding) = (route.clone(), binding.clone());
+        binding
+            .steps
+            .truncate(count.saturating_sub(route.steps.len()));
+        route.steps.truncate(count);
+        let stored = StoredMessage::new(
+            MessageId::new(*now, [0; 10]),
+            route.source.clone(),
+            *now,
+            message.clone(),
+        );
+        let mut trial = StepTrial::new(&route, &binding);
+        let results = [
+            trial.advance_to(*now),
+            trial.receive(stored),
+            trial.advance_to(now.after(FOR_EVER)),
+        ]
+        .concat();
+        Self { trial, results }
+    }
+}
+
+impl StepOutcome {
     /// All steps of `binding`. Steps with state take the message for their first one.
     pub(super) fn all(
         route: &RouteSpec,
@@ -25,69 +73,75 @@ impl StepResult {
         message: Option<&(Message, Timestamp)>,
     ) -> Vec<Self> {
         let after = |count| {
-            let (message, received) = message?.clone();
-            let stored = StoredMessage {
-                id: MessageId::new(received, [0; 10]),
-                cause: None,
-                original: None,
-                stage: MessageStage::Ready,
-                session: route.source.clone(),
-                received,
-                message,
+            let message = message?;
+            let output = |stored: StoredMessage| ShownMessage {
+                payload: String::from_utf8_lossy(&stored.message.payload).into_owned(),
+                time: stored.own_time(),
+                delay: stored.received.since(message.1),
             };
-            let trial = StepTrial::default();
-            Some(outputs(trial.run(
-                route,
-                binding,
-                count,
-                &stored,
-                Duration::ZERO,
-            )))
+            let results = TrialRun::of(route, binding, count, message)
+                .results
+                .into_iter();
+            Some(
+                results
+                    .map(|it| it.map(output))
+                    .collect::<Result<Vec<_>, _>>(),
+            )
         };
-        let steps = route.steps_of(binding).enumerate();
-        let results = steps.map(|(index, spec)| {
-            let before = after(index).filter(|it| it.as_ref().is_ok_and(|all| !all.is_empty()));
-            let outputs = before.as_ref().and_then(|_| after(index + 1));
+        let outcomes = route.steps_of(binding).enumerate().map(|(index, spec)| {
+            let inputs = after(index).and_then(Result::ok).unwrap_or_default();
             Self {
                 step: spec.id,
-                is_unchanged: before == outputs,
-                outputs,
+                outputs: inputs.first().and_then(|_| after(index + 1)),
+                inputs,
             }
         });
-        results.collect()
+        outcomes.collect()
     }
 
     /// The lines for people.
     pub(super) fn render(&self, paint: ColorMode) -> Vec<String> {
         let step = self.step;
+        let line = |output: &ShownMessage| {
+            let is_known = |same: &dyn Fn(&ShownMessage) -> bool| self.inputs.iter().any(same);
+            let payload = paint.green(&output::escape(&output.payload));
+            match output
+                .time
+                .filter(|_| !is_known(&|it| it.time == output.time))
+            {
+                Some(time) if is_known(&|it| it.payload == output.payload) => {
+                    format!("step {step}: the time is {time}")
+                }
+                _ if is_known(&|it| it.delay == output.delay) => {
+                    format!("step {step}: gives {payload}")
+                }
+                _ => format!(
+                    "step {step}: after {} without another message, gives {payload}",
+                    output::format::age(output.delay)
+                ),
+            }
+        };
         match &self.outputs {
             None => vec![format!("step {step}")],
-            Some(_) if self.is_unchanged => vec![format!("step {step}: passes")],
+            Some(Ok(outputs)) if *outputs == self.inputs => vec![format!("step {step}: passes")],
             Some(Err(failure)) => {
                 let why = paint.red(&output::escape(failure));
                 vec![format!("step {why}; the message becomes a dead letter")]
             }
-            Some(Ok(payloads)) if payloads.is_empty() => {
+            Some(Ok(outputs)) if outputs.is_empty() => {
                 vec![format!("step {step}: {}", paint.red("drops it"))]
             }
-            Some(Ok(payloads)) => (payloads.iter())
-                .map(|it| format!("step {step}: gives {}", paint.green(&output::escape(it))))
-                .collect(),
+            Some(Ok(outputs)) => outputs.iter().map(line).collect(),
         }
     }
 
     pub(super) fn to_json(&self) -> Value {
         let outputs = self.outputs.as_ref();
+        let payloads = outputs.and_then(|it| it.as_ref().ok());
         json!({
             "step": self.step.to_string(),
-            "payloads": outputs.and_then(|it| it.as_ref().ok()),
+            "payloads": payloads.map(|all| all.iter().map(|it| it.payload.as_str()).collect::<Value>()),
             "error": outputs.and_then(|it| it.as_ref().err()),
         })
     }
-}
-
-fn outputs(run: StepRun) -> Result<Vec<String>, String> {
-    let payloads = run.payloads.iter();
-    let texts = payloads.map(|it| String::from_utf8_lossy(it.bytes()).into_owned());
-    run.failure.map_or_else(|| Ok(texts.collect()), Err)
 }

@@ -29,7 +29,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
-use bridge_core::{BindingKey, StateStore, Store};
+use bridge_core::{BindingKey, Name, StateStore, Store};
 use bridge_files::StateFolder;
 use bridge_queue::{Journal, OpenError};
 use bridge_runtime::{QueueNames, QueueRecord, QueueRecorder};
@@ -252,7 +252,7 @@ impl<'a> Migration<'a> {
         hidden: &StagingOwners,
     ) -> anyhow::Result<MovedCounts> {
         let names = self.copy_record(StoreChoice::Postgres).await?;
-        let is_exclusive = |key: &BindingKey| self.is_exclusive(names.owner(key).unwrap_or(key));
+        let is_exclusive = |key: &BindingKey| self.is_exclusive(names.route(key));
         let (exclusive, ordinary): (Vec<_>, Vec<_>) =
             bindings.iter().cloned().partition(is_exclusive);
         let opened = self.database.open(hidden).await?;
@@ -369,9 +369,9 @@ impl<'a> Migration<'a> {
     }
 
     /// Whether the route reads from an exclusive session.
-    fn is_exclusive(&self, binding: &BindingKey) -> bool {
+    fn is_exclusive(&self, name: &Name) -> bool {
         let mut routes = self.config.routes.iter();
-        let route = routes.find(|route| route.name == binding.route);
+        let route = routes.find(|route| route.name == *name);
         route.is_some_and(|route| self.config.is_exclusive(&route.source))
     }
 }

@@ -135,7 +135,8 @@ async fn ten_thousand_messages_become_one_row_each_although_answers_are_lost() {
     .await;
     proxy.cut(CutMode::Reset);
     proxy.resume();
-    site.until(|ledger| ledger.delivered == COUNT && ledger.dead_letters == 4)
+    // The rows of the batch whose answer was lost are skipped the second time.
+    site.until(|ledger| ledger.delivered + ledger.dropped == COUNT && ledger.dead_letters == 4)
         .await;
     let rows = database.arrivals().await;
     let numbers = rows.iter().map(|row| row.payload.parse::<u64>().unwrap());
@@ -345,4 +346,86 @@ routes:
         assert!(report.contains(words), "{words}: {report}");
     }
     assert!(!report.contains("hunter2"), "{report}");
+}
+
+#[tokio::test]
+async fn the_newest_reading_wins_an_upsert_and_an_older_one_counts_as_skipped() {
+    let server = Postgres::start().await;
+    server
+        .sql(
+            "SET ROLE bridge; CREATE TABLE t (sensor text PRIMARY KEY, at timestamptz, v smallint)",
+        )
+        .await;
+    let binding = "table: t, columns: { sensor: '{topic}', at: '{.at}', v: '{.v}' }, upsert: { key: sensor, newest: at }";
+    let site = inserting(&server, &server.url(), binding).await;
+    let reading = |sensor, time: &str, value: &str| {
+        RawPublish::new(
+            sensor,
+            format!(r#"{{"at": "2026-07-15T{time}", "v": {value}}}"#),
+        )
+    };
+    site.pause(true).await;
+    site.publish([
+        reading("a", "12:00Z", "1"),
+        reading("a", "12:02Z", "21.0"),
+        reading("a", "12:01Z", "3"),
+        reading("b", "12:00Z", "4"),
+    ])
+    .await;
+    site.until(|ledger| ledger.queued == 4).await;
+    site.pause(false).await;
+    site.until(|ledger| (ledger.delivered, ledger.dropped) == (2, 2))
+        .await;
+    site.publish([
+        reading("a", "14:01+02:00", "5"),
+        reading("b", "12:00Z", "-6e1"),
+        reading("c", "12:00Z", "21.5"),
+        reading("d", "12:00Z", "40000.0"),
+        reading("e", "12:00", "7"),
+    ])
+    .await;
+    site.until(|ledger| (ledger.delivered, ledger.dropped, ledger.dead_letters) == (3, 3, 3))
+        .await;
+    assert_eq!(
+        server.sql("SELECT sensor, v FROM t ORDER BY 1").await,
+        "a|21\nb|-60"
+    );
+    let letters = dead_letters(&site).await;
+    for words in [
+        "invalid input syntax for type smallint",
+        "out of range",
+        "has no zone",
+    ] {
+        assert!(letters.contains(words), "{words}: {letters}");
+    }
+    let (_, found) = command(&site, "find a").await;
+    assert_eq!(found.matches("has skipped it").count(), 3, "{found}");
+}
+
+#[tokio::test]
+async fn a_repeated_id_counts_as_skipped_and_a_missing_one_is_no_repeat() {
+    let server = Postgres::start().await;
+    server
+        .sql("SET ROLE bridge; CREATE TABLE t (id text UNIQUE, v int)")
+        .await;
+    let site = inserting(
+        &server,
+        &server.url(),
+        "table: t, columns: { id: '{.id}', v: '{.v}' }, id_column: id",
+    )
+    .await;
+    let ids = ["1", "null", "1", "null", "2"].into_iter().zip(1..);
+    site.pause(true).await;
+    site.publish(
+        ids.map(|(id, value)| RawPublish::new("t", format!(r#"{{"id": {id}, "v": {value}}}"#))),
+    )
+    .await;
+    site.until(|ledger| ledger.queued == 5).await;
+    site.pause(false).await;
+    site.until(|ledger| (ledger.delivered, ledger.dropped) == (4, 1))
+        .await;
+    assert_eq!(
+        server.sql("SELECT array_agg(v ORDER BY v) FROM t").await,
+        "{1,2,4,5}"
+    );
 }

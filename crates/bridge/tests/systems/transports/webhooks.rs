@@ -204,3 +204,55 @@ async fn check_connect_fails_for_a_server_of_another_protocol() {
         assert!(!succeeded, "{output}");
     }
 }
+
+#[tokio::test]
+async fn a_compressed_body_arrives_decoded_and_cannot_exceed_the_limit() {
+    use std::io::Read as _;
+
+    use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+    let (port, site) = listening("max_body_size: 4 KiB", "outbox").await;
+    let mut subscriber = site.subscriber().await;
+    let (level, text, bomb) = (
+        flate2::Compression::best(),
+        &b"21.5"[..],
+        vec![b' '; 1 << 20],
+    );
+    let bodies: [(_, Box<dyn std::io::Read>, _); 7] = [
+        ("gzip", Box::new(GzEncoder::new(&bomb[..], level)), "413"),
+        ("gzip", Box::new(text), "400"),
+        ("br", Box::new(text), "415"),
+        ("GZIP", Box::new(GzEncoder::new(text, level)), "202"),
+        ("deflate", Box::new(ZlibEncoder::new(text, level)), "202"),
+        ("deflate", Box::new(DeflateEncoder::new(text, level)), "202"),
+        ("identity", Box::new(text), "202"),
+    ];
+    for (coding, mut encoder, status) in bodies {
+        let (mut body, mut answer) = (Vec::new(), String::new());
+        encoder.read_to_end(&mut body).unwrap();
+        let head = format!(
+            "POST /t HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-encoding: {coding}\r\ncontent-length: {}\r\n\r\n",
+            body.len()
+        );
+        let mut stream = tokio::net::TcpStream::connect(("127.0.0.1", port.port()))
+            .await
+            .unwrap();
+        stream
+            .write_all(&[head.as_bytes(), &body].concat())
+            .await
+            .unwrap();
+        stream.read_to_string(&mut answer).await.unwrap();
+        assert!(
+            answer.starts_with(&format!("HTTP/1.1 {status}")),
+            "{coding}: {answer}"
+        );
+        if status == "202" {
+            let message = ServerMessage::from(subscriber.recv(TIMEOUT).await.unwrap());
+            assert!(
+                message.payload == "21.5" && message.headers.is_empty(),
+                "{message:?}"
+            );
+        }
+    }
+}

@@ -6,7 +6,7 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use bridge_core::{
     BindingKey, DeadLetterInfo, Message, MessageId, MessageStage, OriginalRef, Reason,
-    RedriveOrigin, StoredMessage, Timestamp,
+    RedriveOrigin, StepId, StoredMessage, Timestamp,
 };
 use bridge_runtime::{DeadLetterImport, EntryOutcome, MAX_PER_CALL};
 use serde::Deserialize;
@@ -47,6 +47,8 @@ struct ImportLine {
     payload: String,
     properties: PropertiesInput,
     stage: Option<MessageStage>,
+    time: Option<String>,
+    emitted_by: Option<String>,
 }
 
 /// Import dead letters that this bridge or another one has exported. Each one is a line of JSON.
@@ -166,15 +168,27 @@ impl ImportLine {
             let redrives = cause.redrives;
             Ok::<_, Problem>(RedriveOrigin { id, redrives })
         });
-        let original = self.original_id.map(|text| {
-            let id = read("original_id", &text, id)?;
+        let moment = |text: &str| instant(text, now);
+        let step = |text: &str| StepId::parse(text).ok_or("it is not a step".to_owned());
+        let time = self
+            .time
+            .map(|text| read("time", &text, moment))
+            .transpose()?;
+        let emitted_by = self
+            .emitted_by
+            .map(|text| read("emitted_by", &text, step))
+            .transpose()?;
+        let original = self
+            .original_id
+            .or_else(|| emitted_by.map(|_| self.message_id.clone()));
+        let original = original.map(|text| {
+            let original = OriginalRef::of(read("original_id", &text, id)?);
             Ok::<_, Problem>(Arc::new(OriginalRef {
-                id,
-                key: None,
-                is_resent: false,
+                time,
+                emitted_by,
+                ..original
             }))
         });
-        let moment = |text: &str| instant(text, now);
         let reason_string = self.reason_string;
         if reason_string
             .as_ref()

@@ -76,6 +76,8 @@ impl DeadLetterDetail {
             payload_text: text.ok().map(str::to_owned),
             properties: PropertiesView::of(&message.properties),
             stage: letter.stored.stage,
+            time: letter.stored.own_time().map(|time| time.to_string()),
+            emitted_by: letter.stored.emitted_by().map(|step| step.to_string()),
         }
     }
 }

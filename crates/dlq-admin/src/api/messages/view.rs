@@ -103,6 +103,7 @@ fn reason(place: &MessageLocation) -> Option<String> {
         MessageLocation::Left { outcome, .. } => match outcome {
             MessageOutcome::Delivered | MessageOutcome::Sent => return None,
             MessageOutcome::DeadLetter(reason) => reason.to_string(),
+            MessageOutcome::Merged(result) => result.to_string(),
             MessageOutcome::Dropped(policy) => policy.to_string(),
             MessageOutcome::Discarded(reason) => reason.as_str().to_owned(),
         },

@@ -5,8 +5,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bridge_core::{
     BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, MessageStage, Name, OriginalRef,
-    PayloadFormat, Placement, Properties, QoS, Reason, ReasonCode, RedriveOrigin, Seq, StoreError,
-    StoredEntry, StoredMessage, Timestamp, Topic, UserProperties,
+    PayloadFormat, Placement, Properties, QoS, Reason, ReasonCode, RedriveOrigin, Seq, StepId,
+    StoreError, StoredEntry, StoredMessage, Timestamp, Topic, UserProperties,
 };
 use data_encoding::BASE64;
 use serde::de::{SeqAccess, Visitor};
@@ -73,6 +73,11 @@ struct OriginalJson {
     key: Option<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     resent: bool,
+    /// In milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    time: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    emitted_by: Option<String>,
 }
 
 fn write_pairs<S: Serializer>(pairs: &UserProperties, to: S) -> Result<S::Ok, S::Error> {
@@ -111,6 +116,8 @@ pub(super) fn properties(stored: &StoredMessage) -> Option<String> {
             id: original.id.to_string(),
             key: original.key.clone(),
             resent: original.is_resent,
+            time: original.time.map(Timestamp::as_millis),
+            emitted_by: original.emitted_by.map(|step| step.to_string()),
         }),
         payload_format: properties.payload_format.map(|format| format as u8),
         message_expiry: properties.message_expiry,
@@ -143,10 +150,15 @@ fn parsed(json: &str) -> Option<(Properties, MessageStage, Option<OriginalRef>)>
         user_properties: readable.user_properties,
     };
     let original = match readable.original {
-        Some(OriginalJson { id, key, resent }) => Some(OriginalRef {
-            id: id.parse().ok()?,
-            key,
-            is_resent: resent,
+        Some(original) => Some(OriginalRef {
+            id: original.id.parse().ok()?,
+            key: original.key,
+            is_resent: original.resent,
+            time: original.time.map(Timestamp::from_millis),
+            emitted_by: match original.emitted_by {
+                Some(name) => Some(StepId::parse(&name)?),
+                None => None,
+            },
         }),
         None => None,
     };

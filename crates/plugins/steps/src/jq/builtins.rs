@@ -18,10 +18,11 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 
 use super::order::compare;
 use super::regex::{SearchParts, search};
+use super::rewrite::PAYLOAD;
 use super::value::{Metered, MeteredJq, error};
 use super::{paths, time};
 use crate::failure::{Failure, MAX_DIGITS};
-use crate::guard::{charge, charge_bytes, stop};
+use crate::guard::{self, charge, charge_bytes, stop};
 use crate::json;
 
 /// Before you add a name: each loop and each allocation of the function must go through [`Metered`].
@@ -101,6 +102,11 @@ const WITH_FILTERS: &[(&str, usize, RunPtr<MeteredJq>)] = &[
 ];
 
 const OURS: &[(&str, usize, RunPtr<MeteredJq>)] = &[
+    // A payload that cannot be parsed is a failure that `try` does not catch.
+    (PAYLOAD, 0, |_| {
+        let value = guard::payload().map_or(Ok(Val::Null), |it| json::payload_value(&it));
+        bome(Ok(Metered(value.unwrap_or_else(|failure| stop(failure)))))
+    }),
     ("type", 0, |cv| {
         bome(Ok(Metered(Val::utf8_str(type_of(&cv.1.0)))))
     }),

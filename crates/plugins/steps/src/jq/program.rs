@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use std::mem::take;
-use std::rc::Rc;
 
 use bridge_core::{InvalidStep, StepInput};
 use jaq_core::compile::Undefined;
@@ -14,10 +13,10 @@ use jaq_core::{Compiler, Ctx, Exn, ValR, ValT as _, Vars};
 use jaq_json::Val;
 
 use super::builtins::{DEFINITIONS, functions};
-use super::rewrite::{UnboundedPath, rewrite};
+use super::rewrite::{UnboundedPath, read_payload_lazily, rewrite};
 use super::value::{Metered, MeteredJq, MeteredTerms};
-use crate::failure::{Failure, MAX_DEPTH};
-use crate::{guard, json};
+use crate::failure::{Failure, MAX_BYTES, MAX_DEPTH};
+use crate::guard;
 
 /// The longest expression, in bytes.
 const MAX_SOURCE_BYTES: usize = 8 * 1024;
@@ -31,7 +30,7 @@ const MAIN: &str = "_expression";
 type Variable = (&'static str, fn(&StepInput<'_>) -> ValR<Metered>);
 
 #[allow(clippy::cast_precision_loss)]
-const VARIABLES: [Variable; 4] = [
+const VARIABLES: [Variable; 7] = [
     ("$topic", |input| Ok(Metered::text(input.topic.as_str()))),
     ("$levels", |input| {
         Ok(input.topic.levels().map(Metered::text).collect())
@@ -48,6 +47,18 @@ const VARIABLES: [Variable; 4] = [
     ("$received", |input| {
         Ok((input.received.as_millis() as f64 / 1000.0).into())
     }),
+    ("$time", |input| {
+        Ok((input.time().as_millis() as f64 / 1000.0).into())
+    }),
+    ("$text", |input| {
+        Ok(Metered::text(&String::from_utf8_lossy(raw_payload(input))))
+    }),
+    ("$bytes", |input| {
+        Ok(raw_payload(input)
+            .iter()
+            .map(|byte| Metered::from(usize::from(*byte)))
+            .collect())
+    }),
 ];
 
 /// A compiled expression. It may only run inside of [`guard::run`](crate::guard::run).
@@ -58,10 +69,11 @@ pub(crate) struct Program {
     variables: Vec<Variable>,
 }
 
-/// The payload as a value. It is parsed once for all steps.
-pub(crate) fn payload_value(input: &StepInput<'_>) -> Result<Val, Failure> {
-    let value = input.payload.parsed(json::read_payload);
-    value.map(Rc::unwrap_or_clone)
+fn raw_payload<'a>(input: &StepInput<'a>) -> &'a [u8] {
+    match input.payload.bytes() {
+        bytes if bytes.len() > MAX_BYTES => guard::stop(Failure::PayloadTooLarge(bytes.len())),
+        bytes => bytes,
+    }
 }
 
 // === impl Program ===
@@ -93,9 +105,16 @@ impl Program {
         let variables = variables.collect::<ValR<Vec<_>, _>>();
         let variables = Vars::new(variables.map_err(|error| failure(error.into()))?);
         let context = Ctx::<MeteredJq>::new(MeteredTerms(&self.filter.lut), variables);
-        let payload = Metered(payload_value(input)?);
-        let outputs = self.filter.id.run((context, payload));
+        let outputs = self.filter.id.run((context, Metered(Val::Null)));
         Ok(outputs.map(|output| output.map(|value| value.0).map_err(failure)))
+    }
+
+    /// The only output, which has to be `true` or `false`.
+    pub(crate) fn holds(&self, input: &StepInput<'_>) -> Result<bool, Failure> {
+        match self.output(input)? {
+            Val::Bool(holds) => Ok(holds),
+            other => Err(Failure::NotBoolean(super::type_name(&other))),
+        }
     }
 
     /// The only output. No output is a failure too, because jq gives none for many mistakes.
@@ -144,6 +163,7 @@ fn compile(
             "make it of fields, indexes, `.[]`, `..`, `select`, `first`, `last`, `getpath` and `if`",
         )
     })?;
+    read_payload_lazily(&mut body);
     // jaq compiles only a text, or definitions.
     let main = Def {
         name: MAIN,
@@ -328,7 +348,7 @@ fn undefined(source: &str, error: Option<&(&str, Undefined)>) -> InvalidStep {
         ),
         _ => InvalidStep::new(
             format!("there is no {} `{name}`", kind.as_str()),
-            "the variables are `$topic`, `$levels`, `$headers` and `$received`",
+            "the variables are `$topic`, `$levels`, `$headers`, `$received`, `$time`, `$text` and `$bytes`",
         ),
     };
     invalid.at(load::span(source, name))

@@ -11,6 +11,8 @@ use crate::failure::MAX_DEPTH;
 
 /// A variable that no expression can spell.
 const RIGHT: &str = "$ right";
+/// The function that parses the payload. No expression can spell it.
+pub(super) const PAYLOAD: &str = " payload";
 /// jaq keeps a path as a linked list, whose drop needs stack for each part.
 const MAX_PATH_PARTS: usize = 8 * MAX_DEPTH;
 /// The functions whose first argument is a path.
@@ -46,6 +48,42 @@ pub(super) fn rewrite(term: &mut ParsedTerm<'_>) -> Result<(), UnboundedPath> {
         other => other,
     };
     check_path(term)
+}
+
+/// Lets each part of `term` that reads the input of the whole expression parse the payload first. So a
+/// payload is parsed only if such a part runs.
+pub(super) fn read_payload_lazily(term: &mut ParsedTerm<'_>) {
+    let reads_input = match term {
+        Term::Call("true" | "false" | "null" | "empty", _) => false,
+        // A pattern may have expressions for names, which read the value that it takes apart.
+        Term::BinOp(_, BinaryOp::Pipe(Some(Pattern::Arr(_) | Pattern::Obj(_))), _)
+        | Term::Id
+        | Term::Recurse
+        | Term::Call(..)
+        | Term::Fold(..)
+        | Term::Def(..) => true,
+        // `{a}` is `{a: .a}`.
+        Term::Obj(fields) => fields
+            .iter()
+            .any(|(name, value)| value.is_none() && !matches!(name, Term::Var(_))),
+        Term::IfThenElse(_, otherwise) => {
+            otherwise.get_or_insert_default();
+            false
+        }
+        Term::BinOp(first, BinaryOp::Pipe(None), _) | Term::TryCatch(first, _) => {
+            return read_payload_lazily(first);
+        }
+        _ => false,
+    };
+    if reads_input {
+        let payload = Box::new(Term::Call(PAYLOAD, Vec::new()));
+        *term = match take(term) {
+            Term::Id => *payload,
+            other => Term::BinOp(payload, BinaryOp::Pipe(None), Box::new(other)),
+        };
+    } else {
+        children(term).into_iter().for_each(read_payload_lazily);
+    }
 }
 
 fn check_path(term: &ParsedTerm<'_>) -> Result<(), UnboundedPath> {

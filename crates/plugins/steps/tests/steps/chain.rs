@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use bridge_config::types::Expression;
 use bridge_core::{
-    Payload, Remembered, Step, StepInput, StepOutput, StepState, Timestamp, Topic, UserProperties,
+    ArrivalKind, Payload, Remembered, Step, StepInput, StepOutput, StepState, Timestamp, Topic,
+    UserProperties,
 };
 use bridge_steps::{Filter, Split, Transform};
 use bytes::Bytes;
@@ -76,6 +77,7 @@ impl TestChain {
                     topic: &topic,
                     headers: &self.headers,
                     received: Timestamp::from_millis(1_800_000_000_123),
+                    arrival: ArrivalKind::First,
                     payload: &payload,
                     work: &work,
                 };
@@ -83,7 +85,7 @@ impl TestChain {
                 self.work = work.get();
                 match output.map_err(|error| error.to_string())? {
                     StepOutput::Pass => payloads.push(payload),
-                    StepOutput::Drop => {}
+                    StepOutput::Drop | StepOutput::Merge(_) => {}
                     StepOutput::Replace(new) => payloads.extend(new),
                 }
             }

@@ -66,9 +66,9 @@ fn a_plain_text_is_a_string_and_damaged_json_is_a_failure() {
     for damaged in [
         "{\"a\":", "{1:1}", "[NaN]", "[1,]", "{} {}", "[01]", " \"a", "[1] # x",
     ] {
-        assert_fails(filter("true").run(damaged), "not JSON");
+        assert_fails(filter(". != 1").run(damaged), "not JSON");
     }
-    assert_fails(filter("true").run(b"\xff\x00"), "not JSON");
+    assert_fails(filter(". != 1").run(b"\xff\x00"), "not JSON");
 }
 
 #[test]
@@ -99,8 +99,8 @@ fn an_error_names_types_and_not_the_values_of_the_payload() {
 #[test]
 fn a_payload_is_parsed_once_for_a_chain() {
     let payload = format!("[{}0]", "0,".repeat(10_000));
-    let mut one = filter("true");
-    let mut three = filter("true").then(filter("true")).then(filter("true"));
+    let reads = || filter(".[0] == 0");
+    let (mut one, mut three) = (reads(), reads().then(reads()).then(reads()));
     assert!(one.passes("t", &payload) && three.passes("t", &payload));
     assert!(one.work > 50_000, "{}", one.work);
     assert!(three.work < one.work + 1000, "{}", three.work);

@@ -7,7 +7,7 @@ use bridge_core::codec::{
     put_long, put_short,
 };
 use bridge_core::{
-    Message, MessageId, MessageStage, Name, OriginalRef, Properties, QoS, RedriveOrigin,
+    Message, MessageId, MessageStage, Name, OriginalRef, Properties, QoS, RedriveOrigin, StepId,
     StoredMessage, Timestamp, Topic, UserProperties,
 };
 use bytes::Bytes;
@@ -71,6 +71,8 @@ const INVALID_BUNDLE: u8 = 0b1000_0000;
 const ORIGINAL: u8 = BEFORE_STEPS | INVALID_BUNDLE;
 /// In the first byte of the original.
 const RESENT: u8 = 0b0000_0001;
+const OWN_TIME: u8 = 0b0000_0010;
+const EMITTED: u8 = 0b0000_0100;
 
 /// Appends a message. The payload comes last and has no length field.
 pub(crate) fn encode_message(out: &mut Vec<u8>, stored: &StoredMessage) {
@@ -100,9 +102,20 @@ pub(crate) fn encode_message(out: &mut Vec<u8>, stored: &StoredMessage) {
         }
     }
     if let Some(original) = &stored.original {
-        out.push(stage | flag(original.is_resent, RESENT));
+        out.push(
+            stage
+                | flag(original.is_resent, RESENT)
+                | flag(original.time.is_some(), OWN_TIME)
+                | flag(original.emitted_by.is_some(), EMITTED),
+        );
         out.extend_from_slice(&original.id.to_bytes());
         put_short(out, original.key.as_deref().unwrap_or_default().as_bytes());
+        if let Some(time) = original.time {
+            out.extend_from_slice(&time.as_millis().to_le_bytes());
+        }
+        if let Some(step) = original.emitted_by {
+            put_short(out, step.to_string().as_bytes());
+        }
     }
     put_short(out, stored.session.as_str().as_bytes());
     put_long(out, message.topic.as_str().as_bytes());
@@ -181,7 +194,15 @@ fn decode_original(
     }
     let (flags, id) = (reader.u8()?, MessageId::from_bytes(reader.array()?));
     let key = str::from_utf8(reader.short()?).map_err(|_| DecodeError("a key is not UTF-8"))?;
+    let time = (flags & OWN_TIME != 0).then(|| reader.u64()).transpose()?;
+    let step = (flags & EMITTED != 0).then(|| reader.short()).transpose()?;
+    let step = step.map(|name| {
+        let step = str::from_utf8(name).ok().and_then(StepId::parse);
+        step.ok_or(DecodeError("the name of a step is invalid"))
+    });
     let original = OriginalRef {
+        time: time.map(Timestamp::from_millis),
+        emitted_by: step.transpose()?,
         id,
         key: (!key.is_empty()).then(|| key.to_owned()),
         is_resent: flags & RESENT != 0,

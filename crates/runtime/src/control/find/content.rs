@@ -17,7 +17,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    Bytes, Message, Payload, Remembered, Step, StepInput, StepOutput, StepState, Timestamp,
+    ArrivalKind, Bytes, Message, Payload, Remembered, Step, StepInput, StepOutput, StepState,
+    Timestamp,
 };
 use bridge_trail::{
     ArchiveQuery, ArchivedMessage, PayloadDigest, TextSearch, TrailGap, TrailPosition, TrailQuery,
@@ -108,6 +109,7 @@ impl ContentFilter {
             topic: &message.topic,
             headers: &message.properties.user_properties,
             received,
+            arrival: ArrivalKind::First,
             payload: &Payload::new(message.payload.clone()),
             work: &Cell::new(0),
         };

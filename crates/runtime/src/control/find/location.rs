@@ -23,18 +23,21 @@ pub enum MessageState {
     DeadLetter,
     /// Accepted by the destination, or sent to it with QoS 0.
     Delivered,
+    /// A step has made it a part of a result.
+    Merged,
     /// Dropped by a policy of the configuration.
     Dropped,
 }
 
 impl MessageState {
     /// All states.
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 7] = [
         Self::InProgress,
         Self::Queued,
         Self::Deferred,
         Self::DeadLetter,
         Self::Delivered,
+        Self::Merged,
         Self::Dropped,
     ];
 
@@ -46,6 +49,7 @@ impl MessageState {
             Self::Deferred => "deferred",
             Self::DeadLetter => "dead_letter",
             Self::Delivered => "delivered",
+            Self::Merged => "merged",
             Self::Dropped => "dropped",
         }
     }
@@ -67,6 +71,7 @@ impl MessageState {
             Self::InProgress | Self::Queued | Self::Deferred => None,
             Self::DeadLetter => Some(OutcomeKind::DeadLetter),
             Self::Delivered => Some(OutcomeKind::Delivered),
+            Self::Merged => Some(OutcomeKind::Merged),
             Self::Dropped => Some(OutcomeKind::Dropped),
         }
     }
@@ -149,6 +154,7 @@ impl MessageLocation {
             Self::Left { outcome, .. } => match outcome {
                 MessageOutcome::Delivered | MessageOutcome::Sent => MessageState::Delivered,
                 MessageOutcome::DeadLetter(_) => MessageState::DeadLetter,
+                MessageOutcome::Merged(_) => MessageState::Merged,
                 MessageOutcome::Dropped(_) | MessageOutcome::Discarded(_) => MessageState::Dropped,
             },
         }
@@ -263,6 +269,9 @@ impl fmt::Display for MessageLocation {
                     f,
                     "became a dead letter {ended} ({reason}), and was redriven or deleted later"
                 ),
+                MessageOutcome::Merged(result) => {
+                    write!(f, "merged {ended} into the result {result}")
+                }
                 MessageOutcome::Dropped(policy) => write!(f, "dropped {ended}: {}", policy.why()),
                 MessageOutcome::Discarded(reason) => {
                     write!(f, "dropped on arrival {ended}: {}", reason.why())

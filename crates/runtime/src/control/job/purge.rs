@@ -98,7 +98,7 @@ impl JobWorker {
     fn record(&self, key: &BindingKey, entry: &StoredEntry, now: Timestamp) {
         let Ok(stored) = &entry.message else { return };
         let outcome = MessageOutcome::Dropped(DropPolicy::Purged);
-        let times = (now, now.since(stored.id.created_at()));
+        let times = (now, now.since(stored.arrived()));
         let record = || TrailRecord::of(stored, (key.clone(), None), outcome, times);
         self.shared.trail.record(&stored.message, record);
     }

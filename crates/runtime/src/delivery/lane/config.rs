@@ -106,9 +106,7 @@ impl LaneConfig {
     ) -> Result<Outgoing, MappingError> {
         let stored = &entry.message;
         // For a deferred message, its window decides how long it may wait.
-        if entry.origin != EntryOrigin::Deferred
-            && self.exceeds_max_age(stored.id.created_at(), time)
-        {
+        if entry.origin != EntryOrigin::Deferred && self.exceeds_max_age(stored.arrived(), time) {
             return Err(MappingError::Expired);
         }
         let now = stored.received.after(time.age(stored.received));

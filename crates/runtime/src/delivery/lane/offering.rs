@@ -240,7 +240,7 @@ impl Lane {
     }
 
     fn is_late(&self, message: &StoredMessage) -> bool {
-        self.time.age(message.id.created_at()) > BACKLOG_AGE
+        self.time.age(message.arrived()) > BACKLOG_AGE
     }
 
     /// Whether a message that arrives is sent before the queue. A retained one is not, because the

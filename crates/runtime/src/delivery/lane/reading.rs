@@ -223,9 +223,7 @@ impl Lane {
     }
 
     fn stored_entry(&self, seq: Seq, message: Arc<StoredMessage>) -> LaneEntry {
-        let since = self
-            .now()
-            .saturating_sub(self.time.age(message.id.created_at()));
+        let since = self.now().saturating_sub(self.time.age(message.arrived()));
         LaneEntry {
             since,
             ..self.new_entry(message, StorageState::Stored(seq))

@@ -106,8 +106,8 @@ pub(super) struct Reporter {
     overflow: Option<u64>,
     /// The latest fault of an address, with the monotonic time.
     unavailable: Option<(Reason, Duration)>,
-    /// The counters of each step: dropped, added and failed.
-    steps: Vec<(StepId, [IntCounter; 3])>,
+    /// The counters of each step: dropped, merged, added and failed.
+    steps: Vec<(StepId, [IntCounter; 4])>,
 }
 
 /// Logs a warning about a message, once for each topic and reason (I26).
@@ -192,11 +192,13 @@ impl Reporter {
     ) {
         self.activity.verdicts += 1;
         (self.activity.refusals, self.activity.left_since) = (None, None);
+        self.refusal_log
+            .accepted(&entry.message.message.topic, time.now().monotonic);
+        if let MessageOutcome::Dropped(policy) = outcome {
+            return self.dropped(entry, policy, time);
+        }
         let metrics = &self.config.metrics;
-        metrics.delivered(
-            time.age(entry.message.id.created_at()),
-            durations(entry, time).1,
-        );
+        metrics.delivered(time.age(entry.message.arrived()), durations(entry, time).1);
         match entry.origin {
             EntryOrigin::Source => metrics.published.inc(),
             EntryOrigin::Operator | EntryOrigin::Queue => metrics.replayed.inc(),
@@ -205,12 +207,10 @@ impl Reporter {
         self.record(entry, (outcome, None, time.now().wall), time);
         self.watchers
             .notify(entry.message.id, WatchResult::Delivered);
-        self.refusal_log
-            .accepted(&entry.message.message.topic, time.now().monotonic);
     }
 
     pub(super) fn dropped(&mut self, entry: &LaneEntry, policy: DropPolicy, time: &AgeTracker) {
-        if !matches!(policy, DropPolicy::Step(_)) {
+        if !matches!(policy, DropPolicy::Step(_) | DropPolicy::Skipped) {
             self.activity.last_drop = Some((policy, time.now().monotonic));
         }
         if entry.origin == EntryOrigin::Source && entry.is_unsent() {
@@ -260,14 +260,14 @@ impl Reporter {
         time: &AgeTracker,
     ) {
         self.count_steps(&run.counts);
-        for step in run.drops() {
+        for outcome in run.outcomes() {
             let mut dropped = original.clone();
             if !std::mem::take(&mut keeps_id) {
                 let part = Arc::make_mut(&mut dropped);
                 part.id = new_id();
                 part.original = part.original.take().or_else(|| run.original.clone());
             }
-            self.dropped_by_step(&dropped, step, time);
+            self.ended_in_step(&dropped, outcome, time);
         }
     }
 
@@ -283,8 +283,9 @@ impl Reporter {
 
     fn count_steps(&self, all: &[StepCounts]) {
         for counts in all {
-            let add = |[dropped, added, failed]: &[IntCounter; 3]| {
+            let add = |[dropped, merged, added, failed]: &[IntCounter; 4]| {
                 dropped.inc_by(counts.dropped);
+                merged.inc_by(counts.merged);
                 added.inc_by(counts.added);
                 failed.inc_by(counts.failed);
             };
@@ -297,20 +298,24 @@ impl Reporter {
     }
 
     pub(super) fn step_counts(&self) -> Vec<StepCounts> {
-        let counts = |(step, [dropped, added, failed]): &(StepId, [IntCounter; 3])| StepCounts {
-            step: *step,
-            dropped: dropped.get(),
-            added: added.get(),
-            failed: failed.get(),
-        };
+        let counts =
+            |(step, [dropped, merged, added, failed]): &(StepId, [IntCounter; 4])| StepCounts {
+                step: *step,
+                dropped: dropped.get(),
+                merged: merged.get(),
+                added: added.get(),
+                failed: failed.get(),
+            };
         self.steps.iter().map(counts).collect()
     }
 
-    fn dropped_by_step(&self, message: &Arc<StoredMessage>, step: StepId, time: &AgeTracker) {
-        let (outcome, now) = (
-            MessageOutcome::Dropped(DropPolicy::Step(step)),
-            time.now().wall,
-        );
+    fn ended_in_step(
+        &self,
+        message: &Arc<StoredMessage>,
+        outcome: MessageOutcome,
+        time: &AgeTracker,
+    ) {
+        let now = time.now().wall;
         if self.config.taps.are_open() {
             let event = TapEventKind::Ended(outcome);
             self.config.show(message, now, Duration::ZERO, None, event);
@@ -432,7 +437,7 @@ impl Reporter {
         self.activity.verdicts += 1;
         self.activity.last_deferral = Some(reason);
         if self.config.taps.are_open() {
-            let age = time.age(message.id.created_at());
+            let age = time.age(message.arrived());
             self.config.show(
                 message,
                 time.now().wall,
@@ -623,7 +628,7 @@ impl Reporter {
 }
 
 /// Creates the counters of all steps, so that a rate has a first value.
-fn step_counters(config: &LaneConfig) -> Vec<(StepId, [IntCounter; 3])> {
+fn step_counters(config: &LaneConfig) -> Vec<(StepId, [IntCounter; 4])> {
     let routes = config.steps.iter().map(|steps| &steps.route.spec);
     let steps = routes.flat_map(|route| route.steps_of(&config.spec));
     (steps.map(|step| (step.id, config.metrics.step(step.id)))).collect()
@@ -637,7 +642,7 @@ pub(super) fn durations(entry: &LaneEntry, time: &AgeTracker) -> (Duration, Opti
         return (now.saturating_sub(entry.since), None);
     }
     // The message may have arrived before this process started.
-    let age = time.age(entry.message.id.created_at());
+    let age = time.age(entry.message.arrived());
     let in_flight = entry
         .offer()
         .map_or(Duration::ZERO, |offer| now.saturating_sub(offer.at));

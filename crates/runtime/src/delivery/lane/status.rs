@@ -208,7 +208,7 @@ impl Lane {
         oldest.into_iter().flatten().any(|(_, entry)| {
             entry.seq().is_some()
                 && entry.origin != EntryOrigin::Deferred
-                && self.time.age(entry.message.id.created_at()) > SLOW_AFTER + linger
+                && self.time.age(entry.message.arrived()) > SLOW_AFTER + linger
         })
     }
 

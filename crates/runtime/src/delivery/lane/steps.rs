@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use bridge_core::{MessageId, Placement, Quantity, Reason, StoredMessage};
+use bridge_core::{ArrivalKind, MessageId, Placement, Quantity, Reason, StoredMessage};
 use bridge_trail::DropPolicy;
 
 use super::{Lane, LaneEffect, UsageFn};
@@ -42,10 +42,14 @@ impl Lane {
         let (original, seq, config) = (entry.message.clone(), entry.seq(), self.config.clone());
         self.effects.push_back(LaneEffect::StepsRan);
         let mut run = match &config.steps {
-            Some(steps) => {
-                StepPass::new(&original, &config.memory.steps, self.now()).run(steps, false)
-            }
-            None => StepRun::new(&original.message),
+            Some(steps) => StepPass::new(
+                &original,
+                &config.memory.steps,
+                self.now(),
+                ArrivalKind::Redriven,
+            )
+            .run(steps, false),
+            None => StepRun::new(&original),
         };
         let new_id = || MessageId::new(original.id.created_at(), rand::random());
         let messages = run.messages(&original, &new_id);

@@ -141,7 +141,7 @@ impl Lane {
         let is_expired = |handle| {
             self.entries.get(handle).is_some_and(|entry| {
                 let (stored, time) = (&entry.message, &self.time);
-                self.config.exceeds_max_age(stored.id.created_at(), time)
+                self.config.exceeds_max_age(stored.arrived(), time)
                     || time.has_expired(stored.received, stored.message.properties.message_expiry)
             })
         };

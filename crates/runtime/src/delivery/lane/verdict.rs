@@ -49,6 +49,9 @@ impl Lane {
         let failed =
             |kind, detail| DestinationFault::new(kind, Reason::DestinationFailed, Some(detail));
         match answer {
+            Ok(Answer::Skipped) => {
+                self.accepted(attempt, MessageOutcome::Dropped(DropPolicy::Skipped))
+            }
             Ok(Answer::Accepted) => self.accepted(attempt, MessageOutcome::Delivered),
             Ok(Answer::Answered {
                 by: AckPacket::Written,
@@ -150,7 +153,7 @@ impl Lane {
                 self.give_up(blamed.handle, Reason::RetriesExhausted, Some(blamed.detail));
             }
         }
-        let is_proof = outcome == MessageOutcome::Delivered;
+        let is_proof = outcome != MessageOutcome::Sent;
         self.with_blame(|blame, cx| blame.accepted(attempt, is_proof, cx));
         let (OfferAttempt { key, offer, .. }, Some(entry)) = (&*attempt, self.entries.get(handle))
         else {

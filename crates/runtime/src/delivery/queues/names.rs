@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
 
-use bridge_core::{BindingKey, QueueId};
+use bridge_core::{BindingKey, Name, QueueId};
 
 use super::QueueRecord;
 use crate::RouteSpec;
@@ -19,6 +19,8 @@ pub struct QueueNames {
     reassigned: BTreeMap<BindingKey, BindingKey>,
     /// Each queue that has got others: its own key, and then theirs.
     parts: BTreeMap<BindingKey, Vec<BindingKey>>,
+    /// The name of the route of each queue of step state.
+    pub(super) states: BTreeMap<BindingKey, Name>,
     /// The queues that get no new messages.
     pub(super) retired: BTreeSet<BindingKey>,
 }
@@ -28,6 +30,9 @@ impl QueueNames {
     pub fn new(routes: &[RouteSpec], record: &QueueRecord) -> Self {
         let mut names = Self::default();
         for route in routes {
+            names
+                .states
+                .extend(route.state_queue().map(|queue| (queue, route.name.clone())));
             for (key, spec) in route.keys().zip(&route.bindings) {
                 let queue = &spec.queue_key;
                 names.add_former_name(queue, queue);
@@ -69,6 +74,12 @@ impl QueueNames {
     /// The name of the binding that sends the messages that are stored under this key.
     pub fn owner(&self, stored: &BindingKey) -> Option<&BindingKey> {
         self.bindings.get(self.whole(stored))
+    }
+
+    /// The name of the route that uses what is stored under this key.
+    pub fn route<'a>(&'a self, stored: &'a BindingKey) -> &'a Name {
+        let of_state = self.states.get(stored);
+        of_state.unwrap_or_else(|| &self.owner(stored).unwrap_or(stored).route)
     }
 
     /// The keys under which the messages of a queue are stored. New messages get the first one.

@@ -82,7 +82,7 @@ fn drops(spec: &BindingSpec, view: View, stored: &StoredMessage, now: Timestamp)
     let has_expired = spec
         .queue
         .max_age
-        .is_some_and(|most| view == View::Queue && now.since(stored.id.created_at()) > most)
+        .is_some_and(|most| view == View::Queue && now.since(stored.arrived()) > most)
         || expiry.is_some_and(|most| now.since(stored.received).as_secs() >= most.into());
     (has_expired && spec.on_expired == OnExpired::Drop) || spec.drops_in_outage(stored)
 }

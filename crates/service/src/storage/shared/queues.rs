@@ -51,9 +51,7 @@ impl ReplicaQueues {
         let exclusive = self.exclusive.read();
         let names = self.names.read();
         match &self.pair {
-            Some(pair) if exclusive.contains(&names.owner(binding).unwrap_or(binding).route) => {
-                pair
-            }
+            Some(pair) if exclusive.contains(names.route(binding)) => pair,
             _ => &self.own,
         }
     }

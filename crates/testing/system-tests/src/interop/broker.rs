@@ -9,7 +9,7 @@ use bridge_net::Address;
 use bridge_net::dial::{DialTarget, TcpDialer};
 use bridge_net::keys::Tls;
 use bridge_testkit::{
-    AEDES_VERSION, Acceptor, ActiveMq, Aedes, ClientOptions, Ejabberd, Mosquitto, Nats,
+    Acceptor, ActiveMq, Aedes, ClientOptions, Ejabberd, Mosquitto, NPM_PACKAGES, Nats,
     ProtocolLevel, Rabbitmq, RawClient, RawPublish,
 };
 use clap::ValueEnum;
@@ -126,7 +126,12 @@ impl InstalledBroker {
             }
             Self::Aedes => {
                 let broker = Aedes::denying(DENIED).await;
-                running("aedes", AEDES_VERSION, broker.port(), broker)
+                running(
+                    "aedes",
+                    NPM_PACKAGES[0].trim_start_matches("aedes@"),
+                    broker.port(),
+                    broker,
+                )
             }
         };
         (broker.protocol, broker.denied) = (protocol, Some(DENIED.to_owned()));

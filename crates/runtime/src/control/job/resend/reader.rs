@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use super::values::LatestValues;
 use crate::control::find::selects_original;
 use crate::control::{ControlError, ControlShared, MessageFilter};
-use crate::{BindingSpec, ReplayPolicy, RouteSpec, StepTrial};
+use crate::{ReplayPolicy, RouteSpec, StepTrial};
 
 /// The names under which a job counts what it could not resend.
 pub(super) const FAILURES: [&str; 7] = [
@@ -79,10 +79,19 @@ impl ResendBatch {
 impl OriginalReader {
     /// Sends batches until the archive ends, or nobody receives them any more.
     pub(super) fn run(mut self, batches: &mpsc::Sender<ResendBatch>) -> Result<(), ControlError> {
-        let (shared, query) = (self.shared.clone(), self.query.clone());
+        let (shared, mut query) = (self.shared.clone(), self.query.clone());
         let unreadable = |error: io::Error| ControlError::Archive(error.to_string());
         let (archive, mut batch) = (shared.trail.archive(), ResendBatch::default());
-        let is_resumed = query.after.is_some();
+        let (is_resumed, resumed_after) = (query.after.is_some(), query.after);
+        // Durable steps need the earlier originals again, or their next results would lack them.
+        let topology = shared.topology.current();
+        let mut durable = topology
+            .states
+            .iter()
+            .flat_map(|(route, _)| &route.bindings);
+        query
+            .after
+            .take_if(|_| durable.any(|binding| binding.queue_key == self.queue));
         // The first run has counted these.
         if !is_resumed {
             for gap in archive.coverage(&query).map_err(unreadable)?.1 {
@@ -90,7 +99,7 @@ impl OriginalReader {
             }
         }
         // The steps get a state of their own, so that they thin out the messages as they did live.
-        let trial = StepTrial::beside(&shared.queues.memory.steps);
+        let mut trial: Option<(RouteSpec, StepTrial)> = None;
         let mut values = LatestValues::default();
         let (mut scan, mut began) = (archive.scan(&query).map_err(unreadable)?, Instant::now());
         let mut send_if_due = |batch: &mut ResendBatch, percent| {
@@ -119,9 +128,19 @@ impl OriginalReader {
                 .flat_map(|route| route.bindings.iter().map(move |binding| (route, binding)));
             let target = bindings.find(|(_, binding)| binding.queue_key == self.queue);
             let (route, binding) = target.ok_or(ControlError::NoSuchBinding)?;
+            trial.take_if(|(known, _)| known != route);
+            let (_, trial) = trial.get_or_insert_with(|| {
+                let trial = StepTrial::within(route, binding, shared.queues.memory.budget);
+                let live = topology.states.iter().find(|(it, _)| it.name == route.name);
+                live.inspect(|(_, state)| trial.copy_lookups(state));
+                (route.clone(), trial)
+            });
             for (position, original) in block.messages {
                 if self.selects(route, &original) {
-                    let mut results = run_steps(&trial, route, binding, original);
+                    let mut results = run_steps(trial, route, original);
+                    if Some(position) <= resumed_after {
+                        continue;
+                    }
                     for stored in results.iter_mut().flatten().filter(|it| it.message.retain) {
                         values
                             .refresh(archive, stored.received, &topology.routes, binding)
@@ -133,10 +152,10 @@ impl OriginalReader {
                     batch.bytes += sizes.sum::<u64>();
                     batch.originals.push((position, results));
                 }
-                batch.end = Some(position);
+                batch.end = Some(position).max(resumed_after);
                 send_if_due(&mut batch, scan.percent())?;
             }
-            batch.end = Some(block.end);
+            batch.end = Some(block.end).max(resumed_after);
             send_if_due(&mut batch, scan.percent())?;
         }
         batch.percent = 100;
@@ -173,9 +192,8 @@ impl OriginalReader {
 
 /// The messages that the binding gets for an original. They get their ids when they are queued.
 fn run_steps(
-    trial: &StepTrial,
+    trial: &mut StepTrial,
     route: &RouteSpec,
-    binding: &BindingSpec,
     original: ArchivedMessage,
 ) -> Result<Vec<StoredMessage>, String> {
     let ArchivedMessage {
@@ -186,20 +204,26 @@ fn run_steps(
     } = original;
     let key = route.trail_key.as_ref().and_then(|key| key.of(&message));
     let stored = StoredMessage {
-        // With a cause, a message never replaces a newer retained value (I08).
-        cause: Some(RedriveOrigin { id, redrives: 0 }),
         original: Some(Arc::new(OriginalRef {
-            id,
             key,
-            is_resent: true,
+            ..OriginalRef::of(id)
         })),
         ..StoredMessage::new(id, route.source.clone(), received, message)
     };
-    let now = Duration::from_millis(received.as_millis());
-    let run = trial.run(route, binding, usize::MAX, &stored, now);
-    if let Some(failure) = run.failure {
-        return Err(failure);
-    }
-    let results = run.messages(&stored, &|| MessageId::new(received, rand::random()));
-    Ok(results.into_iter().map(Arc::unwrap_or_clone).collect())
+    let mark = |mut stored: StoredMessage| {
+        if let Some(original) = stored.original.as_mut().map(Arc::make_mut) {
+            original.is_resent = true;
+            // With a cause, a message never replaces a newer retained value (I08).
+            stored.cause = Some(RedriveOrigin {
+                id: original.id,
+                redrives: 0,
+            });
+        }
+        stored
+    };
+    trial
+        .receive(stored)
+        .into_iter()
+        .map(|result| result.map(mark))
+        .collect()
 }

@@ -1,0 +1,35 @@
+# ESPHome: the latest values in PostgreSQL, and their history in InfluxDB. See docs/src/devices.md.
+bridge: { id: esphome }
+data_dir: /var/lib/bridge
+archive: { keep: 24h }
+sessions:
+  devices: { url: "mqtt://localhost:1883", client_id: bridge-esphome }
+  database: { url: "postgres://bridge@localhost:5432/plant" }
+  influx: { url: "http://localhost:8086/write?db=plant" }
+routes:
+  readings:
+    from: { session: devices, topics: ["+/sensor/+/state", "+/binary_sensor/+/state"], retained_replays: skip }
+    steps:
+      - decode: lenient_json      # a sensor without a value sends nan, which becomes null
+      - transform: '{device: $levels[0], name: $levels[2], value: (if . == "ON" then 1 elif . == "OFF" then 0 end)}'
+      - filter: '.value | type == "number"'
+    bindings:
+      latest:
+        session: database
+        table: latest
+        columns: { device: "{.device}", name: "{.name}", value: "{.value}", time: "{time}" }
+        upsert: { key: [device, name], newest: time }
+      history:
+        session: influx
+        steps: [influx_line: { measurement: esphome, tags: '{device}', fields: '{(.name): .value}' }]
+        batch: { linger: 100ms }
+tests:
+  reading:
+    messages:
+      - { topic: garage/sensor/temperature/state, payload: "21.50" }
+      - { topic: garage/sensor/humidity/state, payload: "nan" }
+      - { topic: garage/binary_sensor/door/state, payload: "ON" }
+    expect:
+      readings/latest:
+        - columns: { device: garage, name: temperature, value: 21.5, time: "2026-01-01T00:00:00.000Z" }
+        - columns: { name: door, value: 1 }

@@ -1,0 +1,35 @@
+# Tasmota: the latest values in PostgreSQL, and their history in InfluxDB. See docs/src/devices.md.
+bridge: { id: tasmota }
+data_dir: /var/lib/bridge
+archive: { keep: 24h }
+sessions:
+  devices: { url: "mqtt://localhost:1883", client_id: bridge-tasmota }
+  database: { url: "postgres://bridge@localhost:5432/plant" }
+  influx: { url: "http://localhost:8086/write?db=plant" }
+routes:
+  readings:
+    from: { session: devices, topics: ["tele/+/SENSOR"] }
+    steps:
+      - decode: lenient_json                            # some sensors print nan
+      - time: { from: .Time, zone: Europe/Berlin }      # the zone that is set in the device
+      - filter: 'any(.. | numbers; true)'
+      - split: 'paths(numbers) as $p | {device: $levels[1], name: ($p | join("_")), value: getpath($p)}'
+    bindings:
+      latest:
+        session: database
+        table: latest
+        columns: { device: "{.device}", name: "{.name}", value: "{.value}", time: "{time}" }
+        upsert: { key: [device, name], newest: time }
+      history:
+        session: influx
+        steps: [influx_line: { measurement: tasmota, tags: '{device}', fields: '{(.name): .value}' }]
+        batch: { linger: 100ms }
+tests:
+  reading:
+    messages:
+      - topic: tele/plug/SENSOR
+        payload: '{"Time":"2026-07-15T12:00:00","ENERGY":{"Power":45,"Factor":nan},"DS18B20":{"Id":"01144A0CB2AA","Temperature":-3.5},"TempUnit":"C"}'
+    expect:
+      readings/history:
+        - 'tasmota,device=plug ENERGY_Power=45 1784109600000000000'
+        - 'tasmota,device=plug DS18B20_Temperature=-3.5 1784109600000000000'

@@ -1,0 +1,330 @@
+//! The recipes for devices, and averages and alarms across kills, into real databases.
+
+use std::process::Stdio;
+
+use bridge_testkit::systems::InfluxDb;
+use bridge_testkit::{Mosquitto, Postgres, RawClient, RawPublish, http, npm_folder, wait_for};
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::process::Command;
+
+use super::{PLANT, Recipe, TIMEOUT, block, command, publish, read};
+
+/// The servers of the recipes, with the table of their page.
+struct DeviceServers {
+    plant: Mosquitto,
+    database: Postgres,
+    influx: InfluxDb,
+}
+
+impl DeviceServers {
+    async fn start() -> Self {
+        let (plant, mut database, influx) =
+            tokio::join!(Mosquitto::start(), Postgres::start(), InfluxDb::start());
+        database.require_no_password().await;
+        let table = block("docs/src/devices.md", "sql");
+        database.sql(&format!("SET ROLE bridge; {table}")).await;
+        let servers = Self {
+            plant,
+            database,
+            influx,
+        };
+        servers.points("CREATE+DATABASE+plant").await;
+        servers
+    }
+
+    async fn run(&self, name: &str) -> Recipe {
+        let text =
+            read(&format!("config/devices/{name}.yaml")).replace(":5432/plant", ":5432/bridge");
+        let ports = [
+            (PLANT, self.plant.port()),
+            ("localhost:5432", self.database.port()),
+            ("localhost:8086", self.influx.port()),
+        ];
+        Recipe::of_text(text, &ports).await
+    }
+
+    async fn points(&self, query: &str) -> Value {
+        let path = format!("/query?db=plant&epoch=ms&q={query}");
+        let response =
+            http::request_within(TIMEOUT, self.influx.port(), "POST", &path, &[], "").await;
+        let answer: Value = serde_json::from_str(&response.unwrap().body).unwrap();
+        answer["results"][0]["series"][0]["values"].clone()
+    }
+
+    /// The rows of a device, as `name=value`.
+    async fn latest(&self, device: &str) -> String {
+        let rows =
+            "SELECT string_agg(name || '=' || value, ' ' ORDER BY name COLLATE \"C\") FROM latest";
+        self.database
+            .sql(&format!("{rows} WHERE device = '{device}'"))
+            .await
+    }
+}
+
+#[tokio::test]
+async fn five_families_of_devices_fill_postgresql_and_influxdb_without_a_dead_letter() {
+    let servers = DeviceServers::start().await;
+    let tasmota = |time: &str, power| {
+        format!(
+            r#"{{"Time":"2026-07-15T{time}","ENERGY":{{"Power":{power},"Voltage":[231,229],"Factor":nan}},"TempUnit":"C"}}"#
+        )
+    };
+    let families = [
+        ("tasmota", vec![
+            ("tele/plug/SENSOR", tasmota("12:00:00", "45")),
+            ("tele/plug/SENSOR", r#"{"Time":"2026-07-15T12:00:05","Switch1":"ON"}"#.into()),
+            ("tele/plug/SENSOR", tasmota("12:05:00", "46.5") + "\0"),
+        ], "plug", "ENERGY_Power=46.5 ENERGY_Voltage_0=231 ENERGY_Voltage_1=229", 6, "ENERGY_Power", json!([[1_784_109_600_000_u64, 45], [1_784_109_900_000_u64, 46.5]])),
+        ("zigbee2mqtt", vec![
+            ("zigbee2mqtt/bridge/logging", r#"{"level":"info","message":"x"}"#.into()),
+            ("zigbee2mqtt/hall/lamp, left/availability", "online".into()),
+            ("zigbee2mqtt/hall/lamp, left/set/state", "ON".into()),
+            ("zigbee2mqtt/hall/lamp, left", r#"{"state":"ON","brightness":254,"color":{"x":0.3},"effect":null,"last_seen":1784109600123}"#.into()),
+        ], "hall/lamp, left", "brightness=254 state=1", 2, "brightness", json!([[1_784_109_600_123_u64, 254]])),
+        ("shelly", vec![
+            ("pm/events/rpc", r#"{"method":"NotifyEvent","params":{"ts":1784109599.5,"events":[{"event":"single_push","id":0}]}}"#.into()),
+            ("pm/events/rpc", r#"{"method":"NotifyFullStatus","params":{"ts":3.2,"sys":{"uptime":3},"wifi":{"rssi":-60}}}"#.into()),
+            ("pm/events/rpc", r#"{"method":"NotifyStatus","params":{"ts":1784109600.12,"switch:0":{"id":0,"apower":12.3,"output":false}}}"#.into()),
+        ], "pm", "switch:0_apower=12.3 switch:0_output=0 wifi_rssi=-60", 3, "%22switch:0_apower%22", json!([[1_784_109_600_120_u64, 12.3]])),
+        ("esphome", vec![
+            ("garage/sensor/humidity/state", "nan".into()),
+            ("garage/sensor/ip_address/state", "192.168.1.7".into()),
+            ("garage/binary_sensor/door/state", "OFF".into()),
+            ("garage/sensor/temperature/state", "-0.50".into()),
+        ], "garage", "door=0 temperature=-0.50", 2, "mean(temperature)", json!([[0, -0.5]])),
+        ("things-stack", vec![
+            ("v3/farm@ttn/devices/soil/up", r#"{"end_device_ids":{"device_id":"soil"},"received_at":"2026-07-15T09:59:00Z","uplink_message":{"f_cnt":1}}"#.into()),
+            ("v3/farm@ttn/devices/soil/up", r#"{"end_device_ids":{"device_id":"soil"},"received_at":"2026-07-15T10:00:00.123456789Z","uplink_message":{"decoded_payload":{"soil":{"moisture":39.3}},"rx_metadata":[{"rssi":-87},{}]}}"#.into()),
+        ], "soil", "rssi=-87 soil_moisture=39.3", 2, "soil_moisture", json!([[1_784_109_600_123_u64, 39.3]])),
+    ];
+    for (name, messages, device, latest, count, field, points) in families {
+        let recipe = servers.run(name).await;
+        command(&recipe.installation, "check --connect").await;
+        publish(&servers.plant, &messages).await;
+        recipe.settled("readings", "history", count, 0).await;
+        wait_for(latest, TIMEOUT, async || {
+            (servers.latest(device).await == latest).then_some(())
+        })
+        .await;
+        assert_eq!(
+            servers
+                .points(&format!("SELECT+{field}+FROM+{}", name.replace('-', "_")))
+                .await,
+            points,
+            "{name}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn sparkplug_client_is_asked_for_its_births_and_they_outlast_a_kill() {
+    let servers = DeviceServers::start().await;
+    let mut recipe = servers.run("sparkplug").await;
+    let mut node = Command::new("node")
+        .args(["-e", include_str!("sparkplug.cjs")])
+        .arg(npm_folder().join("node_modules"))
+        .arg(servers.plant.port().to_string())
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    let (mut input, mut commands) = (
+        node.stdin.take().unwrap(),
+        BufReader::new(node.stdout.take().unwrap()).lines(),
+    );
+    let mut call = async |call: Value| {
+        input
+            .write_all(format!("{call}\n").as_bytes())
+            .await
+            .unwrap()
+    };
+    let data = |second: u64, values: [Value; 4], has_names: bool| {
+        let metrics = ["temperature", "offset", "total", "ratio"]
+            .into_iter()
+            .zip(["Int16", "Int64", "UInt64", "Float"])
+            .zip(values)
+            .zip(0..);
+        let metrics = metrics.map(|(((name, kind), value), alias)| {
+            let mut metric = json!({ "alias": alias, "type": kind, "value": value });
+            if has_names {
+                metric["name"] = name.into();
+            }
+            metric
+        });
+        json!({ "timestamp": 1_784_109_600_000 + second * 1_000, "metrics": metrics.collect::<Value>() })
+    };
+    let zeros = || [json!(0), json!(0), json!(0), json!(0)];
+
+    call(json!([
+        "publishDeviceData",
+        "oven",
+        data(0, [json!(-1), json!(1), json!(1), json!(1)], false)
+    ]))
+    .await;
+    let asked = tokio::time::timeout(TIMEOUT, commands.next_line()).await;
+    assert_eq!(
+        asked.unwrap().unwrap().unwrap(),
+        "Node Control/Rebirth=true"
+    );
+    recipe.settled("readings", "history", 0, 1).await;
+
+    call(json!(["publishNodeBirth", { "timestamp": 1_784_109_601_000_u64, "metrics": [] }])).await;
+    call(json!(["publishDeviceBirth", "oven", data(1, zeros(), true), { "compress": true, "algorithm": "GZIP" }])).await;
+    recipe.settled("readings", "latest", 4, 1).await;
+    assert_eq!(
+        servers.latest("hall/plc/oven").await,
+        "offset=0 ratio=0.0 temperature=0 total=0"
+    );
+    command(&recipe.installation, "dead-letters redrive --all --yes").await;
+    recipe.settled("readings", "history", 8, 0).await;
+    // The redriven values are older.
+    recipe.settled("readings", "latest", 4, 0).await;
+
+    recipe.bridge.kill().await;
+    recipe.bridge = recipe.installation.bridge(super::PROGRAM).start().await;
+    let extremes = [
+        json!(-40),
+        json!({ "long": "-9223372036854775807" }),
+        json!({ "long": "18446744073709551615" }),
+        json!(21.3),
+    ];
+    call(json!(["publishDeviceData", "oven", data(2, extremes, false), { "compress": true }]))
+        .await;
+    let latest =
+        "offset=-9223372036854775807 ratio=21.3 temperature=-40 total=18446744073709551615";
+    wait_for(latest, TIMEOUT, async || {
+        (servers.latest("hall/plc/oven").await == latest).then_some(())
+    })
+    .await;
+    let points = json!([
+        [1_784_109_600_000_u64, -1],
+        [1_784_109_601_000_u64, 0],
+        [1_784_109_602_000_u64, -40]
+    ]);
+    wait_for("the history", TIMEOUT, async || {
+        (servers.points("SELECT+temperature+FROM+sparkplug").await == points).then_some(())
+    })
+    .await;
+}
+
+/// Each device sends a reading every 15 s, for two minutes, and one more that closes the second window.
+/// The variable `DEVICES` sets their number.
+#[tokio::test]
+async fn i07_with_20_kills_averages_and_alarms_are_those_of_sql() {
+    const ROUNDS: u64 = 9;
+    const KILLS: u64 = 20;
+    let devices = crate::replicas::group::asked("DEVICES").unwrap_or(2_000);
+    let plant = Mosquitto::builder()
+        .max_queued_messages(1_000_000)
+        .terse()
+        .start();
+    let (plant, mut database) = tokio::join!(plant, Postgres::start());
+    database.require_no_password().await;
+    database.sql(&format!(
+        "SET ROLE bridge; CREATE TABLE averages (id uuid PRIMARY KEY, device int, start timestamptz, \
+            mean numeric, min int, max int, sum int, count int, last int); \
+         CREATE TABLE alarms (id uuid PRIMARY KEY, device int, time timestamptz, state text); \
+         CREATE VIEW published AS SELECT device, to_timestamp(1700000040 + 15 * round) AS time, (device * 7 + round * round * 13) % 100 AS value \
+            FROM generate_series(0, {devices} - 1) device, generate_series(0, {ROUNDS} - 1) round"
+    )).await;
+    let text = r#"bridge: { id: plant }
+data_dir: /var/lib/bridge
+limits: { memory: 128 MiB }
+sessions:
+  plant: { url: "mqtt://localhost:1883", client_id: plant }
+  database: { url: "postgres://bridge@localhost:5432/bridge" }
+routes:
+  readings:
+    from: { session: plant, topics: ["t/+"] }
+    steps: [time: .time]
+    bindings:
+      averages:
+        session: database
+        steps: [aggregate: { every: 1m, value: .value, idle: 1h }]
+        table: averages
+        columns: { id: "{id}", device: "{topic[1]}", start: "{time}", mean: "{.mean}", min: "{.min}", max: "{.max}", sum: "{.sum}", count: "{.count}", last: "{.last}" }
+      alarms:
+        session: database
+        steps: [alarm: { raise: .value > 89 }]
+        table: alarms
+        columns: { id: "{id}", device: "{topic[1]}", time: "{time}", state: "{.state}" }
+"#;
+    let mut recipe = Recipe::of_text(
+        text.to_owned(),
+        &[(PLANT, plant.port()), ("localhost:5432", database.port())],
+    )
+    .await;
+    recipe.bridge.kill().await;
+    let reading = |number: u64| {
+        let (device, round) = (number % devices, number / devices);
+        let payload = json!({ "time": 1_700_000_040 + 15 * round, "value": (device * 7 + round * round * 13) % 100 });
+        RawPublish::new(format!("t/{device}"), payload.to_string())
+    };
+    let mut publisher = RawClient::connect(plant.port(), "devices").await.unwrap();
+    publisher
+        .publish_all((0..devices * ROUNDS).map(reading), 100)
+        .await
+        .expect_all_accepted();
+    for _ in 0..KILLS {
+        let mut bridge = recipe.installation.bridge(super::PROGRAM).start().await;
+        let has_worked = async || {
+            let received = bridge
+                .metrics()
+                .await
+                .whole("bridge_source_received_total", &[]);
+            (received >= Some(devices * ROUNDS / KILLS * 2 / 3)).then_some(())
+        };
+        // On a busy machine, the earlier runs may have taken all readings.
+        let _ = tokio::time::timeout(TIMEOUT / 12, wait_for("more readings", TIMEOUT, has_worked))
+            .await;
+        bridge.kill().await;
+    }
+    recipe.bridge = recipe.installation.bridge(super::PROGRAM).start().await;
+
+    let averages = "SELECT device, date_trunc('minute', time), avg(value), min(value), max(value), sum(value), count(*), \
+        (array_agg(value ORDER BY time DESC))[1] FROM published GROUP BY 1, 2 HAVING count(*) = 4";
+    let alarms = "SELECT device, time, CASE WHEN hot THEN 'raised' ELSE 'cleared' END FROM (SELECT *, value > 89 AS hot, \
+        lag(value > 89, 1, false) OVER (PARTITION BY device ORDER BY time) AS was_hot FROM published) changes WHERE hot <> was_hot";
+    let count = async |rows: &str| {
+        database
+            .sql(&format!("SELECT count(*) FROM ({rows}) counted"))
+            .await
+            .parse::<u64>()
+            .unwrap()
+    };
+    let (changes, windows) = (
+        "SELECT device, time, state FROM alarms",
+        "SELECT device, start, mean, min, max, sum, count, last FROM averages",
+    );
+    for (expected, stored) in [(averages, windows), (alarms, changes)] {
+        let all = count(expected).await;
+        wait_for(stored, 3 * TIMEOUT, async || {
+            (count(stored).await >= all).then_some(())
+        })
+        .await;
+        assert_eq!(count(stored).await, all);
+    }
+    assert_eq!(
+        database
+            .sql(&format!("{alarms} EXCEPT {changes} LIMIT 9"))
+            .await,
+        ""
+    );
+    // A redelivery counts twice only if the next reading of its device was unacknowledged too.
+    let doubled = format!(
+        "SELECT * FROM ({averages}) expected WHERE (device, date_trunc, min, max) IN (SELECT device, start, min, max FROM averages WHERE count > 4)"
+    );
+    assert_eq!(
+        database
+            .sql(&format!(
+                "{averages} EXCEPT {windows} EXCEPT {doubled} LIMIT 9"
+            ))
+            .await,
+        ""
+    );
+    let doubled = count(&doubled).await;
+    println!("{doubled} of {} windows have a reading twice", 2 * devices);
+    assert!(doubled < devices);
+}

@@ -1,0 +1,182 @@
+//! Makes JSON of Protobuf messages, with the types of a `.proto` file, for the step `decode`.
+//!
+//! The JSON has the names of the file. A field that is 0, `false` or empty is there too, although Protobuf does
+//! not send it. Integers of 64 bits are numbers with all their digits, and bytes are Base64.
+
+use std::io::{self, Write};
+use std::path::Path;
+
+use prost_reflect::prost::DecodeError;
+use prost_reflect::{DynamicMessage, MessageDescriptor, SerializeOptions};
+
+/// The largest payload. Two of its bytes can become a whole message in memory.
+const MAX_BYTES: usize = 256 << 10;
+const MAX_JSON_BYTES: usize = 1 << 20;
+
+/// One message type.
+#[derive(Debug)]
+pub struct ProtobufType(MessageDescriptor);
+
+/// Why a file gives no message type.
+#[derive(Debug, thiserror::Error)]
+pub enum InvalidProto {
+    /// The file or an import is missing, or has an error.
+    #[error("{0:?}")]
+    File(protox::Error),
+    /// The name is wrong, or is missing and the file has several types. These are the types of the file.
+    #[error("name one of the message types of the file: {}", .0.join(", "))]
+    Name(Vec<String>),
+}
+
+/// Why a payload gives no JSON.
+#[derive(Debug, thiserror::Error)]
+pub enum ProtobufError {
+    /// It has more than 256 KiB.
+    #[error("the payload has {0} bytes, and Protobuf may have at most 256 KiB")]
+    TooLarge(usize),
+    /// It is not a message of the type.
+    #[error(transparent)]
+    Invalid(#[from] DecodeError),
+    /// It has fields, but the type has none of them. Almost any bytes are a valid message of this kind.
+    #[error("the payload has no field of this message type")]
+    OtherType,
+    /// The JSON has more than 1 MiB, or a value such as a time is out of range.
+    #[error("the message has no form in JSON: {0}")]
+    NotJson(#[from] serde_json::Error),
+}
+
+struct LimitedBuffer(Vec<u8>);
+
+impl ProtobufType {
+    /// Compiles `file`, whose imports are in its folder, and takes the type `name` of it.
+    ///
+    /// # Errors
+    /// See [`InvalidProto`].
+    pub fn compile(file: &Path, name: Option<&str>) -> Result<Self, InvalidProto> {
+        let folder = file
+            .parent()
+            .filter(|it| *it != Path::new(""))
+            .unwrap_or(Path::new("."));
+        let mut compiler = protox::Compiler::new([folder]).map_err(InvalidProto::File)?;
+        let own = file.file_name().unwrap_or_default();
+        compiler.open_file(own).map_err(InvalidProto::File)?;
+        let pool = compiler.descriptor_pool();
+        let types: Vec<_> = pool
+            .all_messages()
+            .filter(|it| own == it.parent_file().name() && !it.is_map_entry())
+            .collect();
+        let mut fitting = types
+            .iter()
+            .filter(|it| name.is_none_or(|name| [it.name(), it.full_name()].contains(&name)));
+        match (fitting.next(), fitting.next()) {
+            (Some(only), None) => Ok(Self(only.clone())),
+            _ => Err(InvalidProto::Name(
+                types.iter().map(|it| it.full_name().to_owned()).collect(),
+            )),
+        }
+    }
+
+    /// The compiled file with its imports. It changes if one of them does.
+    pub fn descriptors(&self) -> Vec<u8> {
+        self.0.parent_pool().encode_to_vec()
+    }
+
+    /// The JSON for one message.
+    ///
+    /// # Errors
+    /// See [`ProtobufError`].
+    pub fn to_json(&self, payload: &[u8]) -> Result<Vec<u8>, ProtobufError> {
+        if payload.len() > MAX_BYTES {
+            return Err(ProtobufError::TooLarge(payload.len()));
+        }
+        let message = DynamicMessage::decode(self.0.clone(), payload)?;
+        if message.unknown_fields().next().is_some() && message.fields().next().is_none() {
+            return Err(ProtobufError::OtherType);
+        }
+        let options = SerializeOptions::new()
+            .skip_default_fields(false)
+            .stringify_64_bit_integers(false)
+            .use_proto_field_name(true);
+        let mut json = serde_json::Serializer::new(LimitedBuffer(Vec::new()));
+        message.serialize_with_options(&mut json, &options)?;
+        Ok(json.into_inner().0)
+    }
+}
+
+impl Write for LimitedBuffer {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.0.len() + bytes.len() > MAX_JSON_BYTES {
+            return Err(io::Error::other("it would be larger than 1 MiB"));
+        }
+        self.0.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn compile(text: &str, name: Option<&str>) -> Result<ProtobufType, String> {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("meter.proto");
+        std::fs::write(
+            &file,
+            format!("syntax = \"proto3\"; package plant;\n{text}"),
+        )
+        .unwrap();
+        ProtobufType::compile(&file, name).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn zero_values_negative_numbers_and_64_bits_are_kept() {
+        let fields = "int32 low_limit = 1; sint64 delta = 2; uint64 total = 3; bool on = 4; optional float t = 5; google.protobuf.Timestamp at = 6;";
+        let reading = compile(
+            &format!("import \"google/protobuf/timestamp.proto\"; message Reading {{ {fields} }}"),
+            None,
+        )
+        .unwrap();
+        let json = |payload| String::from_utf8(reading.to_json(payload).unwrap()).unwrap();
+        assert_eq!(
+            json(b""),
+            r#"{"low_limit":0,"delta":0,"total":0,"on":false}"#
+        );
+        assert_eq!(
+            json(b"\x08\xd8\xff\xff\xff\xff\xff\xff\xff\xff\x01\x10\x03\x18\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x2d\x66\x66\xaa\x41\x32\x02\x08\x01"),
+            r#"{"low_limit":-40,"delta":-2,"total":18446744073709551615,"on":false,"t":21.3,"at":"1970-01-01T00:00:01Z"}"#
+        );
+        assert!(matches!(
+            reading.to_json(b"\x78\x01"),
+            Err(ProtobufError::OtherType)
+        ));
+        assert!(matches!(
+            reading.to_json(br#"{"t":1}"#),
+            Err(ProtobufError::Invalid(_))
+        ));
+    }
+
+    #[test]
+    fn i34_a_small_payload_cannot_become_a_huge_one() {
+        let tree = compile(
+            "message Tree { repeated Tree children_with_a_long_name = 1; }",
+            Some("Tree"),
+        )
+        .unwrap();
+        let error = tree.to_json(&b"\x0a\x00".repeat(100_000)).unwrap_err();
+        assert!(error.to_string().contains("larger than 1 MiB"), "{error}");
+    }
+
+    #[test]
+    fn an_error_names_the_line_or_the_types() {
+        assert!(
+            compile("message A { wrong }", None)
+                .unwrap_err()
+                .contains("meter.proto:2:")
+        );
+        let error = compile("message A {} message B {}", None).unwrap_err();
+        assert!(error.ends_with("plant.A, plant.B"), "{error}");
+    }
+}

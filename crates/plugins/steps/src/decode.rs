@@ -1,0 +1,205 @@
+//! The steps `decode` and `sparkplug_rebirth`. The formats themselves are crates of their own.
+
+use std::time::Duration;
+
+use bridge_codec_protobuf::{InvalidProto, ProtobufType};
+use bridge_codec_sparkplug::{SparkplugError, SparkplugTopic, rebirth_request};
+use bridge_config::types::{FilePath, duration, short_for};
+use bridge_core::{
+    Durability, InvalidStep, Payload, Step, StepError, StepInput, StepOutput, StepState,
+};
+use bytes::Bytes;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+/// Makes JSON of a payload in another format.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[schemars(transform = short_for("format"))]
+pub struct DecodeSettings {
+    /// The format of the payload.
+    pub format: PayloadEncoding,
+    /// For `protobuf`: the `.proto` file; the files that it imports are in its folder.
+    pub proto_file: Option<FilePath>,
+    /// For `protobuf`: the message type, if the file has several.
+    pub message: Option<String>,
+}
+
+/// The formats that `decode` reads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum PayloadEncoding {
+    /// JSON with the usual faults of small devices, such as `nan`, `1.` or a final NUL.
+    LenientJson,
+    /// CBOR.
+    Cbor,
+    /// Protobuf, with the types of `proto_file`.
+    Protobuf,
+    /// Sparkplug B; the bridge keeps the births across a restart.
+    Sparkplug,
+}
+
+/// Replaces Sparkplug data whose birth is missing with the command that asks its node for the births,
+/// and drops all other messages.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+pub struct RebirthSettings {
+    /// A node is asked at most once in this time.
+    #[schemars(transform = duration("1s", "1d"), extend("default" = "1m"))]
+    pub every: Duration,
+}
+
+/// Makes JSON of a payload in another format.
+#[derive(Debug)]
+pub struct Decode {
+    format: PayloadEncoding,
+    /// Also `None` if the file is [withheld](FilePath::is_withheld). Such a step never runs.
+    protobuf: Option<ProtobufType>,
+    digest: blake3::Hash,
+}
+
+/// Asks a Sparkplug node for its births.
+#[derive(Debug)]
+pub struct SparkplugRebirth(Duration);
+
+// === impl Decode ===
+
+impl Decode {
+    /// # Errors
+    /// `proto_file` is missing or wrong, or is set for another format.
+    pub fn new(settings: DecodeSettings) -> Result<Self, InvalidStep> {
+        let DecodeSettings {
+            format,
+            proto_file,
+            message,
+        } = settings;
+        let protobuf = match (format, proto_file) {
+            (PayloadEncoding::Protobuf, None) => {
+                return Err(InvalidStep::new(
+                    "Protobuf has no names without its types",
+                    "write { format: protobuf, proto_file: reading.proto }",
+                ));
+            }
+            (PayloadEncoding::Protobuf, Some(file)) if file.is_withheld() => None,
+            (PayloadEncoding::Protobuf, Some(file)) => Some(
+                ProtobufType::compile(&file.0, message.as_deref()).map_err(
+                    |error| match error {
+                        InvalidProto::File(_) => InvalidStep::new(error, "").in_field("proto_file"),
+                        InvalidProto::Name(_) => {
+                            InvalidStep::new("`message` is missing or wrong", error)
+                                .in_field("message")
+                        }
+                    },
+                )?,
+            ),
+            (_, None) if message.is_none() => None,
+            _ => {
+                return Err(InvalidStep::new(
+                    "`proto_file` and `message` are only for `protobuf`",
+                    "remove them",
+                ));
+            }
+        };
+        let digest = blake3::hash(
+            &protobuf
+                .as_ref()
+                .map(ProtobufType::descriptors)
+                .unwrap_or_default(),
+        );
+        Ok(Self {
+            format,
+            protobuf,
+            digest,
+        })
+    }
+}
+
+impl Step for Decode {
+    fn apply(
+        &self,
+        input: &StepInput<'_>,
+        state: &mut dyn StepState,
+    ) -> Result<StepOutput, StepError> {
+        let bytes = input.payload.bytes();
+        let json = match self.format {
+            PayloadEncoding::LenientJson => bridge_codec_json::repair(bytes)
+                .map_err(StepError::new)?
+                .into_bytes(),
+            PayloadEncoding::Cbor => bridge_codec_cbor::to_json(bytes).map_err(StepError::new)?,
+            PayloadEncoding::Protobuf => {
+                let kind = self
+                    .protobuf
+                    .as_ref()
+                    .ok_or_else(|| StepError::new("`proto_file` was not read"))?;
+                kind.to_json(bytes).map_err(StepError::new)?
+            }
+            PayloadEncoding::Sparkplug => {
+                match SparkplugTopic::parse(input.topic).map_err(StepError::new)? {
+                    Some(topic) => topic
+                        .decode(bytes, state.durable()?)
+                        .map_err(StepError::new)?,
+                    // The state of a host is JSON.
+                    None => return Ok(StepOutput::Pass),
+                }
+            }
+        };
+        Ok(StepOutput::Replace(vec![Payload::new(
+            json.into_boxed_slice(),
+        )]))
+    }
+
+    fn durability(&self) -> Durability {
+        match self.format {
+            PayloadEncoding::Sparkplug => Durability::Lookup,
+            _ => Durability::Volatile,
+        }
+    }
+
+    fn files_digest(&self) -> &[u8] {
+        self.digest.as_bytes()
+    }
+}
+
+// === impl SparkplugRebirth ===
+
+impl SparkplugRebirth {
+    /// # Errors
+    /// None; the registry needs this form.
+    pub const fn new(settings: RebirthSettings) -> Result<Self, InvalidStep> {
+        Ok(Self(settings.every))
+    }
+}
+
+impl Step for SparkplugRebirth {
+    fn apply(
+        &self,
+        input: &StepInput<'_>,
+        state: &mut dyn StepState,
+    ) -> Result<StepOutput, StepError> {
+        let Ok(Some(topic)) = SparkplugTopic::parse(input.topic) else {
+            return Ok(StepOutput::Drop);
+        };
+        match topic.decode(input.payload.bytes(), state.durable()?) {
+            Err(
+                SparkplugError::NoBirth
+                | SparkplugError::UnknownMetric(_)
+                | SparkplugError::WrongValue(_),
+            ) => {}
+            Err(SparkplugError::State(error)) => return Err(error),
+            _ => return Ok(StepOutput::Drop),
+        }
+        let node = topic.node();
+        if state
+            .recall(node.as_bytes())
+            .is_some_and(|asked| asked.age < self.0)
+        {
+            return Ok(StepOutput::Drop);
+        }
+        state.remember(node.as_bytes(), Bytes::new());
+        Ok(StepOutput::Replace(vec![Payload::new(rebirth_request(
+            input.received,
+        ))]))
+    }
+
+    fn durability(&self) -> Durability {
+        Durability::Lookup
+    }
+}

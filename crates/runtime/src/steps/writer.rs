@@ -1,0 +1,214 @@
+//! Keeps the durable state of one route in the store, as a queue of records that nobody sends.
+//!
+//! There is one way to recover. If a result is left, or another replica may have written, the writer
+//! forgets its memory, leaves the waiting messages with their source, and reads the store again, as
+//! after a crash.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{
+    Backoff, Clock, Message, MessageId, Name, Placement, PutTarget, ReadLimit, Seq, Store,
+    StoreError, StoredMessage, Topic, View,
+};
+use futures_util::future::try_join_all;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+use tracing::{error, warn};
+
+use super::durable::RouteState;
+use super::table::StateTable;
+use crate::memory::RuntimeMemory;
+use crate::settlement::SettledRun;
+
+/// The session and the topic of a record.
+const RECORD_NAME: &str = "step-state";
+const READ_LIMIT: ReadLimit = ReadLimit {
+    entries: 1_024,
+    bytes: 1 << 20,
+};
+/// How often a replica on standby looks whether it has become active.
+const STANDBY_CHECK: Duration = Duration::from_millis(100);
+/// What a record costs in the store beside its changes, in bytes.
+const RECORD_OVERHEAD: u64 = 200;
+/// A snapshot replaces the records when they are this much larger than the table.
+const COMPACTION_BYTES: u64 = 256 << 10;
+
+pub(crate) struct StateWriter {
+    pub(crate) state: Arc<RouteState>,
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) memory: Arc<RuntimeMemory>,
+    pub(crate) backoff: Backoff,
+    /// The writer writes what is left, and ends.
+    pub(crate) stop: CancellationToken,
+}
+
+/// The records that the store has.
+#[derive(Default)]
+struct StateLog {
+    records: Vec<Seq>,
+    bytes: u64,
+}
+
+impl StateWriter {
+    pub(crate) async fn run(self) {
+        while !self.stop.is_cancelled() {
+            tokio::select! {
+                biased;
+                () = self.state.outdated.notified() => {}
+                _ = self.load_and_write() => {}
+            }
+            let _turn = self.memory.steps.turn.lock();
+            self.state.is_loaded.send_replace(false);
+            *self.state.table.lock() = self.state.empty_table();
+            *self.state.waiting.lock() = None;
+            drop(std::mem::take(&mut *self.state.batch.lock()));
+        }
+    }
+
+    /// Returns when it has to stop, or to begin again.
+    async fn load_and_write(&self) -> Option<()> {
+        let load = async {
+            while !self.store.sends(&self.state.queue) {
+                sleep(STANDBY_CHECK).await;
+            }
+            self.retry(|| self.load()).await
+        };
+        let (table, mut log) = self.stop.run_until_cancelled(load).await??;
+        *self.state.table.lock() = table;
+        self.state.delete_other_steps(self.state.table.lock());
+        self.state.is_loaded.send_replace(true);
+        loop {
+            if !self.write_batch(&mut log).await? {
+                self.stop
+                    .run_until_cancelled(self.state.changed.notified())
+                    .await?;
+            }
+        }
+    }
+
+    async fn load(&self) -> Result<(StateTable, StateLog), StoreError> {
+        let (mut table, mut log) = (self.state.empty_table(), StateLog::default());
+        loop {
+            let after = log.records.last().copied();
+            let page = (self
+                .store
+                .read(&self.state.queue, View::Queue, after, READ_LIMIT))
+            .await?;
+            if page.is_empty() {
+                return Ok((table, log));
+            }
+            for entry in page {
+                log.records.push(entry.seq);
+                log.bytes += RECORD_OVERHEAD + entry.size();
+                let replayed = match entry.message {
+                    Ok(stored) => table
+                        .replay(&stored.message.payload)
+                        .map_err(|it| it.to_string()),
+                    Err(error) if error.is_transient() => return Err(error),
+                    Err(error) => Err(error.to_string()),
+                };
+                if let Err(error) = replayed {
+                    error!(
+                        event = "step_state_damaged",
+                        route = %self.state.queue.route,
+                        error,
+                        "a record of the state of the steps cannot be read; the next results may lack readings"
+                    );
+                }
+            }
+        }
+    }
+
+    /// Writes the changes so far. Returns whether there were any; `None` if they were given up.
+    async fn write_batch(&self, log: &mut StateLog) -> Option<bool> {
+        let (batch, records, is_snapshot, is_empty) = {
+            let _turn = self.memory.steps.turn.lock();
+            let mut table = self.state.table.lock();
+            let batch = std::mem::take(&mut *self.state.batch.lock());
+            if !table.has_changes() && batch.messages.is_empty() && batch.results.is_empty() {
+                return Some(false);
+            }
+            // An empty table leaves no queue behind.
+            let is_empty = table.bytes() == 0;
+            let is_snapshot = is_empty || log.bytes > table.bytes() + COMPACTION_BYTES;
+            (
+                batch,
+                table.take_records(is_snapshot),
+                is_snapshot,
+                is_empty,
+            )
+        };
+        try_join_all(batch.results).await.ok()?;
+        let mut needless = if is_snapshot {
+            std::mem::take(log).records
+        } else {
+            Vec::new()
+        };
+        for record in records {
+            log.bytes += RECORD_OVERHEAD + record.len() as u64;
+            let record = self.message_of(record)?;
+            log.records.push(self.retry(|| self.put(&record)).await?);
+        }
+        if is_empty {
+            needless.append(&mut std::mem::take(log).records);
+        }
+        if !needless.is_empty() {
+            self.store.settle(&self.state.queue, &needless);
+        }
+        let mut settled = SettledRun::default();
+        batch
+            .messages
+            .into_iter()
+            .for_each(|token| settled.push(token));
+        Some(true)
+    }
+
+    fn message_of(&self, record: Vec<u8>) -> Option<Arc<StoredMessage>> {
+        let (session, now) = (Name::parse(RECORD_NAME).ok()?, self.clock.wall());
+        let message = Message::new(Topic::parse(RECORD_NAME).ok()?, record);
+        let id = MessageId::new(now, rand::random());
+        Some(Arc::new(StoredMessage::new(id, session, now, message)))
+    }
+
+    async fn put(&self, record: &Arc<StoredMessage>) -> Result<Seq, StoreError> {
+        let binding = self.state.queue.clone();
+        let to = vec![PutTarget {
+            binding,
+            placement: Placement::Queue,
+        }];
+        let stored = self.store.put(record.clone(), to).await;
+        stored.inspect_err(|_| self.store.resume(&self.state.queue))
+    }
+
+    /// Calls the store until it succeeds. `None` after a failure during a stop.
+    async fn retry<T, F: Future<Output = Result<T, StoreError>>>(
+        &self,
+        call: impl Fn() -> F,
+    ) -> Option<T> {
+        let since = self.clock.monotonic();
+        *self.state.waiting.lock() = Some((since, None));
+        for failures in 1.. {
+            let error = match call().await {
+                Ok(result) => {
+                    *self.state.waiting.lock() = None;
+                    return Some(result);
+                }
+                Err(error) => error,
+            };
+            if failures == 1 {
+                warn!(
+                    event = "step_state_unavailable",
+                    route = %self.state.queue.route,
+                    %error,
+                    "cannot read or write the state of the steps, so the source waits; retrying"
+                );
+            }
+            *self.state.waiting.lock() = Some((since, Some(error.to_string())));
+            let delay = sleep(self.backoff.delay(failures, rand::random()));
+            self.stop.run_until_cancelled(delay).await?;
+        }
+        None
+    }
+}

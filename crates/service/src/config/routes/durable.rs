@@ -1,0 +1,74 @@
+//! The rules for steps whose state survives a restart: that state has one owner, who sees every message.
+
+use std::collections::BTreeMap;
+
+use bridge_core::Name;
+use bridge_runtime::DeliveryMode;
+use bridge_transport_kit::{ConfiguredSession, Mode};
+
+use super::PendingRoutes;
+
+impl PendingRoutes<'_> {
+    pub(in crate::config) fn check_durable_steps(
+        &self,
+        sessions: &BTreeMap<Name, ConfiguredSession>,
+        has_shared_store: bool,
+    ) {
+        let mut queues = BTreeMap::new();
+        for pending in &self.routes {
+            let route = &pending.spec;
+            let (Some(queue), Some(step)) = (
+                route.state_queue(),
+                route.durable_steps().into_iter().next(),
+            ) else {
+                continue;
+            };
+            let identity = sessions
+                .get(&route.source)
+                .and_then(|it| it.identity.as_ref());
+            let is_exclusive = identity.is_some_and(|it| it.mode == Mode::Exclusive);
+            let (why, remedy) = if route
+                .subscriptions
+                .iter()
+                .any(|it| it.filter.share_group().is_some())
+            {
+                (
+                    "with `$share`, each replica would get only some messages of a key".to_owned(),
+                    "remove `$share/<group>/`; for replicas, use `session_mode: exclusive` and `store.postgres`",
+                )
+            } else if matches!(route.mode, DeliveryMode::DirectHold { .. }) {
+                (
+                    "with `direct_hold`, its results could not wait for the destination".to_owned(),
+                    "remove `delivery`",
+                )
+            } else if is_exclusive && !has_shared_store {
+                (
+                    "after a failover, that state would stay on the disk of the other replica"
+                        .to_owned(),
+                    "use `store.postgres` in place of `lease`",
+                )
+            } else if has_shared_store && !is_exclusive {
+                (
+                    "the replicas of `store.postgres` would each have a part of it".to_owned(),
+                    "read from an MQTT session with `session_mode: exclusive`",
+                )
+            } else if let Some(other) = queues.insert(queue, &route.name) {
+                (
+                    format!(
+                        "it would share that state with the route `{other}`, because of the `id` of their first bindings"
+                    ),
+                    "list a binding first whose `id` has no other route",
+                )
+            } else {
+                continue;
+            };
+            let own = pending.source.root().at("routes").at(route.name.as_str());
+            let owner = step
+                .binding
+                .and_then(|at| pending.bindings.get(at))
+                .unwrap_or(&own);
+            let message = format!("this step keeps state across restarts, and {why}");
+            owner.at("steps").item(step.index).error(message, remedy);
+        }
+    }
+}
