@@ -972,7 +972,7 @@ paths:
           type: string
       - name: state
         in: query
-        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered` or `dropped`."
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
         required: false
         schema:
           type: string
@@ -1929,6 +1929,13 @@ components:
         - payload
         - properties
         properties:
+          emitted_by:
+            type:
+            - string
+            - "null"
+            description: >-
+              Set for a result of a step such as `aggregate`. A redrive runs only the steps
+              behind that one.
           payload:
             type: string
             description: The payload in base64.
@@ -1947,6 +1954,11 @@ components:
             description: |-
               `before_steps` if a redrive runs the steps, `invalid_bundle` for a bundle that could not be
               unpacked. Absent if the message can be sent as it is.
+          time:
+            type:
+            - string
+            - "null"
+            description: The reading's own time, if a step has named it.
       description: One dead letter with its payload.
     DeadLetterGroupList:
       type: object
@@ -3291,7 +3303,7 @@ components:
           type:
           - string
           - "null"
-          description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered` or `dropped`."
+          description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
         text:
           type:
           - string
@@ -3474,7 +3486,7 @@ components:
           description: The session that received it.
         state:
           type: string
-          description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered` or `dropped`."
+          description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
         took_microseconds:
           type:
           - integer
@@ -4308,13 +4320,14 @@ components:
       required:
       - step
       - dropped
+      - merged
       - added
       - failed
       properties:
         added:
           type: integer
           format: int64
-          description: How many more messages it has made than it got.
+          description: The further parts of splits, and the results that it has emitted.
           minimum: 0
         dropped:
           type: integer
@@ -4325,6 +4338,11 @@ components:
           type: integer
           format: int64
           description: The messages that it has failed on; they became dead letters.
+          minimum: 0
+        merged:
+          type: integer
+          format: int64
+          description: The messages that it has made a part of a result.
           minimum: 0
         step:
           type: string

@@ -10,9 +10,8 @@ routes:
   readings:
     from: { session: devices, topics: ["+/sensor/+/state", "+/binary_sensor/+/state"], retained_replays: skip }
     steps:
-      - decode: lenient_json      # a sensor without a value sends nan, which becomes null
+      - filter: '$text | test("^(ON|OFF|-?[0-9]+([.][0-9]+)?)$")'      # not nan, and no text sensor
       - transform: '{device: $levels[0], name: $levels[2], value: (if . == "ON" then 1 elif . == "OFF" then 0 end)}'
-      - filter: '.value | type == "number"'
     bindings:
       latest:
         session: database

@@ -11,7 +11,7 @@ routes:
     from: { session: devices, topics: ["spBv1.0/#"], except: ["spBv1.0/STATE/#", "spBv1.0/+/NCMD/#", "spBv1.0/+/DCMD/#"] }
     steps:
       - decode: sparkplug
-      - transform: '[.metrics[] | select(.name != "bdSeq" and (.value | type) == "number")]'
+      - transform: '[.metrics[] | select(.name != "bdSeq") | .value |= (if . == true then 1 elif . == false then 0 end) | select(.value | type == "number")]'
       - filter: 'length > 0'
       - split: '.[] | {device: ([$levels[1, 3, 4] | values] | join("/")), name, value, timestamp}'
       - time: '.timestamp // $received'

@@ -11,7 +11,9 @@ routes:
     from: { session: devices, topics: ["tele/+/SENSOR"] }
     steps:
       - decode: lenient_json                            # some sensors print nan
-      - time: { from: .Time, zone: Europe/Berlin }      # the zone that is set in the device
+      # Write the zone that is set in the device. Until its clock is set, a device says 1970.
+      - time: { from: '(.Time | select(. > "2000")) // $received', zone: Europe/Berlin }
+      - transform: 'walk(if IN(true, "ON") then 1 elif IN(false, "OFF") then 0 end)'
       - filter: 'any(.. | numbers; true)'
       - split: 'paths(numbers) as $p | {device: $levels[1], name: ($p | join("_")), value: getpath($p)}'
     bindings:

@@ -10,12 +10,14 @@ routes:
   readings:
     from: { session: devices, topics: ["v3/+/devices/+/up"], qos: 0 }
     steps:
-      - filter: 'any(.uplink_message.decoded_payload | .. | numbers; true)'     # the application needs a payload formatter
+      - filter: '.uplink_message.decoded_payload | type == "object"'     # the application needs a payload formatter
       - time: .received_at
-      - split: |
-          .end_device_ids.device_id as $device
-          | .uplink_message | .decoded_payload + {rssi: ([.rx_metadata[]?.rssi] | max)}
-          | paths(numbers) as $p | {$device, name: ($p | join("_")), value: getpath($p)}
+      # Many formatters give numbers as strings.
+      - transform: |
+          .uplink_message | .decoded_payload + {rssi: ([.rx_metadata[]?.rssi] | max)}
+          | walk(if . == true then 1 elif . == false then 0 else (tonumber? // .) end)
+      - filter: 'any(.. | numbers; true)'
+      - split: 'paths(numbers) as $p | {device: $levels[3], name: ($p | join("_")), value: getpath($p)}'
     bindings:
       latest:
         session: database

@@ -11,10 +11,11 @@ routes:
     from: { session: devices, topics: ["zigbee2mqtt/#"], except: ["zigbee2mqtt/bridge/#"], retained_replays: skip }
     steps:
       - filter: '$topic | test("/(availability|action)$|/(set|get)(/|$)") | not'    # these are no readings
+      - filter: '$text | startswith("{")'
       - time: '.last_seen // $received'
-      - transform: 'del(.last_seen) | map_values(if IN(true, "ON") then 1 elif IN(false, "OFF") then 0 else numbers end)'
-      - filter: 'length > 0'
-      - split: 'to_entries[] | {device: ($levels[1:] | join("/")), name: .key, value}'
+      - transform: 'del(.last_seen, .update, .device) | walk(if IN(true, "ON") then 1 elif IN(false, "OFF") then 0 end)'
+      - filter: 'any(.. | numbers; true)'
+      - split: 'paths(numbers) as $p | {device: ($levels[1:] | join("/")), name: ($p | join("_")), value: getpath($p)}'
     bindings:
       latest:
         session: database

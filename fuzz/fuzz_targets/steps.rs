@@ -4,7 +4,7 @@
 
 use std::cell::Cell;
 
-use bridge_core::{ArrivalKind, Payload, Remembered, Step, StepInput, StepOutput, StepState, Timestamp, Topic, UserProperties};
+use bridge_core::{StepArrivalKind, Payload, Remembered, Step, StepInput, StepOutput, StepState, Timestamp, Topic, UserProperties};
 use bridge_config::types::Expression;
 use bridge_steps::{OnChange, OnChangeSettings, Split};
 use bytes::Bytes;
@@ -44,7 +44,7 @@ libfuzzer_sys::fuzz_target!(|input: &[u8]| {
             topic: &topic,
             headers: &UserProperties::default(),
             received: Timestamp::from_millis(1_800_000_000_123),
-arrival: ArrivalKind::First,
+arrival: StepArrivalKind::First,
             payload,
             work: &work,
         };

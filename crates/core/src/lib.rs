@@ -74,7 +74,7 @@ pub use source::{
 };
 pub use state::{MemoryState, StateStore};
 pub use step::{
-    ArrivalKind, Durability, DurableState, InvalidStep, Payload, Remembered, Step, StepError,
+    Durability, DurableState, InvalidStep, Payload, Remembered, Step, StepArrivalKind, StepError,
     StepId, StepInput, StepOutput, StepState,
 };
 pub use store::selector::DeadLetterSelector;

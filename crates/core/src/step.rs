@@ -41,6 +41,12 @@ pub trait Step: Send + Sync + fmt::Debug {
         Durability::Volatile
     }
 
+    /// Tells its durable state from that of other steps of its kind in one list. If this text changes, the
+    /// step begins with an empty state.
+    fn state_name(&self) -> &str {
+        Default::default()
+    }
+
     /// The timer of `key` has expired, at the time `now`. The key has no timer any more.
     ///
     /// # Errors
@@ -66,20 +72,22 @@ pub trait Step: Send + Sync + fmt::Debug {
 pub enum Durability {
     /// Nothing.
     Volatile,
-    /// What it makes its results of, such as the sums of a window. A resend begins without it.
+    /// State for results, such as sums. A resend begins without it. The step sends results in place of its
+    /// messages, so it also drops the clearing of a retained value.
     Results,
-    /// What it needs to read later messages, such as their names and types. A resend gets a copy.
+    /// State for reading later messages, such as their names and types. A resend gets a copy.
     Lookup,
 }
 
 /// How a message has come to the steps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ArrivalKind {
+pub enum StepArrivalKind {
     /// For the first time.
     First,
-    /// The steps may have seen it before: it is a redelivery, or a retained value that a subscription
-    /// has caused.
+    /// The source delivers it again, so the steps may have seen it.
     Repeated,
+    /// It is a retained value that a subscription has caused, and may be of any age.
+    Replayed,
     /// An operator has redriven or injected it, for one binding. It is out of order, so its changes of
     /// the [`DurableState`] and its emitted results are discarded.
     Redriven,
@@ -94,8 +102,8 @@ pub struct StepInput<'a> {
     pub headers: &'a UserProperties,
     /// When the bridge received the message.
     pub received: Timestamp,
-    /// How it has come.
-    pub arrival: ArrivalKind,
+    /// Whether it is new, repeated or redriven.
+    pub arrival: StepArrivalKind,
     /// The payload, as the step before has left it.
     pub payload: &'a Payload,
     /// The work that all steps have spent on the received message, also on the other parts of a
@@ -151,12 +159,11 @@ pub trait StepState {
 /// What one step keeps across restarts, by key. Nothing is forgotten unless the step deletes it.
 ///
 /// ```text
-///  message ─► apply ─► emitted results settle ─► changes are on disk ─► source is acknowledged
+///  message ─► apply ─► changes and unsettled results are on disk ─► source is acknowledged
 /// ```
 ///
 /// The changes and the results of one message take effect together, and not at all if the step fails
-/// on one of its parts. After a crash the source delivers the message again, so a result may be
-/// emitted twice.
+/// on one of its parts. After a crash, a result may be sent twice.
 pub trait DurableState {
     /// What the step has saved last under `key`. It may be from a step with other settings.
     fn load(&self, key: &[u8]) -> Option<Bytes>;
@@ -174,8 +181,7 @@ pub trait DurableState {
     /// Deletes `key` and its timer.
     fn delete(&mut self, key: &[u8]);
 
-    /// An id for a result. It depends only on the route, the step, `name` and `time`, which should not
-    /// be in the future.
+    /// An id for a result. It depends only on the route, the step, `name` and `time`.
     fn result_id(&self, name: &[u8], time: Timestamp) -> MessageId;
 
     /// Sends a new message through the later steps. It has QoS 1, no headers, and the topic of the
@@ -357,11 +363,11 @@ impl StepId {
         self.of_binding
     }
 
-    /// The id at another position. Steps of one kind and list differ in nothing else.
-    #[must_use]
-    pub const fn at(mut self, position: u8) -> Self {
-        self.position = position;
-        self
+    /// The name of its kind.
+    pub fn kind(&self) -> &str {
+        str::from_utf8(&self.kind)
+            .unwrap_or_default()
+            .trim_end_matches('\0')
     }
 
     /// Reads the text that `Display` writes.
@@ -376,9 +382,7 @@ impl StepId {
 impl fmt::Display for StepId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let owner = if self.of_binding { "binding" } else { "route" };
-        let kind = String::from_utf8_lossy(&self.kind);
-        let kind = kind.trim_end_matches('\0');
-        write!(f, "{owner}.{}.{kind}", self.position)
+        write!(f, "{owner}.{}.{}", self.position, self.kind())
     }
 }
 

@@ -239,7 +239,7 @@ pub struct OriginalRef {
     /// The reading's own time, if a step has named it.
     pub time: Option<Timestamp>,
     /// Set if a step has emitted the message, so that it has no single original; `id` is then the id of
-    /// that result. The position counts only the steps of this kind, so it outlasts most edits.
+    /// that result. It names the state of the step and has the position 0, so it outlasts an edit.
     pub emitted_by: Option<StepId>,
 }
 

@@ -13,9 +13,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    ArrivalKind, Backoff, Clock, Delivery, DeliveryStore, DiscardReason, DiscardedMessage,
-    FilterTrie, MarkOwnedError, Message, MessageId, MessageIds, Name, ReadLimit, Source,
-    SourceWindow, StoredMessage, Subscription, Topic, TopicFilter, UnsettledMessages,
+    Backoff, Clock, Delivery, DeliveryStore, DiscardReason, DiscardedMessage, FilterTrie,
+    MarkOwnedError, Message, MessageId, MessageIds, Name, ReadLimit, Source, SourceWindow,
+    StepArrivalKind, StoredMessage, Subscription, Topic, TopicFilter, UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use parking_lot::{RwLock, RwLockReadGuard};
@@ -495,14 +495,13 @@ impl Intake {
         if let Some((session, kind)) = archived_as {
             self.trail.archive().keep(&stored, session, kind);
         }
-        if routes.has_steps && bindings.iter().any(|binding| binding.steps().is_some()) {
-            let is_repeated = delivery.redelivered || delivery.replay.is_some();
+        if routes.has_steps && bindings.iter().any(|it| routes.steps_of(it).is_some()) {
             let arrival = StepArrival {
                 stored: &stored,
-                kind: if is_repeated {
-                    ArrivalKind::Repeated
-                } else {
-                    ArrivalKind::First
+                kind: match (&delivery.replay, delivery.redelivered) {
+                    (Some(_), _) => StepArrivalKind::Replayed,
+                    (None, true) => StepArrivalKind::Repeated,
+                    (None, false) => StepArrivalKind::First,
                 },
                 is_requested: delivery.replay.is_some_and(|it| it.bindings.is_some()),
                 urgency: &urgency,

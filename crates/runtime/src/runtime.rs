@@ -110,6 +110,8 @@ pub struct Runtime {
     state_writers: BTreeMap<BindingKey, DropGuard>,
     intakes: JoinSet<Name>,
     workers: JoinSet<()>,
+    /// The tasks of `state_writers`. They end after the workers, which settle their results.
+    state_tasks: JoinSet<()>,
     stop_intake: IntakeStop,
     stop_workers: CancellationToken,
 }
@@ -156,6 +158,7 @@ impl Runtime {
             state_writers: BTreeMap::new(),
             intakes: JoinSet::new(),
             workers: JoinSet::new(),
+            state_tasks: JoinSet::new(),
             stop_intake: IntakeStop::default(),
             stop_workers: CancellationToken::new(),
         };
@@ -199,6 +202,9 @@ impl Runtime {
                     Err(failure) => return RuntimeFailure::Task(failure),
                 },
                 Some(ended) = self.workers.join_next() => if let Err(failure) = ended {
+                    return RuntimeFailure::Task(failure);
+                },
+                Some(ended) = self.state_tasks.join_next() => if let Err(failure) = ended {
                     return RuntimeFailure::Task(failure);
                 },
                 else => std::future::pending().await,
@@ -251,7 +257,11 @@ impl Runtime {
         }
         // Do not wait for a disk that does not answer. The sources still have the messages that it
         // did not store.
-        let flush = tokio::time::timeout(FLUSH_TIMEOUT, self.store.flush());
+        self.state_writers.clear();
+        let flush = tokio::time::timeout(FLUSH_TIMEOUT, async {
+            while self.state_tasks.join_next().await.is_some() {}
+            self.store.flush().await
+        });
         let flushed = flush.await.unwrap_or(Err(StoreError::Unanswered {
             after: FLUSH_TIMEOUT,
         }));

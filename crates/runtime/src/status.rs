@@ -183,10 +183,9 @@ impl StatusReader {
             ));
             status.orphans.insert(name, usage);
         }
-        let states = topology.states.iter();
-        symptoms.extend(
-            states.filter_map(|(route, state)| diagnosis::step_state(route, state, now.monotonic)),
-        );
+        for (route, state) in &topology.states {
+            symptoms.extend(diagnosis::step_state(route, state, now.monotonic));
+        }
         symptoms.extend(retired::check(&topology, &service, &mut status));
         symptoms.extend(topology.unrouted.symptoms());
         symptoms.extend(crate::reconcile::restore::unrecognised_replays(&topology));

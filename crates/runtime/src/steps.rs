@@ -2,6 +2,7 @@
 //! `docs/adr/0048-steps-run-before-the-store.md`.
 
 mod durable;
+mod result;
 mod state;
 mod table;
 mod trial;
@@ -14,15 +15,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    ArrivalKind, BindingKey, Durability, Message, MessageId, MessageStage, Name, OriginalRef,
-    Payload, PayloadFormat, QoS, Step, StepError, StepId, StepInput, StepOutput, StoredMessage,
-    Timestamp, Topic,
+    Durability, MessageId, MessageStage, Name, OriginalRef, Payload, PayloadFormat, Step,
+    StepArrivalKind, StepError, StepId, StepInput, StepOutput, StoredMessage, Timestamp, Topic,
 };
 use bridge_trail::{DropPolicy, MessageOutcome};
 use tracing::error;
 
 pub(crate) use self::durable::RouteState;
 use self::durable::StateTransaction;
+pub(crate) use self::result::EmittedResult;
 pub(crate) use self::state::{PendingMessage, StateAccess, StepMemory};
 pub use self::trial::{StepResult, StepTrial};
 pub(crate) use self::writer::StateWriter;
@@ -81,14 +82,6 @@ pub(crate) struct RouteSteps {
     pub(crate) state: Option<Arc<RouteState>>,
 }
 
-/// A new message of a durable step.
-pub(crate) struct EmittedResult {
-    pub(crate) stored: StoredMessage,
-    pub(crate) state: Arc<RouteState>,
-    /// The queue of the binding of the step; `None` for a step of the route.
-    pub(crate) queue: Option<BindingKey>,
-}
-
 /// The steps that the messages of one binding go through.
 #[derive(Debug, Clone)]
 pub(crate) struct BindingSteps {
@@ -105,7 +98,7 @@ pub(crate) struct StepPass<'a> {
     pub(crate) unchanged: StepRun,
     /// The results of the steps of each route, by its generation.
     routes: Vec<(u64, StepRun)>,
-    arrival: ArrivalKind,
+    arrival: StepArrivalKind,
     /// The durable states that the message has changed.
     pub(crate) changed: Vec<Arc<RouteState>>,
     pub(crate) emitted: Vec<EmittedResult>,
@@ -140,7 +133,7 @@ impl StepRun {
     fn apply(
         &mut self,
         step: &dyn Step,
-        (stored, arrival): (&StoredMessage, ArrivalKind),
+        (stored, arrival): (&StoredMessage, StepArrivalKind),
         state: &mut StateAccess<'_>,
         counts: &mut StepCounts,
     ) -> Result<(), StepError> {
@@ -164,7 +157,7 @@ impl StepRun {
             match output {
                 StepOutput::Pass => next.push(payload.clone()),
                 StepOutput::Drop => counts.dropped += 1,
-                StepOutput::Merge(_) if arrival == ArrivalKind::Redriven => {
+                StepOutput::Merge(_) if arrival == StepArrivalKind::Redriven => {
                     return Err(StepError::new("a redriven message cannot be merged"));
                 }
                 StepOutput::Merge(result) => {
@@ -272,7 +265,9 @@ impl RouteSteps {
 
     fn of(spec: RouteSpec, state: Option<Arc<RouteState>>) -> Self {
         let (durable, generation) = (spec.durable_steps(), rand::random());
-        state.as_ref().inspect(|state| state.set_steps(&durable));
+        state
+            .as_ref()
+            .inspect(|state| state.set_steps(&spec, &durable));
         Self {
             spec,
             generation,
@@ -287,18 +282,9 @@ impl RouteSteps {
         let state = self.state.as_ref()?;
         let (key, topic) = state.table.lock().expire(until)?;
         state.changed.notify_one();
-        let is_fed = |at| {
-            self.spec
-                .bindings
-                .get(at)
-                .is_some_and(|it| self.spec.feeds(it))
-        };
-        let mut fed = self
-            .durable
-            .iter()
-            .filter(|step| step.binding.is_none_or(is_fed));
+        let mut steps = self.durable.iter();
         let Some((step, key)) =
-            fed.find_map(|step| Some((step, key.strip_prefix(&step.name[..])?)))
+            steps.find_map(|step| Some((step, key.strip_prefix(&step.name[..])?)))
         else {
             return Some(Vec::new());
         };
@@ -319,25 +305,12 @@ impl RouteSteps {
         &self,
         state: &Arc<RouteState>,
         step: &DurableStep,
-        (id, payload): (MessageId, Payload),
-        (session, topic, now): (&Name, &Topic, Timestamp),
+        result: (MessageId, Payload),
+        origin: (&Name, &Topic, Timestamp),
     ) -> EmittedResult {
-        let mut message = Message::new(topic.clone(), payload.bytes().clone());
-        message.qos = QoS::AtLeastOnce;
-        let original = OriginalRef {
-            time: payload.time,
-            emitted_by: Some(step.stable_id),
-            ..OriginalRef::of(id)
-        };
         let binding = step.binding.and_then(|at| self.spec.bindings.get(at));
-        EmittedResult {
-            stored: StoredMessage {
-                original: Some(Arc::new(original)),
-                ..StoredMessage::new(id, session.clone(), now, message)
-            },
-            state: state.clone(),
-            queue: binding.map(|it| it.queue_key.clone()),
-        }
+        let queue = binding.map(|it| it.queue_key.clone());
+        EmittedResult::new((state, queue, step.stable_id), result, origin)
     }
 }
 
@@ -348,7 +321,7 @@ impl<'a> StepPass<'a> {
         stored: &'a StoredMessage,
         memory: &'a StepMemory,
         now: Duration,
-        arrival: ArrivalKind,
+        arrival: StepArrivalKind,
     ) -> Self {
         let mut state = StateAccess::new(memory, &stored.message.topic, now);
         state.is_retained = stored.message.retain;
@@ -420,7 +393,7 @@ impl<'a> StepPass<'a> {
                     );
                     return run;
                 };
-                let added = (self.arrival != ArrivalKind::Redriven).into();
+                let added = (self.arrival != StepArrivalKind::Redriven).into();
                 run.counts.push(StepCounts {
                     added,
                     ..StepCounts::new(emitter.spec.id)
@@ -453,7 +426,9 @@ impl<'a> StepPass<'a> {
             }
             run.counts
                 .extend((counts != StepCounts::new(spec.id)).then_some(counts));
-            if let Some((state, step)) = durable.filter(|_| self.arrival != ArrivalKind::Redriven) {
+            if let Some((state, step)) =
+                durable.filter(|_| self.arrival != StepArrivalKind::Redriven)
+            {
                 self.commit(route, state, step);
             }
         }
@@ -463,7 +438,10 @@ impl<'a> StepPass<'a> {
     fn commit(&mut self, route: &RouteSteps, state: &Arc<RouteState>, step: &DurableStep) {
         let committed = self.state.transaction.take().map(StateTransaction::commit);
         let ((is_changed, results), stored) = (committed.unwrap_or_default(), self.stored);
-        if is_changed && !self.changed.iter().any(|known| Arc::ptr_eq(known, state)) {
+        // A repeat may change nothing only because its first copy has, which may not be written yet.
+        if (is_changed || self.arrival != StepArrivalKind::First)
+            && !self.changed.iter().any(|known| Arc::ptr_eq(known, state))
+        {
             self.changed.push(state.clone());
         }
         let origin = (&stored.session, &stored.message.topic, stored.received);

@@ -45,10 +45,14 @@ impl TrailQuery {
         is(&self.route, &binding.route) && is(&self.binding, &binding.binding)
     }
 
-    /// Whether the query matches a message that has this id, and was made from `earlier` ones: its
-    /// cause and its original.
-    pub fn matches_message(&self, id: MessageId, earlier: [Option<MessageId>; 2]) -> bool {
-        let received = id.created_at();
+    /// Whether the query matches a message that has this id, arrived at `received`, and was made from
+    /// `earlier` ones: its cause and its original.
+    pub fn matches_message(
+        &self,
+        id: MessageId,
+        received: Timestamp,
+        earlier: [Option<MessageId>; 2],
+    ) -> bool {
         let is_wanted = |id| self.ids.contains(&id);
         (self.ids.is_empty() || is_wanted(id) || earlier.into_iter().flatten().any(is_wanted))
             && self.since.is_none_or(|since| received >= since)
@@ -88,8 +92,11 @@ impl TrailQuery {
     }
 
     pub(crate) fn matches(&self, record: &TrailRecord) -> bool {
-        self.matches_message(record.id, [record.cause, record.original])
-            && self.matches_key(record.key.as_deref())
+        self.matches_message(
+            record.id,
+            record.received(),
+            [record.cause, record.original],
+        ) && self.matches_key(record.key.as_deref())
             && self.digest.is_none_or(|digest| digest == record.digest)
             && self.end.is_none_or(|end| end == record.outcome.end())
     }

@@ -17,7 +17,8 @@ pub struct TrailRecord {
     pub id: MessageId,
     /// The id that the message had as a dead letter, or in the archive if it was resent.
     pub cause: Option<MessageId>,
-    /// The id of the received message that it was made from, if that is another id.
+    /// The id of the received message that it was made from, if that is another id. A result that a step has
+    /// emitted has its own id here.
     pub original: Option<MessageId>,
     /// Whether a resend has made it.
     pub is_resent: bool,
@@ -52,7 +53,10 @@ impl TrailRecord {
         Self {
             id: stored.id,
             cause: stored.cause.map(|cause| cause.id),
-            original: stored.original_id().filter(|id| *id != stored.id),
+            original: match (stored.emitted_by(), stored.cause) {
+                (Some(_), None) => Some(stored.id),
+                _ => stored.original_id().filter(|id| *id != stored.id),
+            },
             is_resent: original.is_some_and(|it| it.is_resent),
             message_path: MessagePath {
                 binding: Some(binding),
@@ -70,9 +74,18 @@ impl TrailRecord {
         }
     }
 
-    /// When the bridge received the message.
+    /// Whether a step has emitted the message. Then its id has the time of a device.
+    pub fn is_emitted(&self) -> bool {
+        self.original == Some(self.id)
+    }
+
+    /// When the bridge received or emitted the message.
     pub fn received(&self) -> Timestamp {
-        self.id.created_at()
+        if !self.is_emitted() {
+            return self.id.created_at();
+        }
+        let took = u64::try_from(self.took.as_millis()).unwrap_or(u64::MAX);
+        Timestamp::from_millis(self.ended.as_millis().saturating_sub(took))
     }
 }
 

@@ -382,7 +382,15 @@ impl Source for MqttReader {
     }
 
     fn round_trip(&self) -> BoxFuture<'_, ()> {
-        Box::pin(self.shared.acks.line.round_trip())
+        Box::pin(async {
+            let line = &self.shared.acks.line;
+            let count = line.ping();
+            // At the end of a connection nothing is in transit, and the next one counts from 0.
+            line.until(|client| {
+                client.is_confirmed() || !client.pings().contains(&count.saturating_sub(1))
+            })
+            .await;
+        })
     }
 
     fn outage(&self) -> Option<Outage> {

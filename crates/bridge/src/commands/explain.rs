@@ -23,7 +23,7 @@ use bridge_transport_kit::SessionInfo;
 use clap::Args;
 use serde_json::{Value, json};
 
-use self::steps::{StepOutcome, TrialRun};
+use self::steps::{ExplainedStep, SingleTrial};
 use crate::args::ConfigArgs;
 use crate::{exit, output};
 
@@ -136,7 +136,7 @@ struct BindingMatch<'a> {
     /// The parameters, and the headers that the binding adds.
     parameters: Vec<(String, String)>,
     headers: Vec<(String, String)>,
-    steps: Vec<StepOutcome>,
+    steps: Vec<ExplainedStep>,
     /// Like `topic`, for the further results of the steps.
     further: Vec<Result<Topic, String>>,
 }
@@ -385,7 +385,7 @@ impl<'a> Explanation<'a> {
                                 CatchUpOrder::LiveFirst => "live_first",
                             },
                         },
-                        "steps": steps.iter().map(StepOutcome::to_json).collect::<Value>(),
+                        "steps": steps.iter().map(ExplainedStep::to_json).collect::<Value>(),
                         "max_hops": binding.max_hops,
                         "response_topics": response_topics(binding)
                             .map(|(from, to, back)| json!({ "from": from, "to": to, "route": back.as_str() }))
@@ -484,7 +484,7 @@ impl<'a> BindingMatch<'a> {
         topic: &Topic,
         message: Option<&(Message, Timestamp)>,
     ) -> Self {
-        let run = message.map(|message| TrialRun::of(route, binding, usize::MAX, message));
+        let run = message.map(|message| SingleTrial::of(route, binding, usize::MAX, message));
         let results: Vec<_> = run
             .iter()
             .flat_map(|run| run.results.iter().flatten())
@@ -515,7 +515,7 @@ impl<'a> BindingMatch<'a> {
         let envelope = &binding.envelope;
         Self {
             binding,
-            steps: StepOutcome::all(route, binding, message),
+            steps: ExplainedStep::all(route, binding, message),
             topic: (topics.next()).unwrap_or_else(|| {
                 binding
                     .topic

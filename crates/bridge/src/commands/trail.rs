@@ -149,7 +149,10 @@ impl<'a> From<&'a TrailRecord> for ExportRow<'a> {
             payload_b3sum_start: (record.digest != PayloadDigest::default())
                 .then(|| record.digest.to_string()),
             key: record.key.as_deref().unwrap_or_default().into(),
-            original_id: record.original.map(|id| id.to_string()),
+            original_id: record
+                .original
+                .filter(|_| !record.is_emitted())
+                .map(|id| id.to_string()),
             resent: record.is_resent,
         }
     }

@@ -6,7 +6,7 @@ use crate::{bridge, folder_with, said};
 
 /// The output of `check` for a route with `fields`, and a binding with `binding`.
 fn check(fields: &str, binding: &str, test: &str) -> String {
-    let text = format!(
+    let file = format!(
         r##"bridge: {{ id: plant-7 }}
 data_dir: /var/lib/bridge
 sessions:
@@ -21,15 +21,15 @@ tests:
   case:
 {test}"##
     );
-    let text = if binding.contains("path:") {
-        text.replace(
+    let file = if binding.contains("path:") {
+        file.replace(
             r#"mqtt://localhost:1884", client_id: plant-7-up"#,
             r#"http://localhost""#,
         )
     } else {
-        text
+        file
     };
-    let folder = folder_with(&text);
+    let folder = folder_with(&file);
     let proto = "syntax = \"proto3\"; message Reading { sint32 t = 1; uint64 total = 2; }";
     std::fs::write(folder.path().join("r.proto"), proto).unwrap();
     std::fs::write(folder.path().join("r.json"), r#"{"required": ["t"]}"#).unwrap();
@@ -86,6 +86,11 @@ fn a_payload_is_parsed_only_if_an_expression_reads_it() {
         r#"transform: 'if ($text | startswith("[INFO]")) then {log: $text[7:]} end'"#,
         &ODD[1..3],
         &[r#"'{"log":"up"}'"#, "step_failed"],
+    );
+    gives(
+        "transform: '$bytes as [$first] | reduce $bytes[] as $byte ($first; . + $byte)'",
+        &ODD[..1],
+        &["511"],
     );
     gives("transform: 'try .t catch 0'", &ODD[..1], &["step_failed"]);
 }
@@ -337,6 +342,22 @@ fn an_alarm_with_a_duration_gives_the_same_changes_live_and_in_a_backlog() {
 }
 
 #[test]
+fn an_older_reading_changes_no_alarm_unless_the_clock_was_far_ahead() {
+    let messages = [
+        "[1767225660, 9]",
+        "[1767225600, 0]",
+        "[4e9, 0]",
+        "[1767225670, 9]",
+    ]
+    .map(|it| format!("payload: '{it}'"));
+    gives(
+        "time: '.[0]', alarm: { raise: '.[1] > 1' }, transform: .state",
+        &messages.each_ref().map(String::as_str),
+        &["raised", "cleared", "raised"],
+    );
+}
+
+#[test]
 fn an_alarm_can_watch_averages() {
     let steps = "aggregate: { every: 1m, value: . }, alarm: { raise: .mean > 50 }, transform: .reading.mean";
     gives(
@@ -376,6 +397,11 @@ fn no_name_and_no_value_can_break_a_line_for_influxdb() {
 fn check_refuses_a_durable_step_where_its_state_would_have_no_single_owner() {
     let recipe = include_str!("../../../../config/averages.yaml");
     for (right, wrong, words) in [
+        (
+            "      - transform:",
+            "      - aggregate: { every: 1h, value: .mean }\n      - transform:",
+            "the same state",
+        ),
         ("\"sensors/+\"", "\"$share/g/sensors/+\"", "with `$share`"),
         (
             "    steps:",

@@ -39,6 +39,73 @@ async fn until_merged(line: &Line, count: u64) {
 }
 
 #[tokio::test]
+async fn i07_a_full_queue_and_a_stop_lose_neither_a_result_nor_a_reading_of_qos_0() {
+    let mut line =
+        Line::start(|config| config.route(AVERAGES).binding("queue: { max_entries: 1 }")).await;
+    let mut receiver = line.subscriber().await;
+    output(&line.installation, "bindings pause all/out").await;
+    let mut device = RawClient::connect(line.source.port(), "device")
+        .await
+        .unwrap();
+    for (seconds, value) in [(0, 1), (60, 2), (120, 3), (180, 4), (181, 6)] {
+        device
+            .publish(reading(seconds, value).qos(0))
+            .await
+            .unwrap();
+    }
+    wait_for("the readings are merged", TIMEOUT, async || {
+        (line
+            .bridge
+            .metrics()
+            .await
+            .whole("bridge_step_merged_total", &[])
+            == Some(5))
+        .then_some(())
+    })
+    .await;
+    line.bridge.sigterm();
+    assert!(line.bridge.wait().await.success());
+
+    let _bridge = line.installation.bridge(BRIDGE).start().await;
+    output(&line.installation, "bindings resume all/out").await;
+    line.publish([reading(240, 0)]).await;
+    for (count, mean) in [(1, 1), (1, 2), (1, 3), (2, 5)] {
+        assert_eq!(
+            next(&mut receiver).await,
+            json!({ "n": count, "mean": mean })
+        );
+    }
+}
+
+#[tokio::test]
+async fn only_a_source_that_is_held_up_stops_the_timers() {
+    let line = Line::start(|config| {
+        config
+            .topics(&["t/#"])
+            .route("steps: [alarm: { silent_after: 3s }]")
+    })
+    .await;
+    let held = "routes:\n  held: { from: { session: plant, topics: [h] }, bindings: { out: { session: cloud, queue: { max_entries: 1 } } } }\n";
+    let place = &line.installation;
+    place.edit(|text| text.replace("routes:\n", held));
+    output(place, "reload").await;
+    output(place, "bindings pause held/out").await;
+    let mut receiver = line.subscriber().await;
+    let held = |count| vec![RawPublish::new("h", "1"); count];
+    line.publish(held(3).into_iter().chain([reading(0, 1)]))
+        .await;
+    assert_eq!(change(&mut receiver).await, "t/a silence raised");
+
+    line.publish([reading(1, 1)].into_iter().chain(held(20)))
+        .await;
+    assert_eq!(change(&mut receiver).await, "t/a silence cleared");
+    assert!(
+        receiver.recv(Duration::from_secs(5)).await.is_err(),
+        "the window may be full"
+    );
+}
+
+#[tokio::test]
 async fn i07_a_kill_causes_no_second_alarm_and_no_false_all_clear() {
     let mut line = Line::start(|config| config.route("steps: [alarm: { raise: .v > 80 }]")).await;
     let mut receiver = line.subscriber().await;
@@ -169,13 +236,13 @@ async fn i33_an_open_window_outlasts_a_rename_and_is_a_condition_when_its_step_i
         .edit(|text| text.replace("steps: [", "x-steps: ["));
     assert_says(
         &command(&line.installation, &["reload"]).await.all(),
-        &["would lose its open windows", "removed: [all/steps]"],
+        &["would lose its state", "removed: [all/steps]"],
     );
     line.bridge.kill().await;
     let _bridge = line.installation.bridge(BRIDGE).start().await;
     assert_says(
         &command(&line.installation, &["status"]).await.all(),
-        &["all/steps has the open windows"],
+        &["all/steps has the state of steps"],
     );
     let moved = command(
         &line.installation,
@@ -191,9 +258,30 @@ async fn i33_an_open_window_outlasts_a_rename_and_is_a_condition_when_its_step_i
     .await;
     assert_says(&moved.all(), &["the state of steps"]);
 
-    line.installation
-        .edit(|text| text.replace("x-steps: [", "steps: ["));
+    // A restart with another durable step deletes nothing either.
+    line.installation.edit(|text| {
+        text.replace(
+            "    x-steps: [",
+            "    steps: [alarm: { raise: 'false' }]\n    x-steps: [",
+        )
+    });
     output(&line.installation, "reload").await;
+    wait_for("the condition", TIMEOUT, async || {
+        command(&line.installation, &["status"])
+            .await
+            .all()
+            .contains("claims a part of its state")
+            .then_some(())
+    })
+    .await;
+
+    line.installation.edit(|text| {
+        text.replace(
+            "    steps: [alarm: { raise: 'false' }]\n    x-steps: [",
+            "    steps: [",
+        )
+    });
+    output(&line.installation, "reload --force").await;
     line.publish([reading(1, 20), reading(60, 0)]).await;
     assert_eq!(next(&mut receiver).await, json!({ "n": 2, "mean": 15 }));
 }
@@ -229,9 +317,10 @@ async fn a_changed_file_is_tried_on_the_archive_and_a_resend_leaves_the_live_win
     assert_says(
         &said.all(),
         &[
-            "other results for 1 message",
+            "2 differences",
             r#"before: t/a  {"n":2,"mean":15}"#,
             r#"after:  t/a  {"n":2,"max":20}"#,
+            r#"{"n":1,"max":7}"#,
         ],
     );
     assert_eq!(said.code, 1);

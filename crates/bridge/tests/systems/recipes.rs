@@ -274,7 +274,7 @@ async fn a_webhook_gets_one_alarm_and_one_all_clear_each_time() {
         assert_eq!(head.header("content-type"), Some("application/json"));
         assert_eq!(*body, format!(r#"{{"text":"boiler is {words}"}}"#));
     }
-    let words = ["route.1.alarm", "step_failed"];
+    let words = ["route.1.alarm", "merged", "step_failed"];
     recipe.finds("sensors/boiler/#", &words).await;
 }
 
@@ -330,7 +330,9 @@ async fn a_later_reading_closes_a_window_and_find_names_the_result_of_a_reading(
         next(&mut reader, 1).await,
         [format!("plants/7/sensors/boiler/15m {result}")]
     );
-    recipe.finds("sensors/#", &["merged", "delivered"]).await;
+    recipe
+        .finds("sensors/# --since 10m", &["merged", "delivered"])
+        .await;
     let found = command(&recipe.installation, "find sensors/# --state merged").await;
     let id = found
         .lines()

@@ -5,7 +5,7 @@ mod audit;
 mod database;
 mod faults;
 mod finding;
-mod group;
+pub(crate) mod group;
 mod letters;
 mod moving;
 mod pair;

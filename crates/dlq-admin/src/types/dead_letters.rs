@@ -135,8 +135,7 @@ pub struct DeadLetterDetail {
     /// The reading's own time, if a step has named it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<String>,
-    /// Set for a result of a step such as `aggregate`. A redrive runs only the steps behind that one. The
-    /// number counts the steps of its kind.
+    /// Set for a result of a step such as `aggregate`. A redrive runs only the steps behind that one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub emitted_by: Option<String>,
 }

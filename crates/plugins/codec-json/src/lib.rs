@@ -22,6 +22,9 @@ pub enum JsonError {
     /// It has more than 1 MiB.
     #[error("the payload has {0} bytes, and JSON may have at most 1 MiB")]
     TooLarge(usize),
+    /// It is too large for a schema.
+    #[error("the payload has more than 10,000 values")]
+    TooManyValues,
     /// It is not JSON.
     #[error("the payload is not JSON: {0}")]
     Syntax(#[from] serde_json::Error),

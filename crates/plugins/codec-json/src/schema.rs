@@ -10,6 +10,11 @@ use crate::{JsonError, check_size};
 /// The address of the schema. Nothing is loaded from there.
 const LOCATION: &str = "file:///schema.json";
 
+/// The validator has no limit of its own. Its work and its errors grow with the product of these two.
+const MAX_VALUES: usize = 10_000;
+const MAX_SCHEMA_VALUES: usize = 20_000;
+const MAX_SCHEMA_DEPTH: usize = 100;
+
 /// A compiled JSON Schema.
 pub struct JsonValidator {
     schemas: Schemas,
@@ -18,36 +23,46 @@ pub struct JsonValidator {
 
 /// Why a text is not a JSON Schema.
 #[derive(Debug, thiserror::Error)]
-#[error("this is not a valid JSON Schema: {0}")]
+#[error("this JSON Schema cannot be used: {0}")]
 pub struct InvalidSchema(String);
 
 impl JsonValidator {
-    /// Compiles a schema. It checks `format` too, and cannot refer to other files.
+    /// Compiles a schema. It checks `format` too, and can refer neither to other files nor to itself.
     ///
     /// # Errors
     /// The text is not a valid schema.
     pub fn new(schema: &[u8]) -> Result<Self, InvalidSchema> {
-        let invalid =
-            |error: &dyn fmt::Display| InvalidSchema(format!("{error:#}").replace('\n', " "));
+        let invalid = |error: &dyn fmt::Display| {
+            InvalidSchema(
+                format!("{error:#}")
+                    .replace('\n', " ")
+                    .replace(LOCATION, ""),
+            )
+        };
         let schema = serde_json::from_slice(schema).map_err(|error| invalid(&error))?;
+        check_bounds(&schema, &schema, 0, &mut 0).map_err(|why| invalid(&why))?;
         let (mut compiler, mut schemas) = (Compiler::new(), Schemas::new());
         compiler.enable_format_assertions();
         compiler.use_loader(Box::new(SchemeUrlLoader::new()));
-        let root = compiler.add_resource(LOCATION, schema);
-        let root = root.and_then(|()| compiler.compile(LOCATION, &mut schemas));
-        Ok(Self {
-            root: root.map_err(|error| invalid(&error))?,
-            schemas,
-        })
+        compiler
+            .add_resource(LOCATION, schema)
+            .map_err(|error| invalid(&error))?;
+        let root = compiler
+            .compile(LOCATION, &mut schemas)
+            .map_err(|error| invalid(&error))?;
+        Ok(Self { schemas, root })
     }
 
     /// Checks a payload.
     ///
     /// # Errors
-    /// The payload is not JSON, has more than 1 MiB, or breaks a rule. The error names the first one.
+    /// The payload is not JSON, has more than 1 MiB or 10,000 values, or breaks a rule. The error names the first one.
     pub fn check(&self, payload: &[u8]) -> Result<(), JsonError> {
         check_size(payload)?;
         let value: Value = serde_json::from_slice(payload)?;
+        if count(&value) > MAX_VALUES {
+            return Err(JsonError::TooManyValues);
+        }
         let Err(all) = self.schemas.validate(&value, self.root) else {
             return Ok(());
         };
@@ -77,6 +92,50 @@ impl JsonValidator {
     }
 }
 
+/// Refuses the rules whose work a payload could make explode. `seen` counts the values of the schema, with each
+/// reference replaced by its target.
+fn check_bounds(
+    root: &Value,
+    part: &Value,
+    depth: usize,
+    seen: &mut usize,
+) -> Result<(), &'static str> {
+    *seen += 1;
+    if depth > MAX_SCHEMA_DEPTH || *seen > MAX_SCHEMA_VALUES {
+        return Err("it is recursive, or too large");
+    }
+    let mut check = |inner| check_bounds(root, inner, depth + 1, seen);
+    match part {
+        Value::Array(items) => items.iter().try_for_each(check),
+        Value::Object(fields) => {
+            fields
+                .iter()
+                .try_for_each(|(name, value)| match (name.as_str(), value.as_str()) {
+                    ("$ref", Some(target)) => {
+                        let target = target
+                            .strip_prefix('#')
+                            .and_then(|pointer| root.pointer(pointer));
+                        check(target.ok_or(
+                            "a `$ref` has to name a place in this file, such as #/$defs/reading",
+                        )?)
+                    }
+                    ("$dynamicRef" | "$recursiveRef", Some(_)) => Err("it is recursive"),
+                    ("format", Some("regex")) => Err("the format `regex` is not supported"),
+                    _ => check(value),
+                })
+        }
+        _ => Ok(()),
+    }
+}
+
+fn count(value: &Value) -> usize {
+    1 + match value {
+        Value::Array(items) => items.iter().map(count).sum(),
+        Value::Object(fields) => fields.values().map(count).sum(),
+        _ => 0,
+    }
+}
+
 impl fmt::Debug for JsonValidator {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("JsonValidator")
@@ -103,14 +162,20 @@ mod tests {
     }
 
     #[test]
-    fn a_schema_reads_no_other_file() {
-        let manifest = concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/../../../spec/config.schema.json"
-        );
-        assert!(
-            JsonValidator::new(format!(r#"{{"$ref": "file://{manifest}"}}"#).as_bytes()).is_err()
-        );
-        assert!(JsonValidator::new(br#"{"type": "warm"}"#).is_err());
+    fn i34_neither_a_schema_nor_a_payload_can_make_the_work_explode() {
+        for refused in [
+            r#"{"$ref": "file:///etc/other.json"}"#,
+            r##"{"oneOf": [{"items": {"$ref": "#"}}, {"items": {"$ref": "#"}}]}"##,
+            r#"{"format": "regex"}"#,
+            r#"{"type": "warm"}"#,
+        ] {
+            assert!(JsonValidator::new(refused.as_bytes()).is_err(), "{refused}");
+        }
+        let schema =
+            br##"{"items": {"$ref": "#/$defs/one"}, "$defs": {"one": {"type": "object"}}}"##;
+        let checked = JsonValidator::new(schema)
+            .unwrap()
+            .check(format!("[{}0]", "0,".repeat(10_000)).as_bytes());
+        assert!(matches!(checked, Err(JsonError::TooManyValues)));
     }
 }

@@ -3,6 +3,7 @@
 //! The JSON has the names of the file. A field that is 0, `false` or empty is there too, although Protobuf does
 //! not send it. Integers of 64 bits are numbers with all their digits, and bytes are Base64.
 
+use std::collections::HashSet;
 use std::io::{self, Write};
 use std::path::Path;
 
@@ -23,6 +24,11 @@ pub enum InvalidProto {
     /// The file or an import is missing, or has an error.
     #[error("{0:?}")]
     File(protox::Error),
+    /// The type has such a field. Each one is decoded anew, so their depth would have no limit.
+    #[error(
+        "`google.protobuf.Any` is not supported; declare the field as `bytes` in a copy of the file"
+    )]
+    Any,
     /// The name is wrong, or is missing and the file has several types. These are the types of the file.
     #[error("name one of the message types of the file: {}", .0.join(", "))]
     Name(Vec<String>),
@@ -69,6 +75,7 @@ impl ProtobufType {
             .iter()
             .filter(|it| name.is_none_or(|name| [it.name(), it.full_name()].contains(&name)));
         match (fitting.next(), fitting.next()) {
+            (Some(only), None) if has_any(only) => Err(InvalidProto::Any),
             (Some(only), None) => Ok(Self(only.clone())),
             _ => Err(InvalidProto::Name(
                 types.iter().map(|it| it.full_name().to_owned()).collect(),
@@ -101,6 +108,20 @@ impl ProtobufType {
         message.serialize_with_options(&mut json, &options)?;
         Ok(json.into_inner().0)
     }
+}
+
+fn has_any(message: &MessageDescriptor) -> bool {
+    let (mut waiting, mut known) = (vec![message.clone()], HashSet::new());
+    while let Some(message) = waiting.pop() {
+        if known.insert(message.full_name().to_owned()) {
+            let kinds = message
+                .fields()
+                .map(|it| it.kind())
+                .chain(message.extensions().map(|it| it.kind()));
+            waiting.extend(kinds.filter_map(|kind| kind.as_message().cloned()));
+        }
+    }
+    known.contains("google.protobuf.Any")
 }
 
 impl Write for LimitedBuffer {
@@ -167,6 +188,17 @@ mod tests {
         .unwrap();
         let error = tree.to_json(&b"\x0a\x00".repeat(100_000)).unwrap_err();
         assert!(error.to_string().contains("larger than 1 MiB"), "{error}");
+    }
+
+    #[test]
+    fn i25_a_type_whose_depth_would_have_no_limit_is_refused() {
+        let text = "import \"google/protobuf/any.proto\"; message A { B b = 1; } message B { google.protobuf.Any any = 1; } message C {}";
+        assert!(
+            compile(text, Some("A"))
+                .unwrap_err()
+                .contains("not supported")
+        );
+        compile(text, Some("C")).unwrap();
     }
 
     #[test]

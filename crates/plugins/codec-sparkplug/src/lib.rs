@@ -22,7 +22,7 @@ use prost::bytes::Bytes;
 use serde_json::{Value, json};
 
 use self::birth::Birth;
-use self::schema::{Metric, MetricValue, SparkplugPayload};
+use self::schema::{MetricValue, SparkplugMetric, SparkplugPayload};
 use self::value::{BOOLEAN, MetricReader};
 
 /// The largest payload, also after decompression.
@@ -147,12 +147,12 @@ impl<'a> SparkplugTopic<'a> {
 /// The payload of the `NCMD` that asks a node for its births (Sparkplug 3.0 §6.4.23).
 pub fn rebirth_request(now: Timestamp) -> Vec<u8> {
     let timestamp = Some(now.as_millis());
-    let metric = Metric {
+    let metric = SparkplugMetric {
         name: Some("Node Control/Rebirth".to_owned()),
         timestamp,
         datatype: Some(BOOLEAN),
         value: Some(MetricValue::Boolean(true)),
-        ..Metric::default()
+        ..SparkplugMetric::default()
     };
     let metrics = vec![metric.encode_to_vec().into()];
     SparkplugPayload {

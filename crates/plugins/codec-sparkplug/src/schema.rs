@@ -9,7 +9,7 @@ use prost::{Message, Oneof};
 pub(crate) struct SparkplugPayload {
     #[prost(uint64, optional, tag = "1")]
     pub(crate) timestamp: Option<u64>,
-    /// Each is a [`Metric`].
+    /// Each is a [`SparkplugMetric`].
     #[prost(bytes = "bytes", repeated, tag = "2")]
     pub(crate) metrics: Vec<Bytes>,
     #[prost(uint64, optional, tag = "3")]
@@ -21,7 +21,7 @@ pub(crate) struct SparkplugPayload {
 }
 
 #[derive(Message)]
-pub(crate) struct Metric {
+pub(crate) struct SparkplugMetric {
     #[prost(string, optional, tag = "1")]
     pub(crate) name: Option<String>,
     #[prost(uint64, optional, tag = "2")]
@@ -82,7 +82,7 @@ pub(crate) struct DataSetRow {
 
 #[derive(Message)]
 pub(crate) struct TemplateInstance {
-    /// Each is a [`Metric`].
+    /// Each is a [`SparkplugMetric`].
     #[prost(bytes = "bytes", repeated, tag = "2")]
     pub(crate) metrics: Vec<Bytes>,
 }

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 
 use crate::birth::{DeclaredMetrics, declare};
 use crate::schema::{
-    DataSet, DataSetRow, DataSetValue, Metric, MetricValue, PropertySet, PropertyValue,
+    DataSet, DataSetRow, DataSetValue, MetricValue, PropertySet, PropertyValue, SparkplugMetric,
 };
 use crate::{MAX_BYTES, SparkplugError};
 
@@ -52,7 +52,7 @@ impl<'a> MetricReader<'a> {
         timestamp: Option<u64>,
     ) -> Result<Value, SparkplugError> {
         let metric = |(index, bytes): (usize, &Bytes)| {
-            let mut metric = Metric::decode(bytes.clone())?;
+            let mut metric = SparkplugMetric::decode(bytes.clone())?;
             let (own_time, is_historical, properties) = (
                 metric.timestamp,
                 metric.is_historical,
@@ -81,7 +81,7 @@ impl<'a> MetricReader<'a> {
     /// The name, the type and the value. `outer` has the names of the templates around the metric.
     fn metric(
         &mut self,
-        metric: Metric,
+        metric: SparkplugMetric,
         index: usize,
         outer: &[&str],
     ) -> Result<(String, u32, Value), SparkplugError> {
@@ -118,7 +118,8 @@ impl<'a> MetricReader<'a> {
             (Some(MetricValue::Template(template)), "Template") => {
                 let mut members = Map::new();
                 for member in template.metrics {
-                    let (name, _, value) = self.metric(Metric::decode(member)?, index, &levels)?;
+                    let (name, _, value) =
+                        self.metric(SparkplugMetric::decode(member)?, index, &levels)?;
                     members.insert(name, value);
                 }
                 members.into()

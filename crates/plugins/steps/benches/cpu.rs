@@ -10,7 +10,8 @@ use std::time::Duration;
 
 use bridge_config::types::Expression;
 use bridge_core::{
-    ArrivalKind, Payload, Remembered, Step, StepInput, StepState, Timestamp, Topic, UserProperties,
+    Payload, Remembered, Step, StepArrivalKind, StepInput, StepState, Timestamp, Topic,
+    UserProperties,
 };
 use bridge_steps::{Filter, Transform};
 use bytes::Bytes;
@@ -47,7 +48,7 @@ fn main() -> BenchResult<()> {
             topic: &topic,
             headers: &UserProperties::default(),
             received: Timestamp::from_millis(0),
-            arrival: ArrivalKind::First,
+            arrival: StepArrivalKind::First,
             payload: &Payload::new(black_box(bytes.clone())),
             work: &Cell::new(0),
         };

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bridge_config::types::{Expression, duration};
 use bridge_core::{
-    ArrivalKind, Durability, DurableState, InvalidStep, Step, StepError, StepInput, StepOutput,
+    Durability, DurableState, InvalidStep, Step, StepArrivalKind, StepError, StepInput, StepOutput,
     StepState, Timestamp,
 };
 use jaq_json::Val;
@@ -17,11 +17,12 @@ use jaq_std::ValT as _;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use self::window::{Reading, TimeWindow};
+use self::window::{TimeWindow, WindowReading};
 use crate::failure::Failure;
 use crate::guard;
 use crate::jq::{Program, type_name};
 use crate::key::{StateKey, compile};
+use crate::own_time::was_corrected;
 
 /// How long a closed window is remembered.
 const FORGET_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
@@ -44,6 +45,8 @@ pub struct AggregateSettings {
     /// What happens to a reading whose window is closed.
     #[schemars(extend("default" = "dead_letter"))]
     pub late: LatePolicy,
+    /// Tells its state from that of another such step in the same list.
+    pub id: Option<String>,
 }
 
 /// What happens to a reading whose window is closed.
@@ -66,6 +69,7 @@ pub struct Aggregate {
     every: Duration,
     idle: Duration,
     late: LatePolicy,
+    id: String,
 }
 
 impl Aggregate {
@@ -78,10 +82,11 @@ impl Aggregate {
             every: settings.every,
             idle: settings.idle.unwrap_or(2 * settings.every),
             late: settings.late,
+            id: settings.id.unwrap_or_default(),
         })
     }
 
-    fn reading(&self, input: &StepInput<'_>) -> Result<Reading, Failure> {
+    fn reading(&self, input: &StepInput<'_>) -> Result<WindowReading, Failure> {
         let wrong = |got| Failure::WrongType {
             field: "value",
             got,
@@ -106,7 +111,7 @@ impl Aggregate {
             }
             value => vec![(String::new(), number(&value)?)],
         };
-        let reading = Reading {
+        let reading = WindowReading {
             time: input.time(),
             values,
         };
@@ -119,7 +124,7 @@ impl Aggregate {
     fn open(&self, key: &[u8], input: &StepInput<'_>, state: &dyn DurableState) -> TimeWindow {
         let name = [key, &input.time().as_millis().to_le_bytes()].concat();
         TimeWindow::new(
-            state.result_id(&name, input.time().min(input.received)),
+            state.result_id(&name, input.time()),
             input.time(),
             self.every,
         )
@@ -132,6 +137,10 @@ impl Step for Aggregate {
         input: &StepInput<'_>,
         state: &mut dyn StepState,
     ) -> Result<StepOutput, StepError> {
+        // A retained value is the copy of an earlier reading.
+        if input.arrival == StepArrivalKind::Replayed {
+            return Ok(StepOutput::Drop);
+        }
         let (key, state) = (self.key.json(input)?, state.durable()?);
         let reading = guard::run(input, || self.reading(input))?;
         let separate = |state: &dyn DurableState| {
@@ -140,16 +149,18 @@ impl Step for Aggregate {
             Ok(StepOutput::Replace(vec![window.result(&key, true)]))
         };
         let mut window = match state.load(&key).and_then(|it| TimeWindow::decode(&it).ok()) {
-            _ if input.arrival == ArrivalKind::Redriven => return separate(state),
-            Some(last) if input.arrival == ArrivalKind::Repeated && last.ends_with(&reading) => {
+            _ if input.arrival == StepArrivalKind::Redriven => return separate(state),
+            Some(last)
+                if input.arrival == StepArrivalKind::Repeated && last.ends_with(&reading) =>
+            {
                 return Ok(StepOutput::Merge(last.id));
             }
             Some(last) if last.takes(reading.time) => last,
-            Some(last) if last.is_late(reading.time, input.received) => {
+            Some(last) if reading.time < last.end && !was_corrected(last.start, input) => {
                 return match (self.late, input.arrival) {
                     (LatePolicy::Drop, _) => Ok(StepOutput::Drop),
                     (LatePolicy::Separate, _) => separate(state),
-                    (_, ArrivalKind::Repeated) => Err(StepError::new(
+                    (_, StepArrivalKind::Repeated) => Err(StepError::new(
                         "the window of this reading is closed; the source has delivered it before, so a result probably has it",
                     )),
                     _ => Err(StepError::new(
@@ -171,6 +182,10 @@ impl Step for Aggregate {
 
     fn durability(&self) -> Durability {
         Durability::Results
+    }
+
+    fn state_name(&self) -> &str {
+        &self.id
     }
 
     fn on_timer(

@@ -12,8 +12,8 @@ use std::time::Duration;
 use bridge_config::types::{Expression, duration};
 use bridge_core::codec::{ByteReader, DecodeError, put_varint};
 use bridge_core::{
-    ArrivalKind, Durability, DurableState, InvalidStep, Payload, Step, StepError, StepInput,
-    StepOutput, StepState, Timestamp,
+    Durability, DurableState, InvalidStep, MessageId, Payload, Step, StepArrivalKind, StepError,
+    StepInput, StepOutput, StepState, Timestamp,
 };
 use bytes::Bytes;
 use schemars::JsonSchema;
@@ -21,6 +21,7 @@ use serde::Deserialize;
 
 use crate::jq::Program;
 use crate::key::{StateKey, compile_field};
+use crate::own_time::was_corrected;
 use crate::{guard, json};
 
 /// The first byte of a key of the state.
@@ -31,6 +32,9 @@ const SILENCE: u8 = b's';
 const REDELIVERY_DELAY: Duration = Duration::from_secs(5);
 /// How long the time of an all-clear is remembered, so that older readings are recognised.
 const FORGET_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
+/// A silent key has this value, until it is forgotten.
+const SILENT: &[u8] = b"silent";
+const FORGET_SILENT_AFTER: Duration = Duration::from_secs(90 * 24 * 60 * 60);
 /// A result has `null` in place of a larger reading.
 const MAX_READING_BYTES: usize = 16 << 10;
 
@@ -51,6 +55,8 @@ pub struct AlarmSettings {
     pub silent_after: Option<Duration>,
     /// A jq expression for what has alarms of its own, such as `.device`. The default is the topic.
     pub key: Option<Expression>,
+    /// Tells its state from that of another such step in the same list.
+    pub id: Option<String>,
 }
 
 /// Replaces the readings of each key with the changes of its alarms.
@@ -61,13 +67,15 @@ pub struct Alarm {
     clear: Option<Program>,
     delay: Duration,
     silent_after: Option<Duration>,
+    /// Has `key` too. With another one, all known keys would fall silent.
+    state_name: String,
 }
 
 /// The alarm of one key for its condition.
 #[derive(Default)]
 struct ConditionAlarm {
-    /// It is raised if this is odd.
-    changes: u64,
+    /// The number of its changes. It is raised if this is odd.
+    count: u64,
     /// The time of the last change.
     changed: Timestamp,
     /// The time of the next change, unless a reading prevents it, and the reading that has begun it.
@@ -91,7 +99,16 @@ impl Alarm {
                 "add it; without it, only `silent_after` and `key` are possible",
             ));
         }
+        let key = settings
+            .key
+            .as_ref()
+            .map(|key| key.0.split_whitespace().collect());
         Ok(Self {
+            state_name: [settings.id, key]
+                .map(Option::unwrap_or_default)
+                .join("\n")
+                .trim_end()
+                .to_owned(),
             key: StateKey::new("key", settings.key)?,
             raise: compile_field("raise", settings.raise)?,
             clear: compile_field("clear", settings.clear)?,
@@ -100,61 +117,59 @@ impl Alarm {
         })
     }
 
+    /// Returns the id of the change that the reading has caused.
     fn check_silence(
         &self,
         key: &AlarmKey,
         input: &StepInput<'_>,
         state: &mut dyn DurableState,
-    ) -> Result<(), StepError> {
-        if state
-            .load(&key.0)
-            .is_some_and(|is_silent| !is_silent.is_empty())
-        {
-            // The broker also has a retained value of a device that is gone.
-            if input.arrival == ArrivalKind::Repeated {
-                return Ok(());
-            }
-            key.emit(2, (input.received, input.received), &reading(input), state);
+    ) -> Result<Option<MessageId>, StepError> {
+        let is_silent = state.load(&key.0).is_some_and(|it| it == SILENT);
+        // The broker also has a retained value of a device that is gone.
+        if is_silent && input.arrival != StepArrivalKind::First {
+            return Ok(None);
         }
         match self.silent_after {
             Some(timer) => state.save(&key.0, Bytes::new(), Some(timer))?,
             None => state.delete(&key.0),
         }
-        Ok(())
+        Ok(is_silent.then(|| key.emit(2, input.received, &reading(input), state)))
     }
 
+    /// Returns the id of the change that the reading has caused.
     fn check_condition(
         &self,
         key: &AlarmKey,
         raise: &Program,
         input: &StepInput<'_>,
         state: &mut dyn DurableState,
-    ) -> Result<(), StepError> {
+    ) -> Result<Option<MessageId>, StepError> {
         let (mut alarm, time) = (ConditionAlarm::load(key, state), input.time());
-        let raises = guard::run(input, || raise.holds(input))?;
-        let has_own_time = input.payload.time.is_some();
-        // A change in the future came from a wrong clock, and must not hide the next readings.
-        if has_own_time && time < alarm.changed && alarm.changed <= input.received {
-            return Ok(());
+        let (raises, has_own_time) = (
+            guard::run(input, || raise.holds(input))?,
+            input.payload.time.is_some(),
+        );
+        if has_own_time && time < alarm.changed && !was_corrected(alarm.changed, input) {
+            return Ok(None);
         }
         // In a backlog, this reading is here before the timer.
-        if has_own_time && alarm.is_due(time) {
-            alarm.change(key, input.received, state);
+        if has_own_time {
+            alarm.change_if_due(time, key, state);
         }
         let (wants_change, delay) = if alarm.is_raised() {
             let clears = self
                 .clear
                 .as_ref()
                 .map(|clear| guard::run(input, || clear.holds(input)));
-            let may_be_older =
-                input.arrival == ArrivalKind::Repeated && !(has_own_time && time > alarm.changed);
+            let is_newer =
+                input.arrival == StepArrivalKind::First || (has_own_time && time > alarm.changed);
             alarm.pending = None;
             (
                 !raises && clears.transpose()?.unwrap_or(true),
-                if may_be_older {
-                    REDELIVERY_DELAY
-                } else {
+                if is_newer {
                     Duration::ZERO
+                } else {
+                    REDELIVERY_DELAY
                 },
             )
         } else {
@@ -166,10 +181,8 @@ impl Alarm {
             .filter(|(due, _)| *due <= time.after(delay));
         alarm.pending =
             wants_change.then(|| pending.unwrap_or_else(|| (time.after(delay), reading(input))));
-        if alarm.is_due(time) {
-            alarm.change(key, input.received, state);
-        }
-        alarm.save(key, time, state)
+        let change = alarm.change_if_due(time, key, state);
+        alarm.save(key, time, state).map(|()| change)
     }
 }
 
@@ -179,17 +192,26 @@ impl Step for Alarm {
         input: &StepInput<'_>,
         state: &mut dyn StepState,
     ) -> Result<StepOutput, StepError> {
+        if input.arrival == StepArrivalKind::Redriven {
+            return Ok(StepOutput::Drop);
+        }
         let (key, state) = (self.key.json(input)?, state.durable()?);
         let key = |cause| AlarmKey([&[cause], &key[..]].concat());
-        self.check_silence(&key(SILENCE), input, state)?;
+        let mut change = self.check_silence(&key(SILENCE), input, state)?;
         if let Some(raise) = &self.raise {
-            self.check_condition(&key(CONDITION), raise, input, state)?;
+            change = self
+                .check_condition(&key(CONDITION), raise, input, state)?
+                .or(change);
         }
-        Ok(StepOutput::Drop)
+        Ok(change.map_or(StepOutput::Drop, StepOutput::Merge))
     }
 
     fn durability(&self) -> Durability {
         Durability::Results
+    }
+
+    fn state_name(&self) -> &str {
+        &self.state_name
     }
 
     fn on_timer(
@@ -199,17 +221,25 @@ impl Step for Alarm {
         state: &mut dyn DurableState,
     ) -> Result<(), StepError> {
         let key = AlarmKey(key.to_vec());
-        if key.0.first() == Some(&SILENCE) && self.silent_after.is_some() {
-            key.emit(1, (now, now), b"null", state);
-            return state.save(&key.0, Bytes::from_static(b"silent"), None);
+        if key.0.first() == Some(&SILENCE) {
+            if self.silent_after.is_some() && state.load(&key.0).is_some_and(|it| it != SILENT) {
+                key.emit(1, now, b"null", state);
+                return state.save(
+                    &key.0,
+                    Bytes::from_static(SILENT),
+                    Some(FORGET_SILENT_AFTER),
+                );
+            }
+        } else if let mut alarm @ ConditionAlarm {
+            pending: Some((due, _)),
+            ..
+        } = ConditionAlarm::load(&key, state)
+        {
+            alarm.change_if_due(due, &key, state);
+            return alarm.save(&key, due, state);
         }
-        let mut alarm = ConditionAlarm::load(&key, state);
-        if alarm.pending.is_none() {
-            state.delete(&key.0);
-            return Ok(());
-        }
-        alarm.change(&key, now, state);
-        alarm.save(&key, now, state)
+        state.delete(&key.0);
+        Ok(())
     }
 }
 
@@ -217,31 +247,31 @@ impl Step for Alarm {
 
 impl ConditionAlarm {
     const fn is_raised(&self) -> bool {
-        self.changes % 2 == 1
+        self.count % 2 == 1
     }
 
-    fn is_due(&self, time: Timestamp) -> bool {
-        self.pending.as_ref().is_some_and(|(due, _)| *due <= time)
-    }
-
-    /// Makes the pending change.
-    fn change(&mut self, key: &AlarmKey, now: Timestamp, state: &mut dyn DurableState) {
-        if let Some((due, reading)) = self.pending.take() {
-            (self.changes, self.changed) = (self.changes + 1, due);
-            key.emit(self.changes, (due, now), &reading, state);
-        }
+    /// Makes the pending change if it is due at `time`, and returns its id.
+    fn change_if_due(
+        &mut self,
+        time: Timestamp,
+        key: &AlarmKey,
+        state: &mut dyn DurableState,
+    ) -> Option<MessageId> {
+        let (due, reading) = self.pending.take_if(|(due, _)| *due <= time)?;
+        (self.count, self.changed) = (self.count + 1, due);
+        Some(key.emit(self.count, due, &reading, state))
     }
 
     fn load(key: &AlarmKey, state: &dyn DurableState) -> Self {
         let decode = |bytes: Bytes| {
             let mut from = ByteReader::new(&bytes);
-            let (changes, changed) = (from.varint()?, Timestamp::from_millis(from.varint()?));
+            let (count, changed) = (from.varint()?, Timestamp::from_millis(from.varint()?));
             let pending = from
                 .varint()
                 .ok()
                 .map(|due| (Timestamp::from_millis(due), from.rest().to_vec()));
             Ok::<_, DecodeError>(Self {
-                changes,
+                count,
                 changed,
                 pending,
             })
@@ -260,13 +290,13 @@ impl ConditionAlarm {
         state: &mut dyn DurableState,
     ) -> Result<(), StepError> {
         let (mut out, mut timer) = (Vec::new(), (!self.is_raised()).then_some(FORGET_AFTER));
-        put_varint(&mut out, self.changes);
+        put_varint(&mut out, self.count);
         put_varint(&mut out, self.changed.as_millis());
         if let Some((due, reading)) = &self.pending {
             put_varint(&mut out, due.as_millis());
             out.extend(reading);
             timer = Some(due.since(time));
-        } else if self.changes == 0 {
+        } else if self.count == 0 {
             state.delete(&key.0);
             return Ok(());
         }
@@ -281,10 +311,10 @@ impl AlarmKey {
     fn emit(
         &self,
         change: u64,
-        (time, now): (Timestamp, Timestamp),
+        time: Timestamp,
         reading: &[u8],
         state: &mut dyn DurableState,
-    ) {
+    ) -> MessageId {
         let (cause, key) = self.0.split_first().unwrap_or((&CONDITION, &[]));
         let cause = if *cause == SILENCE {
             "silence"
@@ -299,11 +329,9 @@ impl AlarmKey {
         let json = format!(
             r#"{{"key":{key},"state":"{word}","cause":"{cause}","time":"{time}","reading":{reading}}}"#
         );
-        let id = state.result_id(
-            &[&self.0[..], &change.to_le_bytes()].concat(),
-            time.min(now),
-        );
+        let id = state.result_id(&[&self.0[..], &change.to_le_bytes()].concat(), time);
         state.emit(id, Payload::new(json).at(time));
+        id
     }
 }
 

@@ -17,7 +17,7 @@ use serde::Deserialize;
 #[schemars(transform = short_for("format"))]
 pub struct DecodeSettings {
     /// The format of the payload.
-    pub format: PayloadEncoding,
+    pub format: DecodedFormat,
     /// For `protobuf`: the `.proto` file; the files that it imports are in its folder.
     pub proto_file: Option<FilePath>,
     /// For `protobuf`: the message type, if the file has several.
@@ -27,7 +27,7 @@ pub struct DecodeSettings {
 /// The formats that `decode` reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum PayloadEncoding {
+pub enum DecodedFormat {
     /// JSON with the usual faults of small devices, such as `nan`, `1.` or a final NUL.
     LenientJson,
     /// CBOR.
@@ -50,7 +50,7 @@ pub struct RebirthSettings {
 /// Makes JSON of a payload in another format.
 #[derive(Debug)]
 pub struct Decode {
-    format: PayloadEncoding,
+    format: DecodedFormat,
     /// Also `None` if the file is [withheld](FilePath::is_withheld). Such a step never runs.
     protobuf: Option<ProtobufType>,
     digest: blake3::Hash,
@@ -72,17 +72,19 @@ impl Decode {
             message,
         } = settings;
         let protobuf = match (format, proto_file) {
-            (PayloadEncoding::Protobuf, None) => {
+            (DecodedFormat::Protobuf, None) => {
                 return Err(InvalidStep::new(
-                    "Protobuf has no names without its types",
+                    "the field `proto_file` is missing",
                     "write { format: protobuf, proto_file: reading.proto }",
                 ));
             }
-            (PayloadEncoding::Protobuf, Some(file)) if file.is_withheld() => None,
-            (PayloadEncoding::Protobuf, Some(file)) => Some(
+            (DecodedFormat::Protobuf, Some(file)) if file.is_withheld() => None,
+            (DecodedFormat::Protobuf, Some(file)) => Some(
                 ProtobufType::compile(&file.0, message.as_deref()).map_err(
                     |error| match error {
-                        InvalidProto::File(_) => InvalidStep::new(error, "").in_field("proto_file"),
+                        InvalidProto::File(_) | InvalidProto::Any => {
+                            InvalidStep::new(error, "").in_field("proto_file")
+                        }
                         InvalidProto::Name(_) => {
                             InvalidStep::new("`message` is missing or wrong", error)
                                 .in_field("message")
@@ -120,18 +122,18 @@ impl Step for Decode {
     ) -> Result<StepOutput, StepError> {
         let bytes = input.payload.bytes();
         let json = match self.format {
-            PayloadEncoding::LenientJson => bridge_codec_json::repair(bytes)
+            DecodedFormat::LenientJson => bridge_codec_json::repair(bytes)
                 .map_err(StepError::new)?
                 .into_bytes(),
-            PayloadEncoding::Cbor => bridge_codec_cbor::to_json(bytes).map_err(StepError::new)?,
-            PayloadEncoding::Protobuf => {
+            DecodedFormat::Cbor => bridge_codec_cbor::to_json(bytes).map_err(StepError::new)?,
+            DecodedFormat::Protobuf => {
                 let kind = self
                     .protobuf
                     .as_ref()
                     .ok_or_else(|| StepError::new("`proto_file` was not read"))?;
                 kind.to_json(bytes).map_err(StepError::new)?
             }
-            PayloadEncoding::Sparkplug => {
+            DecodedFormat::Sparkplug => {
                 match SparkplugTopic::parse(input.topic).map_err(StepError::new)? {
                     Some(topic) => topic
                         .decode(bytes, state.durable()?)
@@ -148,7 +150,7 @@ impl Step for Decode {
 
     fn durability(&self) -> Durability {
         match self.format {
-            PayloadEncoding::Sparkplug => Durability::Lookup,
+            DecodedFormat::Sparkplug => Durability::Lookup,
             _ => Durability::Volatile,
         }
     }

@@ -174,13 +174,12 @@ fn pairs(
 }
 
 fn push_name(separator: u8, name: &[u8], line: &mut Vec<u8>) -> Result<(), Failure> {
-    if name.is_empty() || name == b"time" {
-        return Err(Failure::Influx(
-            "a tag or a field has no name, or the name `time`; use `del(.time)`",
-        ));
+    if name.is_empty() {
+        return Err(Failure::Influx("a tag or a field has no name"));
     }
     line.push(separator);
-    escape(name, b",= ", line)?;
+    // InfluxDB keeps this name for the time of the point.
+    escape(if name == b"time" { b"time_" } else { name }, b",= ", line)?;
     line.push(b'=');
     Ok(())
 }

@@ -1,5 +1,7 @@
 //! The step `time`, which says when a reading was taken.
 
+use std::time::Duration;
+
 use bridge_config::types::{Expression, short_for};
 use bridge_core::{InvalidStep, Step, StepError, StepInput, StepOutput, StepState, Timestamp};
 use jaq_json::Val;
@@ -14,7 +16,9 @@ use crate::jq::{Program, type_name};
 use crate::key::compile;
 use crate::{guard, json};
 
-const UNKNOWN_SPELLING: Failure =
+/// A clock that is further ahead of that of the bridge is wrong.
+const MAX_AHEAD: Duration = Duration::from_secs(10 * 60);
+const UNKNOWN_FORMAT: Failure =
     Failure::Time("is neither a number nor a date with a time of day; describe it with `format`");
 
 /// Names the reading's own time, which later steps and `{time}` use in place of the time of arrival.
@@ -27,7 +31,7 @@ pub struct TimeSettings {
     pub zone: Option<String>,
     /// The unit of a number; by default, the one that gives a time between 1973 and 5138.
     pub unit: Option<TimeUnit>,
-    /// The format of a text in another spelling, as for `strptime`: `%d.%m.%Y %H:%M:%S`.
+    /// The format of any other text, as for `strptime`: `%d.%m.%Y %H:%M:%S`.
     pub format: Option<String>,
 }
 
@@ -134,7 +138,7 @@ impl OwnTime {
             .or_else(|_| jiff::fmt::rfc2822::parse(text).map(|it| it.timestamp()));
         match time {
             Ok(time) => Ok(time.as_millisecond()),
-            Err(_) => self.in_zone(text.parse().map_err(|_| UNKNOWN_SPELLING)?, received),
+            Err(_) => self.in_zone(text.parse().map_err(|_| UNKNOWN_FORMAT)?, received),
         }
     }
 
@@ -149,7 +153,7 @@ impl OwnTime {
             .flatten()
             .map(jiff::Timestamp::as_millisecond);
         both.min_by_key(|it| it.abs_diff(received.as_millis().cast_signed()))
-            .ok_or(UNKNOWN_SPELLING)
+            .ok_or(UNKNOWN_FORMAT)
     }
 }
 
@@ -172,10 +176,17 @@ impl Step for OwnTime {
             let millis = u64::try_from(millis)
                 .ok()
                 .filter(|_| jiff::Timestamp::from_millisecond(millis).is_ok());
-            let time = Timestamp::from_millis(
-                millis.ok_or(Failure::Time("is not between 1970 and 9999"))?,
-            );
+            let time = Timestamp::from_millis(millis.ok_or(Failure::Time(
+                "is before 1970 in UTC, or after 9999; the clock of the device may not be set",
+            ))?);
             Ok(StepOutput::Replace(vec![input.payload.clone().at(time)]))
         })
     }
+}
+
+/// Whether the clock of a device was set back to the right time, after it had shown `before`. Then `before` must
+/// not make its readings late.
+pub(crate) fn was_corrected(before: Timestamp, input: &StepInput<'_>) -> bool {
+    let plausible = input.received.after(MAX_AHEAD);
+    before > plausible && input.time() <= plausible
 }

@@ -37,7 +37,7 @@ impl ContentCoding {
     /// Fails with [`io::ErrorKind::FileTooLarge`] if the result has more than `limit` bytes.
     pub(crate) fn decode(self, body: &[u8], limit: u64) -> io::Result<Bytes> {
         let is_zlib = body.first_chunk().is_some_and(|head: &[u8; 2]| {
-            head[0] & 0x0f == 8 && u16::from_be_bytes(*head) % 31 == 0
+            head[0] & 0x0f == 8 && u16::from_be_bytes(*head).is_multiple_of(31)
         });
         let decoder: Box<dyn Read> = match self {
             Self::Gzip => Box::new(MultiGzDecoder::new(body)),

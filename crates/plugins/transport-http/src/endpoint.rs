@@ -164,7 +164,9 @@ impl HttpEndpoint {
             ));
         }
         let topic = self.topic(head.uri.path())?;
-        let (mut payload, mut memory) = self.read(body, slot).await?;
+        let coding = ContentCoding::take_from(&mut head.headers).map_err(|_| UNKNOWN_ENCODING)?;
+        let limit = self.settings.options.max_body_size;
+        let (mut payload, mut memory) = self.read(body, slot, coding.map_or(0, |_| limit)).await?;
         let signature = self.settings.options.signature.as_ref();
         if let Some(signature) = signature {
             self.check_signature(signature, &head, &payload, peer)
@@ -174,21 +176,15 @@ impl HttpEndpoint {
         }
         // From here on the client waits for the bridge.
         slot.inspect(|slot| slot.protect());
-        if let Some(coding) =
-            ContentCoding::take_from(&mut head.headers).map_err(|_| UNKNOWN_ENCODING)?
-        {
-            // Two requests that each waited with their memory could wait for each other.
-            drop(memory.take());
-            let limit = self.settings.options.max_body_size;
-            memory = Some(self.reserve(limit).await?);
+        if let Some(coding) = coding {
+            if memory.is_none() {
+                memory = Some(self.reserve(limit).await?);
+            }
             payload = coding
                 .decode(&payload, limit)
                 .map_err(|error| match error.kind() {
                     io::ErrorKind::FileTooLarge => TOO_LARGE,
-                    _ => (
-                        StatusCode::BAD_REQUEST,
-                        "the body does not have its Content-Encoding",
-                    ),
+                    _ => (StatusCode::BAD_REQUEST, "the body cannot be decompressed"),
                 })?;
         }
         let time_limit = self.settings.options.settle_timeout;
@@ -324,11 +320,12 @@ impl HttpEndpoint {
         is_taken.then_some(topic).ok_or(NO_ROUTE)
     }
 
-    /// Reads a body. Also returns its part of the memory for all bodies.
+    /// Reads a body. Unless it is small, also returns its part of the memory for all bodies, with `more` bytes.
     async fn read(
         &self,
         mut body: RequestBody,
         slot: Option<&ConnectionSlot>,
+        more: u64,
     ) -> Result<(Bytes, Option<SemaphorePermit<'_>>), Declined> {
         let limit = self.settings.options.max_body_size;
         let largest = body.size_hint().upper().unwrap_or(limit);
@@ -348,7 +345,7 @@ impl HttpEndpoint {
             let data = frame.into_data().unwrap_or_default();
             if memory.is_none() && payload.len() + data.len() > SMALL_BODY {
                 let waits_since = Instant::now();
-                memory = Some(self.reserve(largest).await?);
+                memory = Some(self.reserve(largest.saturating_add(more)).await?);
                 deadline += waits_since.elapsed();
             }
             payload.extend_from_slice(&data);

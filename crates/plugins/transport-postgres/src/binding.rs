@@ -56,6 +56,15 @@ pub(crate) fn id_column(settings: &PluginSettings) -> Option<&str> {
     )
 }
 
+/// Whether the column that identifies a message has `{id}`.
+pub(crate) fn has_message_id(settings: &PluginSettings) -> bool {
+    let mut columns = settings
+        .get::<PostgresBinding>()
+        .into_iter()
+        .flat_map(|it| &it.columns.0);
+    columns.any(|(name, value)| id_column(settings) == Some(name) && value.as_str() == "{id}")
+}
+
 pub(crate) fn remove_headers(section: &Cursor<'_>, envelope: &mut Envelope) {
     for field in ["headers", "id_header"] {
         if section.has(field) {

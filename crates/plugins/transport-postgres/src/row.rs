@@ -8,7 +8,9 @@ use bridge_transport_kit::headers;
 use bytes::BytesMut;
 use tokio_postgres::types::{IsNull, ToSql, Type, to_sql_checked};
 
-use crate::binding::{COLUMN_PREFIX, Upsert, id_column, quoted, quoted_table, upsert};
+use crate::binding::{
+    COLUMN_PREFIX, Upsert, has_message_id, id_column, quoted, quoted_table, upsert,
+};
 
 /// What all rows of one statement have in common.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -17,6 +19,8 @@ pub(crate) struct RowLayout {
     pub(crate) table: String,
     pub(crate) columns: Vec<String>,
     pub(crate) id_column: Option<String>,
+    /// Whether the `id_column` has `{id}`.
+    pub(crate) has_message_id: bool,
     pub(crate) upsert: Option<Upsert>,
 }
 
@@ -30,6 +34,7 @@ impl RowLayout {
             table: outgoing.message.topic.to_string(),
             columns: cells(outgoing).map(|(name, _)| name.to_owned()).collect(),
             id_column: id_column(&outgoing.settings).map(str::to_owned),
+            has_message_id: has_message_id(&outgoing.settings),
             upsert: upsert(&outgoing.settings).cloned(),
         }
     }
@@ -106,6 +111,7 @@ pub(crate) fn create_table(test: &Outgoing) -> Option<String> {
         let kind = match value {
             TemplateValue::Text(value) if *value == id => "uuid",
             TemplateValue::Text(value) if value.get(..19) == time.get(..19) => "timestamptz",
+            _ if upsert(&test.settings).is_some_and(|it| it.newest == name) => "timestamptz",
             _ => "text",
         };
         let is_id = id_column(&test.settings) == Some(name);

@@ -35,6 +35,8 @@ pub(crate) const COLUMNS: &str = "\
       FROM pg_attribute own WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped \
      ORDER BY attnum";
 
+const TIME: &str = "timestamp with time zone";
+
 /// What the catalog says about a column, for the user of the session.
 #[derive(Debug)]
 pub(crate) struct TableColumn {
@@ -109,9 +111,7 @@ impl InsertStatement {
                 .map(|it| &it.name)
                 .collect(),
         };
-        let times = written
-            .iter()
-            .filter(|it| it.base_type == "timestamp with time zone");
+        let times = written.iter().filter(|it| it.base_type == TIME);
         let others = columns
             .iter()
             .filter(|it| !layout.columns.contains(&it.name));
@@ -144,7 +144,8 @@ fn insert_sql(
     let typed = |(column, number): (&&TableColumn, usize)| match column.base_type.as_str() {
         // JSON has one type of number, and devices write 21 as `21.0` or `2.1e1`.
         kind @ ("smallint" | "integer" | "bigint") => format!(
-            "CASE WHEN c{number}::numeric % 1 = 0 THEN c{number}::numeric::{kind} ELSE c{number}::{kind} END AS c{number}"
+            "CASE WHEN c{number} !~ '[0-9][.eE]' THEN c{number}::{kind} \
+                WHEN c{number}::numeric % 1 = 0 THEN c{number}::numeric::{kind} ELSE c{number}::{kind} END AS c{number}"
         ),
         kind => format!("c{number}::{kind} AS c{number}"),
     };
@@ -163,26 +164,33 @@ fn insert_sql(
         .collect::<Option<Vec<_>>>()
     {
         _ if key.is_empty() => return format!("{insert} {batch}"),
-        None => return format!("{insert} {batch} ON CONFLICT ({key_names}) DO NOTHING"),
-        Some(values) => values.join(", "),
+        // A row with the id that the bridge has given is this very message, so it is delivered.
+        Some(values) if !layout.has_message_id => values.join(", "),
+        _ => return format!("{insert} {batch} ON CONFLICT ({key_names}) DO NOTHING"),
     };
     let (order, action) = layout.upsert.as_ref().map_or(("n".to_owned(), "NOTHING".to_owned()), |upsert| {
         let others = layout.columns.iter().filter(|name| !key.contains(name) || **name == upsert.newest);
         let values = join(&mut others.map(|name| format!("{0} = excluded.{0}", quoted(name))));
         let time = quoted(&upsert.newest);
-        (
-            format!("{} DESC NULLS LAST, n DESC", alias(&upsert.newest).unwrap_or_default()),
-            format!("UPDATE SET {values} WHERE stored.{time} IS NULL OR stored.{time} <= excluded.{time}"),
-        )
+        let mut is_newer = format!("stored.{time} IS NULL OR stored.{time} <= excluded.{time}");
+        if written.iter().any(|it| it.name == upsert.newest && it.base_type == TIME) {
+            // One reading from a wrong clock must not block its key.
+            is_newer = format!("{is_newer} OR now() + interval '1 day' BETWEEN excluded.{time} AND stored.{time}");
+        }
+        (format!("{} DESC NULLS LAST, n DESC", alias(&upsert.newest).unwrap_or_default()), format!("UPDATE SET {values} WHERE {is_newer}"))
     });
-    // One statement cannot write a row twice. A key with NULL equals no other key.
+    let stored_key = join(&mut key.iter().map(|name| format!("stored.{}", quoted(name))));
+    let own_key = key_values.replace('c', "ranked.c");
+    // One statement cannot write a row twice. A key with NULL equals no other key. A trigger may change a key or
+    // write elsewhere, so a row that is not returned counts as skipped only if the table had its key before.
     format!(
         "WITH ranked AS (SELECT *, ({key_values}) IS NOT NULL AS has_key, \
                 row_number() OVER (PARTITION BY {key_values} ORDER BY {order}) AS place FROM {batch}), \
             written AS ({insert} ranked WHERE place = 1 OR NOT has_key ORDER BY n \
                 ON CONFLICT ({key_names}) DO {action} RETURNING {key_names}) \
          SELECT n FROM ranked WHERE has_key AND (SELECT count(*) FROM written) < (SELECT count(*) FROM ranked) \
-            AND (place > 1 OR (({key_values}) IN (SELECT * FROM written)) IS NOT TRUE) ORDER BY n"
+            AND (place > 1 OR ((({key_values}) IN (SELECT * FROM written)) IS NOT TRUE \
+                AND (SELECT true FROM {table} AS stored WHERE ({stored_key}) = ({own_key}) LIMIT 1))) ORDER BY n"
     )
 }
 
@@ -209,6 +217,22 @@ fn compare<'a>(
         let (missing, all) = (missing.join(", "), list(columns.iter()));
         return unfit(format!(
             "the table {table} has no column {missing}; it has {all}"
+        ));
+    }
+    let is_newest = |it: &&&TableColumn| {
+        layout
+            .upsert
+            .as_ref()
+            .is_some_and(|upsert| upsert.newest == it.name)
+    };
+    if let Some(text) = written
+        .iter()
+        .find(is_newest)
+        .filter(|it| ["text", "character varying", "bpchar"].contains(&it.base_type.as_str()))
+    {
+        return unfit(format!(
+            "the column {} of {table} is a text, in which 999 is newer than 1000; make it a `timestamptz` or a number",
+            quoted(&text.name)
         ));
     }
     let generated = list(written.iter().copied().filter(|it| it.is_generated));

@@ -351,6 +351,7 @@ impl ControlShared {
         let (which, message) = (&filter.which, &stored.message);
         which.matches_message(
             stored.id,
+            stored.arrived(),
             [stored.cause.map(|cause| cause.id), stored.original_id()],
         ) && which.topics.matches_either(&message.topic, sent_to)
             && (which.key.is_none() || which.matches_key(self.key(binding, stored).as_deref()))
@@ -375,7 +376,7 @@ impl ControlShared {
             is_resent: stored.original.as_ref().is_some_and(|it| it.is_resent),
             binding: Some(binding.clone()),
             session: stored.session.clone(),
-            received: stored.id.created_at(),
+            received: stored.arrived(),
             topic: stored.message.topic.clone(),
             sent_to,
             key: self.key(binding, stored),

@@ -9,7 +9,7 @@ use bridge_trail::{ReceiveKind, TrailKey};
 use super::in_one_order;
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::queues::NewestValues;
-use crate::steps::{RouteState, RouteSteps};
+use crate::steps::{BindingSteps, RouteState, RouteSteps};
 use crate::telemetry::unrouted::UnroutedMessages;
 use crate::topology::Topology;
 use crate::{ArchivePolicy, ReplayPolicy, RetainPolicy, RouteSpec};
@@ -37,6 +37,8 @@ pub(super) struct RouteTable {
     pub(super) retains_always: bool,
     /// Whether a route or a binding has steps.
     pub(super) has_steps: bool,
+    /// The steps of each queue. A reload changes those of the bindings one after the other.
+    steps: BTreeMap<BindingKey, BindingSteps>,
     /// The steps of each route that has durable ones, and the index of that route.
     durable: Vec<(Arc<RouteSteps>, usize)>,
     /// The id of the session, if the archive keeps the messages of one of its routes.
@@ -94,7 +96,11 @@ impl RouteTable {
             .iter()
             .zip(0..)
             .filter_map(|((_, fed), index)| Some((fed.first()?.steps()?.route, index)));
+        let fed = routes.iter().flat_map(|(_, fed)| fed);
         Self {
+            steps: fed
+                .filter_map(|it| Some((it.queue_key.clone(), it.steps()?)))
+                .collect(),
             durable: steps.filter(|(steps, _)| steps.state.is_some()).collect(),
             session: session.clone(),
             archived_as: is_archived.then(|| id.unwrap_or(session).clone()),
@@ -120,7 +126,22 @@ impl RouteTable {
         routes.filter(|route| route.subscribes_at(&self.session))
     }
 
-    /// The steps whose timers follow this session. A retired route hears no device, so it has none.
+    /// The steps of a binding; `None` if its route has none at all.
+    pub(super) fn steps_of(&self, binding: &RunningBinding) -> Option<&BindingSteps> {
+        self.steps.get(&binding.queue_key)
+    }
+
+    pub(super) fn states(&self) -> impl Iterator<Item = &Arc<RouteState>> {
+        self.durable
+            .iter()
+            .filter_map(|(steps, _)| steps.state.as_ref())
+    }
+
+    pub(super) fn bindings(&self) -> impl Iterator<Item = &Arc<RunningBinding>> {
+        self.routes.iter().flat_map(|(_, fed)| fed)
+    }
+
+    /// The steps whose timers follow this session. A retired route receives no new messages, so it has none.
     pub(super) fn with_timers(&self) -> impl Iterator<Item = &RouteSteps> {
         let all = self.durable.iter().map(|(steps, _)| &**steps);
         all.filter(|steps| steps.spec.subscribes_at(&self.session))
@@ -128,11 +149,7 @@ impl RouteTable {
 
     /// A durable state that no message may pass yet.
     pub(super) fn unloaded_state(&self) -> Option<Arc<RouteState>> {
-        let mut states = self
-            .durable
-            .iter()
-            .filter_map(|(steps, _)| steps.state.as_ref());
-        states.find(|state| !state.is_loaded()).cloned()
+        self.states().find(|state| !state.is_loaded()).cloned()
     }
 
     /// The bindings of the route that has this state.

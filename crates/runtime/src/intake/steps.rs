@@ -4,7 +4,7 @@ use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use bridge_core::{Acknowledge, ArrivalKind, MessageStage, Reason, Receipt, StoredMessage};
+use bridge_core::{Acknowledge, MessageStage, Reason, Receipt, StepArrivalKind, StoredMessage};
 use bridge_trail::Trail;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -14,7 +14,9 @@ use crate::delivery::binding;
 use crate::delivery::binding::RunningBinding;
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
 use crate::settlement::{self, SettlementToken, Urgency};
-use crate::steps::{BindingSteps, EmittedResult, PendingMessage, StepPass, StepRun, TIME_SLICE};
+use crate::steps::{
+    BindingSteps, EmittedResult, PendingMessage, RouteState, StepPass, StepRun, TIME_SLICE,
+};
 use crate::telemetry::ages::ClockReading;
 use crate::telemetry::tap::TapEventKind;
 
@@ -33,7 +35,7 @@ pub(super) struct StepDebt {
 #[derive(Clone, Copy)]
 pub(super) struct StepArrival<'a> {
     pub(super) stored: &'a Arc<StoredMessage>,
-    pub(super) kind: ArrivalKind,
+    pub(super) kind: StepArrivalKind,
     /// A binding has asked for this retained value again.
     pub(super) is_requested: bool,
     pub(super) urgency: &'a Urgency,
@@ -114,54 +116,88 @@ impl Intake {
         source: (Receipt, OwnedSemaphorePermit),
         debt: &mut StepDebt,
     ) {
-        let _turn = self.memory.steps.turn.lock();
-        let mut states = bindings
+        let states = bindings
             .iter()
-            .filter_map(|it| it.steps()?.route.state.clone());
-        // Another thread has unloaded the state since the intake has looked.
-        if states.any(|state| !state.is_loaded()) {
+            .filter_map(|it| routes.steps_of(it)?.route.state.as_ref());
+        let _lock = states
+            .clone()
+            .next()
+            .map(|_| self.memory.steps.state_lock.lock());
+        // Another thread has unloaded the state since the intake has looked, because the lease has moved.
+        if states.clone().any(|state| !state.is_loaded()) {
             return source.0.leave();
         }
-        let emitted = self.dispatch_through_steps(arrival, bindings, source, debt);
+        for state in states {
+            self.dispatch_unsent(routes, state, debt);
+        }
+        let emitted = self.dispatch_through_steps(routes, arrival, bindings, source, debt);
         self.dispatch_results(routes, emitted, debt);
     }
 
-    /// Sends emitted results through the later steps. Call it with the turn of the steps.
+    /// Sends new results through the later steps. Hold the `state_lock`.
     pub(super) fn dispatch_results(
         &self,
         routes: &RouteTable,
         results: Vec<EmittedResult>,
         debt: &mut StepDebt,
     ) {
-        for EmittedResult {
-            stored,
-            state,
-            queue,
-        } in results
-        {
-            let (receipt, mut bindings) =
-                (state.receipt_for_result(), routes.bindings_with(&state));
-            bindings.retain(|it| queue.as_ref().is_none_or(|queue| it.queue_key == *queue));
-            let share = self.unsettled.clone().try_acquire_many_owned(0).ok();
-            // If the receipt is dropped, the state is read again, and the step emits the result again.
-            let Some(share) = share.filter(|_| !bindings.is_empty()) else {
-                continue;
-            };
-            let arrival = StepArrival {
-                stored: &Arc::new(stored),
-                kind: ArrivalKind::First,
-                is_requested: false,
-                // All later messages of the route wait for it.
-                urgency: &Urgency::SourceWaits,
-            };
-            let emitted = self.dispatch_through_steps(arrival, &bindings, (receipt, share), debt);
-            self.dispatch_results(routes, emitted, debt);
+        for result in results {
+            let receipt = result.state.keep(&result);
+            self.dispatch_result(routes, (result, receipt), StepArrivalKind::First, debt);
         }
+    }
+
+    /// Sends the results that have not settled before a restart, or were left. Hold the `state_lock`.
+    pub(super) fn dispatch_unsent(
+        &self,
+        routes: &RouteTable,
+        state: &Arc<RouteState>,
+        debt: &mut StepDebt,
+    ) {
+        for unsent in state.take_unsent(&self.session) {
+            self.dispatch_result(routes, unsent, StepArrivalKind::Repeated, debt);
+        }
+    }
+
+    fn dispatch_result(
+        &self,
+        routes: &RouteTable,
+        (result, receipt): (EmittedResult, Receipt),
+        kind: StepArrivalKind,
+        debt: &mut StepDebt,
+    ) {
+        let mut bindings = routes.bindings_with(&result.state);
+        bindings.retain(|it| {
+            result
+                .queue
+                .as_ref()
+                .is_none_or(|queue| it.queue_key == *queue)
+        });
+        let share = self.unsettled.clone().try_acquire_many_owned(0).ok();
+        // Without its binding, the result stays in the state.
+        let Some(share) = share.filter(|_| !bindings.is_empty()) else {
+            return;
+        };
+        let urgency = if self.is_short_of_memory() {
+            &Urgency::SourceWaits
+        } else {
+            &Urgency::None
+        };
+        let arrival = StepArrival {
+            stored: &result.stored,
+            kind,
+            is_requested: false,
+            urgency,
+        };
+        let emitted =
+            self.dispatch_through_steps(routes, arrival, &bindings, (receipt, share), debt);
+        self.dispatch_results(routes, emitted, debt);
     }
 
     /// Runs the steps, and gives each binding its messages. Returns the emitted results.
     fn dispatch_through_steps(
         &self,
+        routes: &RouteTable,
         StepArrival {
             stored,
             kind,
@@ -175,8 +211,8 @@ impl Intake {
         let began = self.clock.monotonic();
         let mut pass = StepPass::new(stored, &self.memory.steps, began, kind);
         pass.state.recognise(&stored.message);
-        let new_id = || self.ids.next(stored.id.created_at());
-        let all: Vec<_> = bindings.iter().map(|binding| binding.steps()).collect();
+        let new_id = || self.ids.next(stored.arrived());
+        let all: Vec<_> = bindings.iter().map(|it| routes.steps_of(it)).collect();
         // Bindings with the same results share their messages, and so their records (I09).
         let mut groups: Vec<(StepRun, Vec<Arc<RunningBinding>>)> = Vec::new();
         let mut failures = Vec::new();
@@ -211,7 +247,7 @@ impl Intake {
         }
         debt.busy += self.clock.monotonic().saturating_sub(began);
 
-        // The write of the state waits for an emitted result, so the result must not wait for that write.
+        // A result leaves the state in the same record that has its changes, or in a later one.
         pass.changed.retain(|_| stored.emitted_by().is_none());
         let (mut outputs, mut count, mut bytes) =
             (Vec::new(), failures.len() + pass.changed.len(), 0);
@@ -282,7 +318,7 @@ impl Intake {
 }
 
 /// Whether the message goes to every binding that the route of `steps` feeds. A fetched value may not.
-fn has_whole_route(all: &[Option<BindingSteps>], steps: &BindingSteps) -> bool {
+fn has_whole_route(all: &[Option<&BindingSteps>], steps: &BindingSteps) -> bool {
     let same = (all.iter().flatten()).filter(|other| Arc::ptr_eq(&other.route, &steps.route));
     let route = &steps.route.spec;
     same.count() == route.bindings.iter().filter(|it| route.feeds(it)).count()

@@ -1,65 +1,89 @@
-//! Runs the timers of the durable steps of one source. Their clock stands still while a device could not
-//! be heard, so that an outage does not look like its silence.
+//! Runs the timers of the durable steps of one source. Their clock stands still while the source
+//! cannot deliver, so that an outage does not look like the silence of a device.
 
 use std::time::Duration;
 
 use bridge_core::SourceState;
 use tokio::time::sleep;
 
+use super::Intake;
 use super::steps::StepDebt;
-use super::{Intake, UNSETTLED_PARTS};
 use crate::steps::RouteSteps;
 
-/// A timer expires up to two ticks late.
+/// The resolution of the timers.
 const TICK: Duration = Duration::from_millis(100);
-/// After this time with unsettled messages and without new ones, the window of the source may be full.
-const HELD_UP_AFTER: Duration = Duration::from_secs(1);
+/// A message that is unacknowledged for longer, or a later answer to a ping, is a sign of a delay.
+const LATE_AFTER: Duration = Duration::from_secs(1);
+/// A broker may stop at this many unacknowledged messages, whatever the bridge has allowed.
+const SMALLEST_WINDOW: u64 = 10;
 /// So many timers run before the intake waits for the memory of their results.
 const TIMERS_AT_ONCE: usize = 128;
 
 impl Intake {
     /// Never returns.
     pub(super) async fn run_timers(&self) {
-        let mut held_up = Duration::ZERO;
+        let mut debt = StepDebt::default();
         loop {
-            if self.router.routes().with_timers().next().is_none() {
+            if self.router.routes().states().next().is_none() {
                 self.router.replaced_for_timers.notified().await;
                 continue;
             }
             let (began, received) = (self.clock.monotonic(), self.metrics.received.get());
             sleep(TICK).await;
-            // A process that was halted has heard nothing meanwhile.
+            // A process that was halted has received nothing meanwhile.
             let passed = self.clock.monotonic().saturating_sub(began).min(2 * TICK);
-            let is_heard = self.metrics.received.get() != received;
-            let may_wait =
-                !is_heard && self.unsettled.available_permits() < UNSETTLED_PARTS as usize;
-            held_up = if may_wait {
-                held_up + passed
-            } else {
-                Duration::ZERO
-            };
-            if held_up > HELD_UP_AFTER || !self.advance_timers(passed) {
-                continue;
+            self.resend_results(&mut debt);
+            if !self.is_held_up() && self.advance_timers(passed) {
+                if self.metrics.received.get() == received {
+                    self.confirm_connection().await;
+                }
+                while self.advance_timers(Duration::ZERO) {
+                    self.run_expired_timers(&mut debt);
+                    self.pay(&mut debt).await;
+                    tokio::task::yield_now().await;
+                }
             }
-            if !is_heard {
-                self.confirm_connection().await;
-            }
-            let mut debt = StepDebt::default();
-            while self.advance_timers(Duration::ZERO) {
-                self.run_expired_timers(&mut debt);
-                self.pay(&mut debt).await;
-                tokio::task::yield_now().await;
-            }
+            self.pay(&mut debt).await;
         }
     }
 
-    /// Waits for a proof that the connection is alive. After a late answer, the devices get as much time
-    /// again: the broker may have been halted.
+    fn resend_results(&self, debt: &mut StepDebt) {
+        let routes = self.router.routes();
+        let _lock = self.memory.steps.state_lock.lock();
+        routes
+            .states()
+            .for_each(|state| self.dispatch_unsent(&routes, state, debt));
+    }
+
+    /// Whether the source may have messages that it cannot deliver, because earlier ones do not settle.
+    fn is_held_up(&self) -> bool {
+        let (window, routes, now) = (
+            self.source.window(),
+            self.router.routes(),
+            self.clock.monotonic(),
+        );
+        let may_be_full =
+            window.in_use >= window.messages.min(SMALLEST_WINDOW) || self.is_short_of_memory();
+        let mut writes = routes
+            .states()
+            .filter_map(|state| Some(now.saturating_sub(state.waiting.lock().as_ref()?.0)));
+        let mut lanes = routes.bindings().map(|binding| binding.status());
+        may_be_full
+            && (writes.any(|waited| waited > LATE_AFTER)
+                || lanes
+                    .any(|lane| lane.waits_for_room || lane.unacknowledged_for > Some(LATE_AFTER)))
+    }
+
+    /// Waits for a proof that the connection is alive. After a late answer it waits as long again, because the
+    /// broker may have been halted, and has yet to read what the devices have sent.
     async fn confirm_connection(&self) {
         let asked = self.clock.monotonic();
         self.source.round_trip().await;
-        if self.advance_timers(Duration::ZERO) {
-            sleep(self.clock.monotonic().saturating_sub(asked)).await;
+        let took = self.clock.monotonic().saturating_sub(asked);
+        if took <= LATE_AFTER {
+            self.advance_timers(took);
+        } else if self.advance_timers(Duration::ZERO) {
+            sleep(took).await;
         }
     }
 
@@ -94,7 +118,7 @@ impl Intake {
 
     fn run_expired_timers(&self, debt: &mut StepDebt) {
         let (routes, now) = (self.router.routes(), self.clock.wall());
-        let _turn = self.memory.steps.turn.lock();
+        let _lock = self.memory.steps.state_lock.lock();
         for steps in routes.with_timers() {
             // A timer may have been started just before a tick.
             let clock = steps.state.as_ref().map(|state| state.table.lock().clock());

@@ -87,7 +87,7 @@ pub struct DurableStep {
     pub binding: Option<usize>,
     /// The index of the step in its list.
     pub index: usize,
-    /// Like the id of the step, but the position counts only steps of its kind.
+    /// Its kind with a digest of its [`Step::state_name`], and no position.
     pub(crate) stable_id: StepId,
     /// Names its state within the route: the id of its binding, its stable id, and NUL.
     pub name: Bytes,
@@ -113,11 +113,11 @@ impl RouteSpec {
             for (index, spec) in
                 durable.filter(|(_, it)| it.step.durability() != Durability::Volatile)
             {
-                let same = steps
-                    .iter()
-                    .take(index + 1)
-                    .filter(|it| it.id.at(0) == spec.id.at(0));
-                let stable_id = spec.id.at(same.count().try_into().unwrap_or(u8::MAX));
+                let (kind, name) = (spec.id.kind(), spec.step.state_name());
+                let digest = blake3::hash(name.as_bytes()).to_hex();
+                let digest = digest.get(..8).filter(|_| !name.is_empty());
+                let kind = digest.map_or(kind.to_owned(), |digest| format!("{kind:.11}-{digest}"));
+                let stable_id = StepId::new(binding.is_some(), 0, &kind);
                 let owner = binding.map(|(_, it)| QueueId::binding_of(&it.queue_key).to_string());
                 all.push(DurableStep {
                     spec: spec.clone(),

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bridge_core::{BindingKey, Name, Sink, Source, process_task};
 use tokio::sync::Notify;
-use tokio_util::sync::DropGuard;
+use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::{Runtime, RuntimeStartError};
 use crate::RouteSpec;
@@ -189,7 +189,7 @@ impl Runtime {
         }
         let (memory, clock) = (self.store.memory.clone(), self.overview.clock.clone());
         let state = RouteState::new(queue.clone(), memory.steps.durable.clone());
-        let stop = self.stop_workers.child_token();
+        let stop = CancellationToken::new();
         self.state_writers.insert(queue, stop.clone().drop_guard());
         let writer = StateWriter {
             state: state.clone(),
@@ -199,7 +199,7 @@ impl Runtime {
             backoff: self.backoff,
             stop,
         };
-        self.workers.spawn(process_task(clock, writer.run()));
+        self.state_tasks.spawn(process_task(clock, writer.run()));
         state
     }
 

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::quantity::show_duration;
@@ -469,9 +470,7 @@ pub(crate) fn orphaned_queue(
     });
     let summary = format!("no binding of the file claims the queue of {BINDINGS}");
     let cause = if crate::is_state_queue(stored) {
-        format!(
-            "{name} has the open windows, alarms or births of steps that the file no longer has"
-        )
+        format!("{name} has the state of steps that the file no longer has")
     } else {
         format!(
             "waiting at {name}: {waiting}, dead letters: {dead}{}",
@@ -597,18 +596,36 @@ impl Symptom {
     }
 }
 
-/// Says that the messages of a route wait for the store to read or write the state of its steps.
-pub(crate) fn step_state(route: &RouteSpec, state: &RouteState, now: Duration) -> Option<Symptom> {
-    let (since, error) = state.waiting.lock().clone()?;
-    (now >= since + STUCK_AFTER).then(|| {
+/// What is wrong with the durable state of the steps of a route.
+pub(crate) fn step_state(
+    route: &RouteSpec,
+    state: &RouteState,
+    now: Duration,
+) -> impl Iterator<Item = Symptom> {
+    let keys = state.orphaned.load(Ordering::Relaxed);
+    let orphaned = (keys > 0).then(|| {
         let summary = format!(
-            "source {} is held up by the steps of {}",
-            route.source, route.name
+            "no step of the route {} claims a part of its state",
+            route.name
         );
-        let error = error.unwrap_or_else(|| "it does not answer".to_owned());
-        let cause = format!("the store cannot read or write their state: {error}");
-        Symptom::new(Type::SourceHeldUp, summary)
-            .because(cause)
-            .at(route.keys())
-    })
+        let cause = format!(
+            "keys: {keys}; put the step back as it was; a reload can then remove it with its state"
+        );
+        Symptom::new(Type::QueueOrphaned, summary).because(cause)
+    });
+    let waiting = state.waiting.lock().clone();
+    let held_up = waiting
+        .filter(|(since, _)| now >= *since + STUCK_AFTER)
+        .map(|(_, error)| {
+            let summary = format!(
+                "source {} is held up by the steps of {}",
+                route.source, route.name
+            );
+            let error = error.unwrap_or_else(|| "it does not answer".to_owned());
+            let cause = format!("the store cannot read or write their state: {error}");
+            Symptom::new(Type::SourceHeldUp, summary)
+                .because(cause)
+                .at(route.keys())
+        });
+    held_up.into_iter().chain(orphaned)
 }

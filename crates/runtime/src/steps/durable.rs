@@ -1,23 +1,28 @@
 //! The state that the steps of one route keep across restarts. For the design see
 //! `docs/adr/0064-durable-steps.md`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bridge_core::quantity::show_size;
 use bridge_core::{
-    Acknowledge, BindingKey, Bytes, DurableState, MessageId, Payload, Receipt, StepError,
+    Acknowledge, BindingKey, Bytes, DurableState, MessageId, Name, Payload, Receipt, StepError,
     Timestamp, Topic,
 };
-use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::{Notify, oneshot, watch};
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
 use tracing::warn;
 
-use super::table::{SavedValue, StateTable, TableKey};
+use super::result::EmittedResult;
+use super::table::{DurableTable, SavedValue, TableKey};
+use crate::RouteSpec;
 use crate::route::spec::DurableStep;
 use crate::settlement::SettlementToken;
+
+/// The key of a result that has not settled begins with this.
+const RESULT: &[u8] = b"\0";
 
 /// The memory that the durable state of all routes shares (I34).
 #[derive(Debug, Clone)]
@@ -32,10 +37,15 @@ pub(crate) struct RouteState {
     /// The queue that has its records.
     pub(crate) queue: BindingKey,
     budget: StateBudget,
-    pub(crate) table: Mutex<StateTable>,
-    pub(super) batch: Mutex<StateBatch>,
-    /// The names of the steps of the route.
-    steps: Mutex<Vec<Bytes>>,
+    pub(crate) table: Mutex<DurableTable>,
+    /// The messages that settle when the changes so far are written.
+    pub(super) unwritten: Mutex<Vec<SettlementToken>>,
+    /// This lock is taken before that of the table.
+    results: Mutex<ResultLedger>,
+    /// The name of each step of the route, and whether its timers run.
+    steps: Mutex<Vec<(Bytes, bool)>>,
+    /// How many keys belong to steps that the route does not have.
+    pub(crate) orphaned: AtomicU64,
     /// Whether the table has what the store has. No message may pass before.
     pub(super) is_loaded: watch::Sender<bool>,
     /// Wakes the writer.
@@ -46,18 +56,23 @@ pub(crate) struct RouteState {
     pub(crate) waiting: Mutex<Option<(Duration, Option<String>)>>,
 }
 
-/// What belongs to the changes of a table that are not written yet.
+/// The results in the table. Each stays there until all its bindings have settled it.
 #[derive(Debug, Default)]
-pub(super) struct StateBatch {
-    /// The messages that have made the changes. They settle after the write.
-    pub(super) messages: Vec<SettlementToken>,
-    /// The results that the steps have emitted. They have to settle before the write.
-    pub(super) results: Vec<oneshot::Receiver<()>>,
+struct ResultLedger {
+    /// Counts the tables, so that a receipt changes no later one.
+    generation: u64,
+    next_number: u64,
+    /// The results that no binding has: they were loaded, or left.
+    unsent: BTreeSet<TableKey>,
 }
 
-/// Tells a batch that a result has settled.
 #[derive(Debug)]
-struct ResultReceipt(oneshot::Sender<()>);
+struct ResultReceipt {
+    state: Arc<RouteState>,
+    generation: u64,
+    key: TableKey,
+    is_settled: bool,
+}
 
 /// The durable state as one step sees it for one message. The table has its changes after
 /// [`Self::commit`].
@@ -86,9 +101,11 @@ impl RouteState {
     pub(crate) fn new(queue: BindingKey, budget: StateBudget) -> Arc<Self> {
         Arc::new(Self {
             queue,
-            table: Mutex::new(StateTable::new(budget.used.clone())),
+            table: Mutex::new(DurableTable::new(budget.used.clone())),
             budget,
-            batch: Mutex::default(),
+            unwritten: Mutex::default(),
+            results: Mutex::default(),
+            orphaned: AtomicU64::default(),
             steps: Mutex::default(),
             is_loaded: watch::Sender::default(),
             changed: Notify::new(),
@@ -106,70 +123,151 @@ impl RouteState {
         let _ = self.is_loaded.subscribe().wait_for(|it| *it).await;
     }
 
-    pub(super) fn empty_table(&self) -> StateTable {
-        StateTable::new(self.budget.used.clone())
+    pub(super) fn empty_table(&self) -> DurableTable {
+        DurableTable::new(self.budget.used.clone())
     }
 
-    /// Says which steps the route has from now on.
-    pub(crate) fn set_steps(&self, steps: &[DurableStep]) {
-        *self.steps.lock() = steps.iter().map(|step| step.name.clone()).collect();
-        self.delete_other_steps(self.table.lock());
+    /// Replaces the table. `None` forgets it, and leaves the unwritten messages with their source.
+    pub(super) fn replace_table(&self, loaded: Option<DurableTable>) {
+        let is_loaded = loaded.is_some();
+        let (table, mut results) = (
+            loaded.unwrap_or_else(|| self.empty_table()),
+            self.results.lock(),
+        );
+        results.unsent = (table
+            .iter()
+            .map(|(key, _)| key.clone())
+            .filter(|key| key.starts_with(RESULT)))
+        .collect();
+        let last = results
+            .unsent
+            .last()
+            .and_then(|key| key.last_chunk().copied());
+        results.next_number = last.map_or(0, |last| u64::from_be_bytes(last).saturating_add(1));
+        results.generation += 1;
+        *self.table.lock() = table;
+        drop(results);
+        self.follow_steps();
+        self.is_loaded.send_replace(is_loaded);
+        let unwritten = std::mem::take(&mut *self.unwritten.lock());
+        drop(unwritten);
     }
 
-    pub(super) fn delete_other_steps(&self, mut table: MutexGuard<'_, StateTable>) {
-        let steps = self.steps.lock();
-        let keys = table.retain(|key| steps.iter().any(|name| key.starts_with(name)));
-        if keys > 0 {
-            warn!(
-                event = "step_state_deleted",
-                route = %self.queue.route,
-                keys,
-                "the route no longer has a step, so its open windows, alarms or births are deleted"
-            );
+    /// Says which `steps` the route has from now on. The state of a removed step is deleted, because a reload
+    /// needs a confirmation for that (I33).
+    pub(crate) fn set_steps(&self, route: &RouteSpec, steps: &[DurableStep]) {
+        let is_fed = |at| route.bindings.get(at).is_some_and(|it| route.feeds(it));
+        let new = steps
+            .iter()
+            .map(|step| (step.name.clone(), step.binding.is_none_or(is_fed)));
+        let before = std::mem::replace(&mut *self.steps.lock(), new.collect());
+        for (name, _) in before
+            .iter()
+            .filter(|(name, _)| steps.iter().all(|it| it.name != name))
+        {
+            let keys = self.table.lock().delete_all(name);
+            warn!(event = "step_state_deleted", route = %route.name, keys, "the route no longer has a step, so its state is deleted");
             self.changed.notify_one();
         }
+        self.follow_steps();
+    }
+
+    fn follow_steps(&self) {
+        let steps = self.steps.lock().clone();
+        let step = |key: &[u8]| steps.iter().find(|(name, _)| key.starts_with(name));
+        let mut table = self.table.lock();
+        table.select_timers(|key| step(key).is_some_and(|(_, has_timers)| *has_timers));
+        let orphaned = table
+            .iter()
+            .filter(|(key, _)| !key.starts_with(RESULT) && step(key).is_none());
+        self.orphaned
+            .store(orphaned.count() as u64, Ordering::Relaxed);
     }
 
     /// Settles `token` when the changes so far are on disk.
     pub(crate) fn settle_after_write(&self, token: SettlementToken) {
-        self.batch.lock().messages.push(token);
+        self.unwritten.lock().push(token);
         self.changed.notify_one();
     }
 
-    /// The receipt for a result. The changes so far are written only after it has settled.
-    pub(crate) fn receipt_for_result(&self) -> Receipt {
-        let (settled, result) = oneshot::channel();
-        self.batch.lock().results.push(result);
+    /// Keeps a result in the table until its receipt is settled.
+    pub(crate) fn keep(self: &Arc<Self>, result: &EmittedResult) -> Receipt {
+        let mut results = self.results.lock();
+        let key: TableKey = [RESULT, &results.next_number.to_be_bytes()].concat().into();
+        results.next_number += 1;
+        self.table.lock().set(key.clone(), Some(result.to_saved()));
         self.changed.notify_one();
-        Receipt::new(ResultReceipt(settled))
+        self.receipt(results.generation, key)
+    }
+
+    /// The results that no binding has, in their order. They stay in the table until their receipts are settled.
+    pub(crate) fn take_unsent(self: &Arc<Self>, session: &Name) -> Vec<(EmittedResult, Receipt)> {
+        let mut results = self.results.lock();
+        let result = |key: TableKey| {
+            let result = EmittedResult::of_saved(self.table.lock().get(&key)?, self, session)?;
+            Some((result, key))
+        };
+        let unsent = std::mem::take(&mut results.unsent)
+            .into_iter()
+            .filter_map(result);
+        unsent
+            .map(|(result, key)| (result, self.receipt(results.generation, key)))
+            .collect()
+    }
+
+    fn receipt(self: &Arc<Self>, generation: u64, key: TableKey) -> Receipt {
+        Receipt::new(ResultReceipt {
+            state: self.clone(),
+            generation,
+            key,
+            is_settled: false,
+        })
     }
 }
 
+// === impl ResultReceipt ===
+
 impl Acknowledge for ResultReceipt {
-    fn settled(self: Box<Self>) {
-        // Without a receiver, the batch was given up.
-        let _ = self.0.send(());
+    fn settled(mut self: Box<Self>) {
+        self.is_settled = true;
     }
 
     fn leave(self: Box<Self>) {}
+}
+
+impl Drop for ResultReceipt {
+    fn drop(&mut self) {
+        let mut results = self.state.results.lock();
+        if results.generation != self.generation {
+            return;
+        }
+        if self.is_settled {
+            self.state.table.lock().set(self.key.clone(), None);
+            self.state.changed.notify_one();
+        } else {
+            results.unsent.insert(self.key.clone());
+        }
+    }
 }
 
 // === impl StateTransaction ===
 
 impl StateTransaction {
     pub(super) fn new(state: &Arc<RouteState>, step: &DurableStep, topic: &Topic) -> Self {
-        let StateBudget { used, max_bytes } = &state.budget;
+        // A route with too many keys leaves a quarter for the others.
+        let (StateBudget { used, max_bytes }, own) = (&state.budget, state.table.lock().bytes());
+        let left = max_bytes.saturating_sub(used.load(Ordering::Relaxed).saturating_sub(own));
         Self {
             state: state.clone(),
             step: step.name.clone(),
             topic: topic.clone(),
             changes: BTreeMap::new(),
-            room: max_bytes.saturating_sub(used.load(Ordering::Relaxed)),
+            room: (left / 4 * 3).saturating_sub(own),
             emitted: Vec::new(),
         }
     }
 
-    /// For a timer: no dead letter could keep what it fails to save.
+    /// A timer has no message that could become a dead letter, so the limit does not apply.
     pub(super) const fn without_limit(mut self) -> Self {
         self.room = u64::MAX;
         self
@@ -216,7 +314,7 @@ impl DurableState for StateTransaction {
             .checked_sub(saved.size(&key));
         self.room = room.ok_or_else(|| {
             StepError::new(format_args!(
-                "the durable state of all steps has reached its {}; raise `limits.memory`, or use fewer keys",
+                "the steps of this route have used their part of the {} for durable state; raise `limits.memory`, or use fewer keys",
                 show_size(self.state.budget.max_bytes)
             ))
         })?;

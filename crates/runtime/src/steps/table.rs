@@ -4,7 +4,7 @@
 //!
 //! | field | encoding |
 //! |---|---|
-//! | key: the name of the step, NUL, and the key of the step | length u32, bytes |
+//! | key: the name of the step, NUL, and the key of the step; or NUL and the number of a result | length u32, bytes |
 //! | topic; empty if the key is deleted, and then nothing follows | length u32, bytes |
 //! | value | length u32, bytes |
 //! | timer in milliseconds plus one; 0 without a timer | varint |
@@ -36,7 +36,7 @@ pub(super) struct SavedValue {
 }
 
 #[derive(Debug)]
-pub(crate) struct StateTable {
+pub(crate) struct DurableTable {
     entries: HashMap<TableKey, TableEntry, RandomState>,
     /// No timer expires before its place here. A timer that is started again keeps its place.
     deadlines: BTreeSet<(Duration, TableKey)>,
@@ -55,7 +55,7 @@ pub(crate) struct StateTable {
 struct TableEntry {
     saved: SavedValue,
     started: Duration,
-    /// Its place in [`StateTable::deadlines`].
+    /// Its place in [`DurableTable::deadlines`].
     deadline: Option<Duration>,
 }
 
@@ -66,7 +66,7 @@ impl SavedValue {
     }
 }
 
-impl StateTable {
+impl DurableTable {
     pub(super) fn new(all_bytes: Arc<AtomicU64>) -> Self {
         Self {
             entries: HashMap::default(),
@@ -126,9 +126,9 @@ impl StateTable {
         is_changed
     }
 
-    /// Deletes the keys that are not `wanted`, and returns their number.
-    pub(super) fn retain(&mut self, wanted: impl Fn(&[u8]) -> bool) -> usize {
-        let keys = self.entries.keys().filter(|key| !wanted(key));
+    /// Deletes the keys that begin with `prefix`, and returns their number.
+    pub(super) fn delete_all(&mut self, prefix: &[u8]) -> usize {
+        let keys = self.entries.keys().filter(|key| key.starts_with(prefix));
         let keys: Vec<_> = keys.cloned().collect();
         for key in &keys {
             self.set(key.clone(), None);
@@ -163,6 +163,23 @@ impl StateTable {
             entry.deadline = Some(real);
             let (_, key) = self.deadlines.pop_first()?;
             self.deadlines.insert((real, key));
+        }
+    }
+
+    /// Runs only the timers of the keys that are `wanted`. The others keep theirs for later.
+    pub(super) fn select_timers(&mut self, wanted: impl Fn(&[u8]) -> bool) {
+        self.deadlines.clear();
+        for (key, entry) in &mut self.entries {
+            if entry.deadline.is_none() {
+                entry.started = self.clock;
+            }
+            entry.deadline = entry
+                .saved
+                .timer
+                .filter(|_| wanted(key))
+                .map(|timer| entry.started.saturating_add(timer));
+            self.deadlines
+                .extend(entry.deadline.map(|at| (at, key.clone())));
         }
     }
 
@@ -232,7 +249,7 @@ impl StateTable {
     }
 }
 
-impl Drop for StateTable {
+impl Drop for DurableTable {
     fn drop(&mut self) {
         self.all_bytes.fetch_sub(self.bytes, Ordering::Relaxed);
     }
@@ -254,7 +271,7 @@ mod tests {
 
     const SECOND: Duration = Duration::from_secs(1);
 
-    fn save(table: &mut StateTable, key: &str, value: &str, timer: Option<u32>) -> bool {
+    fn save(table: &mut DurableTable, key: &str, value: &str, timer: Option<u32>) -> bool {
         let saved = SavedValue {
             value: value.to_owned().into(),
             topic: Topic::parse("t").unwrap(),
@@ -263,7 +280,7 @@ mod tests {
         table.set(key.as_bytes().into(), Some(saved))
     }
 
-    fn expired_after(table: &mut StateTable, seconds: u32) -> String {
+    fn expired_after(table: &mut DurableTable, seconds: u32) -> String {
         table.advance(SECOND * seconds);
         let keys = std::iter::from_fn(|| table.expire(table.clock()));
         keys.map(|(key, _)| char::from(key[0])).collect()
@@ -271,7 +288,7 @@ mod tests {
 
     #[test]
     fn a_timer_counts_from_its_last_start_and_from_the_last_outage() {
-        let mut table = StateTable::new(Arc::default());
+        let mut table = DurableTable::new(Arc::default());
         for (key, seconds) in [("a", 10), ("b", 10), ("c", 30), ("d", 30)] {
             save(&mut table, key, "", Some(seconds));
         }
@@ -288,7 +305,7 @@ mod tests {
     #[test]
     fn the_records_give_the_same_table_from_any_snapshot_on() {
         let all_bytes = Arc::<AtomicU64>::default();
-        let (mut table, mut log) = (StateTable::new(all_bytes.clone()), Vec::new());
+        let (mut table, mut log) = (DurableTable::new(all_bytes.clone()), Vec::new());
         for round in 0..60_u32 {
             for number in 0..20 {
                 let key = ((round * 7 + number * 13) % 200).to_string();
@@ -304,8 +321,10 @@ mod tests {
                 log.clear();
             }
             log.extend(table.take_records(round % 25 == 0));
-            let mut read = StateTable::new(Arc::default());
-            log.iter().for_each(|record| read.replay(record).unwrap());
+            let mut read = DurableTable::new(Arc::default());
+            for record in &log {
+                read.replay(record).unwrap();
+            }
             assert!(read.bytes() == table.bytes() && !read.has_changes());
             assert!(
                 table

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    ArrivalKind, ConnectionLimits, Durability, MemoryBudget, MessageId, Outgoing, QoS, Reason,
+    ConnectionLimits, Durability, MemoryBudget, MessageId, Outgoing, QoS, Reason, StepArrivalKind,
     StoredMessage, Timestamp,
 };
 
@@ -56,7 +56,8 @@ impl StepTrial {
         let route = &self.steps.route;
         let lookups =
             (route.durable.iter()).filter(|it| it.spec.step.durability() == Durability::Lookup);
-        for (step, state) in lookups.zip(route.state.iter().cycle()) {
+        let Some(state) = &route.state else { return };
+        for step in lookups {
             let (live, mut own) = (live.table.lock(), state.table.lock());
             for (key, saved) in live.iter().filter(|(key, _)| key.starts_with(&step.name)) {
                 own.set(key.clone(), Some(saved.clone()));
@@ -69,13 +70,17 @@ impl StepTrial {
         let (mut waiting, mut results) = (VecDeque::from([stored]), Vec::new());
         while let Some(stored) = waiting.pop_front() {
             let now = Duration::from_millis(stored.received.as_millis());
-            let mut pass = StepPass::new(&stored, &self.memory, now, ArrivalKind::First);
+            let mut pass = StepPass::new(&stored, &self.memory, now, StepArrivalKind::First);
             let run = pass.run(&self.steps, true);
             let messages =
                 run.messages(&stored, &|| MessageId::new(stored.received, rand::random()));
             results.extend(messages.into_iter().map(|it| Ok(Arc::unwrap_or_clone(it))));
             results.extend(run.failure.map(Err));
-            waiting.extend(pass.emitted.into_iter().map(|it| it.stored));
+            waiting.extend(
+                pass.emitted
+                    .into_iter()
+                    .map(|it| Arc::unwrap_or_clone(it.stored)),
+            );
         }
         if let Some(state) = &self.steps.route.state {
             state.table.lock().forget_changes();
@@ -100,7 +105,7 @@ impl StepTrial {
                 break;
             };
             for result in emitted {
-                results.extend(self.receive(result.stored));
+                results.extend(self.receive(Arc::unwrap_or_clone(result.stored)));
             }
         }
         self.now = Some(now);

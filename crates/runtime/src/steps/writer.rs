@@ -1,8 +1,7 @@
-//! Keeps the durable state of one route in the store, as a queue of records that nobody sends.
+//! Keeps the durable state of one route in the store, as a log of records under the key of a queue.
 //!
-//! There is one way to recover. If a result is left, or another replica may have written, the writer
-//! forgets its memory, leaves the waiting messages with their source, and reads the store again, as
-//! after a crash.
+//! If another replica may have written, the writer forgets its memory, leaves the waiting messages with
+//! their source, and reads the log again, as after a crash.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,13 +10,12 @@ use bridge_core::{
     Backoff, Clock, Message, MessageId, Name, Placement, PutTarget, ReadLimit, Seq, Store,
     StoreError, StoredMessage, Topic, View,
 };
-use futures_util::future::try_join_all;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, warn};
 
 use super::durable::RouteState;
-use super::table::StateTable;
+use super::table::DurableTable;
 use crate::memory::RuntimeMemory;
 use crate::settlement::SettledRun;
 
@@ -59,11 +57,9 @@ impl StateWriter {
                 () = self.state.outdated.notified() => {}
                 _ = self.load_and_write() => {}
             }
-            let _turn = self.memory.steps.turn.lock();
-            self.state.is_loaded.send_replace(false);
-            *self.state.table.lock() = self.state.empty_table();
+            let _lock = self.memory.steps.state_lock.lock();
+            self.state.replace_table(None);
             *self.state.waiting.lock() = None;
-            drop(std::mem::take(&mut *self.state.batch.lock()));
         }
     }
 
@@ -76,9 +72,7 @@ impl StateWriter {
             self.retry(|| self.load()).await
         };
         let (table, mut log) = self.stop.run_until_cancelled(load).await??;
-        *self.state.table.lock() = table;
-        self.state.delete_other_steps(self.state.table.lock());
-        self.state.is_loaded.send_replace(true);
+        self.state.replace_table(Some(table));
         loop {
             if !self.write_batch(&mut log).await? {
                 self.stop
@@ -88,7 +82,7 @@ impl StateWriter {
         }
     }
 
-    async fn load(&self) -> Result<(StateTable, StateLog), StoreError> {
+    async fn load(&self) -> Result<(DurableTable, StateLog), StoreError> {
         let (mut table, mut log) = (self.state.empty_table(), StateLog::default());
         loop {
             let after = log.records.last().copied();
@@ -121,27 +115,26 @@ impl StateWriter {
         }
     }
 
-    /// Writes the changes so far. Returns whether there were any; `None` if they were given up.
+    /// Writes the changes so far. Returns whether there were any; `None` after a failure during a stop.
     async fn write_batch(&self, log: &mut StateLog) -> Option<bool> {
-        let (batch, records, is_snapshot, is_empty) = {
-            let _turn = self.memory.steps.turn.lock();
+        let (messages, records, is_snapshot, is_empty) = {
+            let _lock = self.memory.steps.state_lock.lock();
             let mut table = self.state.table.lock();
-            let batch = std::mem::take(&mut *self.state.batch.lock());
-            if !table.has_changes() && batch.messages.is_empty() && batch.results.is_empty() {
+            let messages = std::mem::take(&mut *self.state.unwritten.lock());
+            if !table.has_changes() && messages.is_empty() {
                 return Some(false);
             }
             // An empty table leaves no queue behind.
             let is_empty = table.bytes() == 0;
             let is_snapshot = is_empty || log.bytes > table.bytes() + COMPACTION_BYTES;
             (
-                batch,
+                messages,
                 table.take_records(is_snapshot),
                 is_snapshot,
                 is_empty,
             )
         };
-        try_join_all(batch.results).await.ok()?;
-        let mut needless = if is_snapshot {
+        let mut obsolete = if is_snapshot {
             std::mem::take(log).records
         } else {
             Vec::new()
@@ -152,16 +145,15 @@ impl StateWriter {
             log.records.push(self.retry(|| self.put(&record)).await?);
         }
         if is_empty {
-            needless.append(&mut std::mem::take(log).records);
+            obsolete.append(&mut std::mem::take(log).records);
         }
-        if !needless.is_empty() {
-            self.store.settle(&self.state.queue, &needless);
+        if !obsolete.is_empty() {
+            self.store.settle(&self.state.queue, &obsolete);
         }
         let mut settled = SettledRun::default();
-        batch
-            .messages
-            .into_iter()
-            .for_each(|token| settled.push(token));
+        for token in messages {
+            settled.push(token);
+        }
         Some(true)
     }
 

@@ -152,7 +152,7 @@ impl TestSection {
             let item = section.at("expect").at(name).item(at);
             (if item.exists() { item } else { field }).error(
                 format_args!("the test fails: as message {}, {name} gets {found}", at + 1),
-                "`mqtt-bridge explain TOPIC --payload …` shows the result of each step",
+                "`mqtt-bridge explain TOPIC --payload …` shows the result of each step; `wait: 1h` lets timers expire",
             );
         }
         Some(())

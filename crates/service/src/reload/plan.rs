@@ -225,7 +225,7 @@ fn lost_steps(old: &Config, new: &Config, store: Option<&dyn Store>) -> Vec<Obje
         {
             objections.push(Objection {
                 text: format!(
-                    "the step {} of route {} would lose its open windows, alarms or births: keep it; after a rename, give the bindings their old `id`",
+                    "the step {} of route {} would lose its state: keep it with its `id` and `key`; after a rename, give the bindings their old `id`",
                     lost.spec.id, route.name
                 ),
                 id: QueueId::binding_of(&queue).to_string(),

@@ -9,7 +9,7 @@
 //! | new paths | packed; each is route, binding, session (short), topic, topic at the destination (long). Route, binding and the last topic are empty if no binding had the message |
 //! | path of each record | packed varints; they count the paths from the beginning of the segment |
 //! | the other columns | packed; see [`write_columns`] |
-//! | number of redriven messages, of records with a key | varint |
+//! | number of redriven or emitted messages, of records with a key | varint |
 //! | keys, if there are any | packed; short for each record, empty if it has none |
 //! | digests | eight bytes for each record |
 //!
@@ -143,7 +143,10 @@ pub(super) fn encode(
     let key_count = keys.clone().flatten().count();
     put_varint(
         out,
-        records.iter().filter_map(|record| record.cause).count() as u64,
+        records
+            .iter()
+            .filter(|it| it.cause.is_some() || it.is_emitted())
+            .count() as u64,
     );
     put_varint(out, key_count as u64);
     if key_count > 0 {
@@ -248,7 +251,7 @@ fn read_exceptions<'a>(
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct RecordBlock<'a> {
     pub(crate) summary: BlockSummary,
-    /// How many of the messages were redriven.
+    /// How many of the messages were redriven or emitted. The time of their ids says nothing about the block.
     pub(crate) redriven: u64,
     /// How many of the records have a key.
     pub(crate) key_count: u64,

@@ -22,6 +22,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::ExplainArgs;
+use super::steps::FOR_EVER;
 use crate::args::SourceArgs;
 use crate::client::{AdminClient, local};
 use crate::exit;
@@ -63,7 +64,7 @@ enum TrialResult {
 struct BindingComparison {
     before: ResultCounts,
     after: ResultCounts,
-    /// How many originals have other results.
+    /// How many originals have other results. The timers at the end count as one.
     different: u64,
     examples: Vec<DifferenceExample>,
 }
@@ -132,6 +133,18 @@ pub(super) fn run(
             comparison.add(original, before, after, changed.is_some());
         }
     }
+    for (key, comparison) in bindings.iter_mut().filter(|_| changed.is_some()) {
+        let [before, after] = [&mut before, &mut after].map(|all| {
+            all.get_mut(key)
+                .map(BindingTrial::finish)
+                .unwrap_or_default()
+        });
+        comparison.compare(
+            || "at the end, when all timers have expired".to_owned(),
+            before,
+            after,
+        );
+    }
     let is_same = bindings.values().all(|it| it.different == 0);
     if args.json {
         let bindings: BTreeMap<_, _> = bindings
@@ -147,10 +160,12 @@ pub(super) fn run(
             "tried {} of the archive; steps have begun with an empty state",
             format::count(originals.len() as u64, "message")
         ));
-        bindings
-            .iter()
-            .for_each(|(key, it)| it.render(key, changed.is_some(), &mut text));
-        notes.iter().for_each(|note| _ = text.line(note));
+        for (key, comparison) in &bindings {
+            comparison.render(key, changed.is_some(), &mut text);
+        }
+        for note in &notes {
+            text.line(note);
+        }
         if changed.is_none() {
             text.line(
                 "to see what an edit changes, edit a copy of the file, and name it with --changed",
@@ -253,6 +268,17 @@ impl<'a> BindingTrial<'a> {
             .collect()
     }
 
+    /// The results of all timers, if no further message comes.
+    fn finish(&mut self) -> Vec<TrialResult> {
+        let results = self
+            .trial
+            .advance_to(SystemClock::new().wall().after(FOR_EVER));
+        results
+            .into_iter()
+            .map(|result| self.describe(result, MessageId::from_bytes([0; 16])))
+            .collect()
+    }
+
     fn describe(&self, result: StepResult, id: MessageId) -> TrialResult {
         let stored = result.map_err(|failure| (Reason::StepFailed, failure));
         // The parts of a split have random ids, which `{id}` would show.
@@ -290,36 +316,48 @@ impl BindingComparison {
     fn add(
         &mut self,
         original: &OriginalView,
-        mut before: Vec<TrialResult>,
+        before: Vec<TrialResult>,
         mut after: Vec<TrialResult>,
         has_two_files: bool,
     ) {
-        let dead_letters = self.after.dead_letters;
+        let is_sent = |it: &TrialResult| matches!(it, TrialResult::Sent { .. });
         for (counts, results) in [(&mut self.before, &before), (&mut self.after, &after)] {
-            let sent = results
-                .iter()
-                .filter(|it| matches!(it, TrialResult::Sent { .. }))
-                .count();
+            let sent = results.iter().filter(|it| is_sent(it)).count();
             counts.sent += sent as u64;
             counts.dead_letters += (results.len() - sent) as u64;
         }
+        let payload = original.payload_text.as_ref().unwrap_or(&original.payload);
+        let title = || format!("{}  {}  {payload}", original.received, original.topic);
+        if has_two_files {
+            return self.compare(title, before, after);
+        }
+        after.retain(|it| !is_sent(it));
+        if !after.is_empty() && self.examples.len() < EXAMPLES {
+            self.examples.push(DifferenceExample {
+                original: title(),
+                before: Vec::new(),
+                after,
+            });
+        }
+    }
+
+    fn compare(
+        &mut self,
+        title: impl Fn() -> String,
+        before: Vec<TrialResult>,
+        after: Vec<TrialResult>,
+    ) {
         self.different += u64::from(before != after);
-        let is_example = if has_two_files {
-            before != after
-        } else {
-            self.after.dead_letters > dead_letters
-        };
-        if is_example && self.examples.len() < EXAMPLES {
+        if before != after && self.examples.len() < EXAMPLES {
             let same = before
                 .iter()
                 .zip(&after)
-                .take_while(|(one, other)| has_two_files && one == other)
+                .take_while(|(one, other)| one == other)
                 .count();
             let [before, after] =
-                [&mut before, &mut after].map(|all| all.drain(same..).take(EXAMPLES).collect());
-            let payload = original.payload_text.as_ref().unwrap_or(&original.payload);
+                [before, after].map(|all| all.into_iter().skip(same).take(EXAMPLES).collect());
             self.examples.push(DifferenceExample {
-                original: format!("{}  {}  {payload}", original.received, original.topic),
+                original: title(),
                 before,
                 after,
             });
@@ -338,8 +376,8 @@ impl BindingComparison {
             0 if has_two_files => format!("{key}: no difference; {}", counts(&self.after)),
             0 => format!("{key}: {}", counts(&self.after)),
             different => format!(
-                "{key}: other results for {}; before {}; after {}",
-                format::count(different, "message"),
+                "{key}: {}; before {}; after {}",
+                format::count(different, "difference"),
                 counts(&self.before),
                 counts(&self.after)
             ),

@@ -10,16 +10,16 @@ use serde_json::{Value, json};
 use crate::output;
 
 /// Longer than any timer.
-const FOR_EVER: Duration = Duration::from_secs(10 * 366 * 24 * 60 * 60);
+pub(super) const FOR_EVER: Duration = Duration::from_secs(10 * 366 * 24 * 60 * 60);
 
 /// What the first steps of a binding make of one message, if no other one comes.
-pub(super) struct TrialRun {
+pub(super) struct SingleTrial {
     pub(super) trial: StepTrial,
     pub(super) results: Vec<StepResult>,
 }
 
 /// One step of a binding.
-pub(super) struct StepOutcome {
+pub(super) struct ExplainedStep {
     step: StepId,
     /// The messages after this step, or its error; `None` if no message has reached it.
     outputs: Option<Result<Vec<ShownMessage>, String>>,
@@ -35,7 +35,7 @@ struct ShownMessage {
     delay: Duration,
 }
 
-impl TrialRun {
+impl SingleTrial {
     /// Runs the first `count` steps.
     pub(super) fn of(
         route: &RouteSpec,
@@ -65,7 +65,7 @@ impl TrialRun {
     }
 }
 
-impl StepOutcome {
+impl ExplainedStep {
     /// All steps of `binding`. Steps with state take the message for their first one.
     pub(super) fn all(
         route: &RouteSpec,
@@ -79,7 +79,7 @@ impl StepOutcome {
                 time: stored.own_time(),
                 delay: stored.received.since(message.1),
             };
-            let results = TrialRun::of(route, binding, count, message)
+            let results = SingleTrial::of(route, binding, count, message)
                 .results
                 .into_iter();
             Some(

@@ -73,15 +73,15 @@ async fn five_families_of_devices_fill_postgresql_and_influxdb_without_a_dead_le
     let families = [
         ("tasmota", vec![
             ("tele/plug/SENSOR", tasmota("12:00:00", "45")),
-            ("tele/plug/SENSOR", r#"{"Time":"2026-07-15T12:00:05","Switch1":"ON"}"#.into()),
+            ("tele/plug/SENSOR", r#"{"Time":"1970-01-01T00:00:12","Switch1":"ON"}"#.into()),
             ("tele/plug/SENSOR", tasmota("12:05:00", "46.5") + "\0"),
-        ], "plug", "ENERGY_Power=46.5 ENERGY_Voltage_0=231 ENERGY_Voltage_1=229", 6, "ENERGY_Power", json!([[1_784_109_600_000_u64, 45], [1_784_109_900_000_u64, 46.5]])),
+        ], "plug", "ENERGY_Power=46.5 ENERGY_Voltage_0=231 ENERGY_Voltage_1=229 Switch1=1", 7, "ENERGY_Power", json!([[1_784_109_600_000_u64, 45], [1_784_109_900_000_u64, 46.5]])),
         ("zigbee2mqtt", vec![
             ("zigbee2mqtt/bridge/logging", r#"{"level":"info","message":"x"}"#.into()),
             ("zigbee2mqtt/hall/lamp, left/availability", "online".into()),
             ("zigbee2mqtt/hall/lamp, left/set/state", "ON".into()),
-            ("zigbee2mqtt/hall/lamp, left", r#"{"state":"ON","brightness":254,"color":{"x":0.3},"effect":null,"last_seen":1784109600123}"#.into()),
-        ], "hall/lamp, left", "brightness=254 state=1", 2, "brightness", json!([[1_784_109_600_123_u64, 254]])),
+            ("zigbee2mqtt/hall/lamp, left", r#"{"state":"ON","brightness":254,"color":{"x":0.3},"effect":null,"time":5,"last_seen":1784109600123}"#.into()),
+        ], "hall/lamp, left", "brightness=254 color_x=0.3 state=1 time=5", 4, "brightness", json!([[1_784_109_600_123_u64, 254]])),
         ("shelly", vec![
             ("pm/events/rpc", r#"{"method":"NotifyEvent","params":{"ts":1784109599.5,"events":[{"event":"single_push","id":0}]}}"#.into()),
             ("pm/events/rpc", r#"{"method":"NotifyFullStatus","params":{"ts":3.2,"sys":{"uptime":3},"wifi":{"rssi":-60}}}"#.into()),
@@ -89,13 +89,13 @@ async fn five_families_of_devices_fill_postgresql_and_influxdb_without_a_dead_le
         ], "pm", "switch:0_apower=12.3 switch:0_output=0 wifi_rssi=-60", 3, "%22switch:0_apower%22", json!([[1_784_109_600_120_u64, 12.3]])),
         ("esphome", vec![
             ("garage/sensor/humidity/state", "nan".into()),
-            ("garage/sensor/ip_address/state", "192.168.1.7".into()),
+            ("garage/sensor/ip_address/state", "[ok]".into()),
             ("garage/binary_sensor/door/state", "OFF".into()),
             ("garage/sensor/temperature/state", "-0.50".into()),
         ], "garage", "door=0 temperature=-0.50", 2, "mean(temperature)", json!([[0, -0.5]])),
         ("things-stack", vec![
             ("v3/farm@ttn/devices/soil/up", r#"{"end_device_ids":{"device_id":"soil"},"received_at":"2026-07-15T09:59:00Z","uplink_message":{"f_cnt":1}}"#.into()),
-            ("v3/farm@ttn/devices/soil/up", r#"{"end_device_ids":{"device_id":"soil"},"received_at":"2026-07-15T10:00:00.123456789Z","uplink_message":{"decoded_payload":{"soil":{"moisture":39.3}},"rx_metadata":[{"rssi":-87},{}]}}"#.into()),
+            ("v3/farm@ttn/devices/soil/up", r#"{"end_device_ids":{"device_id":"soil"},"received_at":"2026-07-15T10:00:00.123456789Z","uplink_message":{"decoded_payload":{"soil":{"moisture":"39.3"}},"rx_metadata":[{"rssi":-87},{}]}}"#.into()),
         ], "soil", "rssi=-87 soil_moisture=39.3", 2, "soil_moisture", json!([[1_784_109_600_123_u64, 39.3]])),
     ];
     for (name, messages, device, latest, count, field, points) in families {

@@ -135,8 +135,7 @@ async fn ten_thousand_messages_become_one_row_each_although_answers_are_lost() {
     .await;
     proxy.cut(CutMode::Reset);
     proxy.resume();
-    // The rows of the batch whose answer was lost are skipped the second time.
-    site.until(|ledger| ledger.delivered + ledger.dropped == COUNT && ledger.dead_letters == 4)
+    site.until(|ledger| ledger.delivered == COUNT && ledger.dead_letters == 4)
         .await;
     let rows = database.arrivals().await;
     let numbers = rows.iter().map(|row| row.payload.parse::<u64>().unwrap());
@@ -427,5 +426,33 @@ async fn a_repeated_id_counts_as_skipped_and_a_missing_one_is_no_repeat() {
     assert_eq!(
         server.sql("SELECT array_agg(v ORDER BY v) FROM t").await,
         "{1,2,4,5}"
+    );
+}
+
+#[tokio::test]
+async fn a_row_whose_key_the_database_changes_is_not_skipped_and_a_wrong_clock_blocks_no_key() {
+    let server = Postgres::start().await;
+    server
+        .sql("SET ROLE bridge; CREATE TABLE t (k numeric(5, 1) PRIMARY KEY, at timestamptz)")
+        .await;
+    let binding =
+        "table: t, columns: { k: '{topic}', at: '{payload}' }, upsert: { key: k, newest: at }";
+    let site = inserting(&server, &server.url(), binding).await;
+    site.pause(true).await;
+    site.publish(
+        [("1.04", "2020"), ("2", "2019"), ("2", "2999")]
+            .map(|(key, year)| RawPublish::new(key, format!("{year}-01-01T00:00Z"))),
+    )
+    .await;
+    site.until(|ledger| ledger.queued == 3).await;
+    site.pause(false).await;
+    site.until(|ledger| (ledger.delivered, ledger.dropped) == (2, 1))
+        .await;
+    site.publish([RawPublish::new("2", "2021-01-01T00:00Z")])
+        .await;
+    site.until(|ledger| ledger.delivered == 3).await;
+    assert_eq!(
+        server.sql("SELECT count(*) FROM t WHERE at < now()").await,
+        "2"
     );
 }

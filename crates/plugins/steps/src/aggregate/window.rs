@@ -13,7 +13,7 @@ use serde_json::Value;
 const MAX_WINDOW_BYTES: usize = 16 << 10;
 
 /// The numbers of one message. A single number has the empty name.
-pub(super) struct Reading {
+pub(super) struct WindowReading {
     pub(super) time: Timestamp,
     pub(super) values: Vec<(String, f64)>,
 }
@@ -21,9 +21,9 @@ pub(super) struct Reading {
 pub(super) struct TimeWindow {
     /// The id of its result.
     pub(super) id: MessageId,
-    start: Timestamp,
+    pub(super) start: Timestamp,
     /// The first time that is not in the window.
-    end: Timestamp,
+    pub(super) end: Timestamp,
     /// A digest of the reading that came last.
     last_digest: u64,
     count: u64,
@@ -40,7 +40,7 @@ struct FieldSums {
     last: (f64, Timestamp),
 }
 
-impl Reading {
+impl WindowReading {
     fn digest(&self) -> u64 {
         let mut hasher = blake3::Hasher::new();
         hasher.update(&self.time.as_millis().to_le_bytes());
@@ -83,19 +83,12 @@ impl TimeWindow {
         self.is_open() && (self.start..self.end).contains(&time)
     }
 
-    /// Whether a reading that the window does not take is late. A window in the future makes no earlier reading
-    /// late: the clock of the device was wrong, and all its readings would be late until then.
-    pub(super) fn is_late(&self, time: Timestamp, now: Timestamp) -> bool {
-        time < self.end
-            && (time >= self.start || self.start <= now.after(self.end.since(self.start)))
-    }
-
     /// Whether the reading that came last has the same time and the same values.
-    pub(super) fn ends_with(&self, reading: &Reading) -> bool {
+    pub(super) fn ends_with(&self, reading: &WindowReading) -> bool {
         self.last_digest == reading.digest()
     }
 
-    pub(super) fn add(&mut self, reading: &Reading) {
+    pub(super) fn add(&mut self, reading: &WindowReading) {
         (self.count, self.last_digest) = (self.count + 1, reading.digest());
         for (name, value) in &reading.values {
             let (value, last) = (*value, (*value, reading.time));

@@ -56,12 +56,18 @@ pub(super) fn read_payload_lazily(term: &mut ParsedTerm<'_>) {
     let reads_input = match term {
         Term::Call("true" | "false" | "null" | "empty", _) => false,
         // A pattern may have expressions for names, which read the value that it takes apart.
-        Term::BinOp(_, BinaryOp::Pipe(Some(Pattern::Arr(_) | Pattern::Obj(_))), _)
-        | Term::Id
-        | Term::Recurse
-        | Term::Call(..)
-        | Term::Fold(..)
-        | Term::Def(..) => true,
+        Term::BinOp(_, BinaryOp::Pipe(Some(pattern)), _) => has_names(pattern),
+        Term::Fold(_, items, pattern, arguments) => {
+            if !has_names(pattern) {
+                // Only the items and the first value get the input.
+                return [&mut **items]
+                    .into_iter()
+                    .chain(arguments.first_mut())
+                    .for_each(read_payload_lazily);
+            }
+            true
+        }
+        Term::Id | Term::Recurse | Term::Call(..) | Term::Def(..) => true,
         // `{a}` is `{a: .a}`.
         Term::Obj(fields) => fields
             .iter()
@@ -236,4 +242,10 @@ fn add_names<'a, 's>(pattern: &'a mut Pattern<&'s str>, found: &mut Vec<&'a mut 
             }
         }
     }
+}
+
+fn has_names(pattern: &mut Pattern<&str>) -> bool {
+    let mut names = Vec::new();
+    add_names(pattern, &mut names);
+    !names.is_empty()
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bridge_config::types::Expression;
 use bridge_core::{
-    ArrivalKind, Payload, Remembered, Step, StepInput, StepOutput, StepState, Timestamp, Topic,
+    Payload, Remembered, Step, StepArrivalKind, StepInput, StepOutput, StepState, Timestamp, Topic,
     UserProperties,
 };
 use bridge_steps::{Filter, Split, Transform};
@@ -77,7 +77,7 @@ impl TestChain {
                     topic: &topic,
                     headers: &self.headers,
                     received: Timestamp::from_millis(1_800_000_000_123),
-                    arrival: ArrivalKind::First,
+                    arrival: StepArrivalKind::First,
                     payload: &payload,
                     work: &work,
                 };

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    ArrivalKind, Bytes, Message, Payload, Remembered, Step, StepInput, StepOutput, StepState,
+    Bytes, Message, Payload, Remembered, Step, StepArrivalKind, StepInput, StepOutput, StepState,
     Timestamp,
 };
 use bridge_trail::{
@@ -109,7 +109,7 @@ impl ContentFilter {
             topic: &message.topic,
             headers: &message.properties.user_properties,
             received,
-            arrival: ArrivalKind::First,
+            arrival: StepArrivalKind::First,
             payload: &Payload::new(message.payload.clone()),
             work: &Cell::new(0),
         };
@@ -166,7 +166,7 @@ pub(in crate::control) fn selects_original<'a>(
             .filter(|_| route.takes_archived(original));
         key.is_some_and(|key| which.matches_key(key.of(message).as_deref()))
     };
-    which.matches_message(original.id, [None; 2])
+    which.matches_message(original.id, original.id.created_at(), [None; 2])
         && which.topics.matches_either(&message.topic, None)
         && (which.key.is_none() || routes.into_iter().any(has_key))
         && (which.digest).is_none_or(|digest| digest == PayloadDigest::of(&message.payload))

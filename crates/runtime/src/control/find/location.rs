@@ -270,7 +270,10 @@ impl fmt::Display for MessageLocation {
                     "became a dead letter {ended} ({reason}), and was redriven or deleted later"
                 ),
                 MessageOutcome::Merged(result) => {
-                    write!(f, "merged {ended} into the result {result}")
+                    write!(
+                        f,
+                        "merged {ended} into a result, which is sent when it is complete: {result}"
+                    )
                 }
                 MessageOutcome::Dropped(policy) => write!(f, "dropped {ended}: {}", policy.why()),
                 MessageOutcome::Discarded(reason) => {

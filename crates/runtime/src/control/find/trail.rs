@@ -211,7 +211,7 @@ fn left(record: TrailRecord) -> FoundMessage {
     FoundMessage {
         id: record.id,
         cause: record.cause,
-        original: record.original,
+        original: record.original.filter(|_| !record.is_emitted()),
         is_resent: record.is_resent,
         received: record.received(),
         binding: record.message_path.binding,

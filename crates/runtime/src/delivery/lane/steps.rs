@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use bridge_core::{ArrivalKind, MessageId, Placement, Quantity, Reason, StoredMessage};
+use bridge_core::{MessageId, Placement, Quantity, Reason, StepArrivalKind, StoredMessage};
 use bridge_trail::DropPolicy;
 
 use super::{Lane, LaneEffect, UsageFn};
@@ -46,12 +46,12 @@ impl Lane {
                 &original,
                 &config.memory.steps,
                 self.now(),
-                ArrivalKind::Redriven,
+                StepArrivalKind::Redriven,
             )
             .run(steps, false),
             None => StepRun::new(&original),
         };
-        let new_id = || MessageId::new(original.id.created_at(), rand::random());
+        let new_id = || MessageId::new(original.arrived(), rand::random());
         let messages = run.messages(&original, &new_id);
         if let Some(why) = self.obstacle(&original, &messages, usage) {
             return self.give_up(handle, Reason::StepFailed, Some(why));

@@ -50,7 +50,7 @@ impl Lane {
             |kind, detail| DestinationFault::new(kind, Reason::DestinationFailed, Some(detail));
         match answer {
             Ok(Answer::Skipped) => {
-                self.accepted(attempt, MessageOutcome::Dropped(DropPolicy::Skipped))
+                self.accepted(attempt, MessageOutcome::Dropped(DropPolicy::Skipped));
             }
             Ok(Answer::Accepted) => self.accepted(attempt, MessageOutcome::Delivered),
             Ok(Answer::Answered {

@@ -17,17 +17,26 @@ impl PendingRoutes<'_> {
         let mut queues = BTreeMap::new();
         for pending in &self.routes {
             let route = &pending.spec;
-            let (Some(queue), Some(step)) = (
-                route.state_queue(),
-                route.durable_steps().into_iter().next(),
-            ) else {
+            let steps = route.durable_steps();
+            let twin = steps
+                .iter()
+                .enumerate()
+                .find(|(at, step)| steps.iter().take(*at).any(|it| it.name == step.name));
+            let (Some(queue), Some(step)) =
+                (route.state_queue(), twin.map(|it| it.1).or(steps.first()))
+            else {
                 continue;
             };
             let identity = sessions
                 .get(&route.source)
                 .and_then(|it| it.identity.as_ref());
             let is_exclusive = identity.is_some_and(|it| it.mode == Mode::Exclusive);
-            let (why, remedy) = if route
+            let (why, remedy) = if twin.is_some() {
+                (
+                    "an earlier step of this list would have the same state".to_owned(),
+                    "give the new one of the two an `id`",
+                )
+            } else if route
                 .subscriptions
                 .iter()
                 .any(|it| it.filter.share_group().is_some())
@@ -57,7 +66,7 @@ impl PendingRoutes<'_> {
                     format!(
                         "it would share that state with the route `{other}`, because of the `id` of their first bindings"
                     ),
-                    "list a binding first whose `id` has no other route",
+                    "give the first binding an `id` that begins with the name of this route",
                 )
             } else {
                 continue;

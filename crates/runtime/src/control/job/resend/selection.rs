@@ -111,7 +111,7 @@ impl OriginalIds<'_> {
     }
 
     fn add_original(&mut self, id: MessageId) {
-        if self.which.matches_message(id, [None; 2]) {
+        if self.which.matches_message(id, id.created_at(), [None; 2]) {
             self.originals.insert(id);
         }
     }
