@@ -201,6 +201,16 @@ async fn i21_a_result_on_which_a_step_fails_is_the_dead_letter_and_its_redrive_c
         &["route.3.transform", "window of this reading is closed"],
     );
 
+    // An export keeps which step has emitted a result.
+    let file = place.config_path().with_file_name("letters.jsonl");
+    output(
+        place,
+        &format!("dead-letters export --output {}", file.display()),
+    )
+    .await;
+    output(place, "dead-letters delete --all --yes").await;
+    output(place, &format!("dead-letters import {}", file.display())).await;
+
     place.edit(|text| {
         text.replace("(.mean | keys)", ".mean")
             .replace("steps: [", "steps: [filter: 'true', ")

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    Message, Payload, Reason, Sink, Source, Step, StepError, StepId, StepInput, StepOutput,
-    StepState, Topic, View,
+    Durability, Message, Payload, Reason, Sink, Source, Step, StepError, StepId, StepInput,
+    StepOutput, StepState, Topic, View,
 };
 use bridge_runtime::{
     DeadLetterFilter, DeliveryMode, EntryOutcome, InjectTarget, OnFull, RedriveOptions,
@@ -26,9 +26,18 @@ enum TextStep {
     Split,
     /// Drops a payload that equals the last one of its topic.
     Changed,
+    /// Saves the payload under itself, and drops the message. `many` saves one MiB for each new key until that fails.
+    Saved,
 }
 
 impl Step for TextStep {
+    fn durability(&self) -> Durability {
+        match self {
+            Self::Saved => Durability::Results,
+            _ => Durability::Volatile,
+        }
+    }
+
     fn apply(
         &self,
         input: &StepInput<'_>,
@@ -46,6 +55,19 @@ impl Step for TextStep {
             }
             Self::Fussy if text.starts_with('x') => return Err(StepError::new("not a number")),
             Self::Fussy if text == "!" => unreachable!("a defect of the step"),
+            Self::Saved if text == "many" => {
+                let state = state.durable()?;
+                let mut keys = 0_u64..;
+                return keys
+                    .try_for_each(|key| {
+                        state.save(&key.to_le_bytes(), vec![0; 1 << 20].into(), None)
+                    })
+                    .map(|()| StepOutput::Drop);
+            }
+            Self::Saved => {
+                state.durable()?.save(bytes, bytes.clone(), None)?;
+                StepOutput::Drop
+            }
             Self::Fussy => StepOutput::Pass,
             Self::Split => {
                 let parts = text.split(',').map(|part| Payload::new(part.to_owned()));
@@ -369,4 +391,27 @@ async fn i34_a_message_of_which_the_steps_make_too_many_is_one_dead_letter() {
     gets(&fixture, 0, &["2"; 1_000]).await;
     fixture.waits(0, (0, 0, 1)).await;
     fixture.ledger_balances(0).await;
+}
+
+#[tokio::test]
+async fn i07_neither_a_message_nor_its_repeat_is_acknowledged_before_its_state_is_on_disk() {
+    let (fixture, _) = start(stores(), vec![TextStep::Saved], Vec::new());
+    fixture.go_live().await;
+    fixture.store.fail(true);
+    arrive(&fixture, &["1"]);
+    fixture.source.repeats.store(true, Ordering::SeqCst);
+    arrive(&fixture, &["1"]);
+    let conditions = || format!("{:?}", fixture.runtime.overview().status().conditions);
+    wait_until("I32", || conditions().contains("held up by the steps")).await;
+    assert!(fixture.source.acknowledged().is_empty());
+    fixture.store.fail(false);
+    fixture.acknowledges(2).await;
+}
+
+#[tokio::test]
+async fn i34_a_message_for_which_the_durable_state_has_no_room_costs_only_itself() {
+    let (fixture, _) = start(stores(), vec![TextStep::Saved], Vec::new());
+    arrive(&fixture, &["many", "1"]);
+    fixture.acknowledges(2).await;
+    fixture.waits(0, (0, 0, 1)).await;
 }

@@ -10,8 +10,9 @@ mod entries;
 use std::sync::Arc;
 
 use bridge_core::{
-    Message, MessageStage, Move, MoveResult, PayloadFormat, Placement, Properties, PutTarget, QoS,
-    Quantity, ReadLimit, RedriveOrigin, Seq, Store, StoreFuture, Topic, View,
+    Message, MessageStage, Move, MoveResult, OriginalRef, PayloadFormat, Placement, Properties,
+    PutTarget, QoS, Quantity, ReadLimit, RedriveOrigin, Seq, StepId, Store, StoreFuture, Timestamp,
+    Topic, View,
 };
 use futures_executor::block_on;
 
@@ -142,6 +143,12 @@ pub fn a_message_comes_back_as_it_was(test: &mut dyn StoreUnderTest) {
     stored.stage = MessageStage::InvalidBundle;
     let mut empty = (*message(2)).clone();
     empty.stage = MessageStage::BeforeSteps;
+    empty.original = Some(Arc::new(OriginalRef {
+        key: Some("4711".to_owned()),
+        time: Some(Timestamp::from_millis(1_700_000_000_123)),
+        emitted_by: Some(StepId::new(true, 0, "alarm")),
+        ..OriginalRef::of(id(8))
+    }));
     empty.message.payload = vec![].into();
     empty.message.qos = QoS::AtMostOnce;
     let expected = [Arc::new(stored), Arc::new(empty)];
