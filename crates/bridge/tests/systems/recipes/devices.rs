@@ -138,7 +138,7 @@ async fn sparkplug_client_is_asked_for_its_births_and_they_outlast_a_kill() {
         input
             .write_all(format!("{call}\n").as_bytes())
             .await
-            .unwrap()
+            .unwrap();
     };
     let data = |second: u64, values: [Value; 4], has_names: bool| {
         let metrics = ["temperature", "offset", "total", "ratio"]
