@@ -142,7 +142,7 @@ async fn i25_a_hostile_payload_costs_one_dead_letter_and_a_redrive_runs_the_corr
     .await;
 
     let steps = admin.get("/bindings").await["items"][0]["steps"].clone();
-    let counts = |step, dropped, failed| json!({ "step": step, "dropped": dropped, "added": 0, "failed": failed });
+    let counts = |step, dropped, failed| json!({ "step": step, "dropped": dropped, "merged": 0, "added": 0, "failed": failed });
     assert_eq!(
         steps,
         json!([

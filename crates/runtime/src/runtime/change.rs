@@ -195,7 +195,7 @@ impl Runtime {
             state: state.clone(),
             store: self.store.store.clone(),
             clock: clock.clone(),
-            memory,
+            state_lock: memory.steps.state_lock.clone(),
             backoff: self.backoff,
             stop,
         };

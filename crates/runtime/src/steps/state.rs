@@ -31,7 +31,7 @@ pub(crate) struct StepMemory {
     pub(crate) durable: StateBudget,
     /// Held while a message or a timer changes durable state and gives out its results. So no record has a
     /// part of this, and results keep their order. It is taken before the lock of a lane.
-    pub(crate) state_lock: Mutex<()>,
+    pub(crate) state_lock: Arc<Mutex<()>>,
 }
 
 /// When the young table has half of the memory, it replaces the old one. A key that is used moves to
@@ -105,7 +105,7 @@ impl StepMemory {
             max_bytes: budget.step_state(),
             tables: Mutex::default(),
             durable: StateBudget::new(budget.durable_step_state()),
-            state_lock: Mutex::default(),
+            state_lock: Arc::default(),
         }
     }
 

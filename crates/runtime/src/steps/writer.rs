@@ -10,13 +10,13 @@ use bridge_core::{
     Backoff, Clock, Message, MessageId, Name, Placement, PutTarget, ReadLimit, Seq, Store,
     StoreError, StoredMessage, Topic, View,
 };
+use parking_lot::Mutex;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, warn};
 
 use super::durable::RouteState;
 use super::table::DurableTable;
-use crate::memory::RuntimeMemory;
 use crate::settlement::SettledRun;
 
 /// The session and the topic of a record.
@@ -36,7 +36,8 @@ pub(crate) struct StateWriter {
     pub(crate) state: Arc<RouteState>,
     pub(crate) store: Arc<dyn Store>,
     pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) memory: Arc<RuntimeMemory>,
+    /// See [`StepMemory::state_lock`](super::StepMemory::state_lock).
+    pub(crate) state_lock: Arc<Mutex<()>>,
     pub(crate) backoff: Backoff,
     /// The writer writes what is left, and ends.
     pub(crate) stop: CancellationToken,
@@ -57,7 +58,7 @@ impl StateWriter {
                 () = self.state.outdated.notified() => {}
                 _ = self.load_and_write() => {}
             }
-            let _lock = self.memory.steps.state_lock.lock();
+            let _lock = self.state_lock.lock();
             self.state.replace_table(None);
             *self.state.waiting.lock() = None;
         }
@@ -118,7 +119,7 @@ impl StateWriter {
     /// Writes the changes so far. Returns whether there were any; `None` after a failure during a stop.
     async fn write_batch(&self, log: &mut StateLog) -> Option<bool> {
         let (messages, records, is_snapshot, is_empty) = {
-            let _lock = self.memory.steps.state_lock.lock();
+            let _lock = self.state_lock.lock();
             let mut table = self.state.table.lock();
             let messages = std::mem::take(&mut *self.state.unwritten.lock());
             if !table.has_changes() && messages.is_empty() {
