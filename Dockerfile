@@ -3,7 +3,7 @@
 #   docker build -t bridge:0.1.0 .
 #   docker run --read-only -v ./bridge.yaml:/etc/bridge/bridge.yaml:ro -v bridge:/var/lib/bridge bridge:0.1.0
 
-FROM rust:1.89-slim-bookworm AS build
+FROM rust:1.91-slim-bookworm AS build
 # For librdkafka.
 RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates g++ libssl-dev make pkg-config
 WORKDIR /src
@@ -12,7 +12,7 @@ COPY . .
 # in it for the sake of a backtrace, lines do not.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
-    cargo build --release --locked --package bridge --no-default-features --features http,kafka,kubernetes,otlp,redis \
+    cargo build --release --locked --package bridge --no-default-features --features amqp,http,kafka,kubernetes,nats,objects,otlp,redis \
         --config 'profile.release.strip = "debuginfo"' \
     && sh xtask/src/dist/files.sh target/release/mqtt-bridge LICENSE /out
 

@@ -206,6 +206,9 @@ const fn servers(profile: Profile) -> &'static [&'static str] {
         Profile::Http => &["nginx"],
         Profile::Kafka => &["Python", "Tansu"],
         Profile::Redis => &["Redis"],
+        Profile::Amqp => &["Python", "Python clients", "newer brokers"],
+        Profile::Nats => &["Python", "Python clients", "NATS"],
+        Profile::S3 => &["Python", "Python clients", "SeaweedFS"],
         _ => &[],
     }
 }

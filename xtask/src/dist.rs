@@ -24,7 +24,7 @@ use crate::step::{Report, TaskStep, output, root};
 const FEATURES: [&str; 3] = [
     "--no-default-features",
     "--features",
-    "http,kafka,kubernetes,otlp,redis",
+    "amqp,http,kafka,kubernetes,nats,objects,otlp,redis",
 ];
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Static programs, which run on every Linux.

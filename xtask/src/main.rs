@@ -52,7 +52,7 @@ enum Task {
     Kubernetes(kubernetes::KubernetesArgs),
     /// Measure messages per second and CPU per message, and compare with Mosquitto's own bridge
     Bench(bench::BenchArgs),
-    /// Measure HTTP, Kafka, Redis Streams and PostgreSQL beside a plain client of each
+    /// Measure the transports other than MQTT beside a plain client of each
     Transports(transports::TransportsArgs),
     /// Run the executable between real servers under overlapping faults, and judge it from outside
     Chaos(chaos::ChaosArgs),

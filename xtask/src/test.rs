@@ -10,10 +10,13 @@ use crate::step::{Report, TaskStep, root};
 
 /// All test programs. `--test *` includes those that plain `cargo test` leaves out.
 const ALL_TARGETS: &str = "--workspace --all-features --locked --lib --bins --test *";
-/// The packages that the quick tests leave out. Kafka alone takes minutes to build, and the others
+/// The packages that the quick tests leave out. These transports take minutes to build, and the others
 /// are not part of the service.
-const NOT_QUICK: [&str; 5] = [
+const NOT_QUICK: [&str; 8] = [
+    "bridge-transport-amqp",
     "bridge-transport-kafka",
+    "bridge-transport-nats",
+    "bridge-transport-objects",
     "bridge-example",
     "bridge-simulation",
     "bridge-system-tests",
@@ -174,7 +177,10 @@ mod tests {
     fn the_tests_of_a_missing_broker_are_left_out() {
         assert_eq!(without("all()", &[]), "all()");
         let nats = setup::named(&["NATS"]);
-        assert_eq!(without("all()", &nats), "all() - (test(/(^|_|:)nats/))");
+        assert_eq!(
+            without("all()", &nats),
+            "all() - (test(/(^|_|:)nats|jetstream/))"
+        );
     }
 
     #[test]

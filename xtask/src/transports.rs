@@ -6,7 +6,10 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
-use bridge_testkit::systems::{HttpApp, InfluxDb, Nginx, RedisServer, SystemUnderTest as _, Tansu};
+use bridge_testkit::systems::{
+    HttpApp, InfluxDb, JetStream, Nginx, RabbitmqServer, RedisServer, SeaweedFs,
+    SystemUnderTest as _, Tansu,
+};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{BindingLedger, Postgres, RawPublish, find_program};
 
@@ -31,7 +34,7 @@ pub(crate) struct TransportsArgs {
     #[arg(long)]
     program: Option<String>,
     /// Measure only these systems
-    #[arg(long, value_delimiter = ',', value_parser = ["http", "influxdb", "kafka", "redis", "postgres"])]
+    #[arg(long, value_delimiter = ',', value_parser = ["amqp", "http", "influxdb", "kafka", "nats", "redis", "postgres", "s3"])]
     only: Vec<String>,
 }
 
@@ -43,12 +46,12 @@ pub(crate) fn run(args: &TransportsArgs) -> Result<()> {
     if find_program("ab").is_none() {
         setup::install("apache2-utils")?;
     }
-    if args.program.is_none() {
-        Report::new(false).run(TaskStep::cargo(
-            "build",
-            "build --release --package bridge --features kafka",
-        ))?;
-    }
+    let mut build =
+        "build --release --features bridge/amqp,bridge/kafka,bridge/nats,bridge/objects \
+        --example plain_amqp --example plain_nats --example plain_s3"
+            .to_owned();
+    build.extend(args.program.is_none().then_some(" --bin mqtt-bridge"));
+    Report::new(false).run(TaskStep::cargo("build", &build))?;
     let program = args.program.clone().unwrap_or_else(|| {
         root()
             .join("target/release/mqtt-bridge")
@@ -114,7 +117,61 @@ async fn measure(program: &str, only: &[String]) -> Result<Vec<(&'static str, Pa
     if wants("postgres") {
         rows.push(("to PostgreSQL", postgres(program).await?));
     }
+    if wants("amqp") {
+        let server = RabbitmqServer::start().await;
+        for queue in ["out", "plain"] {
+            server.client().run(&format!("declare {queue}"), "").await;
+        }
+        let url = format!("amqp://127.0.0.1:{}", server.port());
+        let pairs = both_ways(program, "plain_amqp", &url, "exchange: ''", true).await?;
+        rows.extend(["to RabbitMQ", "from RabbitMQ"].into_iter().zip(pairs));
+    }
+    if wants("nats") {
+        let server = JetStream::start().await;
+        for stream in ["out", "plain"] {
+            server.client().run(&format!("stream {stream}"), "").await;
+        }
+        let url = format!("nats://127.0.0.1:{}", server.port());
+        let pairs = both_ways(program, "plain_nats", &url, "", false).await?;
+        rows.extend(["to NATS", "from NATS"].into_iter().zip(pairs));
+    }
+    if wants("s3") {
+        let server = SeaweedFs::start().await;
+        let url = format!("http://127.0.0.1:{}", server.port());
+        let all = (0..MESSAGES).map(|_| RawPublish::new("out", &PAYLOAD[..]));
+        let (session, binding) = (SeaweedFs::session(&url), "batch: { max_messages: 20000 }");
+        let bridge = drain_session(program, &session, binding, all.collect()).await;
+        rows.push(("to S3", (bridge, plain("plain_s3", &url, "write")?)));
+    }
     Ok(rows)
+}
+
+/// Measures beside an example that uses the library of the bridge. With `reading_deletes`, the
+/// messages are written again for the second reader.
+async fn both_ways(
+    program: &str,
+    example: &str,
+    url: &str,
+    binding: &str,
+    reading_deletes: bool,
+) -> Result<[Pair; 2]> {
+    let to = (
+        drain(program, url, binding, MESSAGES).await,
+        plain(example, url, "write")?,
+    );
+    let bridge = fill(program, url).await;
+    if reading_deletes {
+        plain(example, url, "write")?;
+    }
+    Ok([to, (bridge, plain(example, url, "read")?)])
+}
+
+/// The rate of an example.
+fn plain(example: &str, url: &str, action: &str) -> Result<f64> {
+    let mut client = Command::new(root().join("target/release/examples").join(example));
+    let seconds = output(client.args([url, action, &MESSAGES.to_string()]))?;
+    let seconds: f64 = String::from_utf8(seconds.stdout)?.trim().parse()?;
+    Ok(f64::from(MESSAGES) / seconds)
 }
 
 async fn http(program: &str) -> Result<[Pair; 2]> {
@@ -301,8 +358,12 @@ async fn drain(program: &str, url: &str, binding: &str, messages: u32) -> f64 {
 }
 
 async fn drain_all(program: &str, url: &str, binding: &str, all: Vec<RawPublish>) -> f64 {
+    drain_session(program, &format!("url: '{url}'"), binding, all).await
+}
+
+async fn drain_session(program: &str, session: &str, binding: &str, all: Vec<RawPublish>) -> f64 {
     let messages = u32::try_from(all.len()).unwrap_or(u32::MAX);
-    let site = ConformanceSetup::sending(program, &format!("url: '{url}'"), binding).await;
+    let site = ConformanceSetup::sending(program, session, binding).await;
     site.pause(true).await;
     site.publish(all).await;
     site.until(|ledger| ledger.queued == u64::from(messages))

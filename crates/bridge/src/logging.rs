@@ -45,10 +45,13 @@ impl std::str::FromStr for LogFilter {
 }
 
 impl LogFilter {
-    /// Adds the audit log, which no filter may switch off. Silences the client of Kubernetes: it
-    /// logs each failed request as an error, and the keeper of the lease reports these failures.
+    /// Adds the audit log, which no filter may switch off. Silences the client libraries: they log
+    /// each failure, and the bridge reports these failures itself, once.
     fn with_audit(self) -> Result<EnvFilter, ParseError> {
-        let filter = self.0.add_directive("kube_client=off".parse()?);
+        let mut filter = self.0;
+        for library in ["async_nats", "kube_client", "lapin", "object_store"] {
+            filter = filter.add_directive(format!("{library}=off").parse()?);
+        }
         Ok(filter.add_directive("audit=info".parse()?))
     }
 }

@@ -30,7 +30,8 @@ use crate::{InvalidTopic, JsonPath, MessageId, Name, NotJson, StoredMessage, Top
 /// | `{time}` | the reading's own time, or else that of its arrival |
 /// | `{{`, `}}` | a brace |
 ///
-/// Filters change a value: `{topic|replace('/', '.')}`, `default('none')`, `unix_time('ms')`, `tojson`.
+/// Filters change a value: `{topic|replace('/', '.')}`, `default('none')`, `unix_time('ms')`,
+/// `strftime('%Y-%m-%d')`, `tojson`.
 ///
 /// ```
 /// use bridge_core::{Name, Template, TemplateContext, Topic};
@@ -122,6 +123,9 @@ pub enum RenderError {
     /// The filter `unix_time` has failed.
     #[error("the value for `unix_time` is not a time between 1970 and 9999 in this unit")]
     NotUnixTime,
+    /// The filter `strftime` has failed.
+    #[error("the value for `strftime` is not a time like 2026-03-01T14:03:07Z")]
+    NotTime,
     /// The filter `replace` has failed.
     #[error("`replace` would add more than 64 KiB")]
     TooLong,
@@ -206,6 +210,13 @@ impl Template {
     pub fn is_fixed(&self) -> bool {
         self.fields()
             .all(|field| matches!(field, TemplateField::Session | TemplateField::Route))
+    }
+
+    /// Like [`Template::is_fixed`], but the result may also change with the time of a message.
+    pub fn is_fixed_except_for_time(&self) -> bool {
+        use TemplateField::{Received, Route, Session, Time};
+        self.fields()
+            .all(|field| matches!(field, Session | Route | Received | Time))
     }
 
     /// Whether the result depends on more of a message than its topic.

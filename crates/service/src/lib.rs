@@ -25,14 +25,20 @@ mod telemetry;
 pub use bridge_config::References;
 pub use bridge_dlq_admin::{ReloadError, ReloadPlan};
 pub use bridge_transport::Mqtt;
+#[cfg(feature = "amqp")]
+pub use bridge_transport_amqp::Amqp;
 #[cfg(feature = "http")]
 pub use bridge_transport_http::Http;
 #[cfg(feature = "kafka")]
 pub use bridge_transport_kafka::Kafka;
 pub use bridge_transport_kit::{Identity, Mode, Suffix};
+#[cfg(feature = "nats")]
+pub use bridge_transport_nats::Nats;
+#[cfg(feature = "objects")]
+pub use bridge_transport_objects::{FOLDER, S3};
 pub use bridge_transport_postgres::PostgresTransport;
 #[cfg(feature = "redis")]
-pub use bridge_transport_redis::Redis;
+pub use bridge_transport_redis::{PubSub, Redis};
 pub use config::limits::LimitSettings;
 pub use config::store::{SharedQueue, StoreConfig};
 pub use config::{Config, LogLevel, ReloadSettings};

@@ -21,13 +21,23 @@ use crate::storage::{StoreProvider, kind_of};
 
 /// The transports that this build has. The last one reports URLs whose scheme is unknown.
 const TRANSPORTS: &[&dyn TransportProvider] = &[
+    #[cfg(feature = "amqp")]
+    &bridge_transport_amqp::Amqp,
     #[cfg(feature = "http")]
     &bridge_transport_http::Http,
     #[cfg(feature = "kafka")]
     &bridge_transport_kafka::Kafka,
+    #[cfg(feature = "nats")]
+    &bridge_transport_nats::Nats,
+    #[cfg(feature = "objects")]
+    &bridge_transport_objects::S3,
+    #[cfg(feature = "objects")]
+    &bridge_transport_objects::FOLDER,
     &bridge_transport_postgres::PostgresTransport,
     #[cfg(feature = "redis")]
     &bridge_transport_redis::Redis,
+    #[cfg(feature = "redis")]
+    &bridge_transport_redis::PubSub,
     &crate::events::EventTransport,
     &bridge_transport::Mqtt,
 ];

@@ -4,7 +4,10 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use bridge_testkit::systems::{KAFKA_PACKAGES, kafka_folder};
+use bridge_testkit::systems::{
+    CLIENT_PACKAGES, KAFKA_PACKAGES, SEAWEEDFS_PACKAGES, clients_folder, kafka_folder,
+    seaweedfs_folder,
+};
 use bridge_testkit::{
     CONDA_BROKERS, conda_brokers_folder, find_program, npm_folder, postgres_folder,
 };
@@ -145,6 +148,20 @@ pub(crate) const TESTS: &[Requirement] = &[
         only_for: None,
     },
     Requirement {
+        name: "Python clients",
+        why: "the usual clients of RabbitMQ, NATS and S3, and DuckDB",
+        origin: Origin::Pip(clients_folder, &CLIENT_PACKAGES),
+        is_met: || has_packages(&clients_folder(), &CLIENT_PACKAGES),
+        only_for: Some("test(/amqp|jetstream|s3|objects::/)"),
+    },
+    Requirement {
+        name: "SeaweedFS",
+        why: "a server with the API of S3",
+        origin: Origin::Conda(seaweedfs_folder, &SEAWEEDFS_PACKAGES),
+        is_met: || has_packages(&seaweedfs_folder(), &SEAWEEDFS_PACKAGES),
+        only_for: Some("test(/(_|:)s3/)"),
+    },
+    Requirement {
         name: "Chromium",
         why: "the operator's page in a real browser",
         origin: Origin::Apt("chromium"),
@@ -170,7 +187,7 @@ pub(crate) const TESTS: &[Requirement] = &[
         why: "another broker",
         origin: Origin::Apt("nats-server"),
         is_met: || has("nats-server"),
-        only_for: Some("test(/(^|_|:)nats/)"),
+        only_for: Some("test(/(^|_|:)nats|jetstream/)"),
     },
     Requirement {
         name: "ejabberd",
@@ -191,7 +208,7 @@ pub(crate) const TESTS: &[Requirement] = &[
         why: "Mosquitto 2.0.20 and RabbitMQ 4",
         origin: Origin::Conda(conda_brokers_folder, &CONDA_BROKERS),
         is_met: || has_packages(&conda_brokers_folder(), &CONDA_BROKERS),
-        only_for: Some("test(conda_)"),
+        only_for: Some("test(/conda_|amqp/)"),
     },
     Requirement {
         name: "npm",

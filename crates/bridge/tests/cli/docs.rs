@@ -183,6 +183,7 @@ fn events() -> BTreeSet<String> {
         "plugins/transport-http",
         "plugins/transport-kafka",
         "plugins/transport-kit",
+        "plugins/transport-nats",
         "plugins/transport-postgres",
         "plugins/transport-redis",
     ]

@@ -30,8 +30,8 @@ async fn passes(name: &str, plan: &ChaosPlan) -> Judgement {
 
 /// `within` has the seconds for the recovery, and allows no lost message, whatever its excuse.
 macro_rules! scenarios {
-    ($($name:ident $(within $seconds:literal)?,)*) => {
-        $(#[tokio::test]
+    ($($(#[$condition:meta])* $name:ident $(within $seconds:literal)?,)*) => {
+        $($(#[$condition])* #[tokio::test]
         async fn $name() {
             let text = fs::read_to_string(format!("{SCENARIOS}/{}.txt", stringify!($name)));
             let judgement = passes(stringify!($name), &text.unwrap().parse().unwrap()).await;
@@ -67,6 +67,12 @@ scenarios! {
     both_lines_flap_every_30_seconds within 10,
     bundles_on_a_long_line_that_flaps,
     a_large_message_on_a_narrow_line_that_flaps,
+    #[cfg(feature = "amqp")]
+    i07_an_amqp_server_that_is_slow_refusing_halted_and_killed_loses_nothing,
+    #[cfg(feature = "nats")]
+    i07_a_jetstream_server_that_is_slow_refusing_halted_and_killed_loses_nothing,
+    #[cfg(feature = "objects")]
+    i07_an_s3_server_that_is_slow_refusing_halted_and_killed_loses_nothing,
 }
 
 macro_rules! random_plans {

@@ -21,7 +21,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) const PLANT: &str = "localhost:1883";
 pub(crate) const CLOUD: &str = "localhost:1884";
 
-fn read(path: &str) -> String {
+pub(crate) fn read(path: &str) -> String {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     fs::read_to_string(root.join(path)).unwrap()
 }
@@ -40,7 +40,7 @@ async fn output_of(command: &mut Command) -> String {
 }
 
 /// Runs the `mosquitto_pub` lines of a page. The brokers stand for the ports 1883 and 1884.
-async fn publish_as_in(page: &str, brokers: &[&Mosquitto]) {
+pub(crate) async fn publish_as_in(page: &str, brokers: &[&Mosquitto]) {
     let page = read(page);
     let lines = page.lines().filter(|it| it.starts_with("mosquitto_pub "));
     let mut script = lines.collect::<Vec<_>>().join("\n");
@@ -82,7 +82,7 @@ pub(crate) struct Recipe {
 }
 
 impl Recipe {
-    async fn run(file: &str, ports: &[(&str, u16)]) -> Self {
+    pub(crate) async fn run(file: &str, ports: &[(&str, u16)]) -> Self {
         Self::of_text(read(&format!("config/{file}")), ports).await
     }
 
@@ -97,8 +97,8 @@ impl Recipe {
         let installation = Installation::with(|port| {
             format!("{text}monitor: {{ listen: \"127.0.0.1:{port}\" }}\n")
         });
-        // MQTT 3.1.1 always has a warning.
-        let strict = if text.contains("3.1.1") {
+        // These always have a warning.
+        let strict = if text.contains("3.1.1") || text.contains("+pubsub://") {
             ""
         } else {
             " --deny-warnings"

@@ -1,16 +1,28 @@
 //! The program with the transports other than MQTT, each against its real server.
 
+#[cfg(feature = "amqp")]
+mod amqp;
 mod bad_devices;
-#[cfg(feature = "kafka")]
+#[cfg(all(
+    feature = "amqp",
+    feature = "kafka",
+    feature = "nats",
+    feature = "objects"
+))]
 mod configuration;
 mod http;
 mod http_load;
+#[cfg(feature = "nats")]
+mod jetstream;
 #[cfg(feature = "kafka")]
 mod kafka;
+#[cfg(feature = "objects")]
+mod objects;
 mod postgres;
 mod progress;
 mod redis;
 mod redis_failover;
+mod redis_pubsub;
 mod webhooks;
 
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
@@ -29,6 +41,35 @@ async fn command(site: &ConformanceSetup, arguments: &str) -> (bool, String) {
         output.status.success(),
         String::from_utf8([output.stdout, output.stderr].concat()).unwrap(),
     )
+}
+
+/// Waits until a condition has these words.
+async fn has_condition(site: &ConformanceSetup, words: &str) {
+    wait_for(
+        &format!("a condition says `{words}`"),
+        TIMEOUT,
+        async || {
+            let conditions = site.api("GET", "conditions").await.to_string();
+            conditions.contains(words).then_some(())
+        },
+    )
+    .await;
+}
+
+/// Like [`ConformanceSetup::until`], while messages are in flight for a long time.
+#[cfg(any(feature = "nats", feature = "objects"))]
+async fn has_counts(site: &ConformanceSetup, are_right: fn(bridge_testkit::BindingLedger) -> bool) {
+    wait_for("the ledger has the numbers", TIMEOUT, async || {
+        let metrics = site.bridge.metrics().await;
+        are_right(bridge_testkit::BindingLedger::of(&metrics, "route", "out")).then_some(())
+    })
+    .await;
+}
+
+/// Changes the file, and reloads it.
+async fn edit(site: &ConformanceSetup, from: &str, to: &str) {
+    site.installation.edit(|text| text.replace(from, to));
+    site.api("POST", "config/reload").await;
 }
 
 /// A bridge that reads `topics` from the session `other`, and publishes them to its broker.

@@ -7,6 +7,8 @@ use super::RenderError;
 /// How many bytes one `replace` may add to a value.
 const MAX_GROWTH: usize = 64 * 1024;
 
+const EPOCH: &str = "1970-01-01T00:00:00Z";
+
 /// A value on its way through the filters; `None` if the message does not have it.
 type FilterValue<'a> = Result<Option<Cow<'a, str>>, RenderError>;
 
@@ -18,6 +20,8 @@ pub(super) enum TemplateFilter {
     Default(String),
     /// Turns a time since 1970 into RFC 3339. The unit has 10^`digits` nanoseconds.
     UnixTime { digits: u32 },
+    /// Writes a time of RFC 3339 in this format, in UTC.
+    Strftime(String),
     /// Makes a JSON string, or `null`.
     ToJson,
 }
@@ -35,6 +39,9 @@ impl TemplateFilter {
             ("unix_time", ["ms"]) => Self::UnixTime { digits: 6 },
             ("unix_time", ["us"]) => Self::UnixTime { digits: 3 },
             ("unix_time", ["ns"]) => Self::UnixTime { digits: 0 },
+            ("strftime", [format]) if strftime(EPOCH, format).is_some() => {
+                Self::Strftime((*format).to_owned())
+            }
             ("tojson", []) => Self::ToJson,
             _ => return None,
         })
@@ -44,6 +51,9 @@ impl TemplateFilter {
     pub(super) fn literal(&self) -> &str {
         match self {
             Self::Replace { to: text, .. } | Self::Default(text) => text,
+            // `%D` is `01/31/26`.
+            Self::Strftime(format) if format.contains("%D") => "/",
+            Self::Strftime(format) => format,
             Self::UnixTime { .. } | Self::ToJson => "",
         }
     }
@@ -73,6 +83,12 @@ impl TemplateFilter {
                 let time = |number| rfc_3339(number, *digits).ok_or(RenderError::NotUnixTime);
                 Ok(number.map(time).transpose()?.map(Cow::Owned))
             }
+            Self::Strftime(format) => {
+                let value = value?;
+                let time = is_example.then_some(EPOCH).or(value.as_deref());
+                let text = |time| strftime(time, format).ok_or(RenderError::NotTime);
+                Ok(time.map(text).transpose()?.map(Cow::Owned))
+            }
             Self::ToJson => {
                 let json = serde_json::Value::from(value?.map(Cow::into_owned));
                 Ok(Some(json.to_string().into()))
@@ -89,6 +105,10 @@ fn replace<'a>(text: Cow<'a, str>, from: &str, to: &str) -> Result<Cow<'a, str>,
         }
         _ => Ok(text.replace(from, to).into()),
     }
+}
+
+fn strftime(time: &str, format: &str) -> Option<String> {
+    jiff::fmt::strtime::format(format, time.parse::<jiff::Timestamp>().ok()?).ok()
 }
 
 /// The time for a decimal number of units. A float would lose the last digits of nanoseconds.

@@ -35,8 +35,8 @@ pub enum TemplateProblem {
     Unknown(String),
     /// The text after `|` is not a filter with its arguments.
     #[error(
-        "this is not a filter; the filters are replace('/', '.'), default('text'), tojson, and \
-         unix_time('ms') with 's', 'ms', 'us' or 'ns'"
+        "this is not a filter; the filters are replace('/', '.'), default('text'), tojson, \
+         strftime('%Y-%m-%d'), and unix_time('ms') with 's', 'ms', 'us' or 'ns'"
     )]
     Filter,
     /// The path of a field of the payload is wrong.

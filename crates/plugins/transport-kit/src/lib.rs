@@ -22,6 +22,7 @@ mod identity;
 mod probe;
 mod provider;
 mod reconnect_delay;
+mod rounds;
 mod sections;
 mod session;
 mod sink;
@@ -31,9 +32,9 @@ mod subscriptions;
 mod transport;
 
 pub use batch_parts::BatchParts;
-pub use bridge_net::dial::MaybeTlsStream;
+pub use bridge_net::dial::{DialError, MaybeTlsStream};
 pub use bridge_net::settings::LoginSettings;
-pub use bridge_net::{Activity, Address, MonitoredStream, keys};
+pub use bridge_net::{Activity, Address, IdleTimeout, MonitoredStream, keys};
 pub use identity::{Identity, Mode, Suffix};
 pub use probe::{BrokerLimits, ProbeFinding, ProbeOptions, ProbeReport, TableReport};
 pub use provider::{
@@ -41,6 +42,7 @@ pub use provider::{
     RouteContext, SessionSection, SourceUse, TransportProvider, accept_template,
 };
 pub use reconnect_delay::ReconnectDelay;
+pub use rounds::Rounds;
 pub use sections::{
     BatchSection, ConnectionSection, ConsumerGroup, ReconnectSection, StartPosition, TemplateText,
 };

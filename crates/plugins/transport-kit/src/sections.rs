@@ -118,6 +118,11 @@ struct DispatchSection {
     /// their order, and a key that has to wait delays no other; "" keeps no order; the default is the
     /// topic with which the message has arrived.
     order_by: Option<String>,
+}
+
+/// The field `batch`, unless the binding of the transport has its own.
+#[derive(Deserialize, JsonSchema)]
+struct DefaultBatchSection {
     /// How messages are collected into batches; without this section, HTTP sends a request for each
     /// message, and other destinations get the messages that wait, up to 1000 and 512 KiB.
     batch: Option<BatchSection>,
@@ -179,7 +184,11 @@ impl<T: Transport> TransportProvider for T {
     }
 
     fn binding_schema(&self) -> Schema {
-        Schema::of::<T::Binding>().and(&Schema::of::<DispatchSection>())
+        let schema = Schema::of::<T::Binding>().and(&Schema::of::<DispatchSection>());
+        if has_own_batch::<T>() {
+            return schema;
+        }
+        schema.and(&Schema::of::<DefaultBatchSection>())
     }
 
     fn check_source(&self, source: &SourceUse<'_>) {
@@ -207,7 +216,10 @@ impl<T: Transport> TransportProvider for T {
             envelope.id_header = Some("bridge-message-id".to_owned());
         }
         let dispatch: DispatchSection = section.parse_part()?;
-        envelope.batch = dispatch.batch.map(BatchLimits::from);
+        if !has_own_batch::<T>() {
+            let DefaultBatchSection { batch } = section.parse_part()?;
+            envelope.batch = batch.map(BatchLimits::from);
+        }
         let order_by = OrderBy::parse(dispatch.order_by.as_deref().unwrap_or("{topic}"));
         envelope.order_by = accept_template(&section.at("order_by"), order_by);
         let settings = section.parse_part::<T::Binding>()?;
@@ -223,7 +235,8 @@ impl<T: Transport> TransportProvider for T {
         let text = fields.get(target).and_then(Value::as_str);
         let topic = route.topic(&section.at(target), text.unwrap_or_default())?;
         let has_one_topic = matches!(route.filters, [only] if Topic::parse(only.pattern()).is_ok());
-        envelope.fixed_address = topic.is_fixed() || (has_one_topic && !topic.reads_message());
+        envelope.fixed_address =
+            topic.is_fixed_except_for_time() || (has_one_topic && !topic.reads_message());
         // One error is enough for all filters.
         for example in route
             .filters
@@ -266,6 +279,11 @@ impl<T: Transport> TransportProvider for T {
         };
         sessions.iter().filter_map(read).collect()
     }
+}
+
+fn has_own_batch<T: Transport>() -> bool {
+    let schema = Schema::of::<T::Binding>();
+    schema.fields().any(|field| field == "batch")
 }
 
 fn read_session<T: Transport>(
@@ -327,6 +345,8 @@ fn read_session<T: Transport>(
         credentials.report(section, settings.allow_plaintext_credentials);
     }
     transport.check_session(section, &settings, session.roles());
+    let filters = session.sources.iter().flat_map(|source| &source.filters);
+    transport.check_filters(&filters.cloned().collect::<Vec<_>>());
     if session.roles().source && transport.receiver(settings.clone(), &[]).is_none() {
         section.key("url").error(
             format_args!(

@@ -48,7 +48,13 @@ impl ReceiverSource {
         let (asked, ended) = (Arc::new(Notify::new()), CancellationToken::new());
         let delay = Arc::new(ReconnectDelay::default());
         let (work, guard) = (
-            receive(receiver, inbox.clone(), asked.clone(), delay.clone()),
+            receive(
+                receiver,
+                filters.clone(),
+                inbox.clone(),
+                asked.clone(),
+                delay.clone(),
+            ),
             ended.clone().drop_guard(),
         );
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
@@ -83,15 +89,18 @@ impl SessionReader for ReceiverSource {
 
 async fn receive(
     mut receiver: Box<dyn Receiver>,
+    filters: Vec<TopicFilter>,
     inbox: SourceInbox,
     asked: Arc<Notify>,
     delay: Arc<ReconnectDelay>,
 ) {
     let closed = &inbox.0.closed;
     closed.run_until_cancelled(asked.notified()).await;
-    while !inbox.is_closed()
-        && let Err(fault) = without_panic(receiver.run(&inbox)).await
-    {
+    while !inbox.is_closed() {
+        inbox.state().pending.clone_from(&filters);
+        let Err(fault) = without_panic(receiver.run(&inbox)).await else {
+            return;
+        };
         // A receiver connects anew after every fault, also after an overload.
         let backoff = inbox.0.health.failed(&crate::LinkFault::unavailable(fault));
         closed.run_until_cancelled(delay.wait(backoff)).await;

@@ -28,6 +28,7 @@ pub trait Transport: Send + Sync + fmt::Debug + 'static {
     /// The fields of a binding, beside those that every binding has. A sender finds them in
     /// [`Outgoing::settings`]. The result of each [`TemplateText`](crate::TemplateText) is in
     /// [`Outgoing::parameters`]; in [pairs](bridge_config::types::Pairs), it has the name `<field>.<name>`.
+    /// A field `batch` replaces the usual one; then [`Transport::add_defaults`] sets [`Envelope::batch`].
     type Binding: Settings + Serialize + PartialEq + Send + Sync;
 
     /// The name and the URL schemes of the transport.
@@ -58,6 +59,11 @@ pub trait Transport: Send + Sync + fmt::Debug + 'static {
     /// Checks a filter of a route that reads from this transport.
     fn check_filter(&self, item: &Cursor<'_>, filter: &TopicFilter) {
         let _ = (item, filter);
+    }
+
+    /// Checks the rules between the filters of all routes that read from one session.
+    fn check_filters(&self, filters: &[(TopicFilter, Cursor<'_>)]) {
+        let _ = filters;
     }
 
     /// The consumer group of a session, if the protocol has groups.
@@ -147,7 +153,8 @@ impl Batching {
     /// The default `max_in_flight` of a binding without `batch`.
     pub fn default_window(self) -> NonZeroU16 {
         let batches = match self {
-            Self::Pipelined { calls, .. } => calls.clamp(1, 4),
+            // The next batch is prepared while one is sent.
+            Self::Pipelined { calls, .. } => calls.clamp(2, 4),
             Self::Ordered | Self::Parallel => 1,
         };
         NonZeroU16::MIN.saturating_add(batches * WINDOW - 1)

@@ -1,4 +1,4 @@
-//! Redis streams as destinations and as sources. It needs Redis 6.2 or later, or Valkey.
+//! Redis streams, and with [`PubSub`] channels, as destinations and as sources. It needs Redis 6.2 or later, or Valkey.
 //!
 //! The name of a stream is the topic of a message. One field of an entry is the payload, and the
 //! other fields are headers.
@@ -12,6 +12,7 @@ mod connection;
 mod entry;
 mod gaps;
 mod primary;
+mod pubsub;
 mod receiver;
 mod resp;
 mod sender;
@@ -31,6 +32,7 @@ use bridge_transport_kit::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use self::pubsub::PubSub;
 use self::sender::RedisSender;
 use self::sentinel::SentinelSettings;
 
@@ -129,12 +131,7 @@ impl Transport for Redis {
         let of_sentinel = sentinel.map(|sentinel| (section.at("sentinel"), &sentinel.login));
         let own = (section.clone(), &settings.options.login);
         for (section, login) in of_sentinel.into_iter().chain([own]) {
-            if login.username.is_some() && login.password().is_none() {
-                section.key("username").error(
-                    "a user needs a password",
-                    "add `password_file` or `password`",
-                );
-            }
+            check_login(&section, login);
         }
     }
 
@@ -170,5 +167,14 @@ impl Transport for Redis {
         filters: &[TopicFilter],
     ) -> Option<Box<dyn Receiver>> {
         Some(Box::new(receiver::RedisReceiver::new(settings, filters)))
+    }
+}
+
+fn check_login(section: &Cursor<'_>, login: &LoginSettings) {
+    if login.username.is_some() && login.password().is_none() {
+        section.key("username").error(
+            "a user needs a password",
+            "add `password_file` or `password`",
+        );
     }
 }

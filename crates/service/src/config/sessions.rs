@@ -9,8 +9,16 @@ use bridge_transport_kit::{BridgeContext, ConfiguredSession, SessionSection, Tra
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-/// The transports that are cargo features. Their schemes are these names, also with an `s`.
-const FEATURES: [&str; 3] = ["http", "kafka", "redis"];
+/// The transports that are cargo features: the beginning of their schemes, and the feature.
+const FEATURES: [(&str, &str); 7] = [
+    ("amqp", "amqp"),
+    ("file", "objects"),
+    ("http", "http"),
+    ("kafka", "kafka"),
+    ("nats", "nats"),
+    ("redis", "redis"),
+    ("s3", "objects"),
+];
 
 /// The fields that the sessions of all transports have.
 #[derive(Default, Deserialize, JsonSchema)]
@@ -72,11 +80,12 @@ impl<'a> SessionTable<'a> {
             let known = transports
                 .iter()
                 .find(|known| known.transport.schemes().contains(&&*scheme));
-            let feature = FEATURES
-                .iter()
-                .find(|name| matches!(scheme.strip_prefix(**name), Some("" | "s")));
+            let feature = FEATURES.iter().find(|(name, _)| {
+                let rest = scheme.strip_prefix(name);
+                matches!(rest, Some("" | "s" | "+pubsub" | "s+pubsub"))
+            });
             let transport = match (known, feature) {
-                (None, Some(feature)) => section.key("url").reject(
+                (None, Some((_, feature))) => section.key("url").reject(
                     "this program was built without the transport for this URL",
                     &format!(
                         "build it with `cargo install --path crates/bridge --features {feature}`"

@@ -79,7 +79,18 @@ fn samples() -> Vec<String> {
         .filter(|name| Path::new(name).extension().is_some_and(|e| e == "yaml"))
         // The tests of the program check these, because only the program has their transports.
         .filter(|name| {
-            let others = ["http", "influxdb", "kafka", "redis", "webhook"];
+            let others = [
+                "folder",
+                "http",
+                "influxdb",
+                "kafka",
+                "nats",
+                "rabbitmq",
+                "redis",
+                "redis-pubsub",
+                "s3",
+                "webhook",
+            ];
             !others.contains(&name.trim_end_matches(".yaml"))
         })
         .collect();

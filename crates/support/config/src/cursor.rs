@@ -208,6 +208,11 @@ impl<'a> Cursor<'a> {
         self.document.host
     }
 
+    /// The folder at which the relative paths of the file begin.
+    pub fn folder(&self) -> &'a Path {
+        self.document.folder
+    }
+
     /// Whether the file has this field, valid or not.
     pub const fn exists(&self) -> bool {
         self.node.is_some()

@@ -92,6 +92,16 @@ impl Server {
         self.signal(if halted { Signal::STOP } else { Signal::CONT });
     }
 
+    /// Sends a signal to the program and to all processes that it has started.
+    pub(crate) fn signal_all(&self, signal: Signal) {
+        // `id` exists only until the child has been waited for, so the group cannot belong to
+        // another program.
+        let id = self.child.id().and_then(|id| i32::try_from(id).ok());
+        if let Some(group) = id.and_then(Pid::from_raw) {
+            let _ = kill_process_group(group, signal);
+        }
+    }
+
     /// Kills the program, and waits for its end.
     pub(crate) async fn kill(&mut self) {
         self.child.kill().await.expect("the child can be killed");
@@ -157,11 +167,6 @@ pub(crate) fn word_after(log: &str, text: &str) -> String {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // `id` exists only until the child has been waited for, so the group cannot belong to
-        // another program.
-        let id = self.child.id().and_then(|id| i32::try_from(id).ok());
-        if let Some(group) = id.and_then(Pid::from_raw) {
-            let _ = kill_process_group(group, Signal::KILL);
-        }
+        self.signal_all(Signal::KILL);
     }
 }

@@ -3,32 +3,34 @@
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use serde_json::json;
+use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::net::TcpStream;
 use tokio::process::Command;
 
 use crate::port::PortLease;
 use crate::program::{ERLANG_FLAGS, Server, conda_brokers_folder, find_program};
-use crate::wait::wait_for;
-
-/// How long RabbitMQ may take to start. It needs ten seconds on an idle machine.
-const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A running RabbitMQ. The supported version of MQTT depends on its plugin: 3.1.1 before RabbitMQ
 /// 3.13. It is killed on drop.
 #[derive(Debug)]
 pub struct Rabbitmq {
     mqtt: PortLease,
-    _distribution: PortLease,
-    _names: PortLease,
-    server: Server,
+    node: RabbitmqNode,
+}
+
+/// The processes of a RabbitMQ. They are killed on drop.
+#[derive(Debug)]
+pub(crate) struct RabbitmqNode {
+    pub(crate) server: Server,
     /// The port mapper of Erlang. Without this, RabbitMQ would start one in the background that
     /// keeps running.
     _mapper: Server,
-    _folder: TempDir,
+    /// The start script, and the port mapper.
+    programs: [PathBuf; 2],
+    distribution: PortLease,
+    names: PortLease,
+    folder: TempDir,
 }
 
 impl Rabbitmq {
@@ -54,77 +56,25 @@ impl Rabbitmq {
     /// # Panics
     /// If it is not installed or does not start; the message contains its log.
     pub async fn conda_denying(denied: &str) -> Self {
-        let programs = ["lib/rabbitmq/sbin/rabbitmq-server", "bin/epmd"];
-        Self::launch(
-            programs.map(|path| conda_brokers_folder().join(path)),
-            Some(denied),
-        )
-        .await
+        Self::launch(conda_programs(), Some(denied)).await
     }
 
-    async fn launch([program, mapper]: [PathBuf; 2], denied: Option<&str>) -> Self {
-        let (mqtt, distribution, names) = (PortLease::take(), PortLease::take(), PortLease::take());
-        let folder = tempfile::Builder::new()
-            .prefix("bridge-rabbitmq-")
-            .tempdir()
-            .expect("a temporary folder");
-        let path = |name: &str| folder.path().join(name);
-        let write = |name: &str, text: &str| {
-            fs::write(path(name), text).expect("the config is writable");
-        };
-        write("plugins", "[rabbitmq_mqtt].\n");
-        write("environment", "");
-        let mut config = format!(
+    async fn launch(programs: [PathBuf; 2], denied: Option<&str>) -> Self {
+        let mqtt = PortLease::take();
+        let config = format!(
             "listeners.tcp = none\n\
              mqtt.listeners.tcp.default = 127.0.0.1:{}\n\
              mqtt.allow_anonymous = true\n",
             mqtt.port()
         );
-        if let Some(denied) = denied {
-            write("definitions.json", &definitions(denied));
-            let path = path("definitions.json");
-            let _ = writeln!(config, "load_definitions = {}", path.display());
-        }
-        write("rabbitmq.conf", &config);
-        // The start script has to find the Erlang that belongs to the port mapper.
-        let erlang = mapper.parent().expect("a folder").display();
-        let search_path = format!("{erlang}:{}", std::env::var("PATH").unwrap_or_default());
-        let mut command = Command::new(mapper);
-        command.args(["-address", "127.0.0.1", "-port"]);
-        command.arg(names.port().to_string());
-        let mapper = Server::start(&mut command, &path("epmd.log"));
-        let mut command = Command::new(program);
-        command
-            .env("PATH", search_path)
-            .env("HOME", folder.path())
-            .env("ERL_EPMD_ADDRESS", "127.0.0.1")
-            .env("ERL_EPMD_PORT", names.port().to_string())
-            .env("RABBITMQ_NODENAME", "testkit@localhost")
-            .env("RABBITMQ_DIST_PORT", distribution.port().to_string())
-            .env("RABBITMQ_CONF_ENV_FILE", path("environment"))
-            .env("RABBITMQ_CONFIG_FILE", path("rabbitmq.conf"))
-            .env("RABBITMQ_ENABLED_PLUGINS_FILE", path("plugins"))
-            .env("RABBITMQ_MNESIA_BASE", path("mnesia"))
-            .env("RABBITMQ_LOG_BASE", path("log"))
-            .env("RABBITMQ_PID_FILE", path("pid"))
-            .env("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", ERLANG_FLAGS);
-        let mut server = Server::start(&mut command, &path("out"));
-        wait_for("RabbitMQ starts", TIMEOUT, async || {
-            assert!(!server.has_ended(), "RabbitMQ ended:\n{}", server.log());
-            if !server.log().contains("Starting broker... completed") {
-                return None;
-            }
-            TcpStream::connect(("127.0.0.1", mqtt.port())).await.ok()
+        let definitions = denied.map(definitions);
+        let node = RabbitmqNode::start(programs, "rabbitmq_mqtt", config, definitions).await;
+        crate::wait_for("RabbitMQ listens", crate::systems::TIMEOUT, async || {
+            let address = ("127.0.0.1", mqtt.port());
+            tokio::net::TcpStream::connect(address).await.ok()
         })
         .await;
-        Self {
-            mqtt,
-            _distribution: distribution,
-            _names: names,
-            server,
-            _mapper: mapper,
-            _folder: folder,
-        }
+        Self { mqtt, node }
     }
 
     /// The MQTT port.
@@ -137,14 +87,113 @@ impl Rabbitmq {
     /// # Panics
     /// If the version is not in its log.
     pub fn version(&self) -> String {
-        self.server.log_word_after("RabbitMQ ")
+        self.node.server.log_word_after("RabbitMQ ")
     }
+}
+
+impl RabbitmqNode {
+    pub(crate) async fn start(
+        programs: [PathBuf; 2],
+        plugins: &str,
+        mut config: String,
+        definitions: Option<Value>,
+    ) -> Self {
+        let (distribution, names) = (PortLease::take(), PortLease::take());
+        let folder = tempfile::Builder::new()
+            .prefix("bridge-rabbitmq-")
+            .tempdir()
+            .expect("a temporary folder");
+        let path = |name: &str| folder.path().join(name);
+        let write = |name: &str, text: &str| {
+            fs::write(path(name), text).expect("the config is writable");
+        };
+        write("plugins", &format!("[{plugins}].\n"));
+        write("environment", "");
+        if let Some(definitions) = definitions {
+            write("definitions.json", &definitions.to_string());
+            let path = path("definitions.json");
+            let _ = writeln!(config, "load_definitions = {}", path.display());
+        }
+        write("rabbitmq.conf", &config);
+        let mut command = Command::new(&programs[1]);
+        command.args(["-address", "127.0.0.1", "-port"]);
+        command.arg(names.port().to_string());
+        let mapper = Server::start(&mut command, &path("epmd.log"));
+        let ports = [distribution.port(), names.port()];
+        let mut command = command_in(folder.path(), &programs[0], &programs[1], ports);
+        Self {
+            server: run(&mut command, folder.path()).await,
+            _mapper: mapper,
+            programs,
+            distribution,
+            names,
+            folder,
+        }
+    }
+
+    pub(crate) async fn restart(&mut self) {
+        self.server = run(&mut self.command("rabbitmq-server"), self.folder.path()).await;
+    }
+
+    /// A program beside the start script, with the environment of this node.
+    pub(crate) fn command(&self, name: &str) -> Command {
+        let [script, mapper] = &self.programs;
+        let ports = [self.distribution.port(), self.names.port()];
+        command_in(
+            self.folder.path(),
+            &script.with_file_name(name),
+            mapper,
+            ports,
+        )
+    }
+}
+
+fn command_in(
+    folder: &Path,
+    program: &Path,
+    mapper: &Path,
+    [distribution, names]: [u16; 2],
+) -> Command {
+    // The start script has to find the Erlang that belongs to the port mapper.
+    let erlang = mapper.parent().expect("a folder").display();
+    let search_path = format!("{erlang}:{}", std::env::var("PATH").unwrap_or_default());
+    let mut command = Command::new(program);
+    command
+        .env("PATH", search_path)
+        .env("HOME", folder)
+        .env("ERL_EPMD_ADDRESS", "127.0.0.1")
+        .env("ERL_EPMD_PORT", names.to_string())
+        .env("RABBITMQ_NODENAME", "testkit@localhost")
+        .env("RABBITMQ_DIST_PORT", distribution.to_string())
+        .env("RABBITMQ_CONF_ENV_FILE", folder.join("environment"))
+        .env("RABBITMQ_CONFIG_FILE", folder.join("rabbitmq.conf"))
+        .env("RABBITMQ_ENABLED_PLUGINS_FILE", folder.join("plugins"))
+        .env("RABBITMQ_MNESIA_BASE", folder.join("mnesia"))
+        .env("RABBITMQ_LOG_BASE", folder.join("log"))
+        .env("RABBITMQ_PID_FILE", folder.join("pid"))
+        .env("RABBITMQ_CTL_ERL_ARGS", ERLANG_FLAGS)
+        .env("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", ERLANG_FLAGS);
+    command
+}
+
+async fn run(command: &mut Command, folder: &Path) -> Server {
+    let log = folder.join("out");
+    fs::write(&log, "").expect("the log is writable");
+    let mut server = Server::start(command, &log);
+    server.until_logged("Starting broker... completed").await;
+    server
+}
+
+/// The start script and the port mapper of RabbitMQ 4.
+pub(crate) fn conda_programs() -> [PathBuf; 2] {
+    let programs = ["lib/rabbitmq/sbin/rabbitmq-server", "bin/epmd"];
+    programs.map(|path| conda_brokers_folder().join(path))
 }
 
 /// The user for anonymous clients. It may do everything, except with the topic `denied` and those
 /// below it. The server loads this at the start, so that no second Erlang process is needed for
 /// `rabbitmqctl`.
-fn definitions(denied: &str) -> String {
+pub(crate) fn definitions(denied: &str) -> Value {
     // The patterns are matched with the routing key, which has dots instead of slashes.
     let permitted = format!("^(?!{}(\\.|$))", denied.replace('/', "\\."));
     let everything = ".*";
@@ -172,7 +221,6 @@ fn definitions(denied: &str) -> String {
             "read": permitted,
         }],
     })
-    .to_string()
 }
 
 /// The start script and the port mapper of the system.

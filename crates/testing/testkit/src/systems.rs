@@ -1,20 +1,28 @@
 //! Real servers of the transports other than MQTT, each with a client that is not the bridge's.
 
+mod amqp;
+mod clients;
 mod http;
 mod influxdb;
+mod jetstream;
 mod kafka;
 mod postgres;
 mod redis;
+mod s3;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+pub use self::amqp::RabbitmqServer;
+pub use self::clients::{CLIENT_PACKAGES, PythonClient, clients_folder};
 pub use self::http::{HttpApp, Nginx};
 pub use self::influxdb::InfluxDb;
+pub use self::jetstream::JetStream;
 pub use self::kafka::{KAFKA_PACKAGES, Tansu, kafka_folder};
 pub use self::postgres::PostgresTable;
 pub use self::redis::{RedisSentinel, RedisServer};
+pub use self::s3::{SEAWEEDFS_PACKAGES, SeaweedFs, seaweedfs_folder};
 use crate::{Proxy, RawPublish};
 
 /// A message that a server has stored.
@@ -51,10 +59,17 @@ pub trait SystemUnderTest {
     const BACKLOG: u64 = 10_000;
     /// The fields of a session for which the server creates no missing address.
     const CREATES_NOTHING: &str = "";
+    /// The reason with which the server refuses a message for a [missing](Self::set_missing) address.
+    const WHEN_MISSING: &str = "not_found";
     /// The states that a binding may have while the server is full.
     const WHEN_FULL: &[&str] = &["overloaded"];
     /// How many settled messages a source may not have acknowledged yet, with `receive_maximum: 20`.
     const UNACKNOWLEDGED: u64;
+
+    /// The fields of a session with the server at `url`.
+    fn session(url: &str) -> String {
+        format!("url: '{url}'")
+    }
 
     /// Starts the server.
     async fn start() -> Self;

@@ -66,7 +66,7 @@ pub(super) fn check(field: &Cursor<'_>, text: &str) -> Option<BrokerUrl> {
                 "mqtt+wss" => "write wss://",
                 "unix" => "write mqtt+unix:///path/of/the/socket",
                 _ => {
-                    "use mqtt://, mqtts://, ws://, wss:// or mqtt+unix:// for MQTT; or https://, kafka:// or redis://"
+                    "use mqtt://, mqtts://, ws://, wss:// or mqtt+unix:// for MQTT; or https://, amqp://, nats://, kafka://, redis://, postgres://, s3:// or file://"
                 }
             };
             field.reject(format_args!("unknown scheme `{scheme}`"), remedy)

@@ -60,6 +60,14 @@ fn every_sample_is_good_matches_the_schema_and_shows_every_field() {
             include_str!("../../../../../config/redis.yaml"),
             own_fields(&bridge_service::Redis),
         ),
+        (
+            include_str!("../../../../../config/rabbitmq.yaml"),
+            own_fields(&bridge_service::Amqp),
+        ),
+        (
+            include_str!("../../../../../config/nats.yaml"),
+            own_fields(&bridge_service::Nats),
+        ),
     ] {
         assert!(check(text).starts_with("ok: "), "{}", check(text));
         schema::against(SCHEMA, "", &yaml::document(text)).unwrap();
@@ -100,6 +108,36 @@ routes:
   circle:
     from: { session: r, topics: [a, "b/#"] }
     bindings: { a: { session: r } }
+"#,
+    );
+    assert!(!report.contains("hunter2"), "{report}");
+    insta::assert_snapshot!(report);
+}
+
+#[test]
+fn i25_each_mistake_with_rabbitmq_nats_objects_and_channels_has_its_place_and_its_remedy() {
+    let report = check(
+        r#"bridge: { id: b }
+data_dir: data
+sessions:
+  m: { url: "mqtt://localhost", client_id: m }
+  a: { url: "amqp://localhost/a/b?heartbeat=5" }
+  j: { url: "nats://localhost", username: me, token: hunter2, tls_first: true }
+  s: { url: "s3://localhost:9000/bucket", access_key_id: me, endpoint: "localhost:9000" }
+  f: { url: "file://telemetry" }
+  p: { url: "redis+pubsub://localhost/1" }
+routes:
+  out:
+    from: { session: m, topics: ["s/#"] }
+    bindings:
+      a: { session: j, subject: "a b" }
+      b: { session: f, path: "{received|strftime('%')}" }
+      c: { session: s, batch: { linger: 2h } }
+  a: { from: { session: a, topics: ["q/#"] }, bindings: { m: { session: m } } }
+  j: { from: { session: j, topics: ["x.>", "y/#"] }, bindings: { m: { session: m } } }
+  o: { from: { session: j, topics: [y/1] }, bindings: { m: { session: m } } }
+  p: { from: { session: p, topics: ["z:*"] }, bindings: { m: { session: m } } }
+  f: { from: { session: f, topics: [a] }, bindings: { m: { session: m } } }
 "#,
     );
     assert!(!report.contains("hunter2"), "{report}");

@@ -78,6 +78,17 @@ struct BindingQueue {
     suspects: SuspectKeys,
     /// Counts the searches for a call.
     search: u64,
+    /// Set while the next batch waits for more messages. Without it, each new message would cause a
+    /// search through all that wait.
+    lingering: Option<LingeringBatch>,
+}
+
+/// A batch that is not full.
+#[derive(Debug)]
+struct LingeringBatch {
+    due: Instant,
+    missing_messages: usize,
+    missing_bytes: u64,
 }
 
 /// Calls that count together.
@@ -246,6 +257,13 @@ impl BindingQueue {
             }
             _ => return reply.send(Err(AdmissionError::KeyBusy)),
         }
+        let is_urgent =
+            (outgoing.dispatch.as_ref()).is_some_and(|it| it.is_retry || it.fills_window);
+        self.lingering.take_if(|batch| {
+            batch.missing_messages = batch.missing_messages.saturating_sub(1);
+            batch.missing_bytes = batch.missing_bytes.saturating_sub(outgoing.message.size());
+            is_urgent || batch.missing_messages == 0 || batch.missing_bytes == 0
+        });
         self.waiting.push_back(Box::new(SendRequest {
             outgoing,
             reply,
@@ -256,6 +274,10 @@ impl BindingQueue {
 
     /// The positions of the messages for the next call, or when a batch is due.
     fn choose(&mut self, batching: Batching, now: Instant) -> Result<Vec<usize>, Option<Instant>> {
+        self.lingering.take_if(|batch| batch.due <= now);
+        if let Some(batch) = &self.lingering {
+            return Err(Some(batch.due));
+        }
         self.search += 1;
         let (mut chosen, mut bytes) = (Vec::new(), 0);
         let mut first: Option<(&SendRequest, BatchLimits)> = None;
@@ -304,10 +326,17 @@ impl BindingQueue {
         let is_complete = newest
             .and_then(|request| request.outgoing.dispatch.as_ref())
             .is_some_and(|dispatch| dispatch.fills_window);
-        match first.map(|(first, limits)| first.since + limits.linger) {
-            Some(due) if is_complete || has_suspects || due <= now => Ok(chosen),
-            due => Err(due),
+        let (first, most) = first.ok_or(None)?;
+        let due = first.since + most.linger;
+        if is_complete || has_suspects || due <= now {
+            return Ok(chosen);
         }
+        self.lingering = Some(LingeringBatch {
+            due,
+            missing_messages: usize::from(most.max_messages) - chosen.len(),
+            missing_bytes: self.limits.bytes(most.max_bytes).saturating_sub(bytes),
+        });
+        Err(Some(due))
     }
 
     /// Takes the messages at these positions, which are sorted.
@@ -367,6 +396,7 @@ impl BindingQueue {
 
     fn finish(&mut self, batch: OpenBatch, batching: Batching) {
         self.calls = self.calls.saturating_sub(1);
+        self.lingering = None;
         if let Some(pipeline) = batch.pipeline(batching) {
             let left = self.pipelines.remove(&pipeline).filter(|calls| *calls > 1);
             self.pipelines
@@ -411,6 +441,7 @@ impl BindingQueue {
 
     /// Gives back the waiting messages of some keys.
     fn give_back(&mut self, why: Unanswered, is_wanted: impl Fn(usize) -> bool) {
+        self.lingering = None;
         for request in std::mem::take(&mut self.waiting) {
             if is_wanted(request.key) {
                 self.release(request.key, request.outgoing.key());

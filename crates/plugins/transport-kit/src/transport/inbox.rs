@@ -47,6 +47,9 @@ pub(crate) struct InboxState {
     pub(crate) documents: Option<Arc<dyn StateStore>>,
     pub(crate) owned: Vec<TopicFilter>,
     pub(crate) refused: RefusedFilters,
+    /// The filters without a call of [`SourceInbox::filter_read`] on this connection, and the refusals so far.
+    pub(crate) pending: Vec<TopicFilter>,
+    answers: RefusedFilters,
 }
 
 #[derive(Debug)]
@@ -123,6 +126,22 @@ impl SourceInbox {
         }
     }
 
+    /// Like [`SourceInbox::subscribed`], for a receiver that reads each filter by itself. `refusal` has
+    /// the words of the server if it cannot. The receiver is connected when it has called this for all.
+    pub fn filter_read(&self, filter: &TopicFilter, refusal: Option<String>) {
+        let mut state = self.state();
+        state.pending.retain(|pending| pending != filter);
+        let is_complete = state.pending.is_empty();
+        let mut refused = std::mem::take(&mut state.answers);
+        refused.retain(|(known, _)| known != filter);
+        refused.extend(refusal.map(|words| (filter.clone(), words)));
+        state.answers.clone_from(&refused);
+        drop(state);
+        if is_complete {
+            self.subscribed(&refused);
+        }
+    }
+
     /// Counts messages that the server has deleted before the receiver took them (I29).
     pub fn count_deleted(&self, messages: u64) {
         let health = &self.0.health;
@@ -154,12 +173,23 @@ impl SourceInbox {
         self.0.freed.notify_waiters();
     }
 
-    /// How many more messages the receiver may put in now.
-    pub fn room(&self) -> usize {
+    /// Whether the unsettled messages use all the memory of the source. Then there is no room.
+    pub fn is_memory_full(&self) -> bool {
         // These are the same messages for which the runtime has twice the share of the receiver.
         let max_bytes = 2 * self.memory_limit();
+        self.state().unsettled_bytes >= max_bytes
+    }
+
+    /// Completes when a message settles after this call, also if the future is polled only later.
+    pub fn next_settled(&self) -> impl Future<Output = ()> + Send + '_ {
+        self.0.freed.notified()
+    }
+
+    /// How many more messages the receiver may put in now.
+    pub fn room(&self) -> usize {
+        let is_memory_full = self.is_memory_full();
         let state = self.state();
-        if state.draining || state.unsettled_bytes >= max_bytes {
+        if state.draining || is_memory_full {
             return 0;
         }
         self.0

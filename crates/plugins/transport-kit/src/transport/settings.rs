@@ -51,7 +51,7 @@ pub struct SessionSettings<O: ?Sized = dyn fmt::Debug + Send + Sync> {
 pub struct Url {
     /// The scheme.
     pub scheme: &'static UrlScheme,
-    /// The host and the port.
+    /// The host and the port. With the port 0, the host names a place that is no server: a bucket or a folder.
     pub address: Address,
     /// The path and the query, beginning with a slash. The path of a webhook is often its password.
     pub path: Secret,
@@ -60,7 +60,10 @@ pub struct Url {
 impl fmt::Display for Url {
     /// The URL without its path.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}://{}", self.scheme.name, self.address)
+        match &self.address {
+            Address { host, port: 0 } => write!(f, "{}://{host}", self.scheme.name),
+            address => write!(f, "{}://{address}", self.scheme.name),
+        }
     }
 }
 
@@ -161,6 +164,29 @@ impl<O: ?Sized> SessionSettings<O> {
     pub fn answer_timeout_for(&self, bytes: u64) -> Duration {
         let kib = u32::try_from(bytes >> 10).unwrap_or(u32::MAX).min(256);
         self.answer_timeout.saturating_mul(32 + kib) / 32
+    }
+
+    /// Connects to the first of the URLs that works. Each has an equal share of `connect_timeout`.
+    ///
+    /// # Errors
+    /// None works. With several URLs, the fault has the reason for each.
+    pub async fn connect_to_any<'a, T, F: Future<Output = Result<T, LinkFault>>>(
+        &'a self,
+        connect: impl Fn(&'a Url) -> F,
+    ) -> Result<T, LinkFault> {
+        if self.more_urls.is_empty() {
+            return self.connect_in_time(connect(&self.url)).await;
+        }
+        let count = u32::try_from(self.urls().count()).unwrap_or(u32::MAX);
+        let (limit, mut reasons) = (self.connect_timeout / count, Vec::new());
+        for url in self.urls() {
+            match timeout(limit, connect(url)).await {
+                Ok(Ok(connection)) => return Ok(connection),
+                Ok(Err(fault)) => reasons.push(format!("{url}: {fault}")),
+                Err(_) => reasons.push(format!("{url}: no connection within {limit:?}")),
+            }
+        }
+        Err(LinkFault::Unavailable(reasons.join("; ")))
     }
 
     /// Waits for `connecting`, at most for `connect_timeout`.

@@ -60,6 +60,8 @@ pub enum FaultKind {
     Reload,
     /// Another file fills the volume of the bridge
     DiskFull,
+    /// The server answers, but stores nothing: a memory alarm, a subject without a stream, a read-only bucket
+    Refuse,
 }
 
 /// A line of a scenario that cannot be used.
@@ -88,7 +90,7 @@ impl FaultKind {
     const fn needs_process(self) -> bool {
         matches!(
             self,
-            Self::Kill | Self::Stop | Self::Halt | Self::Deny | Self::Reload
+            Self::Kill | Self::Stop | Self::Halt | Self::Deny | Self::Reload | Self::Refuse
         )
     }
 
@@ -102,6 +104,10 @@ impl FaultKind {
             Self::Large => node == Node::Plant && profile != Profile::Http,
             // With MQTT 3.1.1, Mosquitto acknowledges a denied message.
             Self::Deny => node != Node::Plant && is_receiver && profile.carries_retained(),
+            Self::Refuse => {
+                node == Node::Cloud
+                    && matches!(profile, Profile::Amqp | Profile::Nats | Profile::S3)
+            }
             Self::Cut | Self::Flap | Self::HalfOpen | Self::Narrow => !node.is_bridge(),
             // Tansu keeps its records in memory.
             Self::Kill if (profile, node) == (Profile::Kafka, Node::Cloud) => false,

@@ -1,5 +1,6 @@
 //! The ways in which the bridge is set up, and where each message should arrive.
 
+use bridge_testkit::systems::SeaweedFs;
 use clap::ValueEnum;
 use serde_json::{Value, json};
 
@@ -36,6 +37,12 @@ pub enum Profile {
     Redis,
     /// To a table of PostgreSQL
     Postgres,
+    /// To a quorum queue of RabbitMQ and back
+    Amqp,
+    /// To NATS JetStream and back
+    Nats,
+    /// To objects in SeaweedFS
+    S3,
 }
 
 /// A process of a run. The bridge reaches each server over a line of its own.
@@ -88,7 +95,13 @@ impl Profile {
             Node::Plant | Node::Mirror => true,
             Node::Cloud => !matches!(
                 self,
-                Self::Http | Self::Kafka | Self::Redis | Self::Postgres
+                Self::Http
+                    | Self::Kafka
+                    | Self::Redis
+                    | Self::Postgres
+                    | Self::Amqp
+                    | Self::Nats
+                    | Self::S3
             ),
             Node::Bridge | Node::Peer | Node::Database => false,
         }
@@ -142,7 +155,7 @@ impl Profile {
                 ("unpack", "mirror"),
                 "site/",
             )],
-            Self::Http | Self::Kafka | Self::Redis => {
+            Self::Http | Self::Kafka | Self::Redis | Self::Amqp | Self::Nats => {
                 vec![
                     up,
                     flow(Node::Cloud, Node::Plant, ("down", "plant"), "down/"),
@@ -241,6 +254,28 @@ impl Profile {
                 sessions["cloud"] = json!({ "url": url("redis", Node::Cloud) });
                 up["bindings"]["cloud"] = other("stream");
                 routes["down"] = down("cloud");
+            }
+            Self::Amqp => {
+                sessions["cloud"] = json!({ "url": url("amqp", Node::Cloud) });
+                up["bindings"]["cloud"] = other("routing_key");
+                up["bindings"]["cloud"]["exchange"] = json!("");
+                routes["down"] = down("cloud");
+            }
+            Self::Nats => {
+                sessions["cloud"] = json!({ "url": url("nats", Node::Cloud) });
+                up["bindings"]["cloud"] = other("subject");
+                routes["down"] = down("cloud");
+            }
+            Self::S3 => {
+                sessions["cloud"] = json!({
+                    "url": "s3://test",
+                    "endpoint": url("http", Node::Cloud),
+                    "access_key_id": "bridge",
+                    "secret_access_key": SeaweedFs::SECRET,
+                });
+                up["bindings"]["cloud"] = other("path");
+                // Otherwise each run would take a minute longer.
+                up["bindings"]["cloud"]["batch"] = json!({ "linger": "1s", "max_messages": 1_000 });
             }
             Self::Postgres => {
                 sessions["cloud"] = json!({ "url": database(Node::Cloud) });

@@ -19,7 +19,7 @@ async fn start<S: SystemUnderTest>(
     binding: &str,
 ) -> (S, ConformanceSetup) {
     let system = S::start().await;
-    let session = format!("url: '{}', {session}", system.destination().0);
+    let session = format!("{}, {session}", S::session(&system.destination().0));
     let site =
         ConformanceSetup::sending(program, &session, &format!("{}, {binding}", S::BINDING)).await;
     site.is_in(&["live"]).await;
@@ -153,13 +153,17 @@ pub async fn i35_a_missing_address_holds_the_binding_and_makes_no_dead_letter<
         "{}, {BY_KEY}, max_attempts: 1, deferred: {{ window: 1s, retry_interval: 1s }}",
         S::BINDING.replace("{topic}", "late")
     );
-    let session = format!("url: '{}', {}", system.destination().0, S::CREATES_NOTHING);
+    let session = format!(
+        "{}, {}",
+        S::session(&system.destination().0),
+        S::CREATES_NOTHING
+    );
     let site = ConformanceSetup::sending(program, &session, &binding).await;
     site.publish(backlog::<S>()).await;
     site.until(|ledger| ledger.queued == S::BACKLOG).await;
     wait_for("a condition says why", TIMEOUT, async || {
         let conditions = site.api("GET", "conditions").await.to_string();
-        (conditions.contains("destination_refusing") && conditions.contains("not_found"))
+        (conditions.contains("destination_refusing") && conditions.contains(S::WHEN_MISSING))
             .then_some(())
     })
     .await;
@@ -192,7 +196,7 @@ pub async fn i35_a_failed_login_holds_the_binding_and_makes_no_dead_letter<S: Sy
     .await;
     let path = site.installation.config_path();
     let text = std::fs::read_to_string(&path).unwrap();
-    std::fs::write(path, text.replace(&wrong, &format!("url: '{url}'"))).unwrap();
+    std::fs::write(path, text.replace(&wrong, &S::session(&url))).unwrap();
     site.api("POST", "config/reload").await;
     let ledger = site
         .until(|ledger| ledger.delivered + ledger.dead_letters == S::BACKLOG)

@@ -24,7 +24,7 @@ impl<S: SystemUnderTest> SourceRun<S> {
         let system = S::start().await;
         let site = ConformanceSetup::start(
             program,
-            &format!("url: '{}', receive_maximum: 20", system.source().0),
+            &format!("{}, receive_maximum: 20", S::session(&system.source().0)),
             ROUTE,
         )
         .await;
@@ -143,7 +143,10 @@ pub async fn i07_a_cut_at_any_byte_from_the_source_loses_nothing<S: SystemUnderT
         run.feed(25).await;
         run.system.source().1.cut_after(bytes);
         run.receive_all().await;
-        crate::wait_until("the cut", TIMEOUT, || !run.system.source().1.will_cut()).await;
+        while run.system.source().1.will_cut() {
+            run.feed(10).await;
+            run.receive_all().await;
+        }
     }
     run.finish(S::UNACKNOWLEDGED).await;
 }

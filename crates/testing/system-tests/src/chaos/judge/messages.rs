@@ -468,6 +468,7 @@ fn interruptions(fault: &TimedFault) -> u64 {
         | FaultKind::Stop
         | FaultKind::Cut
         | FaultKind::HalfOpen
+        | FaultKind::Refuse
         | FaultKind::Reload => 1,
         FaultKind::Narrow | FaultKind::Large | FaultKind::Deny | FaultKind::DiskFull => 0,
     }

@@ -18,7 +18,7 @@ use crate::chaos::profile::{Node, name};
 
 /// Retain Handling 2 in the options of a subscription (MQTT 5 §3.8.3.1).
 const NO_RETAINED_VALUES: u8 = 0x20;
-/// Messages a second of a publisher that waits for each answer: HTTP, Kafka and Redis.
+/// Messages a second of a publisher that waits for each answer: all but MQTT.
 const COMMAND_RATE: u32 = 10;
 /// The shortest time between two batches of a publisher.
 const TICK: Duration = Duration::from_millis(20);
@@ -40,7 +40,7 @@ pub(super) enum SourceClient {
     Http(u16),
     Redis(u16),
     /// Reads one payload from each line, and answers with `y` if the broker has it.
-    Kafka(Child),
+    Script(Child),
 }
 
 impl HistoryWriter {
@@ -144,7 +144,7 @@ impl SourceClient {
                     .await?;
                 stream.fill_buf().await?.starts_with(b"$")
             }
-            Self::Kafka(producer) => {
+            Self::Script(producer) => {
                 let input = producer.stdin.as_mut().unwrap();
                 input.write_all(format!("{text}\n").as_bytes()).await?;
                 producer.stdout.as_mut().unwrap().read_u8().await? == b'y'

@@ -1,6 +1,8 @@
 //! A real server, the lines to it, and their faults.
 
-use bridge_testkit::systems::{Nginx, RedisServer, SystemUnderTest as _, Tansu};
+use bridge_testkit::systems::{
+    JetStream, Nginx, RabbitmqServer, RedisServer, SeaweedFs, SystemUnderTest as _, Tansu,
+};
 use bridge_testkit::{CutMode, Mosquitto, Postgres, Proxy, RawClient};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -32,6 +34,9 @@ enum ServerProgram {
     Tansu(Box<Tansu>),
     Redis(Box<RedisServer>),
     Postgres(Box<Postgres>),
+    Rabbitmq(Box<RabbitmqServer>),
+    Nats(Box<JetStream>),
+    SeaweedFs(Box<SeaweedFs>),
 }
 
 impl ServerNode {
@@ -85,9 +90,11 @@ impl ServerNode {
                 SourceClient::Mqtt(broker.port(), None)
             }
             ServerProgram::Nginx(_) => SourceClient::Http(http_source),
-            ServerProgram::Tansu(kafka) => SourceClient::Kafka(kafka.producer("commands")),
+            ServerProgram::Tansu(kafka) => SourceClient::Script(kafka.producer("commands")),
             ServerProgram::Redis(redis) => SourceClient::Redis(redis.port()),
-            ServerProgram::Postgres(_) => unreachable!("PostgreSQL is no source"),
+            ServerProgram::Rabbitmq(it) => SourceClient::Script(it.client().producer("commands")),
+            ServerProgram::Nats(it) => SourceClient::Script(it.client().producer("commands")),
+            ServerProgram::Postgres(_) | ServerProgram::SeaweedFs(_) => unreachable!("no source"),
         };
         let (sender, sizes) = mpsc::channel(plan.faults.len() + 1);
         self.sizes = Some(sender);
@@ -131,6 +138,7 @@ impl ServerNode {
                 let denied = format!("topic deny {DENIED_TOPIC}\ntopic deny +/{DENIED_TOPIC}\n");
                 self.set_acl(&(denied + ALLOW_ALL)).await;
             }
+            FaultKind::Refuse => self.program.set_refusing(true).await,
             FaultKind::Flap | FaultKind::Reload | FaultKind::DiskFull => {}
         }
     }
@@ -146,6 +154,7 @@ impl ServerNode {
             FaultKind::Cut => self.open_lines().await,
             FaultKind::Narrow => self.set_bandwidth(None),
             FaultKind::Deny => self.set_acl(ALLOW_ALL).await,
+            FaultKind::Refuse => self.program.set_refusing(false).await,
             _ => {}
         }
     }
@@ -175,6 +184,9 @@ impl ServerNode {
             ServerProgram::Nginx(nginx) => nginx.arrivals_at("readings").await,
             ServerProgram::Tansu(kafka) => kafka.arrivals_at("readings").await,
             ServerProgram::Redis(redis) => redis.arrivals_at("readings").await,
+            ServerProgram::Rabbitmq(server) => server.arrivals_at("readings").await,
+            ServerProgram::Nats(server) => server.arrivals_at("readings").await,
+            ServerProgram::SeaweedFs(server) => server.arrivals_at("readings").await,
         };
         let receipts = messages.iter().map(|message| {
             receipt(
@@ -241,6 +253,24 @@ impl ServerProgram {
                 let redis = RedisServer::start().await;
                 (redis.port(), Self::Redis(Box::new(redis)))
             }
+            Profile::Amqp => {
+                let server = RabbitmqServer::start().await;
+                server.client().run("declare readings", "").await;
+                // A flapping line ends more than 20 connections.
+                let unlimited = r#"declare commands {"x-delivery-limit":-1}"#;
+                server.client().run(unlimited, "").await;
+                (server.port(), Self::Rabbitmq(Box::new(server)))
+            }
+            Profile::Nats => {
+                let server = JetStream::start().await;
+                server.client().run("stream readings", "").await;
+                server.client().run("stream commands", "").await;
+                (server.port(), Self::Nats(Box::new(server)))
+            }
+            Profile::S3 => {
+                let server = SeaweedFs::start().await;
+                (server.port(), Self::SeaweedFs(Box::new(server)))
+            }
             Profile::Kafka => {
                 let (kafka, line) = Tansu::in_memory_behind_proxy().await;
                 kafka.create("readings", 1).await;
@@ -276,6 +306,9 @@ impl ServerProgram {
             Self::Nginx(nginx) => nginx.kill().await,
             Self::Tansu(kafka) => kafka.kill().await,
             Self::Redis(redis) => redis.kill().await,
+            Self::Rabbitmq(server) => server.kill().await,
+            Self::Nats(server) => server.kill().await,
+            Self::SeaweedFs(server) => server.kill().await,
         }
     }
 
@@ -286,6 +319,29 @@ impl ServerProgram {
             Self::Nginx(nginx) => nginx.restart().await,
             Self::Tansu(kafka) => kafka.restart().await,
             Self::Redis(redis) => redis.restart().await,
+            Self::Rabbitmq(server) => server.restart().await,
+            Self::Nats(server) => server.restart().await,
+            Self::SeaweedFs(server) => server.restart().await,
+        }
+    }
+
+    async fn set_refusing(&self, refusing: bool) {
+        match self {
+            Self::Rabbitmq(server) => server.set_full(refusing).await,
+            Self::SeaweedFs(server) => server.set_full(refusing).await,
+            Self::Nats(server) => {
+                // A lower limit would delete messages, so the stream gives up its subject.
+                let config = if refusing {
+                    r#"{"subjects":["other"]}"#
+                } else {
+                    "{}"
+                };
+                (server
+                    .client()
+                    .run(&format!("stream readings {config}"), ""))
+                .await;
+            }
+            _ => unreachable!("this server cannot refuse"),
         }
     }
 
@@ -298,6 +354,9 @@ impl ServerProgram {
             Self::Nginx(nginx) => nginx.set_halted(halted),
             Self::Tansu(kafka) => kafka.set_halted(halted),
             Self::Redis(redis) => redis.set_halted(halted),
+            Self::Rabbitmq(server) => server.set_halted(halted),
+            Self::Nats(server) => server.set_halted(halted),
+            Self::SeaweedFs(server) => server.set_halted(halted),
         }
     }
 }

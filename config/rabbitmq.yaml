@@ -1,0 +1,25 @@
+# Publishes telemetry to an exchange of RabbitMQ, and reads commands from a queue.
+# A build from the sources needs `--features amqp`. Fields in comments show their default, or an example.
+bridge: { id: plant-7 }
+data_dir: ./bridge-data
+archive: { keep: 24h }    # for `find --text` and `resend`
+
+sessions:
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7-rabbitmq }
+  rabbitmq:
+    url: amqp://localhost:5672          # amqps:// is TLS; a path names the virtual host
+    # username: plant-7                 # the default is guest
+    # password_file: /run/secrets/rabbitmq      # or password
+
+routes:
+  telemetry:
+    from: { session: plant, topics: ["sensors/#"] }
+    bindings:
+      to-rabbitmq:
+        session: rabbitmq
+        exchange: amq.topic
+        routing_key: "{topic|replace('/', '.')}"
+  commands:
+    from: { session: rabbitmq, topics: [commands] }     # the name of a queue
+    bindings:
+      to-plant: { session: plant, topic: "commands/{header[amqp-routing-key]|replace('.', '/')}" }

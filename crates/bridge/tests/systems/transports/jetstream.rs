@@ -1,0 +1,216 @@
+//! NATS JetStream: the conformance suite, and what only NATS has.
+
+use std::time::Duration;
+
+use bridge_testkit::systems::{JetStream, SystemUnderTest as _};
+use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
+use bridge_testkit::{CertificateAuthority, CutMode, Mosquitto, RawProperty, RawPublish, wait_for};
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+
+use crate::recipes::{self, PLANT, Recipe};
+use crate::transports::{PROGRAM, command, edit, has_condition, has_counts, receiving};
+
+bridge_testkit::transport_conformance!(JetStream, PROGRAM);
+bridge_testkit::transport_conformance!(JetStream, PROGRAM, login);
+
+async fn sending(nats: &JetStream, binding: &str) -> ConformanceSetup {
+    let session = format!("url: '{}'", nats.destination().0);
+    ConformanceSetup::sending(PROGRAM, &session, binding).await
+}
+
+#[tokio::test]
+async fn the_recipe_carries_a_reading_out_and_a_command_back() {
+    let (plant, nats) = tokio::join!(Mosquitto::start(), JetStream::start_with(""));
+    let client = nats.client();
+    client.run("stream sensors", "").await;
+    client.run("stream commands", "").await;
+    let ports = [(PLANT, plant.port()), ("localhost:4222", nats.port())];
+    let recipe = Recipe::run("nats.yaml", &ports).await;
+    recipes::command(&recipe.installation, "check --connect").await;
+    let mut reader = recipes::subscriber(&plant, "commands/#").await;
+
+    recipes::publish_as_in("docs/src/nats.md", &[&plant]).await;
+    client.run("write commands.pump.a/b", "stop").await;
+
+    recipe.settled("telemetry", "to-nats", 1, 0).await;
+    let reading = client.values("show sensors").await.remove(0);
+    assert_eq!(reading["subject"], "sensors.boiler");
+    assert_eq!(
+        recipes::next(&mut reader, 1).await,
+        ["commands/pump/a%2Fb stop"]
+    );
+}
+
+#[tokio::test]
+async fn the_stream_drops_a_message_that_is_sent_again_and_no_publisher_controls_the_stream() {
+    let nats = JetStream::start().await;
+    nats.client()
+        .run(r#"stream numbers {"allow_rollup_hdrs":true}"#, "")
+        .await;
+    let site = sending(&nats, "").await;
+    site.is_in(&["live"]).await;
+    let proxy = nats.destination().1;
+    proxy.stall_answers();
+    let message = |n: u32| {
+        RawPublish::new("numbers", n.to_string())
+            .with(RawProperty::user("Nats-Rollup", "all"))
+            .with(RawProperty::user("Nats-Msg-Id", "same"))
+    };
+    site.publish((0..100).map(message)).await;
+    wait_for("the stream has a message", TIMEOUT, async || {
+        (nats.stored().await > 0).then_some(())
+    })
+    .await;
+    proxy.cut(CutMode::Reset);
+    proxy.resume();
+    site.until(|ledger| ledger.delivered == 100).await;
+    assert_eq!(nats.arrivals().await.len(), 100);
+
+    edit(
+        &site,
+        "session: other,",
+        "session: other, message_id: '{payload}',",
+    )
+    .await;
+    site.publish([7, 7].map(message)).await;
+    site.until(|ledger| (ledger.delivered, ledger.dropped) == (101, 1))
+        .await;
+}
+
+#[tokio::test]
+async fn i35_forbidden_silent_and_impossible_subjects_cost_only_themselves() {
+    let nats = JetStream::start().await;
+    // With such a subscriber, the server does not say that a subject has no stream.
+    let monitor = tokio::net::TcpStream::connect(("127.0.0.1", nats.port())).await;
+    let mut monitor = BufReader::new(monitor.unwrap()).lines();
+    let greeting = b"CONNECT {\"verbose\":false}\r\nSUB silent.> 1\r\nPING\r\n";
+    monitor.get_mut().write_all(greeting).await.unwrap();
+    while monitor.next_line().await.unwrap().unwrap() != "PONG" {}
+    let site = sending(&nats, "subject: \"{topic|replace('-', '.')}\"").await;
+    let message = |n: u32| match n % 10 {
+        1..=3 => RawPublish::new(format!("denied-{n}"), "bad"),
+        4 => RawPublish::new(format!("silent-{n}"), "bad"),
+        _ if n == 5 => RawPublish::new("a b", "bad"),
+        _ if n == 6 => RawPublish::new("numbers", vec![0; 2 << 20]),
+        _ => RawPublish::new("numbers", n.to_string()),
+    };
+    site.pause(true).await;
+    site.publish((0..1_000).map(message)).await;
+    site.until(|ledger| ledger.queued == 1_000).await;
+    let began = tokio::time::Instant::now();
+    site.pause(false).await;
+
+    has_counts(&site, |it| {
+        (it.delivered, it.deferred, it.dead_letters) == (598, 400, 2)
+    })
+    .await;
+    assert!(
+        began.elapsed() < Duration::from_secs(20),
+        "it has waited for `answer_timeout`"
+    );
+    assert_eq!(nats.arrivals().await.len(), 598);
+    assert!(site.bridge.output().contains("Permissions Violation"));
+    assert!(
+        !site.bridge.output().contains("session_connection_lost"),
+        "I01"
+    );
+}
+
+#[tokio::test]
+async fn i19_a_message_that_waits_in_the_bridge_is_not_delivered_again() {
+    let mut nats = JetStream::start().await;
+    let session = JetStream::session(&nats.source().0);
+    let site = receiving(&session, "[numbers]", "direct_hold").await;
+    site.subscribed().await;
+    site.pause(true).await;
+    nats.feed(0..3).await;
+    // Three times `ack_wait` have to pass without an event.
+    let end = tokio::time::Instant::now() + Duration::from_secs(3);
+    let consumer = wait_for("the time passes", TIMEOUT, async || {
+        let mut list = nats.client().values("api CONSUMER.LIST.numbers {}").await;
+        Some(list[0]["consumers"][0].take()).filter(|_| tokio::time::Instant::now() > end)
+    })
+    .await;
+    assert_eq!(consumer["num_ack_pending"], 3);
+    assert_eq!(consumer["delivered"]["consumer_seq"], 3, "{consumer}");
+
+    // The server would give up messages with this limit.
+    let mut config = consumer["config"].clone();
+    config["max_deliver"] = 5.into();
+    let name = consumer["name"].as_str().unwrap();
+    let body = serde_json::json!({ "stream_name": "numbers", "config": config });
+    site.bridge.pause();
+    for request in [
+        format!("CONSUMER.DELETE.numbers.{name} null"),
+        format!("CONSUMER.DURABLE.CREATE.numbers.{name} {body}"),
+    ] {
+        let answer = nats.client().values(&format!("api {request}")).await;
+        assert!(answer[0]["error"].is_null(), "{answer:?}");
+    }
+    nats.source().1.cut(CutMode::Reset);
+    site.bridge.resume();
+    has_condition(&site, "max_deliver: -1").await;
+}
+
+#[tokio::test]
+async fn i27_i29_a_missing_stream_costs_only_its_filter_and_a_deleted_one_is_reported() {
+    let mut nats = JetStream::start().await;
+    let session = JetStream::session(&nats.source().0);
+    let site = receiving(&session, "[late/+, numbers]", "outbox").await;
+    let mut subscriber = site.subscriber().await;
+    has_condition(&site, "no stream has the subjects `late.*`").await;
+    let (succeeded, said) = command(&site, "check --connect").await;
+    assert!(!succeeded && said.contains("`late.*`"), "{said}");
+    nats.feed(0..1).await;
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "numbers");
+
+    // The new stream begins with the same sequence number.
+    for payload in ["first", "second"] {
+        nats.client().run("delete late", "").await;
+        nats.client().run("stream late", "").await;
+        nats.client().run("write late.a", payload).await;
+        assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), payload);
+    }
+    has_condition(&site, "source_loss").await;
+    assert!(!site.bridge.output().contains("session_connection_lost"));
+}
+
+#[tokio::test]
+async fn a_credentials_file_logs_in_and_a_wrong_authority_is_explained() {
+    let (folder, authority) = (tempfile::tempdir().unwrap(), CertificateAuthority::new());
+    let nats = JetStream::start_with(&JetStream::credentials(folder.path()).await).await;
+    let file = folder.path().join("user.creds").display().to_string();
+    nats.client()
+        .run(&format!("stream numbers {file}"), "")
+        .await;
+    let site = sending(&nats, "").await;
+    site.publish([RawPublish::new("numbers", "1")]).await;
+    has_condition(&site, "authorization violation").await;
+    edit(
+        &site,
+        "other: {",
+        &format!("other: {{ credentials_file: {file},"),
+    )
+    .await;
+    site.until(|ledger| ledger.delivered == 1).await;
+
+    let (server, client) = (authority.server(), authority.client("bridge"));
+    let ca = authority.certificate().display().to_string();
+    let nats = JetStream::start_with(&format!(
+        "authorization {{ token: t0ken }}\ntls {{ cert_file: '{}', key_file: '{}', ca_file: '{ca}', verify: true }}",
+        server.certificate.display(),
+        server.key.display()
+    ))
+    .await;
+    let session = format!(
+        "url: 'natss://localhost:{}', token: t0ken, tls: {{ certificate_file: {}, key_file: {} }}",
+        nats.port(),
+        client.certificate.display(),
+        client.key.display()
+    );
+    let site = ConformanceSetup::sending(PROGRAM, &session, "subject: nowhere").await;
+    site.publish([RawPublish::new("numbers", "1")]).await;
+    has_condition(&site, "ca_file").await;
+    edit(&site, "tls: {", &format!("tls: {{ ca_file: {ca},")).await;
+    has_condition(&site, "no stream has the subject `nowhere`").await;
+}

@@ -1,0 +1,241 @@
+//! S3 and folders: the conformance suite, and what only objects have. DuckDB reads the results.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use base64::Engine as _;
+use bridge_testkit::systems::{SeaweedFs, SystemUnderTest as _};
+use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
+use bridge_testkit::{
+    CertificateAuthority, Installation, Mosquitto, RawPublish, TlsFront, wait_for,
+};
+
+use crate::recipes::{self, PLANT, Recipe};
+use crate::transports::{PROGRAM, command, edit, has_condition, has_counts};
+
+mod s3 {
+    use super::{PROGRAM, SeaweedFs};
+
+    bridge_testkit::transport_conformance!(SeaweedFs, PROGRAM, destination);
+    bridge_testkit::transport_conformance!(SeaweedFs, PROGRAM, login);
+}
+
+async fn writing(binding: &str) -> (ConformanceSetup, PathBuf) {
+    let site = ConformanceSetup::sending(PROGRAM, "url: 'file://./out'", binding).await;
+    let folder = site.installation.config_path().with_file_name("out");
+    (site, folder)
+}
+
+fn files(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).into_iter().flatten();
+    let paths = entries.map(|entry| entry.unwrap().path());
+    paths
+        .flat_map(|path| {
+            if path.is_dir() {
+                files(&path)
+            } else {
+                vec![path]
+            }
+        })
+        .collect()
+}
+
+fn numbers(all: std::ops::Range<u32>) -> impl Iterator<Item = RawPublish> {
+    all.map(|n| RawPublish::new(format!("t{}", n % 10), n.to_string()))
+}
+
+#[tokio::test]
+async fn the_recipe_for_a_folder_gives_the_answer_of_its_page() {
+    const PAGE: &str = "docs/src/objects.md";
+    let plant = Mosquitto::start().await;
+    let text = recipes::read("config/folder.yaml").replace("10s", "100ms");
+    let recipe = Recipe::of_text(text, &[(PLANT, plant.port())]).await;
+    let folder = recipe.installation.config_path().with_file_name("");
+    recipes::command(&recipe.installation, "check --connect").await;
+    assert!(
+        !folder.join("telemetry").exists(),
+        "a check creates nothing"
+    );
+
+    recipes::publish_as_in(PAGE, &[&plant]).await;
+
+    recipe.settled("telemetry", "to-disk", 1, 0).await;
+    let python = bridge_testkit::systems::clients_folder().join("bin/python");
+    let script = "import duckdb, sys; print(duckdb.sql(sys.argv[1]).fetchall()[0][1:])";
+    let mut query = tokio::process::Command::new(python);
+    query.args(["-c", script, &recipes::block(PAGE, "sql")]);
+    let output = query.current_dir(folder).output().await.unwrap();
+    assert_eq!(output.stdout, b"('sensors/boiler', 21.5)\n", "{output:?}");
+}
+
+#[tokio::test]
+async fn the_recipe_for_s3_takes_its_credentials_from_the_environment_and_from_a_profile() {
+    let (plant, server) = tokio::join!(Mosquitto::start(), SeaweedFs::start());
+    let authority = CertificateAuthority::new();
+    let front = TlsFront::start(authority.server(), server.port()).await;
+    let text = recipes::read("config/s3.yaml")
+        .replace(PLANT, &format!("127.0.0.1:{}", plant.port()))
+        .replace("my-bucket", "test")
+        .replace("linger: 1m", "linger: 10ms")
+        .replace(
+            "# region: eu-central-1",
+            &format!("tls: {{ ca_file: {} }}", authority.certificate().display()),
+        );
+    let installation =
+        Installation::with(|port| format!("{text}monitor: {{ listen: '127.0.0.1:{port}' }}\n"));
+    let file = installation.config_path().with_file_name("credentials");
+    let keys = format!(
+        "aws_access_key_id = bridge\naws_secret_access_key = {}",
+        SeaweedFs::SECRET
+    );
+    fs::write(&file, format!("[plant]\n{keys}\n")).unwrap();
+    let endpoint = format!("https://localhost:{}", front.port());
+    for (count, variables) in (1..).zip([
+        [
+            ("AWS_ACCESS_KEY_ID", "bridge"),
+            ("AWS_SECRET_ACCESS_KEY", SeaweedFs::SECRET),
+        ],
+        [
+            ("AWS_SHARED_CREDENTIALS_FILE", file.to_str().unwrap()),
+            ("AWS_PROFILE", "plant"),
+        ],
+    ]) {
+        let builder = installation
+            .bridge(PROGRAM)
+            .env("AWS_ENDPOINT_URL", &endpoint);
+        let builder = variables
+            .iter()
+            .fold(builder, |builder, (name, value)| builder.env(name, value));
+        let mut bridge = builder.start().await;
+        recipes::publish_as_in("docs/src/objects.md", &[&plant]).await;
+        wait_for("the object is stored", TIMEOUT, async || {
+            (server.arrivals_at("telemetry").await.len() == count).then_some(())
+        })
+        .await;
+        bridge.sigterm();
+        assert!(bridge.wait().await.success());
+    }
+}
+
+#[tokio::test]
+async fn i35_a_missing_s3_bucket_and_missing_credentials_are_explained() {
+    let server = SeaweedFs::start().await;
+    let key = "access_key_id: admin, secret_access_key: admin-secret";
+    let session = format!(
+        "url: 's3://missing', endpoint: '{}', {key}",
+        server.destination().0
+    );
+    let site = ConformanceSetup::sending(PROGRAM, &session, "").await;
+    has_condition(&site, "NoSuchBucket").await;
+    let (succeeded, said) = command(&site, "check --connect").await;
+    assert!(!succeeded && said.contains("NoSuchBucket"), "{said}");
+
+    site.installation.edit(|text| text.replace(key, ""));
+    let mut check = tokio::process::Command::new(PROGRAM);
+    check
+        .args(["check", "--connect"])
+        .arg(site.installation.config_path());
+    // No test asks the metadata service of its machine.
+    check
+        .env_clear()
+        .env("HOME", "/nonexistent")
+        .env("AWS_METADATA_ENDPOINT", "http://127.0.0.1:1");
+    let said = String::from_utf8(check.output().await.unwrap().stdout).unwrap();
+    assert!(said.contains("found no credentials"), "{said}");
+}
+
+#[tokio::test]
+async fn i07_messages_wait_in_the_queue_until_their_object_is_full_or_old() {
+    let (mut site, folder) = writing("batch: { max_messages: 100, linger: 1h }").await;
+    site.publish(numbers(0..250)).await;
+    has_counts(&site, |ledger| {
+        (ledger.delivered, ledger.queued) == (200, 50)
+    })
+    .await;
+    assert_eq!(files(&folder).len(), 2);
+    assert_eq!(
+        site.api("GET", "conditions").await["items"],
+        serde_json::json!([])
+    );
+
+    site.bridge.sigterm();
+    assert!(site.bridge.wait().await.success());
+    site.installation.edit(|text| text.replace("1h", "1s"));
+    site.bridge.relaunch();
+    site.subscribed().await;
+    site.until(|ledger| ledger.delivered == 50).await;
+    let rows = SeaweedFs::read_folder(&folder).await;
+    let payloads: Vec<_> = rows
+        .iter()
+        .map(|row| row["payload"].as_str().unwrap())
+        .collect();
+    assert_eq!(
+        payloads,
+        (0..250).map(|n| n.to_string()).collect::<Vec<_>>()
+    );
+    let date = rows[0]["date"].as_str().unwrap();
+    assert!(rows[0]["received"].as_str().unwrap().starts_with(date));
+}
+
+#[tokio::test]
+async fn i07_kills_leave_no_partial_file_and_lose_no_binary_payload() {
+    let (mut site, folder) = writing("batch: { max_messages: 50, linger: 10ms }").await;
+    let payload = |n: u32| [&[0xff, b'\n', 0][..], &n.to_be_bytes().repeat(500)].concat();
+    for round in 0..6 {
+        let all = round * 1_000..(round + 1) * 1_000;
+        site.publish(all.map(|n| RawPublish::new("t", payload(n))))
+            .await;
+        site.kill_and_start().await;
+    }
+    site.publish([RawPublish::new("t", payload(6_000))]).await;
+    let expected: BTreeSet<_> = (0..=6_000).map(payload).collect();
+    wait_for("all payloads are in files", TIMEOUT, async || {
+        let rows = SeaweedFs::read_folder(&folder).await;
+        let texts = rows.iter().map(|row| row["payload"].as_str().unwrap());
+        let payloads = texts.map(|text| base64::prelude::BASE64_STANDARD.decode(text).unwrap());
+        (payloads.collect::<BTreeSet<_>>() == expected).then_some(())
+    })
+    .await;
+    site.until(bridge_testkit::BindingLedger::is_drained).await;
+    for file in files(&folder) {
+        assert!(file.to_string_lossy().ends_with(".jsonl.gz"), "{file:?}");
+    }
+}
+
+#[tokio::test]
+async fn i35_a_blocked_folder_holds_the_binding_and_a_bad_name_costs_one_message() {
+    let given_up = "max_attempts: 1, deferred: { window: 1s, retry_interval: 1s }";
+    let (site, folder) = writing(&format!("batch: {{ linger: 10ms }}, {given_up}")).await;
+    fs::create_dir(&folder).unwrap();
+    fs::write(folder.join("route"), "").unwrap();
+    site.publish(numbers(0..100)).await;
+    has_condition(&site, "Not a directory").await;
+    let (succeeded, said) = command(&site, "check --connect").await;
+    assert!(!succeeded && said.contains("not a directory"), "{said}");
+    assert_eq!(site.until(|ledger| ledger.queued == 100).await.deferred, 0);
+    fs::remove_file(folder.join("route")).unwrap();
+    site.until(|ledger| ledger.delivered == 100).await;
+
+    edit(&site, "batch:", "path: '{topic}', batch:").await;
+    site.publish(["..", &"a".repeat(300)].map(|topic| RawPublish::new(topic, "1")))
+        .await;
+    site.until(|ledger| (ledger.delivered, ledger.dead_letters) == (101, 1))
+        .await;
+    assert_eq!(files(&folder.join("%2E%2E")).len(), 1);
+}
+
+#[tokio::test]
+async fn i14_messages_for_a_folder_wait_while_the_volume_is_full() {
+    let volume = Installation::with(|_| String::new());
+    let _holder = volume.mount_volume(1).await;
+    let filler = volume.data_dir().join("filler");
+    assert!(fs::write(&filler, vec![1; 2 << 20]).is_err());
+    let session = format!("url: 'file://{}'", volume.data_dir().display());
+    let site = ConformanceSetup::sending(PROGRAM, &session, "batch: { linger: 10ms }").await;
+    site.publish(numbers(0..100)).await;
+    has_condition(&site, "No space left on device").await;
+    fs::remove_file(filler).unwrap();
+    site.until(|ledger| ledger.delivered == 100).await;
+    assert_eq!(SeaweedFs::read_folder(&volume.data_dir()).await.len(), 100);
+}

@@ -1,0 +1,209 @@
+//! Consumes queues, each on a channel of its own, so that one queue can fail alone (I27).
+//!
+//! A quorum queue counts a delivery whenever a channel ends with an unacknowledged message, also
+//! after `consumer_timeout`. So a queue is consumed again only when all messages of its earlier channel
+//! have settled. However long they wait in the bridge, that costs one delivery (I19).
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{BoxFuture, Topic, TopicFilter};
+use bridge_transport_kit::{LinkFault, Receiver, RefusedFilters, SettleState, SourceInbox};
+use futures_util::future::{join_all, try_join_all};
+use futures_util::{FutureExt as _, StreamExt as _};
+use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions, QueueDeclareOptions};
+use lapin::protocol::constants::REPLY_SUCCESS;
+use lapin::types::FieldTable;
+use lapin::{Channel, Consumer};
+use tokio::time::sleep;
+
+use crate::connection::{AmqpConnection, ChannelClose};
+use crate::stream::ReadLimit;
+use crate::{AmqpSettings, properties};
+
+/// The time between two attempts to consume a queue.
+const RETRY: Duration = Duration::from_secs(2);
+/// While the memory is full, this many bytes are read each second. `lapin` would take a silent
+/// connection for a lost one (I28).
+const TRICKLE_BYTES: usize = 64;
+
+pub(crate) struct AmqpReceiver {
+    settings: Arc<AmqpSettings>,
+    queues: Vec<QueueReader>,
+}
+
+struct QueueReader {
+    filter: TopicFilter,
+    name: Topic,
+    /// The unacknowledged messages with their delivery tags, in their order.
+    open: VecDeque<(u64, Arc<SettleState>)>,
+}
+
+// === impl AmqpReceiver ===
+
+impl AmqpReceiver {
+    pub(crate) fn new(settings: Arc<AmqpSettings>, filters: &[TopicFilter]) -> Self {
+        let queue = |filter: &TopicFilter| {
+            Some(QueueReader {
+                filter: filter.clone(),
+                name: Topic::parse(filter.as_str()).ok()?,
+                open: VecDeque::new(),
+            })
+        };
+        Self {
+            settings,
+            queues: filters.iter().filter_map(queue).collect(),
+        }
+    }
+
+    async fn receive(&mut self, inbox: &SourceInbox) -> Result<(), LinkFault> {
+        let amqp = AmqpConnection::open(&self.settings).await?;
+        let share = self.settings.receive_maximum / self.queues.len().max(1);
+        let prefetch = u16::try_from(share.max(1)).unwrap_or(u16::MAX);
+        let readers = (self.queues.iter_mut()).map(|queue| queue.run(&amqp, inbox, prefetch));
+        let trickle = async {
+            loop {
+                sleep(Duration::from_secs(1)).await;
+                limit_reads(&amqp, inbox, TRICKLE_BYTES);
+            }
+        };
+        tokio::select! {
+            biased;
+            fault = amqp.lost() => return Err(fault),
+            ended = try_join_all(readers) => ended?,
+            never = trickle => never,
+        };
+        amqp.read_limit.set(ReadLimit::NONE);
+        // The answer comes after the last acknowledgements have arrived.
+        amqp.ask(amqp.connection.close(REPLY_SUCCESS, "OK".into()))
+            .await
+    }
+
+    /// A consumer would take messages, so this cannot see whether the user may read.
+    async fn refused(&self) -> Result<RefusedFilters, LinkFault> {
+        let (amqp, mut refused) = (AmqpConnection::open(&self.settings).await?, Vec::new());
+        for QueueReader { filter, .. } in &self.queues {
+            let options = QueueDeclareOptions {
+                passive: true,
+                ..QueueDeclareOptions::default()
+            };
+            let channel = amqp.channel().await?;
+            let lookup =
+                channel.queue_declare(filter.as_str().into(), options, FieldTable::default());
+            if let Err(close) = amqp.call(lookup).await? {
+                refused.push((filter.clone(), close.detail));
+            }
+        }
+        Ok(refused)
+    }
+}
+
+impl Receiver for AmqpReceiver {
+    fn run<'a>(&'a mut self, inbox: &'a SourceInbox) -> BoxFuture<'a, Result<(), LinkFault>> {
+        Box::pin(self.receive(inbox))
+    }
+
+    fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>> {
+        Box::pin(self.refused())
+    }
+}
+
+// === impl QueueReader ===
+
+impl QueueReader {
+    /// Consumes the queue until the inbox is closed.
+    async fn run(
+        &mut self,
+        amqp: &AmqpConnection,
+        inbox: &SourceInbox,
+        prefetch: u16,
+    ) -> Result<(), LinkFault> {
+        if !self.open.is_empty() {
+            inbox.filter_read(&self.filter, None);
+        }
+        while !inbox.is_closed() {
+            let settled = join_all(self.open.iter().map(|(_, state)| state.settled()));
+            tokio::select! {
+                _ = settled => {}
+                () = inbox.closed() => break,
+            }
+            self.open.clear();
+            let channel = amqp.channel().await?;
+            let qos = channel.basic_qos(prefetch, BasicQosOptions::default());
+            amqp.ask(qos).await?;
+            let (queue, options) = (self.name.as_str().into(), BasicConsumeOptions::default());
+            let consuming = channel.basic_consume(queue, "".into(), options, FieldTable::default());
+            match amqp.call(consuming).await? {
+                Ok(consumer) => {
+                    inbox.filter_read(&self.filter, None);
+                    self.consume(amqp, &channel, consumer, inbox).await?;
+                }
+                Err(close) => inbox.filter_read(&self.filter, Some(close.detail)),
+            }
+            // RabbitMQ closes the connection on a consumer for a queue that it is just deleting.
+            tokio::select! {
+                () = sleep(RETRY) => {}
+                () = inbox.closed() => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns when the inbox is closed, or when the server has ended the consumer or its channel.
+    async fn consume(
+        &mut self,
+        amqp: &AmqpConnection,
+        channel: &Channel,
+        mut consumer: Consumer,
+        inbox: &SourceInbox,
+    ) -> Result<(), LinkFault> {
+        loop {
+            let (settled, is_last_round) = (inbox.next_settled(), inbox.is_closed());
+            limit_reads(amqp, inbox, 0);
+            // The consumer reports why an acknowledgement fails.
+            let _ = amqp.wait(0, self.acknowledge(channel)).await?;
+            if is_last_round {
+                return Ok(());
+            }
+            let mut next = tokio::select! {
+                next = consumer.next() => Some(next),
+                () = settled => None,
+                () = inbox.closed() => None,
+            };
+            while let Some(delivery) = next {
+                let delivery = match delivery {
+                    Some(Ok(delivery)) => delivery,
+                    Some(Err(error)) => return ChannelClose::of(&error).map(drop),
+                    None => return amqp.check(),
+                };
+                let (tag, redelivered) = (delivery.delivery_tag, delivery.redelivered);
+                let message = properties::message(self.name.clone(), delivery);
+                self.open.push_back((tag, inbox.put(message, redelivered)));
+                next = consumer.next().now_or_never();
+            }
+        }
+    }
+
+    async fn acknowledge(&mut self, channel: &Channel) -> lapin::Result<()> {
+        let (mut tags, mut is_front) = (Vec::new(), true);
+        self.open.retain(|(tag, state)| {
+            let is_settled = state.is_settled();
+            is_front &= is_settled;
+            // One acknowledgement covers all messages at the front.
+            if is_front {
+                tags.clear();
+            }
+            tags.extend(is_settled.then_some((*tag, is_front)));
+            !is_settled
+        });
+        let ack = |(tag, multiple)| channel.basic_ack(tag, BasicAckOptions { multiple });
+        try_join_all(tags.into_iter().map(ack)).await.map(drop)
+    }
+}
+
+/// While the memory of the source is full, only `bytes` more are read.
+fn limit_reads(amqp: &AmqpConnection, inbox: &SourceInbox, bytes: usize) {
+    let is_full = inbox.is_memory_full();
+    (amqp.read_limit).set(if is_full { bytes } else { ReadLimit::NONE });
+}

@@ -1,0 +1,87 @@
+//! Sends a batch to a server that answers each message by itself, and later than it takes the next.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use bridge_core::{Answer, Unanswered};
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use crate::BatchSlot;
+
+/// How long a server counts as almost full after it had no room for a message.
+const ALMOST_FULL_FOR: Duration = Duration::from_secs(10);
+
+/// Divides batches into *rounds*: messages that are sent without waiting for their answers.
+///
+/// A server that is almost full may refuse a message and store the next one, which changes their
+/// order. So after such a refusal, a round has only one message of each key for a while (I08).
+#[derive(Debug, Default)]
+pub struct Rounds {
+    almost_full_until: Mutex<Option<Instant>>,
+}
+
+impl Rounds {
+    /// The messages of the next round: slots without an answer, in their order. None at the end.
+    ///
+    /// This first takes note of the answers so far. Behind a message that has to be sent again, the
+    /// unanswered messages of its key are given back.
+    pub fn next<'a>(&self, batch: &'a mut [BatchSlot]) -> Vec<&'a mut BatchSlot> {
+        let (now, mut until) = (Instant::now(), self.almost_full_until.lock());
+        let mut blocked = HashSet::new();
+        for slot in &mut *batch {
+            let key = slot.outgoing.key();
+            match &slot.answer {
+                None if blocked.contains(key) => {
+                    slot.answer = Some(Answer::Unanswered(Unanswered::Recalled));
+                }
+                Some(answer) if !answer.is_final() => {
+                    if matches!(answer, Answer::Overloaded { .. }) {
+                        *until = Some(now + ALMOST_FULL_FOR);
+                    }
+                    blocked.insert(key.clone());
+                }
+                _ => {}
+            }
+        }
+        let open = batch.iter_mut().filter(|slot| slot.answer.is_none());
+        if until.is_none_or(|end| end <= now) {
+            return open.collect();
+        }
+        let mut keys = HashSet::new();
+        open.take_while(|slot| keys.insert(slot.outgoing.key().clone()))
+            .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bridge_core::{Message, Outgoing, Topic};
+
+    use super::*;
+
+    fn batch(keys: &[&str]) -> Vec<BatchSlot> {
+        let message = |key: &&str| Message::new(Topic::parse(key).unwrap(), "");
+        let slot = |key| Outgoing::from(message(key)).into();
+        keys.iter().map(slot).collect()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn i08_after_a_full_server_a_round_has_one_message_of_each_key_for_a_while() {
+        let (rounds, keys) = (Rounds::default(), ["a", "b", "a", "b"]);
+        let mut first = batch(&keys);
+        assert_eq!(rounds.next(&mut first).len(), 4);
+        first[0].answer = Some(Answer::Overloaded {
+            detail: String::new(),
+            retry_after: None,
+        });
+        assert_eq!(rounds.next(&mut first).len(), 1);
+        assert_eq!(
+            first[2].answer,
+            Some(Answer::Unanswered(Unanswered::Recalled))
+        );
+        assert_eq!(rounds.next(&mut batch(&keys)).len(), 2);
+        tokio::time::advance(ALMOST_FULL_FOR).await;
+        assert_eq!(rounds.next(&mut batch(&keys)).len(), 4);
+    }
+}

@@ -1,0 +1,107 @@
+//! Finds or creates the durable consumer of a filter.
+
+use async_nats::jetstream::ErrorCode;
+use async_nats::jetstream::consumer::{AckPolicy, Config, DeliverPolicy, Info};
+use bridge_transport_kit::{LinkFault, StartPosition};
+use serde_json::json;
+
+use crate::NatsSettings;
+use crate::connection::{ApiRefusal, NatsConnection};
+use crate::mapping::is_unfit_for_name;
+
+/// The consumer of one subject.
+pub(crate) struct DurableConsumer {
+    pub(crate) stream: String,
+    pub(crate) name: String,
+    subject: String,
+    /// `None` if it does not exist.
+    pub(crate) info: Option<Info>,
+}
+
+impl DurableConsumer {
+    /// Looks it up, and changes nothing. The inner error says why the subject cannot be read.
+    pub(crate) async fn find(
+        nats: &NatsConnection,
+        subject: &str,
+    ) -> Result<Result<Self, String>, LinkFault> {
+        let stream = match &nats.settings.options.stream {
+            Some(stream) => stream.clone(),
+            None => match only(nats.streams(subject).await?, subject) {
+                Ok(stream) => stream,
+                Err(why) => return Ok(Err(why)),
+            },
+        };
+        let name = name(&nats.settings, subject);
+        let path = format!("CONSUMER.INFO.{stream}.{name}");
+        let info = match nats.request::<Info>(&path, &json!({})).await? {
+            Ok(info) => Some(info),
+            Err(refusal) if refusal.code == Some(ErrorCode::CONSUMER_NOT_FOUND) => None,
+            Err(refusal) => return Ok(Err(refusal.detail)),
+        };
+        // The server must not give up a message (I19), and must wait for each one (I07).
+        if info.as_ref().is_some_and(|Info { config, .. }| {
+            config.max_deliver > 0 || config.ack_policy != AckPolicy::Explicit
+        }) {
+            return Ok(Err(format!(
+                "the consumer `{name}` could lose messages: it needs explicit acknowledgements and `max_deliver: -1`"
+            )));
+        }
+        Ok(Ok(Self {
+            stream,
+            name,
+            subject: subject.to_owned(),
+            info,
+        }))
+    }
+
+    /// Creates the consumer. With `from_beginning`, the setting `start` does not count.
+    pub(crate) async fn create(
+        &self,
+        nats: &NatsConnection,
+        from_beginning: bool,
+    ) -> Result<Result<Info, String>, LinkFault> {
+        let Self {
+            stream,
+            name,
+            subject,
+            ..
+        } = self;
+        let options = &nats.settings.options;
+        let config = Config {
+            durable_name: Some(name.clone()),
+            deliver_policy: match options.consumer.start {
+                StartPosition::Latest if !from_beginning => DeliverPolicy::New,
+                _ => DeliverPolicy::All,
+            },
+            ack_policy: AckPolicy::Explicit,
+            ack_wait: options.ack_wait,
+            max_deliver: -1,
+            // Each replica asks only for as many messages as it has room for.
+            max_ack_pending: -1,
+            filter_subject: subject.clone(),
+            ..Config::default()
+        };
+        let path = format!("CONSUMER.CREATE.{stream}.{name}.{subject}");
+        let body = json!({ "stream_name": stream, "config": config });
+        let created = nats.request(&path, &body).await?;
+        Ok(created.map_err(|refusal| refusal.detail))
+    }
+}
+
+fn only(streams: Result<Vec<String>, ApiRefusal>, subject: &str) -> Result<String, String> {
+    match streams.map_err(|refusal| refusal.detail)?.as_slice() {
+        [stream] => Ok(stream.clone()),
+        [] => Err(format!("no stream has the subjects `{subject}`")),
+        several => Err(format!(
+            "several streams have the subjects `{subject}` ({}): use a narrower filter, or set `stream`",
+            several.join(", ")
+        )),
+    }
+}
+
+/// The group and a checksum of the subject. Consumers at servers have these names, so they must never change.
+fn name(settings: &NatsSettings, subject: &str) -> String {
+    let group = settings.options.consumer.name(settings);
+    let checksum = crc32c::crc32c(format!("{group} {subject}").as_bytes());
+    format!("{}_{checksum:08x}", group.replace(is_unfit_for_name, "_"))
+}

@@ -1,0 +1,185 @@
+//! NATS JetStream as a destination and as a source. It needs NATS 2.9 or later. For the design see
+//! `docs/adr/0065-rabbitmq-nats-and-objects.md`.
+//!
+//! A message is delivered when a stream has acknowledged it. A route reads with one durable pull
+//! consumer for each filter. The bridge creates no streams, and never rejects a message (I19).
+
+mod connection;
+mod consumer;
+mod mapping;
+mod receiver;
+mod sender;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_config::Cursor;
+use bridge_config::types::{SecretFile, duration};
+use bridge_core::{BoxFuture, Envelope, Topic, TopicFilter};
+use bridge_transport_kit::keys::Secret;
+use bridge_transport_kit::{
+    Batching, ConsumerGroup, Description, LinkFault, LoginSettings, Receiver, Roles, Sender,
+    TemplateText, Transport, UrlScheme,
+};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+static DESCRIPTION: Description = Description {
+    name: "NATS",
+    schemes: &[
+        UrlScheme {
+            name: "nats",
+            port: 4222,
+            encrypted: false,
+        },
+        UrlScheme {
+            name: "natss",
+            port: 4222,
+            encrypted: true,
+        },
+    ],
+    several_urls: true,
+    proxy: false,
+    target: "subject",
+    batching: Batching::Pipelined {
+        calls: 1,
+        one_address: false,
+    },
+};
+
+type NatsSettings = bridge_transport_kit::SessionSettings<NatsOptions>;
+
+/// A session with NATS JetStream.
+#[derive(Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+pub struct NatsOptions {
+    #[serde(flatten)]
+    login: LoginSettings,
+    /// A token for the login, preferably from the environment: `${NAME}`.
+    #[schemars(length(min = 1))]
+    token: Option<Secret>,
+    /// A file that contains the token.
+    token_file: Option<SecretFile>,
+    /// A `.creds` file, or a file with only the seed of an nkey; the bridge reads it again at each connect.
+    credentials_file: Option<SecretFile>,
+    /// `true` if the server has `handshake_first`: TLS begins before its greeting.
+    tls_first: bool,
+    /// The subjects for answers begin with this; the user needs the right to subscribe to them.
+    #[schemars(length(min = 1, max = 200), extend("default" = "_INBOX"))]
+    inbox_prefix: String,
+    /// The domain of the streams, if they are behind a leaf node.
+    #[schemars(length(min = 1, max = 200))]
+    domain: Option<String>,
+    /// As a source: the stream; by default, it is the one that has the subjects of a filter.
+    #[schemars(length(min = 1, max = 200))]
+    stream: Option<String>,
+    #[serde(flatten)]
+    consumer: ConsumerGroup,
+    /// For a new consumer: the server delivers a message again after this time, if its replica is gone.
+    #[schemars(transform = duration("1s", "1h"), extend("default" = "10s"))]
+    ack_wait: Duration,
+}
+
+/// The fields of a binding that sends to NATS.
+#[derive(Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
+pub struct NatsBinding {
+    /// A template for the subject; a stream has to take it.
+    #[schemars(extend("default" = "{topic|replace('/', '.')}"))]
+    subject: String,
+    /// A template for the header `Nats-Msg-Id`: within its `duplicate_window`, a stream stores only one
+    /// message with each value; an empty result means no header.
+    #[schemars(extend("default" = "{id}"))]
+    message_id: TemplateText,
+}
+
+/// The transport for `nats://` and `natss://`.
+#[derive(Debug)]
+pub struct Nats;
+
+impl Transport for Nats {
+    type Options = NatsOptions;
+    type Binding = NatsBinding;
+
+    fn description(&self) -> &'static Description {
+        &DESCRIPTION
+    }
+
+    fn check_session(&self, section: &Cursor<'_>, settings: &NatsSettings, _: Roles) {
+        let options = &settings.options;
+        options.login.check(section);
+        let logins = ["username", "token", "token_file", "credentials_file"];
+        if let Some(second) = logins.into_iter().filter(|name| section.has(name)).nth(1) {
+            (section.key(second)).error("a session has only one kind of login", "keep one");
+        }
+        if settings.urls().any(|url| url.path.expose() != "/") {
+            (section.key("url")).error("a URL of NATS has no path", "end it after the port");
+        }
+        if settings.tls.is_none() {
+            section.no_effect("tls_first", "nats:// is not encrypted");
+        }
+        if let Err(why) = mapping::check_subject(&options.inbox_prefix) {
+            section.at("inbox_prefix").error(why, "");
+        }
+        for (field, name) in [("domain", &options.domain), ("stream", &options.stream)] {
+            if name
+                .as_ref()
+                .is_some_and(|name| name.contains(mapping::is_unfit_for_name))
+            {
+                let message = "this name must not contain spaces, `.`, `*`, `>` or slashes";
+                section.at(field).error(message, "");
+            }
+        }
+    }
+
+    fn check_binding(&self, section: &Cursor<'_>, example: &Topic, _: &Envelope) {
+        if let Err(why) = mapping::check_subject(example.as_str()) {
+            let remedy = "write it like telemetry.{topic|replace('/', '.')}";
+            section.at("subject").error(why, remedy);
+        }
+    }
+
+    fn check_filter(&self, item: &Cursor<'_>, filter: &TopicFilter) {
+        if mapping::filter_subject(filter).is_none() {
+            item.error(
+                "write the subjects as an MQTT filter, without spaces or empty levels",
+                "`orders.*.new` is `orders/+/new`, and `orders.>` is `orders/#`",
+            );
+        }
+    }
+
+    fn check_filters(&self, filters: &[(TopicFilter, Cursor<'_>)]) {
+        for (index, (filter, item)) in filters.iter().enumerate() {
+            let mut earlier = filters.iter().take(index).map(|(other, _)| other);
+            if let Some(other) = earlier.find(|other| *other != filter && other.overlaps(filter)) {
+                item.error(
+                    format_args!("this overlaps with `{other}`, so messages would come twice"),
+                    "write the same filter in both routes and add a step `filter`, or use a second session",
+                );
+            }
+        }
+    }
+
+    fn group(&self, settings: &NatsSettings) -> Option<String> {
+        Some(settings.options.consumer.name(settings))
+    }
+
+    fn advice(&self, roles: Roles) -> Option<&'static str> {
+        roles.destination.then_some(
+            "only `--publish` shows whether the user may publish; a full stream drops its oldest messages unless it has `discard: new`",
+        )
+    }
+
+    fn connect(
+        &self,
+        settings: Arc<NatsSettings>,
+    ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
+        Box::pin(async { Ok(Box::new(sender::NatsSender::connect(settings).await?) as _) })
+    }
+
+    fn receiver(
+        &self,
+        settings: Arc<NatsSettings>,
+        filters: &[TopicFilter],
+    ) -> Option<Box<dyn Receiver>> {
+        Some(Box::new(receiver::NatsReceiver::new(settings, filters)))
+    }
+}

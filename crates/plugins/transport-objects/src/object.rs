@@ -1,0 +1,142 @@
+//! The name and the content of an object. No I/O.
+
+use std::borrow::Cow;
+use std::io::{self, BufWriter, Write as _};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use bridge_core::{Outgoing, Topic};
+use bridge_transport_kit::headers;
+use bytes::Bytes;
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use object_store::path::Path;
+use serde::Serialize;
+
+/// The placeholders that each line has as fields. They are the parameters of each binding.
+pub(crate) const FIELDS: [&str; 4] = ["id", "received", "time", "topic"];
+/// The length of the name of an object: an id, a digest and the extension.
+pub(crate) const NAME_BYTES: usize = 36 + 1 + 32 + ".jsonl.gz".len();
+
+/// The messages of one batch.
+pub(crate) struct Object {
+    /// The id of the first message, so that names sort by time, and 128 bits of a digest.
+    pub(crate) name: String,
+    pub(crate) content: Bytes,
+}
+
+/// Each line has all fields with the same types, so that tools can infer a schema from a few lines.
+#[derive(Serialize)]
+struct Line<'a> {
+    id: Option<&'a str>,
+    received: Option<&'a str>,
+    time: Option<&'a str>,
+    topic: Option<&'a str>,
+    headers: Vec<Header<'a>>,
+    /// `utf8` or `base64`.
+    encoding: &'static str,
+    /// Always a string: the bytes stay exact, and no payload can make a file unreadable.
+    payload: Cow<'a, str>,
+}
+
+#[derive(Serialize)]
+struct Header<'a> {
+    name: &'a str,
+    value: String,
+}
+
+impl Object {
+    /// Compresses the messages. This takes up to a second.
+    pub(crate) fn of(messages: &[Outgoing]) -> io::Result<Self> {
+        let gzip = GzEncoder::new(Vec::new(), Compression::new(3));
+        let mut lines = BufWriter::with_capacity(64 << 10, gzip);
+        for outgoing in messages {
+            serde_json::to_writer(&mut lines, &Line::of(outgoing))?;
+            lines.write_all(b"\n")?;
+        }
+        let content = lines.into_inner()?.finish()?;
+        let first = messages.first().and_then(|first| first.parameter("id"));
+        let digest = blake3::hash(&content).to_hex();
+        Ok(Self {
+            name: format!("{}-{digest:.32}.jsonl.gz", first.unwrap_or_default()),
+            content: content.into(),
+        })
+    }
+}
+
+impl<'a> Line<'a> {
+    fn of(outgoing: &'a Outgoing) -> Self {
+        let message = &outgoing.message;
+        let [id, received, time, topic] = FIELDS.map(|name| outgoing.parameter(name));
+        let (encoding, payload) = match std::str::from_utf8(&message.payload) {
+            Ok(text) => ("utf8", text.into()),
+            Err(_) => ("base64", BASE64.encode(&message.payload).into()),
+        };
+        let headers = headers::of(&message.properties).map(|(name, value)| Header {
+            name,
+            value: headers::to_text(&value),
+        });
+        Self {
+            id,
+            received,
+            time,
+            topic,
+            headers: headers.collect(),
+            encoding,
+            payload,
+        }
+    }
+}
+
+/// The folder for the result of the template `path`. Publishers may choose its levels, so `.`, `..`
+/// and special characters are percent-encoded, and empty levels are left out.
+pub(crate) fn folder(path: &Topic) -> Path {
+    path.levels().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read as _;
+
+    use bridge_core::Message;
+    use flate2::read::GzDecoder;
+    use serde_json::Value;
+
+    use super::*;
+
+    fn object(payloads: &[&[u8]]) -> Object {
+        let message = |payload: &&[u8]| Message::new(Topic::parse("a").unwrap(), payload.to_vec());
+        let messages: Vec<Outgoing> = payloads.iter().map(|it| message(it).into()).collect();
+        Object::of(&messages).unwrap()
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn any_payload_comes_back_from_its_one_line(bytes: Vec<u8>, text in "(?s).*") {
+            for payload in [&bytes[..], text.as_bytes()] {
+                let mut lines = String::new();
+                GzDecoder::new(&object(&[payload]).content[..]).read_to_string(&mut lines).unwrap();
+                assert_eq!(lines.matches('\n').count(), 1);
+                let line: Value = serde_json::from_str(&lines).unwrap();
+                let written = line["payload"].as_str().unwrap();
+                match line["encoding"].as_str().unwrap() {
+                    "utf8" => assert_eq!(written.as_bytes(), payload),
+                    _ => assert_eq!(BASE64.decode(written).unwrap(), payload),
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn only_the_same_messages_get_the_same_name() {
+        assert_eq!(object(&[b"1", b"2"]).name, object(&[b"1", b"2"]).name);
+        assert_ne!(object(&[b"1", b"2"]).name, object(&[b"1"]).name);
+    }
+
+    #[test]
+    fn no_topic_leaves_the_folder() {
+        let folder = |path| folder(&Topic::parse(path).unwrap()).to_string();
+        assert_eq!(folder("/../a//./b"), "%2E%2E/a/%2E/b");
+        assert_eq!(folder("site/date=2026-03-01"), "site/date=2026-03-01");
+    }
+}

@@ -1,0 +1,392 @@
+//! Redis Pub/Sub. Redis keeps no messages and has no acknowledgements, so this is at most once.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_config::Cursor;
+use bridge_core::{Answer, BoxFuture, Message, Refusal, Topic, TopicFilter};
+use bridge_transport_kit::{
+    Activity, BatchSlot, Batching, Description, LinkFault, LoginSettings, MaybeTlsStream,
+    MonitoredStream, Receiver, RefusedFilters, Roles, Sender, SessionSettings, SourceInbox,
+    Transport, UrlScheme,
+};
+use bytes::Bytes;
+use futures_util::StreamExt as _;
+use redis::{Cmd, Value, cmd};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use tokio::io::AsyncWriteExt as _;
+use tokio::time::{Instant, sleep, sleep_until};
+use tokio_util::codec::FramedRead;
+use tracing::warn;
+
+use crate::connection::unexpected;
+use crate::resp::{ReplyDecoder, describe, packed};
+use crate::socket::RedisSocket;
+
+static DESCRIPTION: Description = Description {
+    name: "Redis Pub/Sub",
+    schemes: &[
+        UrlScheme {
+            name: "redis+pubsub",
+            port: 6379,
+            encrypted: false,
+        },
+        UrlScheme {
+            name: "rediss+pubsub",
+            port: 6379,
+            encrypted: true,
+        },
+    ],
+    several_urls: false,
+    proxy: true,
+    target: "channel",
+    batching: Batching::Ordered,
+};
+
+/// The time between two pings, and between two attempts to subscribe to a refused filter.
+const PING: Duration = Duration::from_secs(2);
+
+type PubSubSettings = SessionSettings<PubSubOptions>;
+
+/// The transport for `redis+pubsub://` and `rediss+pubsub://`.
+#[derive(Debug)]
+pub struct PubSub;
+
+/// A session with the channels of a Redis server.
+#[derive(Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+pub struct PubSubOptions {
+    #[serde(flatten)]
+    login: LoginSettings,
+    /// As a source: the text between the levels of a channel; with ":", the channel `news:sport` has
+    /// the topic `news/sport`.
+    #[schemars(length(min = 1), extend("default" = "/"))]
+    separator: String,
+}
+
+/// The fields of a binding that publishes to Redis channels.
+#[derive(Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
+pub struct PubSubBinding {
+    /// A template for the channel.
+    #[schemars(extend("default" = "{topic}"))]
+    channel: String,
+}
+
+struct Publisher {
+    settings: Arc<PubSubSettings>,
+    socket: RedisSocket,
+    activity: Activity,
+}
+
+struct Subscriber {
+    settings: Arc<PubSubSettings>,
+    filters: Vec<TopicFilter>,
+    has_subscribed: bool,
+}
+
+/// A connection on which replies and messages are mixed.
+struct Connection {
+    replies: FramedRead<MonitoredStream<MaybeTlsStream>, ReplyDecoder>,
+    activity: Activity,
+    timeout: Duration,
+}
+
+/// The channel or the pattern for a filter. A pattern may match more than its filter.
+#[derive(Debug, PartialEq, Eq)]
+enum Subscription {
+    Channel(String),
+    Pattern(String),
+}
+
+// === impl PubSub ===
+
+impl Transport for PubSub {
+    type Options = PubSubOptions;
+    type Binding = PubSubBinding;
+
+    fn description(&self) -> &'static Description {
+        &DESCRIPTION
+    }
+
+    fn check_session(&self, section: &Cursor<'_>, settings: &PubSubSettings, _: Roles) {
+        crate::check_login(section, &settings.options.login);
+        if settings.url.path.expose() != "/" {
+            let message = "channels do not belong to a database";
+            (section.key("url")).error(message, "end the URL after the port");
+        }
+        section.key("url").warn(
+            "Redis Pub/Sub is at most once: a subscriber that is away or too slow loses messages",
+            "if no message may be lost, use streams: redis://",
+        );
+    }
+
+    fn check_filter(&self, item: &Cursor<'_>, filter: &TopicFilter) {
+        if filter.as_str().contains('*') {
+            item.error(
+                "write the channels as an MQTT filter",
+                "`news:*` is `news/#`, with `separator: \":\"` in the session",
+            );
+        }
+    }
+
+    fn connect(
+        &self,
+        settings: Arc<PubSubSettings>,
+    ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
+        Box::pin(async {
+            let connection = Connection::open(&settings).await?;
+            Ok(Box::new(Publisher {
+                settings,
+                socket: RedisSocket::new(connection.replies.into_inner()),
+                activity: connection.activity,
+            }) as _)
+        })
+    }
+
+    fn receiver(
+        &self,
+        settings: Arc<PubSubSettings>,
+        filters: &[TopicFilter],
+    ) -> Option<Box<dyn Receiver>> {
+        Some(Box::new(Subscriber {
+            settings,
+            filters: filters.to_vec(),
+            has_subscribed: false,
+        }))
+    }
+}
+
+// === impl Publisher ===
+
+impl Publisher {
+    async fn call(&self, commands: Vec<Bytes>) -> Result<Vec<Value>, LinkFault> {
+        let largest = commands.iter().map(Bytes::len).max().unwrap_or(0);
+        let limit = self.settings.answer_timeout_for(largest as u64);
+        let replies = self.socket.exchange(commands);
+        self.activity.with_timeout(limit, replies).await?
+    }
+}
+
+impl Sender for Publisher {
+    fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
+        Box::pin(async {
+            let messages = batch.iter().map(|slot| &slot.outgoing.message);
+            let publish =
+                |it: &Message| packed(cmd("PUBLISH").arg(it.topic.as_str()).arg(&*it.payload));
+            let replies = self.call(messages.map(publish).collect()).await?;
+            for (slot, reply) in batch.iter_mut().zip(replies) {
+                slot.answer = Some(match reply {
+                    // The number of subscribers may be zero, as at an MQTT broker.
+                    Value::Int(_) => Answer::Accepted,
+                    Value::ServerError(error) if error.code() == "NOPERM" => {
+                        Answer::Refused(Refusal::Forbidden, describe(&error))
+                    }
+                    Value::ServerError(error) => {
+                        return Err(LinkFault::Unavailable(describe(&error)));
+                    }
+                    _ => return Err(unexpected()),
+                });
+            }
+            Ok(())
+        })
+    }
+
+    fn lost(&self) -> BoxFuture<'_, LinkFault> {
+        Box::pin(async {
+            loop {
+                sleep(PING).await;
+                if self.activity.idle() >= PING
+                    && let Err(fault) = self.call(vec![packed(&cmd("PING"))]).await
+                {
+                    return fault;
+                }
+            }
+        })
+    }
+}
+
+// === impl Subscriber ===
+
+impl Subscriber {
+    async fn receive(&mut self, inbox: &SourceInbox) -> Result<(), LinkFault> {
+        let mut has_gap = self.has_subscribed;
+        let mut connection = Connection::open(&self.settings).await?;
+        let subscription = |filter| Subscription::of(filter, &self.settings.options.separator);
+        let mut granted: Vec<(&TopicFilter, Subscription)> = Vec::new();
+        loop {
+            let mut refused = Vec::new();
+            for filter in &self.filters {
+                if granted.iter().any(|(known, _)| *known == filter) {
+                    continue;
+                }
+                let wanted = subscription(filter);
+                connection.send(&wanted.command()).await?;
+                match self.until_reply(&mut connection, &granted, inbox).await? {
+                    Value::ServerError(error) => refused.push((filter.clone(), describe(&error))),
+                    _ => granted.push((filter, wanted)),
+                }
+            }
+            inbox.subscribed(&refused);
+            self.has_subscribed = true;
+            if std::mem::take(&mut has_gap) {
+                inbox.count_lost_position();
+                warn!(event = "channel_messages_missed", session = %self.settings.name, "Redis keeps no messages for a subscriber, so those since the end of the last connection are lost");
+            }
+            let ping_at = Instant::now() + PING;
+            loop {
+                inbox.wait_for_room().await;
+                tokio::select! {
+                    biased;
+                    () = sleep_until(ping_at) => break,
+                    value = connection.next() => drop(self.take(value?, &granted, inbox)),
+                }
+            }
+            connection.send(&cmd("PING")).await?;
+            self.until_reply(&mut connection, &granted, inbox).await?;
+        }
+    }
+
+    async fn until_reply(
+        &self,
+        connection: &mut Connection,
+        granted: &[(&TopicFilter, Subscription)],
+        inbox: &SourceInbox,
+    ) -> Result<Value, LinkFault> {
+        loop {
+            inbox.wait_for_room().await;
+            if let Some(reply) = self.take(connection.next().await?, granted, inbox) {
+                return Ok(reply);
+            }
+        }
+    }
+
+    /// Puts a message into the inbox. Any other value is a reply, and is returned.
+    fn take(
+        &self,
+        value: Value,
+        granted: &[(&TopicFilter, Subscription)],
+        inbox: &SourceInbox,
+    ) -> Option<Value> {
+        use Value::BulkString as Text;
+        let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
+        let Value::Array(items) = &value else {
+            return Some(value);
+        };
+        let (by, channel, payload) = match items.as_slice() {
+            [Text(kind), Text(channel), Text(payload)] if kind == b"message" => {
+                (Subscription::Channel(text(channel)), channel, payload)
+            }
+            [Text(kind), Text(pattern), Text(channel), Text(payload)] if kind == b"pmessage" => {
+                (Subscription::Pattern(text(pattern)), channel, payload)
+            }
+            _ => return Some(value),
+        };
+        let topic = text(channel).replace(&self.settings.options.separator, "/");
+        let is_unfit = |c| matches!(c, '+' | '#') || bridge_core::escape::is_unfit_for_mqtt(c);
+        let topic = Topic::parse(&topic.replace(is_unfit, "_")).ok()?;
+        // Redis sends a copy for each subscription, and only that of the first filter counts.
+        let is_parent = |filter: &TopicFilter| filter.levels().count() > topic.levels().count();
+        let mut matching = granted.iter().filter(|(filter, _)| filter.matches(&topic));
+        let (_, first) = matching.find(|(filter, _)| !is_parent(filter))?;
+        if *first == by {
+            inbox.put(Message::new(topic, payload.clone()), false);
+        }
+        None
+    }
+}
+
+impl Receiver for Subscriber {
+    fn run<'a>(&'a mut self, inbox: &'a SourceInbox) -> BoxFuture<'a, Result<(), LinkFault>> {
+        Box::pin(async {
+            tokio::select! {
+                ended = self.receive(inbox) => ended,
+                () = inbox.closed() => Ok(()),
+            }
+        })
+    }
+
+    fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>> {
+        Box::pin(async {
+            let mut refused = Vec::new();
+            for filter in &self.filters {
+                let mut connection = Connection::open(&self.settings).await?;
+                let wanted = Subscription::of(filter, &self.settings.options.separator);
+                connection.send(&wanted.command()).await?;
+                if let Value::ServerError(error) = connection.next().await? {
+                    refused.push((filter.clone(), describe(&error)));
+                }
+            }
+            Ok(refused)
+        })
+    }
+}
+
+// === impl Connection ===
+
+impl Connection {
+    async fn open(settings: &PubSubSettings) -> Result<Self, LinkFault> {
+        let (activity, stream) = Activity::watch(settings.dial().await?);
+        let mut connection = Self {
+            replies: FramedRead::new(stream, ReplyDecoder::default()),
+            activity,
+            timeout: settings.answer_timeout,
+        };
+        let login = &settings.options.login;
+        let greeting = match settings.secret(login.password()).await? {
+            Some(password) => (cmd("AUTH").arg(login.username.as_deref()))
+                .arg(password.expose())
+                .clone(),
+            None => cmd("PING"),
+        };
+        connection.send(&greeting).await?;
+        match connection.next().await? {
+            // The user need not have the right to ping.
+            Value::ServerError(error) if error.code() != "NOPERM" => {
+                Err(LinkFault::Unavailable(describe(&error)))
+            }
+            _ => Ok(connection),
+        }
+    }
+
+    async fn send(&mut self, command: &Cmd) -> Result<(), LinkFault> {
+        let stream = self.replies.get_mut();
+        let sent = async {
+            stream.write_all(&packed(command)).await?;
+            stream.flush().await
+        };
+        Ok(self.activity.with_timeout(self.timeout, sent).await??)
+    }
+
+    async fn next(&mut self) -> Result<Value, LinkFault> {
+        let next = self
+            .activity
+            .with_timeout(self.timeout, self.replies.next());
+        let closed = || LinkFault::unavailable("the server has closed the connection");
+        Ok(next.await?.ok_or_else(closed)??)
+    }
+}
+
+// === impl Subscription ===
+
+impl Subscription {
+    fn of(filter: &TopicFilter, separator: &str) -> Self {
+        let channel = filter.as_str().replace('/', separator);
+        if !channel.contains(['+', '#']) {
+            return Self::Channel(channel);
+        }
+        // An ACL compares patterns literally. So `a/#` is the usual `a/*`, although it does not match `a`.
+        let escaped = channel.chars().flat_map(|c| match c {
+            '+' | '#' => [None, Some('*')],
+            '*' | '?' | '[' | '\\' => [Some('\\'), Some(c)],
+            c => [None, Some(c)],
+        });
+        Self::Pattern(escaped.flatten().collect())
+    }
+
+    fn command(&self) -> Cmd {
+        match self {
+            Self::Channel(channel) => cmd("SUBSCRIBE").arg(channel).clone(),
+            Self::Pattern(pattern) => cmd("PSUBSCRIBE").arg(pattern).clone(),
+        }
+    }
+}

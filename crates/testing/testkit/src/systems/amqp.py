@@ -1,0 +1,53 @@
+"""PORT (declare QUEUE [ARGUMENTS] | delete QUEUE | bind QUEUE KEY | count QUEUE | write QUEUE [PROPERTIES] | write-each QUEUE | show QUEUE)"""
+
+import json
+import sys
+
+import pika
+
+port, action, queue, *more = sys.argv[1:]
+
+
+def connect():
+    parameters = pika.ConnectionParameters("127.0.0.1", int(port), stack_timeout=60, socket_timeout=60, blocked_connection_timeout=1)
+    channel = pika.BlockingConnection(parameters).channel()
+    channel.confirm_delivery()
+    return channel
+
+
+def write(channel, payload, properties='{"headers":{"unit":"K"}}'):
+    channel.basic_publish("", queue, payload, pika.BasicProperties(delivery_mode=2, **json.loads(properties)), mandatory=True)
+
+
+def count():
+    return channel.queue_declare(queue, passive=True).method.message_count
+
+
+channel = None if action == "write-each" else connect()
+if action == "declare":
+    channel.queue_declare(queue, durable=True, arguments={"x-queue-type": "quorum", **json.loads(more[0] if more else "{}")})
+elif action == "delete":
+    channel.queue_delete(queue)
+elif action == "bind":
+    channel.queue_bind(queue, "amq.topic", more[0])
+elif action == "count":
+    print(count())
+elif action == "write":
+    for payload in sys.stdin.read().split():
+        write(channel, payload, *more)
+elif action == "write-each":
+    for line in sys.stdin:
+        try:
+            channel = channel or connect()
+            write(channel, line.strip())
+        except Exception:
+            channel = None
+        print("y" if channel else "n", end="", flush=True)
+elif action == "show":
+    # This takes the messages. Those that arrive meanwhile stay in the queue.
+    for _, (method, properties, body) in zip(range(count()), channel.consume(queue)):
+        channel.basic_ack(method.delivery_tag)
+        fields = {name: value for name, value in vars(properties).items() if value is not None}
+        headers = {name: value if isinstance(value, str) else repr(value) for name, value in (properties.headers or {}).items()}
+        print(json.dumps({**fields, "routing_key": method.routing_key, "payload": body.decode("latin-1"), "headers": headers}))
+    channel.connection.close()
