@@ -1,6 +1,6 @@
 # Sends one average for each sensor and quarter of an hour. The page docs/src/time.md explains it.
 bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: ./averages-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

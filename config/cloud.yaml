@@ -2,7 +2,7 @@
 # return after ten minutes. The status topic shows whether the bridge is connected.
 # Two secrets come from the environment: CLOUD_PASSWORD=… ADMIN_TOKEN=… mqtt-bridge run cloud.yaml
 bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: ./cloud-data
 # For /readyz and /metrics.
 monitor: { listen: "127.0.0.1:9090" }
 # For the operator's page and for commands such as `mqtt-bridge status`. The token has at least 16 characters.

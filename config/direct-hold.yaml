@@ -3,7 +3,7 @@
 # message with the source, which delivers it again. Use this only if the source keeps unacknowledged messages. Messages
 # that are published with QoS 0 are lost after `send_retry_budget`.
 bridge: { id: gateway }
-data_dir: /var/lib/bridge
+data_dir: ./direct-hold-data
 
 sessions:
   field: { url: "mqtt://localhost:1883", client_id: gateway }

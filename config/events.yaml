@@ -1,6 +1,6 @@
 # The bridge says itself when something is wrong. The book explains this file: docs/src/events.md.
 bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: ./events-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

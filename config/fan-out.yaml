@@ -2,7 +2,7 @@
 # disconnected, the others still get their messages. Only when the queue of `cloud` or `historian` is full, all have to
 # wait, because no message may be lost there.
 bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: ./fan-out-data
 
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7 }

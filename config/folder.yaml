@@ -1,7 +1,7 @@
 # Keeps telemetry in files, as compressed JSON Lines in a folder for each day.
 # A build from the sources needs `--features objects`.
 bridge: { id: plant-7 }
-data_dir: ./bridge-data
+data_dir: ./folder-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

@@ -1,7 +1,7 @@
 # Sends telemetry to a web service, and accepts commands over HTTP.
 # The chapter docs/src/http.md explains it. Fields in comments show their default, or an example.
 bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: ./http-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

@@ -1,6 +1,6 @@
 # Writes each reading as a point to InfluxDB. The recipe docs/src/to-influxdb.md explains it.
 bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: ./influxdb-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

@@ -1,6 +1,6 @@
 # Runs beside the broker in the cloud. It unpacks the bundles of metered-plant.yaml, and publishes their messages there.
 bridge: { id: unpacker }
-data_dir: /var/lib/bridge
+data_dir: ./metered-cloud-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

@@ -1,7 +1,7 @@
 # Sends only changed readings over a metered line, in compressed bundles. metered-cloud.yaml unpacks them.
 # The recipe docs/src/metered-line.md explains both.
 bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: ./metered-plant-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

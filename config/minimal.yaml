@@ -1,7 +1,7 @@
 # Forwards all topics under sensors/ from the broker of a plant to another broker, where they are under plants/7/.
 # While the other broker is disconnected, messages wait on disk, in order.
 bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: ./minimal-data
 
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7 }

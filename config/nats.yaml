@@ -1,7 +1,7 @@
 # Publishes telemetry to a stream of NATS JetStream, and reads commands from another one.
 # A build from the sources needs `--features nats`. Fields in comments show their default, or an example.
 bridge: { id: plant-7 }
-data_dir: ./bridge-data
+data_dir: ./nats-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

@@ -1,10 +1,7 @@
 # The bridge writes each order to disk before it sends it. So every order that the destination refuses as not authorized is
 # retried for a while.
 bridge: { id: line-3 }
-data_dir: /var/lib/bridge
-# For the operator's page and for commands such as `mqtt-bridge dead-letters`. The token has at least 16 characters, and comes
-# from the environment: ADMIN_TOKEN=… mqtt-bridge run outbox.yaml
-admin: { listen: "127.0.0.1:8080", token: "${ADMIN_TOKEN}" }
+data_dir: ./outbox-data
 
 sessions:
   line: { url: "mqtt://localhost:1883", client_id: line-3 }

@@ -1,7 +1,7 @@
 # Inserts each reading as a row into PostgreSQL. `mqtt-bridge check --connect` prints a CREATE TABLE for it.
 # The recipe docs/src/to-postgres.md explains it. Fields in comments show their default, or an example.
 bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: ./postgres-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

@@ -1,7 +1,7 @@
 # Publishes telemetry to an exchange of RabbitMQ, and reads commands from a queue.
 # A build from the sources needs `--features amqp`. Fields in comments show their default, or an example.
 bridge: { id: plant-7 }
-data_dir: ./bridge-data
+data_dir: ./rabbitmq-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

@@ -1,6 +1,6 @@
 # Publishes telemetry to Redis channels, and subscribes to commands. This is at most once.
 bridge: { id: plant-7 }
-data_dir: ./bridge-data
+data_dir: ./redis-pubsub-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

@@ -1,7 +1,7 @@
 # Adds telemetry to a Redis stream, and reads commands from another one.
 # The chapter docs/src/redis.md explains it. Fields in comments show their default, or an example.
 bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: ./redis-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

@@ -1,7 +1,7 @@
 # Keeps telemetry in a bucket, as compressed JSON Lines in a folder for each day.
 # A build from the sources needs `--features objects`. Fields in comments show their default, or an example.
 bridge: { id: plant-7 }
-data_dir: ./bridge-data
+data_dir: ./s3-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

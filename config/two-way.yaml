@@ -1,7 +1,7 @@
 # Keeps the same topics at two brokers. A message that is published at one of them appears once at the other.
 # The recipe docs/src/two-way.md explains it.
 bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: ./two-way-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

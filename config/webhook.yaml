@@ -1,6 +1,6 @@
 # Tells a chat when a sensor is too hot, cool again, or silent. The recipe docs/src/alarms.md explains it.
 bridge: { id: plant-7 }
-data_dir: /var/lib/bridge
+data_dir: ./webhook-data
 archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:

@@ -1,6 +1,6 @@
 # ESPHome: the latest values in PostgreSQL, and their history in InfluxDB. See docs/src/devices.md.
 bridge: { id: esphome }
-data_dir: /var/lib/bridge
+data_dir: ./esphome-data
 archive: { keep: 24h }
 sessions:
   devices: { url: "mqtt://localhost:1883", client_id: bridge-esphome }

@@ -1,6 +1,6 @@
 # Shelly, from the second generation on: the latest values in PostgreSQL, and their history in InfluxDB. See docs/src/devices.md.
 bridge: { id: shelly }
-data_dir: /var/lib/bridge
+data_dir: ./shelly-data
 archive: { keep: 24h }
 sessions:
   devices: { url: "mqtt://localhost:1883", client_id: bridge-shelly }

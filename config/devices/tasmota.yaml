@@ -1,6 +1,6 @@
 # Tasmota: the latest values in PostgreSQL, and their history in InfluxDB. See docs/src/devices.md.
 bridge: { id: tasmota }
-data_dir: /var/lib/bridge
+data_dir: ./tasmota-data
 archive: { keep: 24h }
 sessions:
   devices: { url: "mqtt://localhost:1883", client_id: bridge-tasmota }

@@ -1,6 +1,6 @@
 # The Things Stack: the latest values in PostgreSQL, and their history in InfluxDB. See docs/src/devices.md.
 bridge: { id: things-stack }
-data_dir: /var/lib/bridge
+data_dir: ./things-stack-data
 archive: { keep: 24h }
 sessions:
   devices: { url: "mqtt://localhost:1883", client_id: bridge-things-stack, protocol: "3.1.1" }

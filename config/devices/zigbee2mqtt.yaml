@@ -1,6 +1,6 @@
 # Zigbee2MQTT: the latest values in PostgreSQL, and their history in InfluxDB. See docs/src/devices.md.
 bridge: { id: zigbee2mqtt }
-data_dir: /var/lib/bridge
+data_dir: ./zigbee2mqtt-data
 archive: { keep: 24h }
 sessions:
   devices: { url: "mqtt://localhost:1883", client_id: bridge-zigbee2mqtt }

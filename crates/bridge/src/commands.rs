@@ -69,7 +69,7 @@ enum Command {
     /// Run the bridge until it is told to stop
     #[command(after_help = help::RUN)]
     Run(Box<run::RunArgs>),
-    /// Write a first configuration that carries messages from one URL to another
+    /// Write a first configuration: from one URL to another, or a recipe
     #[command(after_help = help::INIT)]
     Init(init::InitArgs),
     /// Write a configuration that replaces the bridges of a mosquitto.conf

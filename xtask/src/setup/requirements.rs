@@ -240,7 +240,7 @@ pub(crate) const TESTS: &[Requirement] = &[
                 || succeeds("unshare --user --map-root-user --uts --net --mount true")
         },
         only_for: Some(
-            "test(/^full_disk::/) | test(the_first_steps_work) | test(what_compose_runs) | test(on_three_hosts) | test(comes_back_under_its_name) | test(another_program_has_filled) | test(while_the_volume_is_full) | test(i14_a_full_disk_makes)",
+            "test(/^full_disk::/) | test(the_first_steps_work) | test(as_an_ordinary_user) | test(what_compose_runs) | test(on_three_hosts) | test(comes_back_under_its_name) | test(another_program_has_filled) | test(while_the_volume_is_full) | test(i14_a_full_disk_makes)",
         ),
     },
     Requirement {

@@ -50,7 +50,8 @@ pub(super) const RUN: &str = "Examples:
 
 pub(super) const INIT: &str = "Examples:
   mqtt-bridge init mqtt://localhost mqtts://cloud.example.com
-  mqtt-bridge init mqtt://plant mqtt://office --topic 'sensors/#' --output plant.yaml";
+  mqtt-bridge init mqtt://plant mqtt://office --topic 'sensors/#' --output plant.yaml
+  mqtt-bridge init --recipe two-way";
 
 pub(super) const IMPORT: &str = "Examples:
   mqtt-bridge import /etc/mosquitto/mosquitto.conf

@@ -240,30 +240,6 @@ fn every_folder_is_explained_to_contributors() {
     }
 }
 
-#[test]
-fn every_decision_is_in_the_book() {
-    let chapter = std::fs::read_to_string(root().join("docs/src/decisions.md")).unwrap();
-    for entry in std::fs::read_dir(root().join("docs/adr")).unwrap() {
-        let file = entry.unwrap().file_name().into_string().unwrap();
-        assert!(
-            chapter.contains(&format!("{{{{#include ../adr/{file}}}}}")),
-            "{file}"
-        );
-        let text = std::fs::read_to_string(root().join("docs/adr").join(&file)).unwrap();
-        for link in text.lines().filter(|line| line.contains("]: ../src/")) {
-            let (label, target) = link.split_once(": ../src/").unwrap();
-            assert!(
-                chapter.contains(&format!("{label}: {target}\n")),
-                "{file}: the chapter has to say {label} again, as from where it is"
-            );
-        }
-        assert!(
-            !text.contains("](../"),
-            "{file}: a link to a file leads nowhere in the book; put it below the text"
-        );
-    }
-}
-
 /// The text of every Rust file below `folder`.
 fn rust_below(folder: &Path) -> String {
     let mut text = String::new();

@@ -1,5 +1,5 @@
 //! Each recipe runs from its file in `config/`, with the commands of its page, against real servers.
-//! The tests replace only the addresses and the data folder, and add a monitor.
+//! The tests replace only the addresses, and add a monitor.
 
 mod devices;
 
@@ -93,7 +93,6 @@ impl Recipe {
             assert!(text.contains(address), "{address} is not in\n{text}");
             text = text.replace(address, &format!("127.0.0.1:{port}"));
         }
-        let text = text.replace("data_dir: /var/lib/bridge", "data_dir: data");
         let installation = Installation::with(|port| {
             format!("{text}monitor: {{ listen: \"127.0.0.1:{port}\" }}\n")
         });
@@ -399,4 +398,50 @@ async fn the_events_tell_the_chat_and_the_local_broker_that_the_uplink_is_down()
             .any(|(_, body)| body.starts_with(text))
     };
     wait_until("the chat has the notice", TIMEOUT, is_told).await;
+}
+
+/// The test cannot know what listens on the ports of the recipes, so each bridge has a network of its own.
+#[cfg(all(feature = "amqp", feature = "kafka", feature = "nats", feature = "objects"))]
+#[tokio::test]
+async fn each_recipe_is_written_by_init_and_starts_as_an_ordinary_user_in_an_empty_folder() {
+    use std::os::unix::fs::PermissionsExt as _;
+    use std::process::Stdio;
+
+    use tokio::io::{AsyncBufReadExt as _, BufReader};
+
+    let config = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../config");
+    let files = [config.join("devices"), config].map(|folder| folder.read_dir().unwrap());
+    let paths = files.into_iter().flatten().map(|entry| entry.unwrap().path());
+    let names = paths.filter_map(|path| Some(path.file_name()?.to_str()?.strip_suffix(".yaml")?.to_owned()));
+    let (isolation, user): (&[_], &[_]) = if rustix::process::geteuid().is_root() {
+        (&["--net"], &["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"])
+    } else {
+        (&["--net", "--user", "--map-current-user"], &[])
+    };
+    // The other user may not be able to reach the program where it is.
+    let copy = tempfile::tempdir().unwrap();
+    fs::set_permissions(&copy, fs::Permissions::from_mode(0o755)).unwrap();
+    let program = copy.path().join("mqtt-bridge");
+    output_of(Command::new("cp").arg(PROGRAM).arg(&program)).await;
+    // These two show settings, and need passwords.
+    for name in names.filter(|name| !["cloud", "reference"].contains(&name.as_str())) {
+        let folder = tempfile::tempdir().unwrap();
+        fs::set_permissions(&folder, fs::Permissions::from_mode(0o777)).unwrap();
+        let bridge = |arguments: &[&str]| {
+            let mut command = Command::new("unshare");
+            command.args(isolation).args(["sh", "-c", "ip link set lo up; exec \"$@\"", "sh"]);
+            command.args(user).arg(&program).args(arguments);
+            command.current_dir(&folder).kill_on_drop(true);
+            command
+        };
+        output_of(&mut bridge(&["init", "--recipe", &name])).await;
+        let mut running = bridge(&["run"]).stderr(Stdio::piped()).spawn().unwrap();
+        let (mut lines, mut log) = (BufReader::new(running.stderr.take().unwrap()).lines(), String::new());
+        while !log.contains(r#"event="started""#) {
+            let line = lines.next_line().await.unwrap();
+            log += &line.unwrap_or_else(|| panic!("{name} has ended: {log}"));
+        }
+        running.kill().await.unwrap();
+        assert!(folder.path().join("bridge-data/journal").is_dir(), "{name}");
+    }
 }

@@ -106,7 +106,7 @@ fn name(text: &str) -> Name {
 fn the_minimal_sample_becomes_what_it_says() {
     let config = good(&sample("minimal.yaml"));
     assert_eq!(config.bridge_id, name("plant-7"));
-    assert_eq!(config.data_dir, Path::new("/var/lib/bridge"));
+    assert!(config.data_dir.ends_with("minimal-data"));
     assert_eq!(config.trail.unwrap().max_bytes, 1 << 30);
     assert_eq!(config.admin, None);
     assert_eq!(config.monitor, None);

@@ -230,7 +230,7 @@ async fn i07_with_20_kills_averages_and_alarms_are_those_of_sql() {
             FROM generate_series(0, {devices} - 1) device, generate_series(0, {ROUNDS} - 1) round"
     )).await;
     let text = r#"bridge: { id: plant }
-data_dir: /var/lib/bridge
+data_dir: data
 limits: { memory: 128 MiB }
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant }
