@@ -79,7 +79,7 @@ services:
     restart: unless-stopped
 
   bridge-a:
-    image: bridge:0.1.0
+    image: mqtt-bridge:0.1.0
     build: .
     # The hostname becomes a part of the client ids (`client_id_suffix: hostname`). It is set here so that it stays
     # the same when the container is created again. A persistent session needs that.
@@ -114,7 +114,7 @@ services:
 
   # The same as bridge-a, except for the name, the volume and the port.
   bridge-b:
-    image: bridge:0.1.0
+    image: mqtt-bridge:0.1.0
     # The same image. Without this line, Compose would look for it in a registry.
     build: .
     hostname: bridge-b

@@ -48,7 +48,7 @@ spec:
           labelSelector: { matchLabels: { app.kubernetes.io/instance: shared-queue } }
       containers:
         - name: bridge
-          image: bridge:0.1.0
+          image: mqtt-bridge:0.1.0
           args: [run, /etc/bridge/bridge.yaml]
           ports:
             - { name: monitor, containerPort: 9090 }

@@ -49,7 +49,7 @@ spec:
           labelSelector: { matchLabels: { app.kubernetes.io/instance: pair } }
       containers:
         - name: bridge
-          image: bridge:0.1.0
+          image: mqtt-bridge:0.1.0
           args: [run, /etc/bridge/bridge.yaml]
           ports:
             - { name: monitor, containerPort: 9090 }

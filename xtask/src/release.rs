@@ -131,7 +131,7 @@ pub(crate) fn run(args: &ReleaseArgs) -> Result<()> {
     let (old, new) = (env!("CARGO_PKG_VERSION"), version.to_string());
     for path in WITH_IMAGE {
         let text = fs::read_to_string(root().join(path))?;
-        let text = text.replace(&format!("bridge:{old}"), &format!("bridge:{new}"));
+        let text = text.replace(&format!("mqtt-bridge:{old}"), &format!("mqtt-bridge:{new}"));
         fs::write(root().join(path), text)?;
     }
     let chart = root().join("config/helm/bridge/Chart.yaml");

@@ -1,10 +1,10 @@
 # The settings of the chart. Enable one of the four workloads, and replace its `config` with your configuration file:
 #
-#   helm install bridge config/helm/bridge --set image=registry.example.com/bridge:0.1.0 --set-file leasePair.config=bridge.yaml
+#   helm install bridge config/helm/bridge --set image=registry.example.com/mqtt-bridge:0.1.0 --set-file leasePair.config=bridge.yaml
 #
 # You can enable several workloads, but not for the same topics: each message would be delivered twice.
 
-image: bridge:0.1.0
+image: mqtt-bridge:0.1.0
 # For example [{ name: registry }].
 imagePullSecrets: []
 

@@ -14,11 +14,11 @@ pub(super) fn package(build: &Build, shared: &Documents, licences: &str) -> Resu
     let data = Tree::new()?;
     data.program("usr/bin/mqtt-bridge", build.program.as_slice())?;
     data.file(
-        "usr/lib/systemd/system/bridge.service",
-        include_str!("../../../config/systemd/bridge.service"),
+        "usr/lib/systemd/system/mqtt-bridge.service",
+        include_str!("../../../config/systemd/mqtt-bridge.service"),
     )?;
     data.file(
-        "usr/lib/sysusers.d/bridge.conf",
+        "usr/lib/sysusers.d/mqtt-bridge.conf",
         include_str!("../../../config/debian/sysusers.conf"),
     )?;
     data.private_folder("etc/bridge")?;
@@ -28,14 +28,14 @@ pub(super) fn package(build: &Build, shared: &Documents, licences: &str) -> Resu
     for (path, script) in &shared.completions {
         data.file(path, script)?;
     }
-    data.file("usr/share/doc/bridge/copyright", licences)?;
+    data.file("usr/share/doc/mqtt-bridge/copyright", licences)?;
     let root = crate::step::root();
-    data.copy(&root.join("docs/src"), "usr/share/doc/bridge/docs/src")?;
+    data.copy(&root.join("docs/src"), "usr/share/doc/mqtt-bridge/docs/src")?;
     data.file(
-        "usr/share/doc/bridge/changelog.gz",
+        "usr/share/doc/mqtt-bridge/changelog.gz",
         gzip(include_bytes!("../../../CHANGELOG.md"))?,
     )?;
-    data.copy(&root.join("config"), "usr/share/doc/bridge/config")?;
+    data.copy(&root.join("config"), "usr/share/doc/mqtt-bridge/config")?;
 
     data.file("DEBIAN/control", description(build, data.path())?)?;
     data.program(
@@ -80,7 +80,7 @@ fn description(build: &Build, files: &Path) -> Result<String> {
         "libc6, libgcc-s1, "
     };
     Ok(format!(
-        "Package: bridge\n\
+        "Package: mqtt-bridge\n\
          Version: {VERSION}\n\
          Architecture: {architecture}\n\
          Maintainer: The authors of bridge\n\

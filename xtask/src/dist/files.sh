@@ -6,7 +6,7 @@ set -eu
 umask 022
 root=$3/root
 install -D "$1" "$root/usr/bin/mqtt-bridge"
-install -D --mode=644 "$2" "$root/usr/share/doc/bridge/copyright"
+install -D --mode=644 "$2" "$root/usr/share/doc/mqtt-bridge/copyright"
 # ldd names no file for a static program.
 for library in $(ldd "$1" 2>/dev/null | grep -o '/[^ ]*'); do
     install -D "$library" "$root$library"

@@ -28,7 +28,7 @@ pub(super) fn image(build: &Build, licences: &str) -> Result<Vec<u8>> {
         podman.arg("--runroot").arg(folder.path().join("run"));
         podman
     };
-    let name = format!("docker.io/library/bridge:{VERSION}");
+    let name = format!("docker.io/library/mqtt-bridge:{VERSION}");
     // Only Docker's format has a health check.
     let options = [
         "build",

@@ -4,7 +4,7 @@ cd /trial
 
 dpkg --install bridge.deb
 # Not configured yet, so it does not run.
-! systemctl is-active bridge
+! systemctl is-active mqtt-bridge
 man --where mqtt-bridge
 # This name belongs to iproute2.
 [ ! -e /usr/bin/bridge ]
@@ -34,33 +34,33 @@ chgrp bridge /etc/bridge/*
 chmod 640 /etc/bridge/*
 ready() { until mqtt-bridge health --level "$1"; do sleep 0.1; done; }
 
-systemctl enable --now bridge
+systemctl enable --now mqtt-bridge
 ready full
-[ "$(ps -o user= -p "$(systemctl show --property=MainPID --value bridge)")" = bridge ]
+[ "$(ps -o user= -p "$(systemctl show --property=MainPID --value mqtt-bridge)")" = bridge ]
 # From 0 to 100: how much of the machine the service can reach.
-systemd-analyze security --threshold=20 --no-pager bridge.service | tail -n 1
+systemd-analyze security --threshold=20 --no-pager mqtt-bridge.service | tail -n 1
 mqtt-bridge inject telemetry sensors/boiler 21.5 --wait 10s
 
 # A message waits during an upgrade, and is delivered by the new version.
 systemctl stop cloud
 mqtt-bridge inject telemetry sensors/boiler 22.5
 mqtt-bridge find sensors/boiler | grep queued
-before=$(systemctl show --property=MainPID --value bridge)
+before=$(systemctl show --property=MainPID --value mqtt-bridge)
 dpkg-deb --raw-extract bridge.deb new
 sed -i 's/^Version: .*/Version: 99.0/' new/DEBIAN/control
 dpkg-deb -Zgzip -z1 --build new new.deb
 dpkg --install new.deb
-[ "$before" != "$(systemctl show --property=MainPID --value bridge)" ]
+[ "$before" != "$(systemctl show --property=MainPID --value mqtt-bridge)" ]
 ready subscribed
 systemd-run --unit=cloud-again mosquitto -p 1884
 ready full
 until [ "$(mqtt-bridge find sensors/boiler | grep --count delivered)" = 2 ]; do sleep 0.1; done
 
 # Nothing that the operator or the bridge wrote is deleted.
-dpkg --remove bridge
+dpkg --remove mqtt-bridge
 [ ! -e /usr/bin/mqtt-bridge ]
-! systemctl is-active bridge
-dpkg --purge bridge
+! systemctl is-active mqtt-bridge
+dpkg --purge mqtt-bridge
 [ -e /etc/bridge/bridge.yaml ]
 [ -d /var/lib/bridge/journal ]
 touch passed

@@ -29,7 +29,7 @@ fn read(path: &str) -> String {
 
 /// The name of the image, with its version.
 fn image() -> String {
-    format!("bridge:{}", env!("CARGO_PKG_VERSION"))
+    format!("mqtt-bridge:{}", env!("CARGO_PKG_VERSION"))
 }
 
 /// Runs `mqtt-bridge check`. Returns its output as an error if the check fails.
