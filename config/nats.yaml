@@ -26,7 +26,7 @@ routes:
       to-nats:
         session: nats
         subject: "{topic|replace('/', '.')}"
-        # message_id: "{id}"
+        # message_id: "{.order}"
   commands:
     from: { session: nats, topics: ["commands/#"] }     # the subjects commands.>
     bindings: { to-plant: { session: plant } }

@@ -144,8 +144,8 @@ pub struct Dispatch {
     pub headers: Vec<String>,
     /// The message tests whether its key works again, so it is sent alone.
     pub is_retry: bool,
-    /// The binding may have no room for further messages until it gets answers, so a batch should
-    /// not wait for them.
+    /// The binding may have no room for further messages until it gets answers, or its queue is
+    /// blocked. So a batch should not wait for further messages.
     pub fills_window: bool,
 }
 

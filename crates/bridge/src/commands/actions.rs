@@ -15,8 +15,10 @@ use crate::client::{AdminClient, local};
 use crate::output::{self, Column, Text};
 
 /// The kinds of actions that the trail has.
-const KINDS: [&str; 15] = [
+const KINDS: [&str; 17] = [
     "redrive",
+    "resend",
+    "search",
     "delete",
     "give-up",
     "import",

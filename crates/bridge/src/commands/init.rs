@@ -42,7 +42,7 @@ pub(super) struct InitArgs {
         help = "Where the messages go, such as mqtts://cloud.example.com"
     )]
     destination: Option<String>,
-    /// A topic filter of the messages to carry; may be repeated
+    /// A topic filter of the messages to carry, or the name of a queue or stream; may be repeated
     #[arg(long = "topic", short, value_name = "FILTER", default_value = "#")]
     topics: Vec<String>,
     /// Write this recipe instead, for servers on this machine
@@ -79,7 +79,12 @@ impl InitArgs {
 
 /// Without a scheme, the transport is unknown, and the check would report its fields as missing.
 fn url(text: &str) -> Result<String, String> {
-    let missing = || format!("the scheme is missing: write mqtt://{text} or mqtts://{text}");
+    let missing = || {
+        if text.starts_with(['.', '/']) {
+            return format!("the scheme is missing: for a folder, write file://{text}");
+        }
+        format!("the scheme is missing: write mqtt://{text} or mqtts://{text}")
+    };
     text.contains("://")
         .then(|| text.to_owned())
         .ok_or_else(missing)

@@ -256,11 +256,7 @@ fn rust_below(folder: &Path) -> String {
 
 #[test]
 fn every_test_that_a_page_names_exists() {
-    let pages = [
-        "README.md",
-        "docs/mosquitto-tests.md",
-        "docs/src/guesses.md",
-    ];
+    let pages = ["README.md", "docs/mosquitto-tests.md"];
     let pages = pages.map(|page| std::fs::read_to_string(root().join(page)).unwrap());
     let lines = pages.iter().flat_map(|page| page.lines());
     let quoted = lines.flat_map(|line| line.split('`').skip(1).step_by(2));

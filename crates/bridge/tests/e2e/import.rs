@@ -1,5 +1,5 @@
 //! The same traffic runs through Mosquitto's bridge, and through ours after `mqtt-bridge import`.
-//! Each test names all differences, and `docs/src/mosquitto-bridge.md` explains them.
+//! Each test names all differences, and `docs/src/mosquitto-bridge.md` explains the main ones.
 
 mod restarts;
 mod site;

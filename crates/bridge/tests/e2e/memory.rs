@@ -1,7 +1,7 @@
 //! The memory budget holds, whatever is published (I34).
 //!
 //! Each test sends several times what its budget could hold. With `BRIDGE_FULL_SIZE=1` the tests have
-//! the sizes of the table in `docs/src/limits.md`, and `--nocapture` shows its figures. `BRIDGE_PROGRAM`
+//! larger sizes, and `--nocapture` shows their figures. `BRIDGE_PROGRAM`
 //! names an optimised build, whose whole resident memory is then checked too.
 
 use std::fmt::Write as _;

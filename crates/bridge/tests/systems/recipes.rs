@@ -401,7 +401,12 @@ async fn the_events_tell_the_chat_and_the_local_broker_that_the_uplink_is_down()
 }
 
 /// The test cannot know what listens on the ports of the recipes, so each bridge has a network of its own.
-#[cfg(all(feature = "amqp", feature = "kafka", feature = "nats", feature = "objects"))]
+#[cfg(all(
+    feature = "amqp",
+    feature = "kafka",
+    feature = "nats",
+    feature = "objects"
+))]
 #[tokio::test]
 async fn each_recipe_is_written_by_init_and_starts_as_an_ordinary_user_in_an_empty_folder() {
     use std::os::unix::fs::PermissionsExt as _;
@@ -411,10 +416,28 @@ async fn each_recipe_is_written_by_init_and_starts_as_an_ordinary_user_in_an_emp
 
     let config = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../config");
     let files = [config.join("devices"), config].map(|folder| folder.read_dir().unwrap());
-    let paths = files.into_iter().flatten().map(|entry| entry.unwrap().path());
-    let names = paths.filter_map(|path| Some(path.file_name()?.to_str()?.strip_suffix(".yaml")?.to_owned()));
+    let paths = files
+        .into_iter()
+        .flatten()
+        .map(|entry| entry.unwrap().path());
+    let names = paths.filter_map(|path| {
+        Some(
+            path.file_name()?
+                .to_str()?
+                .strip_suffix(".yaml")?
+                .to_owned(),
+        )
+    });
     let (isolation, user): (&[_], &[_]) = if rustix::process::geteuid().is_root() {
-        (&["--net"], &["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"])
+        (
+            &["--net"],
+            &[
+                "setpriv",
+                "--reuid=65534",
+                "--regid=65534",
+                "--clear-groups",
+            ],
+        )
     } else {
         (&["--net", "--user", "--map-current-user"], &[])
     };
@@ -429,14 +452,19 @@ async fn each_recipe_is_written_by_init_and_starts_as_an_ordinary_user_in_an_emp
         fs::set_permissions(&folder, fs::Permissions::from_mode(0o777)).unwrap();
         let bridge = |arguments: &[&str]| {
             let mut command = Command::new("unshare");
-            command.args(isolation).args(["sh", "-c", "ip link set lo up; exec \"$@\"", "sh"]);
+            command
+                .args(isolation)
+                .args(["sh", "-c", "ip link set lo up; exec \"$@\"", "sh"]);
             command.args(user).arg(&program).args(arguments);
             command.current_dir(&folder).kill_on_drop(true);
             command
         };
         output_of(&mut bridge(&["init", "--recipe", &name])).await;
         let mut running = bridge(&["run"]).stderr(Stdio::piped()).spawn().unwrap();
-        let (mut lines, mut log) = (BufReader::new(running.stderr.take().unwrap()).lines(), String::new());
+        let (mut lines, mut log) = (
+            BufReader::new(running.stderr.take().unwrap()).lines(),
+            String::new(),
+        );
         while !log.contains(r#"event="started""#) {
             let line = lines.next_line().await.unwrap();
             log += &line.unwrap_or_else(|| panic!("{name} has ended: {log}"));

@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use tokio_util::compat::TokioAsyncReadCompatExt as _;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::stream::{LimitedStream, ReadLimit, SessionReactor};
+use crate::stream::{LimitedStream, ReadBudget, SessionReactor};
 use crate::{AmqpSettings, MAX_NAME};
 
 /// How soon the session looks again whether an alarm has ended. That costs the server nothing.
@@ -28,7 +28,7 @@ const ALARM_PAUSE: Duration = Duration::from_secs(1);
 pub(crate) struct AmqpConnection {
     pub(crate) settings: Arc<AmqpSettings>,
     pub(crate) connection: Connection,
-    pub(crate) read_limit: Arc<ReadLimit>,
+    pub(crate) read_budget: Arc<ReadBudget>,
     /// Why the connection cannot be used at present.
     fault: watch::Receiver<Option<LinkFault>>,
     _events: AbortOnDropHandle<()>,
@@ -50,9 +50,10 @@ impl AmqpConnection {
     async fn open_at(settings: Arc<AmqpSettings>, url: &Url) -> Result<Self, LinkFault> {
         let uri = uri(&settings, url).await?;
         let stream = settings.dial_at(&url.address).await?;
-        let read_limit = Arc::new(ReadLimit::new());
-        let limit = read_limit.clone();
-        let stream = Mutex::new(Some(LimitedStream { stream, limit }.compat()));
+        let read_budget = Arc::new(ReadBudget::new());
+        let stream = Mutex::new(Some(
+            LimitedStream::new(stream, read_budget.clone()).compat(),
+        ));
         let once = async move |_, _| {
             let stream = stream.lock().take().map(AsyncTcpStream::Plain);
             stream.ok_or_else(|| io::Error::from(io::ErrorKind::ConnectionAborted).into())
@@ -73,7 +74,7 @@ impl AmqpConnection {
         Ok(Self {
             settings,
             connection,
-            read_limit,
+            read_budget,
             fault,
             _events: AbortOnDropHandle::new(events),
         })
@@ -95,7 +96,7 @@ impl AmqpConnection {
     }
 
     /// Waits for the answer to a method, which may close its channel.
-    pub(crate) async fn call<T>(
+    pub(crate) async fn try_request<T>(
         &self,
         method: impl Future<Output = lapin::Result<T>>,
     ) -> Result<Result<T, ChannelClose>, LinkFault> {
@@ -106,7 +107,7 @@ impl AmqpConnection {
     }
 
     /// Waits for the answer to a method that has to succeed.
-    pub(crate) async fn ask<T>(
+    pub(crate) async fn request<T>(
         &self,
         method: impl Future<Output = lapin::Result<T>>,
     ) -> Result<T, LinkFault> {
@@ -114,7 +115,7 @@ impl AmqpConnection {
     }
 
     pub(crate) async fn channel(&self) -> Result<Channel, LinkFault> {
-        self.ask(self.connection.create_channel()).await
+        self.request(self.connection.create_channel()).await
     }
 
     /// Fails if the connection is lost, or if the server has an alarm.
@@ -138,7 +139,7 @@ impl AmqpConnection {
 impl Drop for AmqpConnection {
     fn drop(&mut self) {
         // The thread of `lapin` ends when it reads the answer to its close.
-        self.read_limit.set(ReadLimit::NONE);
+        self.read_budget.set(ReadBudget::UNLIMITED);
     }
 }
 

@@ -6,6 +6,7 @@
 //! message (I19).
 
 mod connection;
+mod frames;
 mod properties;
 mod receiver;
 mod sender;
@@ -118,7 +119,7 @@ impl Transport for Amqp {
         Some(if roles.source {
             "a quorum queue drops a message after 20 lost connections or restarts of its consumers: set `delivery-limit` to -1, or give it a dead letter exchange"
         } else {
-            "only `--publish` shows whether a queue is bound; a queue with `max-length` drops its oldest messages unless it has `overflow: reject-publish`"
+            "only `--publish` shows whether a queue is bound; a queue with `max-round_size` drops its oldest messages unless it has `overflow: reject-publish`"
         })
     }
 

@@ -79,7 +79,7 @@ pub(crate) fn message(queue: Topic, delivery: Delivery) -> Message {
     ] {
         if let Some(value) = value {
             to.user_properties.remove(|known| known == name);
-            headers::add(to, name.as_bytes(), value.as_str().as_bytes());
+            headers::add(to, name.as_bytes(), &headers::to_bytes(value.as_str()));
         }
     }
     let expiration = from.expiration().as_ref();

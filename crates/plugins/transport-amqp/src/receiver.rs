@@ -14,19 +14,21 @@ use futures_util::future::{join_all, try_join_all};
 use futures_util::{FutureExt as _, StreamExt as _};
 use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions, QueueDeclareOptions};
 use lapin::protocol::constants::REPLY_SUCCESS;
-use lapin::types::FieldTable;
+use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, Consumer};
 use tokio::time::sleep;
 
 use crate::connection::{AmqpConnection, ChannelClose};
-use crate::stream::ReadLimit;
+use crate::stream::ReadBudget;
 use crate::{AmqpSettings, properties};
 
 /// The time between two attempts to consume a queue.
-const RETRY: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// While the memory is full, this many bytes are read each second. `lapin` would take a silent
 /// connection for a lost one (I28).
-const TRICKLE_BYTES: usize = 64;
+const TRICKLE_BYTES: usize = 1_024;
+
+const CANCELLED: &str = "basic.cancel: the queue was deleted, or its node is down";
 
 pub(crate) struct AmqpReceiver {
     settings: Arc<AmqpSettings>,
@@ -37,7 +39,7 @@ struct QueueReader {
     filter: TopicFilter,
     name: Topic,
     /// The unacknowledged messages with their delivery tags, in their order.
-    open: VecDeque<(u64, Arc<SettleState>)>,
+    unacknowledged: VecDeque<(u64, Arc<SettleState>)>,
 }
 
 // === impl AmqpReceiver ===
@@ -48,7 +50,7 @@ impl AmqpReceiver {
             Some(QueueReader {
                 filter: filter.clone(),
                 name: Topic::parse(filter.as_str()).ok()?,
-                open: VecDeque::new(),
+                unacknowledged: VecDeque::new(),
             })
         };
         Self {
@@ -74,9 +76,9 @@ impl AmqpReceiver {
             ended = try_join_all(readers) => ended?,
             never = trickle => never,
         };
-        amqp.read_limit.set(ReadLimit::NONE);
+        amqp.read_budget.set(ReadBudget::UNLIMITED);
         // The answer comes after the last acknowledgements have arrived.
-        amqp.ask(amqp.connection.close(REPLY_SUCCESS, "OK".into()))
+        amqp.request(amqp.connection.close(REPLY_SUCCESS, "OK".into()))
             .await
     }
 
@@ -91,7 +93,7 @@ impl AmqpReceiver {
             let channel = amqp.channel().await?;
             let lookup =
                 channel.queue_declare(filter.as_str().into(), options, FieldTable::default());
-            if let Err(close) = amqp.call(lookup).await? {
+            if let Err(close) = amqp.try_request(lookup).await? {
                 refused.push((filter.clone(), close.detail));
             }
         }
@@ -119,52 +121,59 @@ impl QueueReader {
         inbox: &SourceInbox,
         prefetch: u16,
     ) -> Result<(), LinkFault> {
-        if !self.open.is_empty() {
-            inbox.filter_read(&self.filter, None);
+        if !self.unacknowledged.is_empty() {
+            inbox.report_subscription(&self.filter, None);
         }
         while !inbox.is_closed() {
-            let settled = join_all(self.open.iter().map(|(_, state)| state.settled()));
+            let settled = join_all(self.unacknowledged.iter().map(|(_, state)| state.settled()));
+            // While the memory is full, the answers of the server are not read.
             tokio::select! {
-                _ = settled => {}
+                () = settled.then(|_| inbox.wait_for_room()) => {}
                 () = inbox.closed() => break,
             }
-            self.open.clear();
+            self.unacknowledged.clear();
             let channel = amqp.channel().await?;
             let qos = channel.basic_qos(prefetch, BasicQosOptions::default());
-            amqp.ask(qos).await?;
+            amqp.request(qos).await?;
             let (queue, options) = (self.name.as_str().into(), BasicConsumeOptions::default());
-            let consuming = channel.basic_consume(queue, "".into(), options, FieldTable::default());
-            match amqp.call(consuming).await? {
+            // This is the default, but a stream refuses it. Its consumer would skip messages at each start.
+            let mut arguments = FieldTable::default();
+            arguments.insert("x-priority".into(), AMQPValue::LongInt(0));
+            let consuming = channel.basic_consume(queue, "".into(), options, arguments);
+            let refusal = match amqp.try_request(consuming).await? {
                 Ok(consumer) => {
-                    inbox.filter_read(&self.filter, None);
-                    self.consume(amqp, &channel, consumer, inbox).await?;
+                    inbox.report_subscription(&self.filter, None);
+                    self.consume(amqp, &channel, consumer, inbox).await?
                 }
-                Err(close) => inbox.filter_read(&self.filter, Some(close.detail)),
+                Err(close) => Some(close.detail),
+            };
+            if refusal.is_some() {
+                inbox.report_subscription(&self.filter, refusal);
             }
             // RabbitMQ closes the connection on a consumer for a queue that it is just deleting.
             tokio::select! {
-                () = sleep(RETRY) => {}
+                () = sleep(RETRY_INTERVAL) => {}
                 () = inbox.closed() => {}
             }
         }
         Ok(())
     }
 
-    /// Returns when the inbox is closed, or when the server has ended the consumer or its channel.
+    /// Returns when the inbox is closed, or with the reason why the server has ended the consumer.
     async fn consume(
         &mut self,
         amqp: &AmqpConnection,
         channel: &Channel,
         mut consumer: Consumer,
         inbox: &SourceInbox,
-    ) -> Result<(), LinkFault> {
+    ) -> Result<Option<String>, LinkFault> {
         loop {
             let (settled, is_last_round) = (inbox.next_settled(), inbox.is_closed());
             limit_reads(amqp, inbox, 0);
             // The consumer reports why an acknowledgement fails.
             let _ = amqp.wait(0, self.acknowledge(channel)).await?;
             if is_last_round {
-                return Ok(());
+                return Ok(None);
             }
             let mut next = tokio::select! {
                 next = consumer.next() => Some(next),
@@ -174,12 +183,13 @@ impl QueueReader {
             while let Some(delivery) = next {
                 let delivery = match delivery {
                     Some(Ok(delivery)) => delivery,
-                    Some(Err(error)) => return ChannelClose::of(&error).map(drop),
-                    None => return amqp.check(),
+                    Some(Err(error)) => return Ok(Some(ChannelClose::of(&error)?.detail)),
+                    None => return amqp.check().map(|()| Some(CANCELLED.to_owned())),
                 };
                 let (tag, redelivered) = (delivery.delivery_tag, delivery.redelivered);
                 let message = properties::message(self.name.clone(), delivery);
-                self.open.push_back((tag, inbox.put(message, redelivered)));
+                self.unacknowledged
+                    .push_back((tag, inbox.put(message, redelivered)));
                 next = consumer.next().now_or_never();
             }
         }
@@ -187,7 +197,7 @@ impl QueueReader {
 
     async fn acknowledge(&mut self, channel: &Channel) -> lapin::Result<()> {
         let (mut tags, mut is_front) = (Vec::new(), true);
-        self.open.retain(|(tag, state)| {
+        self.unacknowledged.retain(|(tag, state)| {
             let is_settled = state.is_settled();
             is_front &= is_settled;
             // One acknowledgement covers all messages at the front.
@@ -205,5 +215,9 @@ impl QueueReader {
 /// While the memory of the source is full, only `bytes` more are read.
 fn limit_reads(amqp: &AmqpConnection, inbox: &SourceInbox, bytes: usize) {
     let is_full = inbox.is_memory_full();
-    (amqp.read_limit).set(if is_full { bytes } else { ReadLimit::NONE });
+    (amqp.read_budget).set(if is_full {
+        bytes
+    } else {
+        ReadBudget::UNLIMITED
+    });
 }

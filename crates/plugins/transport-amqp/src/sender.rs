@@ -1,7 +1,7 @@
 //! Publishes batches with confirms. Each call has a channel of its own.
 //!
 //! RabbitMQ refuses some messages by closing the channel. It does not say which message it was, and
-//! the messages before it may be stored without a confirm. After such a close, a message of a kind
+//! the messages before it may be stored without a confirm. After such a close, a message of a class
 //! that was not confirmed since is published alone, so that the next close has only one cause.
 
 use std::collections::{HashMap, HashSet};
@@ -26,8 +26,8 @@ use crate::{AmqpBinding, AmqpSettings, MESSAGE_ID, properties};
 
 /// For how long a close or a confirm says something about further messages.
 const RECENT: Duration = Duration::from_mins(1);
-/// At this number, the confirmed kinds of an exchange are forgotten.
-const MAX_KINDS: usize = 50_000;
+/// At this number, the confirmed classes of an exchange are forgotten.
+const MAX_CLASSES: usize = 50_000;
 const NACK: &str = "basic.nack: a queue is full (`overflow: reject-publish`), or is not running";
 
 pub(crate) struct AmqpSender {
@@ -45,7 +45,7 @@ pub(crate) struct AmqpSender {
 struct ExchangeHistory {
     closed_at: Option<Instant>,
     confirmed_at: Option<Instant>,
-    /// The [kinds](Self::kind) that were confirmed since a close with an unknown cause.
+    /// The [classes](Self::class) that were confirmed since a close with an unknown cause.
     confirmed: HashSet<u64>,
     hasher: RandomState,
 }
@@ -68,8 +68,9 @@ impl AmqpSender {
         let exchange = exchange.unwrap_or_default().to_owned();
         loop {
             let mut round = self.rounds.next(batch);
-            let length = self.history(&exchange, |history, now| history.length(&round, now));
-            round.truncate(length);
+            let round_size =
+                self.history(&exchange, |history, now| history.round_size(&round, now));
+            round.truncate(round_size);
             if round.is_empty() {
                 return Ok(());
             }
@@ -110,7 +111,7 @@ impl AmqpSender {
         }
         let channel = self.amqp.channel().await?;
         let confirms = channel.confirm_select(ConfirmSelectOptions::default());
-        self.amqp.ask(confirms).await?;
+        self.amqp.request(confirms).await?;
         Ok(channel)
     }
 
@@ -152,11 +153,11 @@ impl AmqpSender {
             };
             match next {
                 Ok(Some((index, Ok(confirmation)))) => confirmations.push((index, confirmation)),
-                // A message that came after the close does not have its reason.
+                // A publish after the close fails without the reason of the close.
                 Ok(Some((_, Err(_)))) if matches!(ended, Ok(Some(_))) => {}
                 Ok(Some((_, Err(error)))) => ended = ChannelClose::of(&error).map(Some),
                 Ok(None) => break,
-                // A confirm that was not read may have the return of a message that was confirmed.
+                // The confirms so far prove nothing: see `answer`.
                 Err(fault) => return Err(fault),
             }
         }
@@ -177,7 +178,12 @@ impl AmqpSender {
             confirm.await?;
             channel.tx_rollback().await
         };
-        Ok(self.amqp.call(trial).await?.err().map(|close| close.detail))
+        Ok(self
+            .amqp
+            .try_request(trial)
+            .await?
+            .err()
+            .map(|close| close.detail))
     }
 }
 
@@ -198,19 +204,19 @@ impl Sender for AmqpSender {
 // === impl ExchangeHistory ===
 
 impl ExchangeHistory {
-    /// Messages of one kind have the same routing key, and about the same size.
-    fn kind(&self, slot: &BatchSlot) -> u64 {
+    /// Messages of one class have the same routing key, and about the same size.
+    fn class(&self, slot: &BatchSlot) -> u64 {
         let message = &slot.outgoing.message;
         let size = message.payload.len().max(1_024).ilog2();
         self.hasher.hash_one((&message.topic, size))
     }
 
     /// How many messages of `round` may be published together.
-    fn length(&self, round: &[&mut BatchSlot], now: Instant) -> usize {
+    fn round_size(&self, round: &[&mut BatchSlot], now: Instant) -> usize {
         if !is_recent(self.closed_at, now) {
             return round.len();
         }
-        let is_known = |slot: &&&mut BatchSlot| self.confirmed.contains(&self.kind(slot));
+        let is_known = |slot: &&&mut BatchSlot| self.confirmed.contains(&self.class(slot));
         round.iter().take_while(is_known).count().max(1)
     }
 
@@ -229,8 +235,8 @@ impl ExchangeHistory {
             };
             for slot in round.iter().filter(is_published) {
                 self.confirmed_at = Some(now);
-                if is_recent(self.closed_at, now) && self.confirmed.len() < MAX_KINDS {
-                    self.confirmed.insert(self.kind(slot));
+                if is_recent(self.closed_at, now) && self.confirmed.len() < MAX_CLASSES {
+                    self.confirmed.insert(self.class(slot));
                 }
             }
             return None;
@@ -247,7 +253,7 @@ impl ExchangeHistory {
         if !slot.outgoing.is_retry() {
             self.closed_at = Some(now);
         }
-        self.confirmed.remove(&self.kind(slot));
+        self.confirmed.remove(&self.class(slot));
         let is_permitted = is_recent(self.confirmed_at, now);
         slot.answer = Some(match code {
             AMQPSoftError::PRECONDITIONFAILED => Answer::Refused(Refusal::Rejected, detail),
@@ -301,7 +307,7 @@ fn answer(sent: &mut [&mut BatchSlot], confirmations: Vec<(usize, Confirmation)>
         .into_iter()
         .filter_map(|it| it.1.take_message());
     let returned: HashMap<_, _> = returned.map(|it| (id_of(&it), it)).collect();
-    // So the return of a confirmed message may be lost with a missing confirm.
+    // If confirms are missing, one of them may have the return of a confirmed message.
     if acks.len() < sent.len() && !returned.is_empty() {
         return;
     }

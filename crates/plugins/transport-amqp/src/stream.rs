@@ -11,36 +11,42 @@ use std::time::{Duration, Instant};
 use async_rs::Tokio;
 use async_rs::traits::Reactor;
 use bridge_transport_kit::MaybeTlsStream;
+use bytes::BytesMut;
 use futures_util::Stream;
 use futures_util::task::AtomicWaker;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_util::compat::Compat;
 
+use crate::frames::FrameRepair;
+
 /// How many bytes may still be read. AMQP limits only the number of unacknowledged messages, and
 /// `lapin` buffers all that arrive. So this is the only limit for their bytes (I34).
 #[derive(Debug)]
-pub(crate) struct ReadLimit {
+pub(crate) struct ReadBudget {
     bytes: AtomicUsize,
     reader: AtomicWaker,
 }
 
 pub(crate) struct LimitedStream {
-    pub(crate) stream: MaybeTlsStream,
-    pub(crate) limit: Arc<ReadLimit>,
+    stream: MaybeTlsStream,
+    budget: Arc<ReadBudget>,
+    frames: FrameRepair,
+    /// The bytes that are read and repaired.
+    ready: BytesMut,
 }
 
 /// The timers of Tokio, with [`LimitedStream`] as the type of a connection. It opens none itself.
 #[derive(Debug, Clone)]
 pub(crate) struct SessionReactor(pub(crate) Tokio);
 
-// === impl ReadLimit ===
+// === impl ReadBudget ===
 
-impl ReadLimit {
-    pub(crate) const NONE: usize = usize::MAX;
+impl ReadBudget {
+    pub(crate) const UNLIMITED: usize = usize::MAX;
 
     pub(crate) const fn new() -> Self {
         Self {
-            bytes: AtomicUsize::new(Self::NONE),
+            bytes: AtomicUsize::new(Self::UNLIMITED),
             reader: AtomicWaker::new(),
         }
     }
@@ -54,31 +60,49 @@ impl ReadLimit {
 
 // === impl LimitedStream ===
 
+impl LimitedStream {
+    pub(crate) fn new(stream: MaybeTlsStream, budget: Arc<ReadBudget>) -> Self {
+        Self {
+            stream,
+            budget,
+            frames: FrameRepair::default(),
+            ready: BytesMut::new(),
+        }
+    }
+}
+
 impl AsyncRead for LimitedStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let Self { stream, limit } = &mut *self;
-        limit.reader.register(cx.waker());
-        let allowed = limit.bytes.load(Ordering::SeqCst);
-        match allowed {
-            0 => return Poll::Pending,
-            ReadLimit::NONE => return Pin::new(stream).poll_read(cx, buf),
-            _ => {}
+        let Self {
+            stream,
+            budget,
+            frames,
+            ready,
+        } = &mut *self;
+        while ready.is_empty() {
+            budget.reader.register(cx.waker());
+            let allowed = budget.bytes.load(Ordering::SeqCst);
+            if allowed == 0 {
+                return Poll::Pending;
+            }
+            // The free part of `buf` serves as the buffer.
+            let mut part = ReadBuf::new(buf.initialize_unfilled_to(allowed.min(buf.remaining())));
+            ready!(Pin::new(&mut *stream).poll_read(cx, &mut part))?;
+            if part.filled().is_empty() {
+                break;
+            }
+            frames.push(part.filled(), ready);
+            if allowed != ReadBudget::UNLIMITED {
+                // This fails if there is a new budget, which then stays.
+                let (left, order) = (allowed - part.filled().len(), Ordering::SeqCst);
+                let _ = budget.bytes.compare_exchange(allowed, left, order, order);
+            }
         }
-        let mut part = ReadBuf::new(buf.initialize_unfilled_to(allowed.min(buf.remaining())));
-        ready!(Pin::new(stream).poll_read(cx, &mut part))?;
-        let count = part.filled().len();
-        buf.advance(count);
-        // This fails if there is a new limit, which then stays.
-        let _ = (limit.bytes).compare_exchange(
-            allowed,
-            allowed - count,
-            Ordering::SeqCst,
-            Ordering::SeqCst,
-        );
+        buf.put_slice(&ready.split_to(ready.len().min(buf.remaining())));
         Poll::Ready(Ok(()))
     }
 }

@@ -1,9 +1,9 @@
 //! Sends a batch to a server that answers each message by itself, and later than it takes the next.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
-use bridge_core::{Answer, Unanswered};
+use bridge_core::{Answer, BindingKey, Unanswered};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -15,10 +15,11 @@ const ALMOST_FULL_FOR: Duration = Duration::from_secs(10);
 /// Divides batches into *rounds*: messages that are sent without waiting for their answers.
 ///
 /// A server that is almost full may refuse a message and store the next one, which changes their
-/// order. So after such a refusal, a round has only one message of each key for a while (I08).
+/// order. So for ten seconds after such a refusal, a round of that binding has only one message of each
+/// key (I08). Nothing prevents it for the round with the first refusal.
 #[derive(Debug, Default)]
 pub struct Rounds {
-    almost_full_until: Mutex<Option<Instant>>,
+    almost_full_until: Mutex<HashMap<Option<BindingKey>, Instant>>,
 }
 
 impl Rounds {
@@ -28,7 +29,11 @@ impl Rounds {
     /// unanswered messages of its key are given back.
     pub fn next<'a>(&self, batch: &'a mut [BatchSlot]) -> Vec<&'a mut BatchSlot> {
         let (now, mut until) = (Instant::now(), self.almost_full_until.lock());
-        let mut blocked = HashSet::new();
+        until.retain(|_, end| now < *end);
+        let dispatch = batch
+            .first()
+            .and_then(|slot| slot.outgoing.dispatch.as_ref());
+        let (binding, mut blocked) = (dispatch.map(|it| it.binding.clone()), HashSet::new());
         for slot in &mut *batch {
             let key = slot.outgoing.key();
             match &slot.answer {
@@ -37,7 +42,7 @@ impl Rounds {
                 }
                 Some(answer) if !answer.is_final() => {
                     if matches!(answer, Answer::Overloaded { .. }) {
-                        *until = Some(now + ALMOST_FULL_FOR);
+                        until.insert(binding.clone(), now + ALMOST_FULL_FOR);
                     }
                     blocked.insert(key.clone());
                 }
@@ -45,11 +50,11 @@ impl Rounds {
             }
         }
         let open = batch.iter_mut().filter(|slot| slot.answer.is_none());
-        if until.is_none_or(|end| end <= now) {
+        if !until.contains_key(&binding) {
             return open.collect();
         }
         let mut keys = HashSet::new();
-        open.take_while(|slot| keys.insert(slot.outgoing.key().clone()))
+        open.filter(|slot| keys.insert(slot.outgoing.key().clone()))
             .collect()
     }
 }

@@ -346,7 +346,7 @@ fn read_session<T: Transport>(
     }
     transport.check_session(section, &settings, session.roles());
     let filters = session.sources.iter().flat_map(|source| &source.filters);
-    transport.check_filters(&filters.cloned().collect::<Vec<_>>());
+    transport.check_subscriptions(&settings.options, &filters.cloned().collect::<Vec<_>>());
     if session.roles().source && transport.receiver(settings.clone(), &[]).is_none() {
         section.key("url").error(
             format_args!(

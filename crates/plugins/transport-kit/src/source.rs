@@ -97,7 +97,7 @@ async fn receive(
     let closed = &inbox.0.closed;
     closed.run_until_cancelled(asked.notified()).await;
     while !inbox.is_closed() {
-        inbox.state().pending.clone_from(&filters);
+        inbox.state().unreported.clone_from(&filters);
         let Err(fault) = without_panic(receiver.run(&inbox)).await else {
             return;
         };

@@ -61,9 +61,9 @@ pub trait Transport: Send + Sync + fmt::Debug + 'static {
         let _ = (item, filter);
     }
 
-    /// Checks the rules between the filters of all routes that read from one session.
-    fn check_filters(&self, filters: &[(TopicFilter, Cursor<'_>)]) {
-        let _ = filters;
+    /// Checks the filters of all routes that read from one session, against each other and its fields.
+    fn check_subscriptions(&self, options: &Self::Options, filters: &[(TopicFilter, Cursor<'_>)]) {
+        let _ = (options, filters);
     }
 
     /// The consumer group of a session, if the protocol has groups.
@@ -167,6 +167,7 @@ pub trait Sender: Send + Sync {
     /// A message without an answer is sent again later, and spends no attempt. After an answer that
     /// is not [final](Answer::is_final), no later message of the same [key](Outgoing::key) may be
     /// stored. [`BatchParts`](crate::BatchParts) helps if the server answers a batch as a whole.
+    /// If it cannot be stopped from storing later messages, [`Rounds`](crate::Rounds) makes that rare.
     ///
     /// Every wait needs a limit: see [`SessionSettings::with_timeout`].
     fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>>;

@@ -7,7 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use async_nats::jetstream::response::Response;
-use async_nats::{Client, ConnectError, ConnectOptions, Event, Request, RequestErrorKind};
+use async_nats::{
+    Client, ConnectError, ConnectErrorKind, ConnectOptions, Event, Request, RequestErrorKind,
+};
 use bridge_transport_kit::keys::Password;
 use bridge_transport_kit::{DialError, IdleTimeout, LinkFault, Url};
 use serde::de::DeserializeOwned;
@@ -54,7 +56,7 @@ impl From<String> for ApiRefusal {
 #[derive(Debug, Default)]
 struct ConnectionState {
     has_ended: bool,
-    /// The server says in this way why it closes the connection.
+    /// The last `-ERR`, which usually explains the close.
     last_error: Option<String>,
 }
 
@@ -128,7 +130,7 @@ impl NatsConnection {
         let request = Request::new().payload(body.into()).timeout(None);
         let reply = tokio::select! {
             reply = self.wait(0, self.client.send_request(subject.clone(), request)) => reply?,
-            words = forbidden(&mut violations, &subject) => {
+            words = forbidden(&mut violations, |it| it == subject) => {
                 return Ok(Err(ApiRefusal { is_forbidden: true, ..words?.into() }));
             }
         };
@@ -160,15 +162,15 @@ impl NatsConnection {
         Ok(names.map(|names| names.streams.unwrap_or_default()))
     }
 
-    /// Waits for the answer to a request of `bytes`. The time begins again while bytes of a large
-    /// message arrive.
+    /// Waits for the answer to a request of `bytes`. The time begins again while bytes arrive, which
+    /// may be those of a large message, but at most eight times.
     pub(crate) async fn wait<T>(
         &self,
         bytes: u64,
         answer: impl Future<Output = T>,
     ) -> Result<T, LinkFault> {
         let (limit, mut answer) = (self.settings.answer_timeout_for(bytes), pin!(answer));
-        loop {
+        for _ in 0..=8 {
             let before = self.received_bytes();
             tokio::select! {
                 biased;
@@ -176,11 +178,12 @@ impl NatsConnection {
                     Ok(answer) => return Ok(answer),
                     // Pings have fewer bytes.
                     Err(_) if self.received_bytes() > before + 1_024 => {}
-                    Err(_) => return Err(IdleTimeout(limit).into()),
+                    Err(_) => break,
                 },
                 fault = self.lost() => return Err(fault),
             }
         }
+        Err(IdleTimeout(limit).into())
     }
 
     fn received_bytes(&self) -> u64 {
@@ -215,15 +218,15 @@ impl Violation {
     }
 }
 
-/// Completes with the words of the server when it refuses `subject`.
+/// Completes with the words of the server when it refuses one of the wanted subjects.
 pub(crate) async fn forbidden(
     violations: &mut broadcast::Receiver<Violation>,
-    subject: &str,
+    is_wanted: impl Fn(&str) -> bool,
 ) -> Result<String, LinkFault> {
     loop {
         // The connection has the sender, so an error only means that some were missed.
         if let Ok(violation) = violations.recv().await
-            && violation.subject()?.starts_with(subject)
+            && is_wanted(&violation.subject()?)
         {
             return Ok(violation.0);
         }
@@ -279,6 +282,14 @@ fn connect_fault(error: &ConnectError) -> LinkFault {
     let mut causes = causes.filter_map(|cause| cause.downcast_ref::<io::Error>());
     match causes.find_map(DialError::of_tls) {
         Some(error) => error.into(),
-        None => LinkFault::unavailable(error),
+        None => LinkFault::Unavailable(match error.kind() {
+            ConnectErrorKind::AuthorizationViolation => {
+                "authorization violation; check `credentials_file`, `token` or `username`"
+                    .to_owned()
+            }
+            _ => format!(
+                "{error}; is the server running, is this its port, and does it need natss://?"
+            ),
+        }),
     }
 }

@@ -15,11 +15,11 @@ use std::time::Duration;
 
 use bridge_config::Cursor;
 use bridge_config::types::{SecretFile, duration};
-use bridge_core::{BoxFuture, Envelope, Topic, TopicFilter};
+use bridge_core::{BoxFuture, Envelope, Template, Topic, TopicFilter};
 use bridge_transport_kit::keys::Secret;
 use bridge_transport_kit::{
-    Batching, ConsumerGroup, Description, LinkFault, LoginSettings, Receiver, Roles, Sender,
-    TemplateText, Transport, UrlScheme,
+    Batching, ConsumerGroup, Description, LinkFault, LoginSettings, Receiver, Roles, RouteContext,
+    Sender, TemplateText, Transport, UrlScheme,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -86,9 +86,9 @@ pub struct NatsBinding {
     #[schemars(extend("default" = "{topic|replace('/', '.')}"))]
     subject: String,
     /// A template for the header `Nats-Msg-Id`: within its `duplicate_window`, a stream stores only one
-    /// message with each value; an empty result means no header.
-    #[schemars(extend("default" = "{id}"))]
-    message_id: TemplateText,
+    /// message with each value; an empty result means no header. The default is the id of the message
+    /// together with the name of the binding.
+    message_id: Option<TemplateText>,
 }
 
 /// The transport for `nats://` and `natss://`.
@@ -130,6 +130,13 @@ impl Transport for Nats {
         }
     }
 
+    fn add_defaults(&self, envelope: &mut Envelope, _: &RouteContext<'_>) {
+        let id = Template::parse("{id}").ok();
+        envelope
+            .parameters
+            .extend(id.map(|id| ("id".to_owned(), id)));
+    }
+
     fn check_binding(&self, section: &Cursor<'_>, example: &Topic, _: &Envelope) {
         if let Err(why) = mapping::check_subject(example.as_str()) {
             let remedy = "write it like telemetry.{topic|replace('/', '.')}";
@@ -146,7 +153,7 @@ impl Transport for Nats {
         }
     }
 
-    fn check_filters(&self, filters: &[(TopicFilter, Cursor<'_>)]) {
+    fn check_subscriptions(&self, _: &NatsOptions, filters: &[(TopicFilter, Cursor<'_>)]) {
         for (index, (filter, item)) in filters.iter().enumerate() {
             let mut earlier = filters.iter().take(index).map(|(other, _)| other);
             if let Some(other) = earlier.find(|other| *other != filter && other.overlaps(filter)) {

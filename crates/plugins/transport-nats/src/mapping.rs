@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use async_nats::header::NATS_MESSAGE_ID;
 use async_nats::{HeaderMap, HeaderName, HeaderValue};
-use bridge_core::{Message, Outgoing, TemplateValue, Topic, TopicFilter};
+use bridge_core::{Message, Outgoing, Topic, TopicFilter};
 use bridge_transport_kit::headers;
 
 /// The server closes the connection if a subject and its reply exceed `max_control_line`, 4 KiB.
@@ -71,9 +71,21 @@ pub(crate) fn headers(outgoing: &Outgoing) -> Result<HeaderMap, String> {
         let invalid = |_| format!("NATS does not allow `{name}` as the name of a header");
         map.append(name.parse::<HeaderName>().map_err(invalid)?, value(&bytes));
     }
-    let id = outgoing.value("message_id").map(TemplateValue::as_bytes);
-    if let Some(id) = id.filter(|id| !id.is_empty()) {
-        map.insert(NATS_MESSAGE_ID, value(id));
+    match (
+        outgoing.value("message_id"),
+        outgoing.parameter("id"),
+        &outgoing.dispatch,
+    ) {
+        (Some(own), ..) if own.as_bytes().is_empty() => {}
+        (Some(own), ..) => map.insert(NATS_MESSAGE_ID, value(own.as_bytes())),
+        // A message has the same id at all its bindings, and several may send to one stream.
+        (None, Some(id), Some(dispatch)) => {
+            map.insert(
+                NATS_MESSAGE_ID,
+                value(format!("{id}/{}", dispatch.binding).as_bytes()),
+            );
+        }
+        (None, ..) => {}
     }
     Ok(map)
 }

@@ -25,7 +25,12 @@ use crate::{NatsSettings, mapping};
 /// How long the server keeps a request for messages.
 const PULL_EXPIRY: Duration = Duration::from_secs(1);
 /// The time between two attempts to read a filter that the server refuses.
-const RETRY: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The longest wait for lost messages. With a longer `ack_wait`, newer ones pass them.
+const MAX_PAUSE: Duration = Duration::from_secs(30);
+/// After this many connections that have brought the consumer no further, a message is suspected.
+const MAX_FRUITLESS: u32 = 3;
 
 pub(crate) struct NatsReceiver {
     settings: Arc<NatsSettings>,
@@ -37,8 +42,10 @@ struct FilterReader {
     subject: String,
     /// Whether the consumer has existed while this receiver ran.
     has_joined: bool,
+    /// The connections in a row that have found lost messages, and have received none.
+    fruitless: u32,
     /// The unacknowledged messages, with the subjects for their acknowledgements.
-    open: BTreeMap<MessagePosition, (Subject, Arc<SettleState>)>,
+    unacknowledged: BTreeMap<MessagePosition, (Subject, Arc<SettleState>)>,
     /// The latest acknowledged messages. They come again if their acknowledgements were lost.
     acknowledged: BTreeSet<MessagePosition>,
 }
@@ -68,7 +75,8 @@ impl NatsReceiver {
                 filter: filter.clone(),
                 subject: mapping::filter_subject(filter)?,
                 has_joined: false,
-                open: BTreeMap::new(),
+                fruitless: 0,
+                unacknowledged: BTreeMap::new(),
                 acknowledged: BTreeSet::new(),
             })
         };
@@ -119,16 +127,22 @@ impl FilterReader {
     async fn run(&mut self, cx: ReadContext<'_>) -> Result<(), LinkFault> {
         while !cx.inbox.is_closed() {
             self.acknowledge(cx).await?;
-            let refusal = match self.join(cx).await? {
+            let mut joined = self.join(cx).await?;
+            // The request of a lost connection may still take messages.
+            if joined.as_ref().is_ok_and(|info| info.num_waiting > 0) {
+                sleep(PULL_EXPIRY * 5 / 4).await;
+                joined = self.join(cx).await?;
+            }
+            let refusal = match joined {
                 Ok(info) => self.read(cx, &info).await?,
                 Err(why) => Some(why),
             };
             if refusal.is_some() {
-                cx.inbox.filter_read(&self.filter, refusal);
-                tokio::select! {
-                    () = sleep(RETRY) => {}
-                    () = cx.inbox.closed() => {}
-                }
+                cx.inbox.report_subscription(&self.filter, refusal);
+            }
+            tokio::select! {
+                () = sleep(RETRY_INTERVAL) => {}
+                () = cx.inbox.closed() => {}
             }
         }
         self.acknowledge(cx).await
@@ -167,21 +181,28 @@ impl FilterReader {
             info.stream_name, info.name
         ));
         let ack_wait = info.config.ack_wait;
-        let mut has_orphans = info.num_ack_pending > 0 || info.num_waiting > 0;
-        let pause = (ack_wait + PULL_EXPIRY * 5 / 4) * u32::from(has_orphans);
+        let mut awaits_redelivery = info.num_ack_pending > self.unacknowledged.len();
+        let is_own = |subject: &str| subject.split('.').any(|token| token == info.name);
+        let pause = (ack_wait.min(MAX_PAUSE) + PULL_EXPIRY * 5 / 4) * u32::from(awaits_redelivery);
         let (begin_at, mut progress_at) = (Instant::now() + pause, Instant::now());
         // The number of messages that the running request may still bring, and its latest sign of life.
         let (mut requested, mut heard_at) = (0_usize, Instant::now());
         let (mut is_confirmed, mut received) = (false, Vec::new());
-        if has_orphans {
-            inbox.filter_read(&self.filter, None);
+        self.fruitless = if awaits_redelivery {
+            self.fruitless.saturating_add(1)
+        } else {
+            0
+        };
+        if awaits_redelivery {
+            let suspicion = (self.fruitless > MAX_FRUITLESS).then(|| unreadable(info));
+            inbox.report_subscription(&self.filter, suspicion);
         }
         while !inbox.is_closed() {
             let (settled, now) = (inbox.next_settled(), Instant::now());
             self.acknowledge(cx).await?;
             if progress_at <= now {
                 progress_at = now + (ack_wait / 3).max(PULL_EXPIRY / 10);
-                for (subject, _) in self.open.values() {
+                for (subject, _) in self.unacknowledged.values() {
                     cx.publish(subject.clone(), "+WPI").await?;
                 }
             }
@@ -196,7 +217,7 @@ impl FilterReader {
             let message = tokio::select! {
                 biased;
                 message = messages.next() => message.ok_or_else(|| nats.ended())?,
-                words = forbidden(&mut violations, "$JS.") => return words.map(Some),
+                words = forbidden(&mut violations, is_own) => return words.map(Some),
                 () = settled => continue,
                 () = inbox.closed() => continue,
                 () = sleep_until(wake_at) => continue,
@@ -214,6 +235,8 @@ impl FilterReader {
             let ready = std::iter::from_fn(|| messages.next().now_or_never().flatten());
             for message in std::iter::once(message).chain(ready) {
                 match message.status {
+                    // The consumer is moving to another server. The next lookup tells if it is not.
+                    Some(status) if is_moving(status, &message) => return Ok(None),
                     Some(status) if is_refusal(status, &message) => {
                         let words = message.description.unwrap_or_default();
                         return Ok(Some(format!("{status} {words}")));
@@ -226,17 +249,18 @@ impl FilterReader {
                 }
             }
             // The server returns lost messages in the order in which their time has run out.
-            has_orphans &= requested > 0;
-            if !has_orphans {
+            awaits_redelivery &= requested > 0;
+            if !awaits_redelivery {
                 received.sort_by_cached_key(|it| {
                     Some(MessagePosition::of(it.reply.as_ref()?)?.0.sequence)
                 });
                 for message in received.drain(..) {
+                    self.fruitless = 0;
                     self.put(inbox, &message);
                 }
             }
-            if !std::mem::replace(&mut is_confirmed, true) {
-                inbox.filter_read(&self.filter, None);
+            if !awaits_redelivery && !std::mem::replace(&mut is_confirmed, true) {
+                inbox.report_subscription(&self.filter, None);
             }
         }
         Ok(None)
@@ -262,7 +286,9 @@ impl FilterReader {
                 .unwrap_or(usize::MAX)
         };
         let share = (nats.settings.receive_maximum / filters).max(1);
-        let room = share.saturating_sub(self.open.len()).min(inbox.room());
+        let room = share
+            .saturating_sub(self.unacknowledged.len())
+            .min(inbox.room());
         let batch = room.min(at_most(config.max_batch));
         if batch > 0 {
             let memory = usize::try_from(inbox.memory_limit()).unwrap_or(usize::MAX) / filters;
@@ -283,7 +309,7 @@ impl FilterReader {
     fn put(&mut self, inbox: &SourceInbox, received: &async_nats::Message) -> Option<()> {
         let subject = received.reply.clone()?;
         let (position, deliveries) = MessagePosition::of(&subject)?;
-        let state = match self.open.remove(&position) {
+        let state = match self.unacknowledged.remove(&position) {
             Some((_, state)) => state,
             None if self.acknowledged.contains(&position) => SettleState::already_settled().into(),
             None => inbox.put(
@@ -291,13 +317,13 @@ impl FilterReader {
                 deliveries > 1,
             ),
         };
-        self.open.insert(position, (subject, state));
+        self.unacknowledged.insert(position, (subject, state));
         Some(())
     }
 
     async fn acknowledge(&mut self, cx: ReadContext<'_>) -> Result<(), LinkFault> {
         let mut settled = Vec::new();
-        self.open.retain(|position, (subject, state)| {
+        self.unacknowledged.retain(|position, (subject, state)| {
             let is_settled = state.is_settled();
             settled.extend(is_settled.then(|| (*position, subject.clone())));
             !is_settled
@@ -354,10 +380,24 @@ impl MessagePosition {
     }
 }
 
+fn is_moving(status: StatusCode, reply: &async_nats::Message) -> bool {
+    status == StatusCode::NO_RESPONDERS || reply.description.as_deref() == Some("Leadership Change")
+}
+
 /// Whether a request for messages was refused, instead of just ending. 409 is the code of both, so
 /// there only the words can tell.
 fn is_refusal(status: StatusCode, reply: &async_nats::Message) -> bool {
     let words = reply.description.as_deref().unwrap_or_default();
     !matches!(status, StatusCode::TIMEOUT | StatusCode::NOT_FOUND)
         && !matches!(words, "Batch Completed" | "Message Size Exceeds MaxBytes")
+}
+
+/// The client ends the connection on a message that it cannot parse, and does not say so.
+fn unreadable(info: &Info) -> String {
+    format!(
+        "each connection ends before the messages from {} on arrive; perhaps one has a header that is \
+         not UTF-8, or a space in the name of a header: then remove it with `nats stream rmm {}`",
+        info.ack_floor.stream_sequence + 1,
+        info.stream_name
+    )
 }

@@ -8,7 +8,7 @@ use async_nats::jetstream::ErrorCode;
 use async_nats::jetstream::publish::PublishAck;
 use async_nats::jetstream::response::Response;
 use async_nats::{PublishErrorKind, StatusCode, Subscriber};
-use bridge_core::{Answer, BoxFuture, Outgoing, Refusal, Unanswered};
+use bridge_core::{Answer, BoxFuture, Outgoing, Refusal};
 use bridge_transport_kit::{BatchSlot, LinkFault, Rounds, Sender};
 use futures_util::future::try_join_all;
 use futures_util::{FutureExt as _, StreamExt as _};
@@ -19,8 +19,8 @@ use crate::connection::{NatsConnection, Violation};
 use crate::{NatsBinding, NatsSettings, mapping};
 
 /// After this time without an answer, the bridge asks whether a stream has the subjects. The server
-/// does not say that it has none if any client subscribes to them.
-const SILENCE: Duration = Duration::from_secs(1);
+/// sends no `no responders` if a plain subscriber has the subject.
+const STREAM_LOOKUP_AFTER: Duration = Duration::from_secs(1);
 
 pub(crate) struct NatsSender {
     nats: NatsConnection,
@@ -94,19 +94,19 @@ impl NatsSender {
         })
     }
 
-    /// Returns when each message has an answer.
+    /// Returns when each message has an answer, or has to be published again.
     async fn collect(&self, round: &mut Round<'_>, largest: u64) -> Result<(), LinkFault> {
         let limit = self.nats.settings.answer_timeout_for(largest);
         // A retry waits the whole time: the server may not know the stream of another account or domain.
         let is_retry = round.slots.iter().all(|slot| slot.outgoing.is_retry());
         if !is_retry {
-            round.take_answers(&self.nats, SILENCE).await?;
+            round.take_answers(&self.nats, STREAM_LOOKUP_AFTER).await?;
             if round.open().next().is_none() {
                 return Ok(());
             }
             // The client drops violations if many come at once. The next round finds the others.
             if round.has_forbidden() {
-                round.answer(|_| true, &Answer::Unanswered(Unanswered::Recalled));
+                return Ok(());
             }
             tokio::select! {
                 biased;
@@ -267,8 +267,7 @@ fn answer(outgoing: &Outgoing, status: Option<StatusCode>, reply: &[u8]) -> Opti
     let error = match serde_json::from_slice::<PublishAck>(reply) {
         Ok(ack) if ack.sequence > 0 => {
             let binding = outgoing.settings.get::<NatsBinding>();
-            let is_own_id = binding.is_none_or(|it| it.message_id.as_str() == "{id}");
-            let is_skipped = ack.duplicate && !is_own_id;
+            let is_skipped = ack.duplicate && binding.is_some_and(|it| it.message_id.is_some());
             return Some(if is_skipped {
                 Answer::Skipped
             } else {

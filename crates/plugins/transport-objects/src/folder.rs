@@ -9,33 +9,56 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bridge_core::{Answer, Refusal};
 use bridge_transport_kit::{LinkFault, SessionSettings};
 use rustix::fs::Access;
-use tokio::sync::OnceCell;
+use tokio::sync::{OnceCell, Semaphore};
 
 use crate::object::Object;
-use crate::sender::ObjectStorage;
+use crate::sender::{ObjectStorage, PARALLEL_OBJECTS};
 
 /// Numbers the temporary files of the process. A write of an earlier connection may still be running.
 static TEMPORARY_FILES: AtomicU64 = AtomicU64::new(0);
 
+/// The checked fields of a session.
+#[derive(Debug)]
+pub(crate) struct FolderSettings {
+    root: PathBuf,
+    /// A thread keeps its permit after a timeout, so a disk that hangs cannot take all threads.
+    threads: Arc<Semaphore>,
+}
+
+impl FolderSettings {
+    pub(crate) fn new(root: PathBuf) -> Self {
+        let threads = Arc::new(Semaphore::new(2 * PARALLEL_OBJECTS));
+        Self { root, threads }
+    }
+}
+
+impl PartialEq for FolderSettings {
+    fn eq(&self, other: &Self) -> bool {
+        self.root == other.root
+    }
+}
+
 pub(crate) struct Folder {
+    threads: Arc<Semaphore>,
     settings: Arc<SessionSettings>,
     root: PathBuf,
     /// The beginning of the names of the temporary files of this session and replica, in `root`.
     temporary: String,
-    /// Set when those that a kill has left are deleted. A check must not do this, so the first write does.
+    /// Set after leftover temporary files are deleted. A check must not do this, so the first write does.
     cleaned: OnceCell<()>,
 }
 
 impl Folder {
     /// Creates nothing.
     pub(crate) async fn open(
-        root: PathBuf,
+        folder: &FolderSettings,
         settings: Arc<SessionSettings>,
     ) -> Result<Self, LinkFault> {
         let instance = settings.instance.replace('/', "_");
         let folder = Self {
             temporary: format!(".{}.{}.{instance}.tmp.", settings.bridge, settings.id),
-            root,
+            root: folder.root.clone(),
+            threads: folder.threads.clone(),
             settings,
             cleaned: OnceCell::new(),
         };
@@ -50,7 +73,11 @@ impl Folder {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, LinkFault> {
-        let done = tokio::task::spawn_blocking(work);
+        let permit = self.threads.clone().try_acquire_owned();
+        let hangs =
+            |_| LinkFault::Unavailable(format!("the disk of {} hangs", self.root.display()));
+        let permit = permit.map_err(hangs)?;
+        let done = tokio::task::spawn_blocking(move || (work(), permit).0);
         let done = self.settings.with_timeout(done).await?;
         done.map_err(LinkFault::unavailable)
     }
@@ -84,10 +111,13 @@ impl ObjectStorage for Folder {
         let (root, folder) = (self.root.clone(), self.root.join(folder.as_ref()));
         let store = move || {
             let written = write(&temporary, &object.content).map_err(|error| fault(&root, &error));
-            let answer = written.and_then(|()| match publish(&temporary, &folder, &object.name) {
-                Ok(()) => Ok(Answer::Accepted),
-                Err(error) => answer(&folder, &error),
-            });
+            let answer =
+                written.and_then(
+                    |()| match publish(&temporary, &root, &folder, &object.name) {
+                        Ok(()) => Ok(Answer::Accepted),
+                        Err(error) => answer(&folder, &error),
+                    },
+                );
             if answer != Ok(Answer::Accepted) {
                 // Otherwise the next connection deletes it.
                 let _ = fs::remove_file(&temporary);
@@ -119,10 +149,12 @@ fn write(path: &Path, content: &[u8]) -> io::Result<()> {
     file.sync_all()
 }
 
-fn publish(temporary: &Path, folder: &Path, name: &str) -> io::Result<()> {
-    create_durably(folder)?;
+fn publish(temporary: &Path, root: &Path, folder: &Path, name: &str) -> io::Result<()> {
+    fs::create_dir_all(folder)?;
     fs::rename(temporary, folder.join(name))?;
-    File::open(folder)?.sync_all()
+    // Another write may have created a level, and not synced it yet.
+    let mut levels = folder.ancestors().take_while(|path| path.starts_with(root));
+    levels.try_for_each(|level| File::open(level)?.sync_all())
 }
 
 /// Creates `folder` and its parents, so that they survive a power cut.

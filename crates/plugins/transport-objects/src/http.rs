@@ -17,7 +17,7 @@ use object_store::client::{
 
 /// The bridge reads only errors and credentials.
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
-/// A service with credentials for this machine is near, if there is one.
+/// The metadata service is local, so it answers quickly or does not exist.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Opens a connection for each request. Objects are few and large.

@@ -48,6 +48,18 @@ struct Header<'a> {
 impl Object {
     /// Compresses the messages. This takes up to a second.
     pub(crate) fn of(messages: &[Outgoing]) -> io::Result<Self> {
+        // Only the message of `check --connect --publish` has no binding. Tools skip this name.
+        if messages.iter().all(|outgoing| outgoing.dispatch.is_none()) {
+            let name = "_bridge-check".to_owned();
+            return Ok(Self {
+                name,
+                content: Bytes::new(),
+            });
+        }
+        Self::compress(messages)
+    }
+
+    fn compress(messages: &[Outgoing]) -> io::Result<Self> {
         let gzip = GzEncoder::new(Vec::new(), Compression::new(3));
         let mut lines = BufWriter::with_capacity(64 << 10, gzip);
         for outgoing in messages {
@@ -107,7 +119,7 @@ mod tests {
     fn object(payloads: &[&[u8]]) -> Object {
         let message = |payload: &&[u8]| Message::new(Topic::parse("a").unwrap(), payload.to_vec());
         let messages: Vec<Outgoing> = payloads.iter().map(|it| message(it).into()).collect();
-        Object::of(&messages).unwrap()
+        Object::compress(&messages).unwrap()
     }
 
     proptest::proptest! {

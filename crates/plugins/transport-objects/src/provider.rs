@@ -1,13 +1,12 @@
 //! Reads the sessions and the bindings. Their URLs name no server, so the kit reads only the bindings.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::types::{SecretFile, duration, size};
 use bridge_config::{Cursor, Schema};
-use bridge_core::{BatchLimits, BoxFuture, Envelope, Name, Template};
-use bridge_net::settings::reject_url;
+use bridge_core::{BatchLimits, BoxFuture, Envelope, Name, PluginSettings, Template};
+use bridge_net::settings::{PlaintextCredentials, reject_url};
 use bridge_net::url::HttpUrl;
 use bridge_transport_kit::keys::{Password, Secret};
 use bridge_transport_kit::{
@@ -19,7 +18,7 @@ use object_store::path::Path;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::folder::Folder;
+use crate::folder::{Folder, FolderSettings};
 use crate::object::FIELDS;
 use crate::s3::{Bucket, BucketSettings};
 use crate::sender::ObjectSender;
@@ -64,10 +63,13 @@ struct ObjectTransport(&'static Description);
 #[derive(Debug, PartialEq, Deserialize, JsonSchema)]
 struct Location {
     #[serde(skip)]
-    bucket: Option<BucketSettings>,
-    /// Used if there is no bucket.
-    #[serde(skip)]
-    folder: PathBuf,
+    storage: Option<StorageSettings>,
+}
+
+#[derive(Debug, PartialEq)]
+enum StorageSettings {
+    Bucket(BucketSettings),
+    Folder(FolderSettings),
 }
 
 /// A session with a bucket of S3, or of a compatible server.
@@ -170,6 +172,9 @@ impl S3Session {
         }
         let proxy = connection.proxy;
         let proxy = proxy.and_then(|proxy| proxy.check(&section.at("proxy")));
+        if let Some(credentials) = PlaintextCredentials::of_proxy(section, proxy.as_ref()) {
+            credentials.report(section, connection.allow_plaintext_credentials);
+        }
         let bucket = BucketSettings {
             name: name.to_owned(),
             prefix: prefix?,
@@ -177,10 +182,7 @@ impl S3Session {
             region: self.region,
             key: self.access_key_id.zip(secret),
         };
-        let location = Location {
-            bucket: Some(bucket),
-            folder: PathBuf::new(),
-        };
+        let location = StorageSettings::Bucket(bucket);
         Some(SessionSettings {
             tls: connection.tls.map(|tls| tls.check(&section.at("tls"))),
             proxy,
@@ -203,10 +205,7 @@ impl FolderSession {
                 "write it like file:///var/lib/telemetry, or file://./telemetry",
             );
         };
-        let location = Location {
-            bucket: None,
-            folder,
-        };
+        let location = StorageSettings::Folder(FolderSettings::new(folder));
         Some(SessionSettings {
             answer_timeout: self.answer_timeout,
             backoff: self.reconnect.check(section)?,
@@ -221,7 +220,7 @@ impl TransportProvider for ObjectProvider {
     }
 
     fn session_schema(&self) -> Schema {
-        (self.schema)().without("allow_plaintext_credentials")
+        (self.schema)()
     }
 
     fn binding_schema(&self) -> Schema {
@@ -294,6 +293,8 @@ impl Transport for ObjectTransport {
             max_bytes: batch.max_bytes,
             linger: batch.linger,
         });
+        // A reload takes other settings for another address.
+        envelope.settings = PluginSettings::default();
         let field = |name: &str| {
             Some((
                 name.to_owned(),
@@ -307,7 +308,7 @@ impl Transport for ObjectTransport {
 
     fn advice(&self, _: Roles) -> Option<&'static str> {
         (self.0.schemes == std::slice::from_ref(&S3_SCHEME)).then_some(
-            "only `--publish` shows whether the key may write; it stores one small object",
+            "only `--publish` shows whether the key may write; it leaves an empty object `_bridge-check`",
         )
     }
 
@@ -316,15 +317,15 @@ impl Transport for ObjectTransport {
         settings: Arc<SessionSettings<Location>>,
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async move {
-            let Location { bucket, folder } = &settings.options;
-            let settings = settings.clone();
-            Ok(match bucket {
-                Some(bucket) => {
-                    Box::new(ObjectSender::new(Bucket::open(bucket, settings).await?)) as _
+            let session = settings.clone();
+            Ok(match &settings.options.storage {
+                Some(StorageSettings::Bucket(bucket)) => {
+                    Box::new(ObjectSender::new(Bucket::open(bucket, session).await?)) as _
                 }
-                None => Box::new(ObjectSender::new(
-                    Folder::open(folder.clone(), settings).await?,
-                )) as _,
+                Some(StorageSettings::Folder(folder)) => {
+                    Box::new(ObjectSender::new(Folder::open(folder, session).await?)) as _
+                }
+                None => return Err(LinkFault::unavailable("the URL is missing")),
             })
         })
     }
@@ -349,7 +350,7 @@ fn settings(
     session: &SessionSection<'_>,
     scheme: &'static UrlScheme,
     place: &str,
-    location: Location,
+    storage: StorageSettings,
 ) -> SessionSettings<Location> {
     let address = Address {
         host: place.to_owned(),
@@ -357,6 +358,13 @@ fn settings(
     };
     SessionSettings {
         id: session.id.clone(),
-        ..SessionSettings::new(session.name.clone(), scheme, address, location)
+        ..SessionSettings::new(
+            session.name.clone(),
+            scheme,
+            address,
+            Location {
+                storage: Some(storage),
+            },
+        )
     }
 }

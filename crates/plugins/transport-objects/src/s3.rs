@@ -75,7 +75,8 @@ impl Bucket {
             .build()
             .map_err(LinkFault::unavailable)?;
         if let Err(error) = store.credentials().get_credential().await {
-            let reason = response(&error).map_or_else(|it| it.to_string(), |it| it.detail);
+            let status = |it: ErrorResponse| format!("{} {}", it.status, it.code);
+            let reason = response(&error).map_or_else(|it| it.to_string(), status);
             return Err(LinkFault::Unavailable(format!(
                 "found no credentials: set `access_key_id` and `secret_access_key_file`, or \
                  AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; the request for a role has failed: {reason}"

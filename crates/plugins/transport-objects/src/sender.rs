@@ -8,7 +8,7 @@ use tokio::sync::Semaphore;
 use crate::object::{self, Object};
 
 /// How many objects of a session are compressed and stored at a time.
-const PARALLEL_OBJECTS: usize = 8;
+pub(crate) const PARALLEL_OBJECTS: usize = 8;
 
 /// A bucket or a folder.
 pub(crate) trait ObjectStorage: Send + Sync {

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::Cursor;
-use bridge_core::{Answer, BoxFuture, Message, Refusal, Topic, TopicFilter};
+use bridge_core::{Answer, BoxFuture, Envelope, Message, Refusal, Topic, TopicFilter};
 use bridge_transport_kit::{
     Activity, BatchSlot, Batching, Description, LinkFault, LoginSettings, MaybeTlsStream,
-    MonitoredStream, Receiver, RefusedFilters, Roles, Sender, SessionSettings, SourceInbox,
-    Transport, UrlScheme,
+    MonitoredStream, Receiver, RefusedFilters, Roles, RouteContext, Sender, SessionSettings,
+    SourceInbox, Transport, UrlScheme,
 };
 use bytes::Bytes;
 use futures_util::StreamExt as _;
@@ -45,7 +45,7 @@ static DESCRIPTION: Description = Description {
 };
 
 /// The time between two pings, and between two attempts to subscribe to a refused filter.
-const PING: Duration = Duration::from_secs(2);
+const PING_INTERVAL: Duration = Duration::from_secs(2);
 
 type PubSubSettings = SessionSettings<PubSubOptions>;
 
@@ -85,7 +85,7 @@ struct Subscriber {
 }
 
 /// A connection on which replies and messages are mixed.
-struct Connection {
+struct PubSubConnection {
     replies: FramedRead<MonitoredStream<MaybeTlsStream>, ReplyDecoder>,
     activity: Activity,
     timeout: Duration,
@@ -93,7 +93,7 @@ struct Connection {
 
 /// The channel or the pattern for a filter. A pattern may match more than its filter.
 #[derive(Debug, PartialEq, Eq)]
-enum Subscription {
+enum ChannelSubscription {
     Channel(String),
     Pattern(String),
 }
@@ -120,12 +120,25 @@ impl Transport for PubSub {
         );
     }
 
-    fn check_filter(&self, item: &Cursor<'_>, filter: &TopicFilter) {
-        if filter.as_str().contains('*') {
-            item.error(
-                "write the channels as an MQTT filter",
-                "`news:*` is `news/#`, with `separator: \":\"` in the session",
-            );
+    fn check_subscriptions(&self, options: &PubSubOptions, filters: &[(TopicFilter, Cursor<'_>)]) {
+        for (filter, item) in filters {
+            let mut levels = filter.levels();
+            if levels.any(|level| level.contains('*') || level.contains(&options.separator)) {
+                item.error(
+                    "write the channels as an MQTT filter",
+                    "`news:*` is `news/#`, with `separator: \":\"` in the session",
+                );
+            }
+        }
+    }
+
+    fn add_defaults(&self, envelope: &mut Envelope, _: &RouteContext<'_>) {
+        envelope.id_header = None;
+    }
+
+    fn check_binding(&self, section: &Cursor<'_>, _: &Topic, _: &Envelope) {
+        for name in ["headers", "id_header"] {
+            section.no_effect(name, "a channel takes only the payload");
         }
     }
 
@@ -134,7 +147,7 @@ impl Transport for PubSub {
         settings: Arc<PubSubSettings>,
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async {
-            let connection = Connection::open(&settings).await?;
+            let connection = PubSubConnection::open(&settings).await?;
             Ok(Box::new(Publisher {
                 settings,
                 socket: RedisSocket::new(connection.replies.into_inner()),
@@ -194,8 +207,8 @@ impl Sender for Publisher {
     fn lost(&self) -> BoxFuture<'_, LinkFault> {
         Box::pin(async {
             loop {
-                sleep(PING).await;
-                if self.activity.idle() >= PING
+                sleep(PING_INTERVAL).await;
+                if self.activity.idle() >= PING_INTERVAL
                     && let Err(fault) = self.call(vec![packed(&cmd("PING"))]).await
                 {
                     return fault;
@@ -210,9 +223,10 @@ impl Sender for Publisher {
 impl Subscriber {
     async fn receive(&mut self, inbox: &SourceInbox) -> Result<(), LinkFault> {
         let mut has_gap = self.has_subscribed;
-        let mut connection = Connection::open(&self.settings).await?;
-        let subscription = |filter| Subscription::of(filter, &self.settings.options.separator);
-        let mut granted: Vec<(&TopicFilter, Subscription)> = Vec::new();
+        let mut connection = PubSubConnection::open(&self.settings).await?;
+        let subscription =
+            |filter| ChannelSubscription::of(filter, &self.settings.options.separator);
+        let mut granted: Vec<(&TopicFilter, ChannelSubscription)> = Vec::new();
         loop {
             let mut refused = Vec::new();
             for filter in &self.filters {
@@ -232,13 +246,13 @@ impl Subscriber {
                 inbox.count_lost_position();
                 warn!(event = "channel_messages_missed", session = %self.settings.name, "Redis keeps no messages for a subscriber, so those since the end of the last connection are lost");
             }
-            let ping_at = Instant::now() + PING;
+            let ping_at = Instant::now() + PING_INTERVAL;
             loop {
                 inbox.wait_for_room().await;
                 tokio::select! {
                     biased;
                     () = sleep_until(ping_at) => break,
-                    value = connection.next() => drop(self.take(value?, &granted, inbox)),
+                    value = connection.next_without_timeout() => drop(self.take(value?, &granted, inbox)),
                 }
             }
             connection.send(&cmd("PING")).await?;
@@ -248,8 +262,8 @@ impl Subscriber {
 
     async fn until_reply(
         &self,
-        connection: &mut Connection,
-        granted: &[(&TopicFilter, Subscription)],
+        connection: &mut PubSubConnection,
+        granted: &[(&TopicFilter, ChannelSubscription)],
         inbox: &SourceInbox,
     ) -> Result<Value, LinkFault> {
         loop {
@@ -264,7 +278,7 @@ impl Subscriber {
     fn take(
         &self,
         value: Value,
-        granted: &[(&TopicFilter, Subscription)],
+        granted: &[(&TopicFilter, ChannelSubscription)],
         inbox: &SourceInbox,
     ) -> Option<Value> {
         use Value::BulkString as Text;
@@ -273,12 +287,16 @@ impl Subscriber {
             return Some(value);
         };
         let (by, channel, payload) = match items.as_slice() {
-            [Text(kind), Text(channel), Text(payload)] if kind == b"message" => {
-                (Subscription::Channel(text(channel)), channel, payload)
-            }
-            [Text(kind), Text(pattern), Text(channel), Text(payload)] if kind == b"pmessage" => {
-                (Subscription::Pattern(text(pattern)), channel, payload)
-            }
+            [Text(kind), Text(channel), Text(payload)] if kind == b"message" => (
+                ChannelSubscription::Channel(text(channel)),
+                channel,
+                payload,
+            ),
+            [Text(kind), Text(pattern), Text(channel), Text(payload)] if kind == b"pmessage" => (
+                ChannelSubscription::Pattern(text(pattern)),
+                channel,
+                payload,
+            ),
             _ => return Some(value),
         };
         let topic = text(channel).replace(&self.settings.options.separator, "/");
@@ -309,8 +327,8 @@ impl Receiver for Subscriber {
         Box::pin(async {
             let mut refused = Vec::new();
             for filter in &self.filters {
-                let mut connection = Connection::open(&self.settings).await?;
-                let wanted = Subscription::of(filter, &self.settings.options.separator);
+                let mut connection = PubSubConnection::open(&self.settings).await?;
+                let wanted = ChannelSubscription::of(filter, &self.settings.options.separator);
                 connection.send(&wanted.command()).await?;
                 if let Value::ServerError(error) = connection.next().await? {
                     refused.push((filter.clone(), describe(&error)));
@@ -321,9 +339,9 @@ impl Receiver for Subscriber {
     }
 }
 
-// === impl Connection ===
+// === impl PubSubConnection ===
 
-impl Connection {
+impl PubSubConnection {
     async fn open(settings: &PubSubSettings) -> Result<Self, LinkFault> {
         let (activity, stream) = Activity::watch(settings.dial().await?);
         let mut connection = Self {
@@ -358,17 +376,21 @@ impl Connection {
     }
 
     async fn next(&mut self) -> Result<Value, LinkFault> {
-        let next = self
-            .activity
-            .with_timeout(self.timeout, self.replies.next());
+        let (activity, limit) = (self.activity.clone(), self.timeout);
+        activity
+            .with_timeout(limit, self.next_without_timeout())
+            .await?
+    }
+
+    async fn next_without_timeout(&mut self) -> Result<Value, LinkFault> {
         let closed = || LinkFault::unavailable("the server has closed the connection");
-        Ok(next.await?.ok_or_else(closed)??)
+        Ok(self.replies.next().await.ok_or_else(closed)??)
     }
 }
 
-// === impl Subscription ===
+// === impl ChannelSubscription ===
 
-impl Subscription {
+impl ChannelSubscription {
     fn of(filter: &TopicFilter, separator: &str) -> Self {
         let channel = filter.as_str().replace('/', separator);
         if !channel.contains(['+', '#']) {

@@ -297,6 +297,10 @@ impl Lane {
         let before = std::mem::replace(&mut self.config, config);
         self.reporter.reconfigure(self.config.clone());
         self.settings = self.config.policy_settings();
+        // Messages that wait in the sink for their batch still have the old `linger`.
+        if self.config.spec.envelope.linger() < before.spec.envelope.linger() {
+            self.window.pause_and_recall(self.now());
+        }
         if before.spec.deferral != self.config.spec.deferral {
             for class in [KeyClass::Safe, KeyClass::Closing, KeyClass::Oversized] {
                 self.scheduler.retry_all_by(class, self.next_retry());

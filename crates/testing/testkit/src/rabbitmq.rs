@@ -161,6 +161,8 @@ fn command_in(
     command
         .env("PATH", search_path)
         .env("HOME", folder)
+        .env("ERL_CRASH_DUMP_SECONDS", "0")
+        .current_dir(folder)
         .env("ERL_EPMD_ADDRESS", "127.0.0.1")
         .env("ERL_EPMD_PORT", names.to_string())
         .env("RABBITMQ_NODENAME", "testkit@localhost")

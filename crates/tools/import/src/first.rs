@@ -46,6 +46,20 @@ pub fn first_configuration(settings: &FirstSettings<'_>) -> String {
                     if name == "source" {
                         yaml::propose_drop_counter(yaml);
                     }
+                } else if scheme.starts_with("s3") {
+                    yaml.comment(
+                        "For another server than AWS, and a key that is not in the environment:",
+                    );
+                    yaml.comment("endpoint: https://s3.example.com");
+                    yaml.comment("access_key_id: bridge");
+                    yaml.comment(&format!("secret_access_key_file: {name}.secret"));
+                } else if ["amqp", "nats", "redis"]
+                    .iter()
+                    .any(|it| scheme.starts_with(it))
+                {
+                    yaml.comment("If the server needs a login:");
+                    yaml.comment("username: bridge");
+                    yaml.comment(&format!("password_file: {name}.password"));
                 }
             });
         }
@@ -75,10 +89,10 @@ pub fn first_configuration(settings: &FirstSettings<'_>) -> String {
                     } else if scheme.starts_with("http") {
                         yaml.comment("To send each topic to a path of its own:");
                         yaml.comment(r#"path: "{topic}""#);
-                    } else if scheme.starts_with("redis") {
+                    } else if scheme.starts_with("redis") && !scheme.contains("+pubsub:") {
                         yaml.comment("To use one stream, and not one for each topic:");
                         yaml.comment("stream: messages");
-                    } else {
+                    } else if scheme.starts_with("mqtt") || scheme.starts_with("ws") {
                         yaml.comment("To publish below another topic:");
                         yaml.comment(r#"add_prefix: "plants/7/""#);
                     }

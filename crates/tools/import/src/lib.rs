@@ -2,7 +2,7 @@
 //! [`first_configuration`] from two URLs.
 //!
 //! This crate does no I/O, and does not check its result: `mqtt-bridge import` and `init` do both.
-//! The rules are those of Mosquitto 2.0. `docs/src/mosquitto-bridge.md` lists the differences.
+//! The rules are those of Mosquitto 2.0. `docs/src/mosquitto-bridge.md` has the main differences.
 //!
 //! ```text
 //!   files ──► directive ──► conf ──► listener, sessions, routes ──► yaml

@@ -1,5 +1,5 @@
 //! What the vendors of cloud services document about their brokers. The chapter "Cloud services" of
-//! the book has the source of each value.
+//! the book links to the documentation of each service.
 
 use std::fmt;
 use std::num::{NonZeroU16, NonZeroU32, NonZeroU64};

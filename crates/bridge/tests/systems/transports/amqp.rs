@@ -180,6 +180,7 @@ async fn i19_waiting_in_the_bridge_does_not_use_up_the_delivery_limit_of_a_quoru
     site.pause(true).await;
     client.run("write few", "1 2 3").await;
     // RabbitMQ ends the channel, and takes the messages back.
+    has_condition(&site, "timed out").await;
     wait_for("`consumer_timeout` has passed", TIMEOUT, async || {
         (client.run("count few", "").await.trim() == "3").then_some(())
     })
@@ -207,12 +208,15 @@ async fn i19_waiting_in_the_bridge_does_not_use_up_the_delivery_limit_of_a_quoru
 }
 
 #[tokio::test]
-async fn i27_a_missing_a_forbidden_and_a_deleted_queue_cost_only_themselves() {
+async fn i27_i28_unusable_queues_and_odd_messages_cost_only_themselves() {
     let rabbitmq = RabbitmqServer::start().await;
     let client = rabbitmq.client();
     client.run("declare secret", "").await;
+    client
+        .run(r#"declare log {"x-queue-type":"stream"}"#, "")
+        .await;
     let session = format!("url: '{}'", rabbitmq.source().0);
-    let site = receiving(&session, "[late, secret, numbers]", "outbox").await;
+    let site = receiving(&session, "[late, secret, log, numbers]", "outbox").await;
     let mut subscriber = site.subscriber().await;
     has_condition(&site, "no queue 'late'").await;
     has_condition(&site, "read access to queue 'secret'").await;
@@ -224,6 +228,15 @@ async fn i27_a_missing_a_forbidden_and_a_deleted_queue_cost_only_themselves() {
         client.run(&format!("write {queue}"), "1").await;
         assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, queue);
     }
+    assert!(site.bridge.output().contains("rabbit_stream_queue"));
+    client.run("write-odd numbers", "").await;
+    let odd = subscriber.collect(3, TIMEOUT).await.unwrap();
+    let key = RawProperty::user("amqp-routing-key", "=?base64?Y2Fm6Q==?=");
+    assert!(odd[0].properties.contains(&key), "{odd:?}");
+    let id = RawProperty::CorrelationData(vec![0xff, 0xfe, 1].into());
+    assert!(odd[1].properties.contains(&id), "{odd:?}");
+    assert!(format!("{:?}", odd[2]).contains("amqp-unreadable-headers"));
+
     client.run("delete numbers", "").await;
     has_condition(&site, "no queue 'numbers'").await;
     client.run("write late", "2").await;

@@ -125,18 +125,19 @@ sessions:
   j: { url: "nats://localhost", username: me, token: hunter2, tls_first: true }
   s: { url: "s3://localhost:9000/bucket", access_key_id: me, endpoint: "localhost:9000" }
   f: { url: "file://telemetry" }
-  p: { url: "redis+pubsub://localhost/1" }
+  p: { url: "redis+pubsub://localhost/1", separator: ":" }
 routes:
   out:
     from: { session: m, topics: ["s/#"] }
     bindings:
       a: { session: j, subject: "a b" }
       b: { session: f, path: "{received|strftime('%')}" }
+      d: { session: p, headers: { a: b } }
       c: { session: s, batch: { linger: 2h } }
   a: { from: { session: a, topics: ["q/#"] }, bindings: { m: { session: m } } }
   j: { from: { session: j, topics: ["x.>", "y/#"] }, bindings: { m: { session: m } } }
   o: { from: { session: j, topics: [y/1] }, bindings: { m: { session: m } } }
-  p: { from: { session: p, topics: ["z:*"] }, bindings: { m: { session: m } } }
+  p: { from: { session: p, topics: ["z:*", "z:a"] }, bindings: { m: { session: m } } }
   f: { from: { session: f, topics: [a] }, bindings: { m: { session: m } } }
 "#,
     );

@@ -153,14 +153,17 @@ async fn i19_a_message_that_waits_in_the_bridge_is_not_delivered_again() {
 }
 
 #[tokio::test]
-async fn i27_i29_a_missing_stream_costs_only_its_filter_and_a_deleted_one_is_reported() {
+async fn i27_i29_a_missing_or_forbidden_stream_costs_only_its_filter_and_a_deleted_one_is_reported()
+{
     let mut nats = JetStream::start().await;
     let session = JetStream::session(&nats.source().0);
-    let site = receiving(&session, "[late/+, numbers]", "outbox").await;
+    nats.client().run("stream secret", "").await;
+    let site = receiving(&session, "[late/+, secret, numbers]", "outbox").await;
     let mut subscriber = site.subscriber().await;
     has_condition(&site, "no stream has the subjects `late.*`").await;
     let (succeeded, said) = command(&site, "check --connect").await;
     assert!(!succeeded && said.contains("`late.*`"), "{said}");
+    has_condition(&site, "Permissions Violation").await;
     nats.feed(0..1).await;
     assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "numbers");
 
@@ -172,6 +175,10 @@ async fn i27_i29_a_missing_stream_costs_only_its_filter_and_a_deleted_one_is_rep
         assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), payload);
     }
     has_condition(&site, "source_loss").await;
+    assert!(
+        !site.bridge.output().contains("filter=numbers"),
+        "a forbidden filter stops another"
+    );
     assert!(!site.bridge.output().contains("session_connection_lost"));
 }
 
@@ -213,4 +220,39 @@ async fn a_credentials_file_logs_in_and_a_wrong_authority_is_explained() {
     has_condition(&site, "ca_file").await;
     edit(&site, "tls: {", &format!("tls: {{ ca_file: {ca},")).await;
     has_condition(&site, "no stream has the subject `nowhere`").await;
+}
+
+#[tokio::test]
+async fn i07_two_bindings_to_one_stream_each_store_their_copy_of_each_part() {
+    let nats = JetStream::start().await;
+    let route = "from: { session: mqtt, topics: [t] }, steps: [split: '.[]'], bindings: { \
+        out: { session: other, subject: numbers.a }, copy: { session: other, subject: numbers.b } }";
+    let site =
+        ConformanceSetup::start(PROGRAM, &JetStream::session(&nats.destination().0), route).await;
+    site.subscribed().await;
+    site.publish([RawPublish::new("t", "[1, 2]")]).await;
+    wait_for("the stream has four", TIMEOUT, async || {
+        (nats.stored().await == 4).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn i32_a_message_that_the_client_cannot_parse_is_named_until_it_is_removed() {
+    let mut nats = JetStream::start().await;
+    let mut publisher = tokio::net::TcpStream::connect(("127.0.0.1", nats.port()))
+        .await
+        .unwrap();
+    let bad =
+        b"CONNECT {\"headers\":true}\r\nHPUB numbers 18 19\r\nNATS/1.0\r\na: \xff\r\n\r\n1\r\n";
+    publisher.write_all(bad).await.unwrap();
+    let site = receiving(&JetStream::session(&nats.source().0), "[numbers]", "outbox").await;
+    let mut subscriber = site.subscriber().await;
+    has_condition(&site, "messages from 1 on").await;
+    nats.client()
+        .run(r#"api STREAM.MSG.DELETE.numbers {"seq":1}"#, "")
+        .await;
+    nats.feed(7..8).await;
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), "7");
+    site.subscribed().await;
 }

@@ -59,8 +59,10 @@ async fn the_recipe_for_a_folder_gives_the_answer_of_its_page() {
     );
 
     recipes::publish_as_in(PAGE, &[&plant]).await;
+    recipes::publish(&plant, &[("sensors/lamp", "ON")]).await;
+    recipes::command(&recipe.installation, "check --connect --publish").await;
 
-    recipe.settled("telemetry", "to-disk", 1, 0).await;
+    recipe.settled("telemetry", "to-disk", 2, 0).await;
     let python = bridge_testkit::systems::clients_folder().join("bin/python");
     let script = "import duckdb, sys; print(duckdb.sql(sys.argv[1]).fetchall()[0][1:])";
     let mut query = tokio::process::Command::new(python);
@@ -161,9 +163,10 @@ async fn i07_messages_wait_in_the_queue_until_their_object_is_full_or_old() {
 
     site.bridge.sigterm();
     assert!(site.bridge.wait().await.success());
-    site.installation.edit(|text| text.replace("1h", "1s"));
     site.bridge.relaunch();
     site.subscribed().await;
+    has_counts(&site, |ledger| ledger.in_progress == 50).await;
+    edit(&site, "1h", "1s").await;
     site.until(|ledger| ledger.delivered == 50).await;
     let rows = SeaweedFs::read_folder(&folder).await;
     let payloads: Vec<_> = rows
@@ -238,4 +241,16 @@ async fn i14_messages_for_a_folder_wait_while_the_volume_is_full() {
     fs::remove_file(filler).unwrap();
     site.until(|ledger| ledger.delivered == 100).await;
     assert_eq!(SeaweedFs::read_folder(&volume.data_dir()).await.len(), 100);
+}
+
+#[tokio::test]
+async fn i12_a_blocked_queue_does_not_wait_for_linger() {
+    let (site, folder) = writing("batch: { linger: 1h }").await;
+    fs::write(folder.with_file_name("blocked"), "").unwrap();
+    edit(&site, "./out", "./blocked").await;
+    has_condition(&site, "not a directory").await;
+    site.publish(numbers(0..5)).await;
+    site.until(|ledger| ledger.queued == 5).await;
+    fs::remove_file(folder.with_file_name("blocked")).unwrap();
+    has_counts(&site, |ledger| ledger.delivered > 0).await;
 }

@@ -12,7 +12,7 @@ use crate::transports::{PROGRAM, command, has_condition};
 
 fn session(redis: &RedisServer) -> String {
     let url = redis.source().0.replace("redis:", "redis+pubsub:");
-    format!("url: '{url}', username: me, password: pw")
+    format!("url: '{url}', username: me, password: pw, answer_timeout: 1500ms")
 }
 
 #[tokio::test]

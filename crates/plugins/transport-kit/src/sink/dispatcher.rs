@@ -331,6 +331,12 @@ impl BindingQueue {
         if is_complete || has_suspects || due <= now {
             return Ok(chosen);
         }
+        // A retry is sent alone, so it has nothing to wait for.
+        let is_alone = |key| self.keys.get(key).is_some_and(|it| it.admitted == 1);
+        let mut waiting = self.waiting.iter();
+        if let Some(retry) = waiting.position(|it| it.outgoing.is_retry() && is_alone(it.key)) {
+            return Ok(vec![retry]);
+        }
         self.lingering = Some(LingeringBatch {
             due,
             missing_messages: usize::from(most.max_messages) - chosen.len(),

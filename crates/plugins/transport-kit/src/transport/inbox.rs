@@ -47,9 +47,10 @@ pub(crate) struct InboxState {
     pub(crate) documents: Option<Arc<dyn StateStore>>,
     pub(crate) owned: Vec<TopicFilter>,
     pub(crate) refused: RefusedFilters,
-    /// The filters without a call of [`SourceInbox::filter_read`] on this connection, and the refusals so far.
-    pub(crate) pending: Vec<TopicFilter>,
-    answers: RefusedFilters,
+    /// The filters for which this connection has not [reported](SourceInbox::report_subscription) yet.
+    pub(crate) unreported: Vec<TopicFilter>,
+    /// The refusals that were reported. They become `refused` when no filter is unreported.
+    reported: RefusedFilters,
 }
 
 #[derive(Debug)]
@@ -128,14 +129,14 @@ impl SourceInbox {
 
     /// Like [`SourceInbox::subscribed`], for a receiver that reads each filter by itself. `refusal` has
     /// the words of the server if it cannot. The receiver is connected when it has called this for all.
-    pub fn filter_read(&self, filter: &TopicFilter, refusal: Option<String>) {
+    pub fn report_subscription(&self, filter: &TopicFilter, refusal: Option<String>) {
         let mut state = self.state();
-        state.pending.retain(|pending| pending != filter);
-        let is_complete = state.pending.is_empty();
-        let mut refused = std::mem::take(&mut state.answers);
+        state.unreported.retain(|other| other != filter);
+        let is_complete = state.unreported.is_empty();
+        let mut refused = std::mem::take(&mut state.reported);
         refused.retain(|(known, _)| known != filter);
         refused.extend(refusal.map(|words| (filter.clone(), words)));
-        state.answers.clone_from(&refused);
+        state.reported.clone_from(&refused);
         drop(state);
         if is_complete {
             self.subscribed(&refused);

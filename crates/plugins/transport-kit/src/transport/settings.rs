@@ -166,7 +166,8 @@ impl<O: ?Sized> SessionSettings<O> {
         self.answer_timeout.saturating_mul(32 + kib) / 32
     }
 
-    /// Connects to the first of the URLs that works. Each has an equal share of `connect_timeout`.
+    /// Connects to the first of the URLs that works. Each has an equal share of `connect_timeout`, and the
+    /// last one ends a little before it.
     ///
     /// # Errors
     /// None works. With several URLs, the fault has the reason for each.
@@ -178,7 +179,7 @@ impl<O: ?Sized> SessionSettings<O> {
             return self.connect_in_time(connect(&self.url)).await;
         }
         let count = u32::try_from(self.urls().count()).unwrap_or(u32::MAX);
-        let (limit, mut reasons) = (self.connect_timeout / count, Vec::new());
+        let (limit, mut reasons) = (self.connect_timeout * 9 / 10 / count, Vec::new());
         for url in self.urls() {
             match timeout(limit, connect(url)).await {
                 Ok(Ok(connection)) => return Ok(connection),

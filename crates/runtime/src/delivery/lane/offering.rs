@@ -442,6 +442,7 @@ impl Lane {
             let in_flight = self.entries.quantity(EntryGroup::InFlight).entries;
             dispatch.fills_window = dispatch.batch.is_some()
                 && (in_flight + 1 >= self.config.spec.max_in_flight.get().into()
+                    || self.head.has_failed()
                     || self.memory.is_filled_by(attempt.size, self.memory_use()));
             dispatch
         });

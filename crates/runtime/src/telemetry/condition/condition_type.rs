@@ -79,7 +79,7 @@ condition_types! {
         "if this lasts, look at the log of the server";
     /// A source refuses topic filters.
     FilterDenied "filter_denied", Critical, "BridgeSubscriptionRefused",
-        "remove the cause at the source, most often an access rule; the bridge asks again by itself";
+        "remove the cause at the source, most often an access rule or a missing queue or stream; the bridge asks again by itself";
     /// An operator has paused a binding.
     BindingPaused "binding_paused", Warning, "BridgeBindingPaused",
         "resume it with `mqtt-bridge bindings resume`";
@@ -115,7 +115,7 @@ condition_types! {
         "make the destination faster, raise `max_in_flight`, or raise the limits in `queue`";
     /// Messages wait for their second chance (I10).
     MessagesDeferred "messages_deferred", Warning, "BridgeDeadLetters",
-        "allow these topics at the destination before the messages become dead letters; `mqtt-bridge find --state deferred` lists them";
+        "allow these topics at the destination, or create what is missing there, before the messages become dead letters; the log has its words, and `mqtt-bridge find --state deferred` lists them";
     /// Bindings have dead letters.
     DeadLetters "dead_letters", Warning, "BridgeDeadLetters",
         "look at them with `mqtt-bridge dead-letters list`, remove the cause, then redrive or delete them; if the result of a step was refused, `dead-letters show` says how to resend the original";

@@ -1,4 +1,4 @@
-"""PORT (declare QUEUE [ARGUMENTS] | delete QUEUE | bind QUEUE KEY | count QUEUE | write QUEUE [PROPERTIES] | write-each QUEUE | show QUEUE)"""
+"""PORT (declare QUEUE [ARGUMENTS] | delete QUEUE | bind QUEUE KEY | count QUEUE | write QUEUE [PROPERTIES] | write-odd QUEUE | write-each QUEUE | show QUEUE)"""
 
 import json
 import sys
@@ -35,6 +35,14 @@ elif action == "count":
 elif action == "write":
     for payload in sys.stdin.read().split():
         write(channel, payload, *more)
+elif action == "write-odd":
+    nested = 1
+    for _ in range(100):
+        nested = {"a": nested}
+    channel.queue_bind(queue, "amq.direct", b"caf\xe9")
+    channel.basic_publish("amq.direct", b"caf\xe9", "key")
+    channel.basic_publish("", queue, "id", pika.BasicProperties(correlation_id=b"\xff\xfe\x01"))
+    channel.basic_publish("", queue, "nested", pika.BasicProperties(headers=nested, content_type="text/plain"))
 elif action == "write-each":
     for line in sys.stdin:
         try:

@@ -84,9 +84,10 @@ impl SystemUnderTest for JetStream {
         format!("url: '{url}', ack_wait: 1s")
     }
 
-    /// The user of anonymous clients may not publish to subjects below `denied`.
+    /// The user of anonymous clients may not publish to subjects below `denied`, nor read the stream `secret`.
     async fn start() -> Self {
-        let permissions = r#"{ publish: { deny: ["denied.>"] } }"#;
+        let permissions =
+            r#"{ publish: { deny: ["denied.>", "$JS.API.CONSUMER.INFO.secret.*"] } }"#;
         let server = Self::start_with(&format!(
             "authorization {{ users: [{{ user: anyone, password: anyone, permissions: {permissions} }}] }}\n\
              no_auth_user: anyone\n"
