@@ -8,12 +8,10 @@ FROM rust:1.91-slim-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates g++ libssl-dev make pkg-config
 WORKDIR /src
 COPY . .
-# The caches are no part of a layer, so the binary is moved out of them in the same step. Names stay
-# in it for the sake of a backtrace, lines do not.
+# The caches are no part of a layer, so the binary is moved out of them in the same step.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
     cargo build --release --locked --package bridge --no-default-features --features amqp,http,kafka,kubernetes,nats,objects,otlp,redis \
-        --config 'profile.release.strip = "debuginfo"' \
     && sh xtask/src/dist/files.sh target/release/mqtt-bridge LICENSE /out
 
 # `cargo xtask dist` replaces this stage by the files for a program that it has built.

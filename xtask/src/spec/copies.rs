@@ -59,14 +59,20 @@ fn decisions() -> Result<String> {
         let line = |start| text.lines().find_map(|line| line.strip_prefix(start));
         let title = line("# ").with_context(|| format!("{} has no title", path.display()))?;
         let superseded = line("**Superseded ").and_then(|rest| rest.split("**").next());
-        writeln!(page, "| {title} | {} |", superseded.unwrap_or_default().trim_end_matches('.'))?;
+        writeln!(
+            page,
+            "| {title} | {} |",
+            superseded.unwrap_or_default().trim_end_matches('.')
+        )?;
     }
     Ok(page)
 }
 
 fn markdown_files(folder: &str) -> Result<Vec<PathBuf>> {
     let entries = root().join(folder).read_dir()?;
-    let mut paths = entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
+    let mut paths = entries
+        .map(|entry| Ok(entry?.path()))
+        .collect::<Result<Vec<_>>>()?;
     paths.retain(|path| path.extension().is_some_and(|it| it == "md"));
     paths.sort();
     Ok(paths)
@@ -84,7 +90,10 @@ mod tests {
     fn the_book_has_the_present_recipes_and_decisions_as_plain_markdown() {
         for (path, text) in pages().unwrap() {
             let is_current = read(&path).unwrap() == text;
-            assert!(is_current, "{path:?} is out of date: run `cargo xtask spec`");
+            assert!(
+                is_current,
+                "{path:?} is out of date: run `cargo xtask spec`"
+            );
             assert!(!text.contains("{{#"), "only mdBook can show {path:?}");
         }
     }
