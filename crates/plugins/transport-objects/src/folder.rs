@@ -128,7 +128,8 @@ impl ObjectStorage for Folder {
     }
 
     async fn probe(&self, folder: object_store::path::Path) -> Result<Option<String>, LinkFault> {
-        let folder = self.root.join(folder.as_ref());
+        // With a slash at its end, the path of a file would not exist.
+        let folder: PathBuf = self.root.join(folder.as_ref()).components().collect();
         self.on_disk(move || {
             let nearest = folder.ancestors().find(|path| path.exists())?;
             let allowed = if nearest.is_dir() {

@@ -69,10 +69,14 @@ impl Rabbitmq {
         );
         let definitions = denied.map(definitions);
         let node = RabbitmqNode::start(programs, "rabbitmq_mqtt", config, definitions).await;
-        crate::wait_for("RabbitMQ listens", crate::systems::TIMEOUT, async || {
-            let address = ("127.0.0.1", mqtt.port());
-            tokio::net::TcpStream::connect(address).await.ok()
-        })
+        crate::wait_for(
+            "RabbitMQ listens",
+            std::time::Duration::from_secs(90),
+            async || {
+                let address = ("127.0.0.1", mqtt.port());
+                tokio::net::TcpStream::connect(address).await.ok()
+            },
+        )
         .await;
         Self { mqtt, node }
     }

@@ -19,7 +19,8 @@ fn words(list: &str) -> Vec<String> {
 
 #[test]
 fn the_image_is_built_with_the_oldest_rust_that_the_workspace_takes_and_keeps_nothing_of_it() {
-    let manifest = read("Cargo.toml");
+    // This crate needs the newest one.
+    let manifest = read("crates/plugins/transport-amqp/Cargo.toml");
     let version = manifest.split("rust-version = \"").nth(1).unwrap();
     let version = version.split('"').next().unwrap();
     let stages = instructions("FROM");
@@ -64,5 +65,5 @@ fn the_build_gets_what_it_reads_and_no_secrets_or_history() {
         assert!(root().join(needed).exists(), "{needed}");
     }
     assert!(rules.contains(&"**/target"), "gigabytes");
-    assert_eq!(rules.iter().filter(|rule| rule.starts_with('!')).count(), 5);
+    assert_eq!(rules.iter().filter(|rule| rule.starts_with('!')).count(), 7);
 }

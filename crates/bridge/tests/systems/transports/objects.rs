@@ -244,13 +244,13 @@ async fn i14_messages_for_a_folder_wait_while_the_volume_is_full() {
 }
 
 #[tokio::test]
-async fn i12_a_blocked_queue_does_not_wait_for_linger() {
-    let (site, folder) = writing("batch: { linger: 1h }").await;
-    fs::write(folder.with_file_name("blocked"), "").unwrap();
-    edit(&site, "./out", "./blocked").await;
-    has_condition(&site, "not a directory").await;
+async fn i12_a_queue_whose_latest_attempt_has_failed_does_not_wait_for_linger() {
+    let (site, folder) = writing("batch: { linger: 1h, max_messages: 3 }").await;
+    site.is_in(&["live"]).await;
+    fs::write(&folder, "").unwrap();
     site.publish(numbers(0..5)).await;
+    has_condition(&site, "not a directory").await;
     site.until(|ledger| ledger.queued == 5).await;
-    fs::remove_file(folder.with_file_name("blocked")).unwrap();
-    has_counts(&site, |ledger| ledger.delivered > 0).await;
+    fs::remove_file(folder).unwrap();
+    site.until(|ledger| ledger.delivered == 5).await;
 }

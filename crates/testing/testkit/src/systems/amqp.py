@@ -1,5 +1,6 @@
 """PORT (declare QUEUE [ARGUMENTS] | delete QUEUE | bind QUEUE KEY | count QUEUE | write QUEUE [PROPERTIES] | write-odd QUEUE | write-each QUEUE | show QUEUE)"""
 
+import itertools
 import json
 import sys
 
@@ -23,6 +24,17 @@ def count():
     return channel.queue_declare(queue, passive=True).method.message_count
 
 
+def take(missing):
+    """Takes exactly this many messages. A further one would return to the queue, and perhaps change its place."""
+    while missing:
+        channel.basic_qos(prefetch_count=min(missing, 1000))
+        part = list(itertools.islice(channel.consume(queue), min(missing, 1000)))
+        channel.cancel()
+        channel.basic_ack(part[-1][0].delivery_tag, multiple=True)
+        missing -= len(part)
+        yield from part
+
+
 channel = None if action == "write-each" else connect()
 if action == "declare":
     channel.queue_declare(queue, durable=True, arguments={"x-queue-type": "quorum", **json.loads(more[0] if more else "{}")})
@@ -36,13 +48,17 @@ elif action == "write":
     for payload in sys.stdin.read().split():
         write(channel, payload, *more)
 elif action == "write-odd":
-    nested = 1
-    for _ in range(100):
-        nested = {"a": nested}
-    channel.queue_bind(queue, "amq.direct", b"caf\xe9")
-    channel.basic_publish("amq.direct", b"caf\xe9", "key")
+    class Nested(pika.BasicProperties):
+        def encode(self):
+            table = bytes(4)
+            for _ in range(100):
+                table = (len(table) + 3).to_bytes(4, "big") + b"\x01aF" + table
+            return [b"\x20\x00", table]
+
+    channel.queue_bind(queue, "amq.headers")
+    channel.basic_publish("amq.headers", b"caf\xe9", "key")
     channel.basic_publish("", queue, "id", pika.BasicProperties(correlation_id=b"\xff\xfe\x01"))
-    channel.basic_publish("", queue, "nested", pika.BasicProperties(headers=nested, content_type="text/plain"))
+    channel.basic_publish("", queue, "nested", Nested())
 elif action == "write-each":
     for line in sys.stdin:
         try:
@@ -52,9 +68,7 @@ elif action == "write-each":
             channel = None
         print("y" if channel else "n", end="", flush=True)
 elif action == "show":
-    # This takes the messages. Those that arrive meanwhile stay in the queue.
-    for _, (method, properties, body) in zip(range(count()), channel.consume(queue)):
-        channel.basic_ack(method.delivery_tag)
+    for method, properties, body in take(count()):
         fields = {name: value for name, value in vars(properties).items() if value is not None}
         headers = {name: value if isinstance(value, str) else repr(value) for name, value in (properties.headers or {}).items()}
         print(json.dumps({**fields, "routing_key": method.routing_key, "payload": body.decode("latin-1"), "headers": headers}))
