@@ -28,12 +28,15 @@ const FEATURES: [&str; 3] = [
 ];
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Static programs, which run on every Linux.
-const TARGETS: [&str; 2] = ["x86_64-unknown-linux-musl", "aarch64-unknown-linux-musl"];
+const TARGETS: [&str; 3] = [
+    "x86_64-unknown-linux-musl",
+    "aarch64-unknown-linux-musl",
+    "armv7-unknown-linux-musleabihf",
+];
 
 #[derive(Debug, Clone, clap::Args)]
 pub(crate) struct DistArgs {
-    /// Build for this target instead of x86_64-unknown-linux-musl and aarch64-unknown-linux-musl.
-    /// Can be given more than once
+    /// Build for this target instead of x86-64, arm64 and armv7 with musl. Can be given more than once
     #[arg(long, value_name = "TRIPLE", conflicts_with = "debug")]
     target: Vec<String>,
     /// Package `target/debug/mqtt-bridge` as it is, without a build. The tests have built it
@@ -69,11 +72,12 @@ impl Build {
     }
 }
 
-/// The name of a target's CPU in Debian and in container images.
+/// The name of a target's CPU in Debian.
 fn debian_name(target: &str) -> &str {
     match target.split('-').next() {
         Some("x86_64") => "amd64",
         Some("aarch64") => "arm64",
+        Some("armv7") => "armhf",
         other => other.unwrap_or_default(),
     }
 }
@@ -93,9 +97,13 @@ pub(crate) fn run(args: &DistArgs) -> Result<()> {
         vec![Build::new(&host()?, program)?]
     } else {
         let targets = match args.target.as_slice() {
-            [] => available()?,
+            [] => TARGETS.map(str::to_owned).to_vec(),
             chosen => chosen.to_vec(),
         };
+        // Fail before the first long build.
+        targets
+            .iter()
+            .try_for_each(|target| provide_standard_library(target))?;
         let builds = targets.iter().map(|target| build(target, &mut report));
         builds.collect::<Result<_>>()?
     };
@@ -117,7 +125,7 @@ pub(crate) fn run(args: &DistArgs) -> Result<()> {
     };
     let mut to_try = None;
     for build in &builds {
-        let name = format!("bridge-{VERSION}-{}", build.target);
+        let name = format!("mqtt-bridge-{VERSION}-{}", build.target);
         let features: &[_] = if args.debug { &[] } else { &FEATURES };
         let libraries = sbom::libraries(&build.target, features)?;
         let licences = sbom::licences(&libraries)?;
@@ -129,9 +137,15 @@ pub(crate) fn run(args: &DistArgs) -> Result<()> {
         )?;
         let architecture = build.architecture();
         let package = deb::package(build, &documents, &licences)?;
-        let package = write(format!("bridge_{VERSION}_{architecture}.deb"), &package)?;
+        let package = write(
+            format!("mqtt-bridge_{VERSION}_{architecture}.deb"),
+            &package,
+        )?;
         let image = image::image(build, &licences)?;
-        let image = write(format!("bridge-{VERSION}-{architecture}.image.tar"), &image)?;
+        let image = write(
+            format!("mqtt-bridge-{VERSION}-{architecture}.image.tar"),
+            &image,
+        )?;
         if args.trial && build.target.starts_with(std::env::consts::ARCH) {
             to_try = Some((package, image));
         }
@@ -144,24 +158,19 @@ pub(crate) fn run(args: &DistArgs) -> Result<()> {
     Ok(())
 }
 
-/// The targets of a release. Without the standard library for them, only this machine.
-fn available() -> Result<Vec<String>> {
-    let mut targets = Vec::new();
-    for target in TARGETS {
-        let mut rustc = Command::new("rustc");
-        let library = output(rustc.args(["--print=target-libdir", "--target", target]))?;
-        let is_there = Path::new(String::from_utf8(library.stdout)?.trim()).is_dir();
-        if is_there || output(Command::new("rustup").args(["target", "add", target])).is_ok() {
-            targets.push(target.to_owned());
-        } else {
-            println!("{target} is left out: `rustup target add {target}` does not work here");
-        }
+/// Installs the standard library for `target` if it is missing.
+fn provide_standard_library(target: &str) -> Result<()> {
+    let mut rustc = Command::new("rustc");
+    let library = output(rustc.args(["--print=target-libdir", "--target", target]))?;
+    if !Path::new(String::from_utf8(library.stdout)?.trim()).is_dir() {
+        let host = host()?;
+        output(Command::new("rustup").args(["target", "add", target])).with_context(|| {
+            format!(
+                "cannot build for {target}; `--target {host}` builds for machines like this one"
+            )
+        })?;
     }
-    if targets.is_empty() {
-        println!("the packages are only for machines like this one");
-        targets.push(host()?);
-    }
-    Ok(targets)
+    Ok(())
 }
 
 /// Builds the service for `target`, without symbols.
@@ -172,19 +181,25 @@ fn build(target: &str, report: &mut Report) -> Result<Build> {
     setup::provide(setup::BUILD, setup::Consent::Given)?;
     setup::provide(&[setup::PODMAN], setup::Consent::Given)?;
     let cpu = target.split('-').next().unwrap_or_default();
+    // The names of the cross compilers: `aarch64-linux-gnu-gcc`, but `arm-linux-gnueabihf-gcc`.
+    let (family, abi) = if cpu == "armv7" {
+        ("arm", "eabihf")
+    } else {
+        (cpu, "")
+    };
     let mut compiler = "cc".to_owned();
     if cpu != std::env::consts::ARCH {
-        compiler = format!("{cpu}-linux-gnu-gcc");
+        compiler = format!("{family}-linux-gnu{abi}-gcc");
         if find_program(&compiler).is_none() {
-            setup::install(&format!("gcc-{}-linux-gnu", cpu.replace('_', "-")))?;
+            setup::install(&format!("gcc-{}-linux-gnu{abi}", family.replace('_', "-")))?;
             setup::install(&format!("libc6-dev-{}-cross", debian_name(target)))?;
         }
         let linker = format!("CARGO_TARGET_{target}_LINKER");
         step = step.env(&linker.replace('-', "_").to_uppercase(), &compiler);
     }
-    if target.ends_with("-musl") {
+    if target.contains("-musl") {
         // OpenSSL and librdkafka need the headers of musl.
-        compiler = format!("{cpu}-linux-musl-gcc");
+        compiler = format!("{family}-linux-musl{abi}-gcc");
         if find_program(&compiler).is_none() {
             setup::install_for("musl-dev", debian_name(target))?;
         }
@@ -268,7 +283,7 @@ fn archive(build: &Build, documents: &Documents, licences: &str, name: &str) -> 
 /// Builds the static program of the packages for this machine, and returns its path.
 pub(crate) fn static_program() -> Result<PathBuf> {
     let target = format!("{}-unknown-linux-musl", std::env::consts::ARCH);
-    output(Command::new("rustup").args(["target", "add", &target]))?;
+    provide_standard_library(&target)?;
     Ok(build(&target, &mut Report::new(false))?.path)
 }
 

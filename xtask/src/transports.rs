@@ -139,7 +139,10 @@ async fn measure(program: &str, only: &[String]) -> Result<Vec<(&'static str, Pa
         let server = SeaweedFs::start().await;
         let url = format!("http://127.0.0.1:{}", server.port());
         let all = (0..MESSAGES).map(|_| RawPublish::new("out", &PAYLOAD[..]));
-        let (session, binding) = (SeaweedFs::session(&url), "batch: { max_messages: 20000 }");
+        let (session, binding) = (
+            SeaweedFs::session(&url),
+            "batch: { max_messages: 20000, linger: 200ms }",
+        );
         let bridge = drain_session(program, &session, binding, all.collect()).await;
         rows.push(("to S3", (bridge, plain("plain_s3", &url, "write")?)));
     }

@@ -41,7 +41,10 @@ pub(super) fn image(build: &Build, licences: &str) -> Result<Vec<u8>> {
     let result = output(
         podman()
             .args(options)
-            .args(["--arch", build.architecture()])
+            .arg(format!(
+                "--platform=linux/{}",
+                build.architecture().replace("armhf", "arm/v7")
+            ))
             .arg(format!("--build-context=files={}", files.display()))
             .arg("--file")
             .arg(root().join("Dockerfile"))

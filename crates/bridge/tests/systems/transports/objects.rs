@@ -161,13 +161,18 @@ async fn i07_messages_wait_in_the_queue_until_their_object_is_full_or_old() {
         serde_json::json!([])
     );
 
+    edit(&site, "1h", "1s").await;
+    site.until(|ledger| ledger.delivered == 250).await;
+
+    edit(&site, "linger: 1s", "linger: 1h").await;
+    site.publish(numbers(250..260)).await;
+    has_counts(&site, |ledger| ledger.queued == 10).await;
     site.bridge.sigterm();
     assert!(site.bridge.wait().await.success());
+    site.installation.edit(|text| text.replace("1h", "1s"));
     site.bridge.relaunch();
     site.subscribed().await;
-    has_counts(&site, |ledger| ledger.in_progress == 50).await;
-    edit(&site, "1h", "1s").await;
-    site.until(|ledger| ledger.delivered == 50).await;
+    site.until(|ledger| ledger.delivered == 10).await;
     let rows = SeaweedFs::read_folder(&folder).await;
     let payloads: Vec<_> = rows
         .iter()
@@ -175,7 +180,7 @@ async fn i07_messages_wait_in_the_queue_until_their_object_is_full_or_old() {
         .collect();
     assert_eq!(
         payloads,
-        (0..250).map(|n| n.to_string()).collect::<Vec<_>>()
+        (0..260).map(|n| n.to_string()).collect::<Vec<_>>()
     );
     let date = rows[0]["date"].as_str().unwrap();
     assert!(rows[0]["received"].as_str().unwrap().starts_with(date));

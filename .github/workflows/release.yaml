@@ -1,0 +1,78 @@
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  build:
+    runs-on: ubuntu-24.04
+    # Debian has the cross compilers, and trying the package needs namespaces.
+    container:
+      image: rust:1-bookworm
+      options: --privileged --init
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v4
+      - name: The tag names the version
+        run: grep --line-regexp "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: mdbook
+      - run: apt-get update && apt-get install --yes --no-install-recommends man-db mosquitto runc systemd-container
+      - run: cargo xtask dist --try
+      - run: mdbook build docs --dest-dir "$PWD/target/book"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: dist
+          path: target/dist
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: target/book
+
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+      packages: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+          path: dist
+      - name: Images and chart
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          registry=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}
+          image=$registry/mqtt-bridge:$version
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          for architecture in amd64 arm64 armhf; do
+            docker load --input "dist/mqtt-bridge-$version-$architecture.image.tar"
+            docker tag "mqtt-bridge:$version" "$image-$architecture"
+            docker push "$image-$architecture"
+          done
+          docker buildx imagetools create --tag "$image" "$image"-{amd64,arm64,armhf}
+          sed --in-place "s|^image: .*|image: $image|" config/helm/bridge/values.yaml
+          helm package config/helm/bridge --destination chart
+          helm push chart/*.tgz "oci://$registry/charts"
+      - name: Archives, packages, checksums and lists of components
+        run: |
+          sed --quiet "/^## ${GITHUB_REF_NAME#v} /,/^## /{/^## /!p}" CHANGELOG.md >notes.md
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md dist/*
+
+  book:
+    needs: publish
+    runs-on: ubuntu-24.04
+    permissions:
+      id-token: write
+      pages: write
+    environment: github-pages
+    steps:
+      - uses: actions/deploy-pages@v4
