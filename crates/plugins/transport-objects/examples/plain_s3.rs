@@ -39,10 +39,9 @@ async fn main() -> Result<(), AnyError> {
     let (payload, time, began) = ("1".repeat(256), "2026-03-01T14:03:07.120Z", Instant::now());
     for first in (0..count.parse::<u32>()?).step_by(20_000) {
         let mut lines = BufWriter::new(GzEncoder::new(Vec::new(), Compression::new(3)));
-        for number in first..first + 20_000 {
-            let id = blake3::hash(&number.to_le_bytes()).to_hex();
+        for _ in first..first + 20_000 {
             let line = serde_json::json!({
-                "id": format!("{first:020}{id:.16}"), "received": time, "time": time, "topic": "out",
+                "id": uuid::Uuid::now_v7().to_string(), "received": time, "time": time, "topic": "out",
                 "headers": [], "encoding": "utf8", "payload": payload,
             });
             serde_json::to_writer(&mut lines, &line)?;

@@ -2,8 +2,7 @@
 //! compressed with gzip. For the design see `docs/adr/0065-rabbitmq-nats-and-objects.md`.
 //!
 //! The messages of a batch stay in the queue until their object is stored. An object is written at
-//! once and is never changed. Its name has a digest of its content, so only the same bytes can
-//! replace it.
+//! once and is never changed. Each attempt has a new name, so no object replaces another.
 
 mod credentials;
 mod folder;

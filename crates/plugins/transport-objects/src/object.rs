@@ -12,15 +12,16 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use object_store::path::Path;
 use serde::Serialize;
+use uuid::Uuid;
 
 /// The placeholders that each line has as fields. They are the parameters of each binding.
 pub(crate) const FIELDS: [&str; 4] = ["id", "received", "time", "topic"];
-/// The length of the name of an object: an id, a digest and the extension.
-pub(crate) const NAME_BYTES: usize = 36 + 1 + 32 + ".jsonl.gz".len();
+/// The length of the name of an object: a UUID and the extension.
+pub(crate) const NAME_BYTES: usize = 36 + ".jsonl.gz".len();
 
 /// The messages of one batch.
 pub(crate) struct Object {
-    /// The id of the first message, so that names sort by time, and 128 bits of a digest.
+    /// A new UUID of version 7, so that names sort in the order of writing, and so in that of each key.
     pub(crate) name: String,
     pub(crate) content: Bytes,
 }
@@ -67,10 +68,8 @@ impl Object {
             lines.write_all(b"\n")?;
         }
         let content = lines.into_inner()?.finish()?;
-        let first = messages.first().and_then(|first| first.parameter("id"));
-        let digest = blake3::hash(&content).to_hex();
         Ok(Self {
-            name: format!("{}-{digest:.32}.jsonl.gz", first.unwrap_or_default()),
+            name: format!("{}.jsonl.gz", Uuid::now_v7()),
             content: content.into(),
         })
     }
@@ -140,9 +139,9 @@ mod tests {
     }
 
     #[test]
-    fn only_the_same_messages_get_the_same_name() {
-        assert_eq!(object(&[b"1", b"2"]).name, object(&[b"1", b"2"]).name);
-        assert_ne!(object(&[b"1", b"2"]).name, object(&[b"1"]).name);
+    fn i08_each_object_has_a_new_name_that_sorts_after_the_earlier_ones() {
+        let names: Vec<_> = (0..100).map(|_| object(&[b"1"]).name).collect();
+        assert!(names.is_sorted_by(|earlier, later| earlier < later));
     }
 
     #[test]
