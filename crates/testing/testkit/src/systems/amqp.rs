@@ -89,6 +89,8 @@ impl SystemUnderTest for RabbitmqServer {
     const REFUSAL: (&str, &str) = ("not_found", "NO_ROUTE");
     /// Each of the 12 cuts returns the unacknowledged messages to the queue.
     const UNACKNOWLEDGED: u64 = 12 * 20;
+    /// A consumer that connects early gets newer messages first. `pika` sees this too.
+    const KEEPS_ORDER_AFTER_KILL: bool = false;
 
     async fn start() -> Self {
         Self::start_with("", "").await

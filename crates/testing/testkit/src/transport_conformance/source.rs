@@ -62,13 +62,23 @@ impl<S: SystemUnderTest> SourceRun<S> {
     /// Resumes the bridge, and returns when its first message arrives.
     async fn let_it_flow(&mut self) {
         self.site.pause(false).await;
-        self.arrivals.push(
-            self.subscriber
-                .recv(TIMEOUT)
-                .await
-                .expect("a message")
-                .into(),
-        );
+        self.receive_one().await;
+    }
+
+    async fn receive_one(&mut self) {
+        let message = self.subscriber.recv(TIMEOUT).await;
+        self.arrivals.push(message.expect("a message").into());
+    }
+
+    /// Receives until each message has arrived, and sorts them.
+    async fn receive_in_any_order(&mut self) {
+        let number = |arrival: &ServerMessage| arrival.payload.parse::<u64>().unwrap();
+        for expected in 0..self.fed {
+            while !self.arrivals.iter().any(|it| number(it) == expected) {
+                self.receive_one().await;
+            }
+        }
+        self.arrivals.sort_by_key(number);
     }
 
     /// Receives until the last message has arrived.
@@ -79,12 +89,7 @@ impl<S: SystemUnderTest> SourceRun<S> {
             .last()
             .is_none_or(|arrival| arrival.payload != last)
         {
-            let message = self
-                .subscriber
-                .recv(TIMEOUT)
-                .await
-                .expect("the next message");
-            self.arrivals.push(message.into());
+            self.receive_one().await;
         }
     }
 
@@ -132,6 +137,9 @@ pub async fn i07_a_source_that_is_killed_loses_nothing<S: SystemUnderTest>(progr
     run.let_it_flow().await;
     run.system.kill().await;
     run.system.restart().await;
+    if !S::KEEPS_ORDER_AFTER_KILL {
+        run.receive_in_any_order().await;
+    }
     run.finish(S::UNACKNOWLEDGED).await;
 }
 
