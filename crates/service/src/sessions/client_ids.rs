@@ -38,6 +38,8 @@ struct RecorderInput {
     config: Arc<Config>,
     /// The changes that the record may not have yet: client ids, and whether they have subscriptions.
     unsaved: Vec<(RecordedClient, bool)>,
+    /// The clients that this replica has drained with `config`, each with the term of the lease.
+    drained: Vec<(RecordedClient, u64)>,
 }
 
 /// The session of a source at its broker.
@@ -67,6 +69,7 @@ impl ClientIdRecorder {
             input: watch::Sender::new(RecorderInput {
                 config: Arc::new(config.clone()),
                 unsaved: Vec::new(),
+                drained: Vec::new(),
             }),
             symptoms: watch::Sender::default(),
         }
@@ -76,6 +79,12 @@ impl ClientIdRecorder {
         self.input.send_modify(|input| {
             // One call to the store may have lasted for as long as the old file was in use.
             input.unsaved.extend(self.in_use(&input.config));
+            // A former lease holder may have saved a drained client late, when the store came back.
+            for (client, drained_in) in input.drained.drain(..) {
+                if term(self.permit.as_ref()) == Some(drained_in) {
+                    input.unsaved.push((client, false));
+                }
+            }
             input.config = config;
         });
     }
@@ -84,6 +93,9 @@ impl ClientIdRecorder {
     pub(crate) fn forget(&self, session: &Name) {
         self.input.send_modify(|input| {
             let client = RecordedClient::of(&input.config, session);
+            input
+                .drained
+                .extend(client.clone().zip(term(self.permit.as_ref())));
             input.unsaved.extend(client.map(|client| (client, false)));
         });
     }

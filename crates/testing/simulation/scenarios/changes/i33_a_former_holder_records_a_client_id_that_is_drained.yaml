@@ -1,0 +1,120 @@
+# The former holder recorded a client id after the new one had drained it, so it was reported as left behind.
+bindings: []
+changes: {"first":[{"filters":["t/a/x","t/b/y"],"receivers":["one"],"source":"in2"},{"filters":["t/+/+"],"receivers":["two"],"source":"in2"}],"max_in_flight":1,"overlap":"One"}
+ephemeral: false
+faults:
+- {"at":"8.931s","lasts":"2.842s","trouble":{"Refused":"east"}}
+- {"at":"8.989s","lasts":"43.336s","trouble":"LeaseAway"}
+- {"at":"10s","lasts":"2.565s","trouble":{"Change":{"by":"Reload","choice":1203,"cleans_up":false,"declared":true,"edit":"ClientId"}}}
+- {"at":"11.503s","lasts":"15.332s","trouble":{"Refused":"source"}}
+- {"at":"11.651s","lasts":"1.778s","trouble":{"Refused":"west"}}
+- {"at":"12.709s","lasts":"730ms","trouble":{"Change":{"by":"Reload","choice":747,"cleans_up":true,"declared":true,"edit":"Move"}}}
+has_steps: false
+links: {"source":{"bandwidth":null,"latency":"5ms"}}
+longest_sync: "10ms"
+mode: "Outbox"
+pair: true
+protocols:
+- "V5"
+- "V5"
+receive_maximum: 10
+seed: 2555234030
+segment_bytes: 16384
+shared: false
+source_limit: 100000
+source_protocol: "V5"
+spare: false
+unfenced: false
+messages:
+- "3.385s t/a/y|0; 4.855s t/a/x|1; 5.629s t/a/x|2; 5.858s t/a/y|3; 5.993s t/b/y retain|4; 6.7s t/b/x retain|5; 6.71s t/b/y retain|6; 7.214s t/b/x retain|7"
+- "7.297s t/a/y|8; 7.459s t/a/x|9; 7.834s t/b/x retain|10; 8.148s t/b/x retain|11; 8.387s t/b/y retain|12; 8.76s t/a/x|13; 8.834s t/b/x retain|14; 8.944s t/a/y|15"
+- "9.28s t/b/y retain|16; 9.363s t/a/y|17; 9.42s t/b/x retain|18; 9.497s t/a/y|19; 9.513s t/b/x retain|20; 9.517s t/a/y|21; 9.625s t/a/y|22; 9.657s t/b/y retain|23"
+- "9.758s t/a/y|24; 9.77s t/a/y|25; 9.853s t/b/y retain|26; 9.888s t/b/x retain|27; 9.89s t/b/y retain|28; 9.935s t/a/x|29; 9.942s t/b/x retain|30; 9.947s t/a/y|31"
+- "9.96s t/b/x retain|32; 9.971s t/a/y|33; 9.984s t/a/x|34; 9.984s t/a/y|35; 9.984s t/a/x|36; 9.984s t/a/y|37; 9.984s t/b/x retain|38; 9.984s t/a/y|39"
+- "9.984s t/b/x retain|40; 9.984s t/b/x retain|41; 9.984s t/a/x|42; 9.984s t/b/x retain|43; 9.984s t/a/x|44; 9.984s t/a/x|45; 9.984s t/b/y retain|46; 9.984s t/b/x retain|47"
+- "9.984s t/a/y|48; 9.984s t/a/x|49; 9.984s t/b/x retain|50; 9.984s t/b/y retain|51; 9.984s t/b/x retain|52; 9.984s t/a/x|53; 9.984s t/b/x retain|54; 9.984s t/a/y|55"
+- "9.984s t/a/x|56; 9.984s t/a/y|57; 9.984s t/a/y|58; 9.984s t/a/x|59; 9.984s t/b/y retain|60; 9.984s t/a/x|61; 9.984s t/b/y retain|62; 9.984s t/b/y retain|63"
+- "9.984s t/a/y|64; 9.984s t/b/x retain|65; 9.984s t/b/y retain|66; 9.984s t/a/x|67; 9.984s t/b/y retain|68; 9.984s t/b/x retain|69; 9.984s t/a/x|70; 9.984s t/a/x|71"
+- "9.984s t/b/y retain|72; 9.984s t/a/y|73; 9.984s t/b/y retain|74; 9.984s t/b/y retain|75; 9.984s t/a/y|76; 9.984s t/b/y retain|77; 9.984s t/a/y|78; 9.984s t/b/y retain|79"
+- "9.984s t/b/y retain|80; 9.984s t/b/y retain|81; 9.984s t/a/y|82; 9.984s t/b/x retain|83; 9.984s t/a/x|84; 9.984s t/a/x|85; 9.984s t/b/x retain|86; 9.984s t/a/y|87"
+- "9.984s t/b/x retain|88; 9.984s t/a/y|89; 9.984s t/a/x|90; 9.984s t/a/x|91; 9.984s t/b/y retain|92; 9.984s t/b/y retain|93; 9.984s t/b/x retain|94; 9.984s t/a/y|95"
+- "9.984s t/b/y retain|96; 9.984s t/a/x|97; 9.984s t/a/x|98; 9.984s t/b/x retain|99; 9.984s t/a/y|100; 9.984s t/b/x retain|101; 9.984s t/b/x retain|102; 9.984s t/a/x|103"
+- "9.984s t/a/x|104; 9.984s t/b/y retain|105; 9.984s t/b/y retain|106; 9.984s t/a/y|107; 9.984s t/b/y retain|108; 9.984s t/a/x|109; 9.984s t/b/y retain|110; 9.984s t/a/x|111"
+- "9.984s t/b/x retain|112; 9.984s t/a/y|113; 9.984s t/a/y|114; 9.984s t/b/x retain|115; 9.984s t/a/x|116; 9.984s t/b/x retain|117; 9.984s t/b/y retain|118; 9.984s t/a/x|119"
+- "9.984s t/a/x|120; 9.984s t/b/x retain|121; 9.984s t/a/x|122; 9.984s t/a/x|123; 9.984s t/a/x|124; 9.984s t/b/x retain|125; 9.984s t/b/y retain|126; 9.984s t/a/x|127"
+- "9.984s t/a/x|128; 9.984s t/b/x retain|129; 9.984s t/b/y retain|130; 9.984s t/b/x retain|131; 9.984s t/a/x|132; 9.984s t/b/y retain|133; 9.984s t/b/y retain|134; 9.984s t/b/x retain|135"
+- "9.984s t/b/y retain|136; 9.984s t/a/x|137; 9.984s t/b/y retain|138; 9.984s t/b/x retain|139; 9.984s t/b/y retain|140; 9.984s t/b/y retain|141; 9.984s t/a/y|142; 9.984s t/b/x retain|143"
+- "9.984s t/a/y|144; 9.984s t/a/y|145; 9.984s t/a/y|146; 9.984s t/a/y|147; 9.984s t/a/y|148; 9.984s t/a/x|149; 9.984s t/a/y|150; 9.984s t/b/x retain|151"
+- "9.984s t/b/y retain|152; 9.984s t/a/x|153; 9.984s t/a/x|154; 9.984s t/b/y retain|155; 9.984s t/b/y retain|156; 9.984s t/a/x|157; 9.984s t/a/x|158; 9.984s t/a/x|159"
+- "9.984s t/b/x retain|160; 9.984s t/b/x retain|161; 9.984s t/b/y retain|162; 9.984s t/a/y|163; 9.984s t/b/x retain|164; 9.984s t/a/x|165; 9.984s t/b/x retain|166; 9.984s t/a/y|167"
+- "9.984s t/b/y retain|168; 9.984s t/b/x retain|169; 9.984s t/b/y retain|170; 9.984s t/b/y retain|171; 9.984s t/a/y|172; 9.984s t/b/x retain|173; 9.984s t/a/y|174; 9.984s t/b/x retain|175"
+- "9.984s t/b/y retain|176; 9.984s t/b/y retain|177; 9.984s t/a/x|178; 9.984s t/b/y retain|179; 9.984s t/b/x retain|180; 9.984s t/b/y retain|181; 9.984s t/a/y|182; 9.984s t/b/x retain|183"
+- "9.986s t/b/x retain|184; 9.987s t/a/y|185; 9.991s t/a/y|186; 9.993s t/b/y retain|187; 9.994s t/a/x|188; 9.994s t/a/x|189; 9.994s t/b/y retain|190; 9.995s t/b/y retain|191"
+- "9.996s t/b/x retain|192; 9.997s t/a/x|193; 9.998s t/b/y retain|194; 9.999s t/a/y|195; 10.008s t/a/y|196; 10.01s t/b/x retain|197; 10.013s t/b/y retain|198; 10.013s t/b/y retain|199"
+- "10.014s t/b/x retain|200; 10.016s t/a/y|201; 10.025s t/b/y retain|202; 10.029s t/a/y|203; 10.036s t/b/y retain|204; 10.071s t/a/y|205; 10.073s t/b/y retain|206; 10.12s t/a/x|207"
+- "10.141s t/a/x|208; 10.159s t/a/y|209; 10.246s t/b/y retain|210; 10.315s t/b/x retain|211; 10.37s t/b/y retain|212; 10.399s t/a/y|213; 10.466s t/a/y|214; 10.534s t/b/x retain|215"
+- "10.74s t/b/x retain|216; 10.902s t/a/y|217; 11.095s t/a/x|218; 11.257s t/a/y|219; 11.263s t/a/x|220; 11.451s t/a/y|221; 11.475s t/b/y retain|222; 11.606s t/b/y retain|223"
+- "11.626s t/b/y retain|224; 11.645s t/b/x retain|225; 11.648s t/b/y retain|226; 11.668s t/a/y|227; 11.945s t/a/y|228; 12.062s t/b/x retain|229; 12.156s t/a/x|230; 12.304s t/b/y retain|231"
+- "12.376s t/a/x|232; 12.392s t/a/x|233; 12.428s t/b/x retain|234; 12.432s t/b/y retain|235; 12.448s t/b/x retain|236; 12.453s t/a/x|237; 12.471s t/b/y retain|238; 12.482s t/b/x retain|239"
+- "12.485s t/a/x|240; 12.492s t/a/x|241; 12.496s t/a/y|242; 12.507s t/b/x retain|243; 12.528s t/a/x|244; 12.535s t/b/x retain|245; 12.535s t/b/y retain|246; 12.535s t/b/y retain|247"
+- "12.543s t/a/y|248; 12.547s t/a/y|249; 12.549s t/b/x retain|250; 12.553s t/a/x|251; 12.554s t/b/x retain|252; 12.554s t/a/x|253; 12.563s t/b/x retain|254; 12.564s t/b/y retain|255"
+- "12.564s t/b/y retain|256; 12.565s t/b/x retain|257; 12.565s t/b/x retain|258; 12.565s t/a/x|259; 12.565s t/a/x|260; 12.565s t/a/y|261; 12.565s t/b/y retain|262; 12.565s t/b/y retain|263"
+- "12.565s t/b/x retain|264; 12.565s t/a/y|265; 12.565s t/b/y retain|266; 12.565s t/a/y|267; 12.565s t/b/x retain|268; 12.565s t/b/x retain|269; 12.565s t/b/y retain|270; 12.565s t/b/x retain|271"
+- "12.565s t/a/x|272; 12.565s t/a/y|273; 12.565s t/b/y retain|274; 12.565s t/a/y|275; 12.565s t/b/y retain|276; 12.565s t/b/y retain|277; 12.565s t/a/x|278; 12.565s t/a/x|279"
+- "12.565s t/b/x retain|280; 12.565s t/a/x|281; 12.565s t/a/y|282; 12.565s t/b/x retain|283; 12.565s t/a/y|284; 12.565s t/a/y|285; 12.565s t/a/x|286; 12.565s t/b/y retain|287"
+- "12.565s t/b/x retain|288; 12.565s t/b/x retain|289; 12.565s t/a/y|290; 12.565s t/b/x retain|291; 12.565s t/a/x|292; 12.565s t/a/y|293; 12.565s t/b/x retain|294; 12.565s t/a/x|295"
+- "12.565s t/b/x retain|296; 12.565s t/a/x|297; 12.565s t/a/x|298; 12.565s t/b/x retain|299; 12.565s t/b/x retain|300; 12.565s t/a/x|301; 12.565s t/b/x retain|302; 12.565s t/a/x|303"
+- "12.565s t/b/x retain|304; 12.565s t/a/x|305; 12.565s t/a/x|306; 12.565s t/a/y|307; 12.565s t/a/y|308; 12.565s t/b/y retain|309; 12.565s t/a/x|310; 12.565s t/a/x|311"
+- "12.565s t/b/y retain|312; 12.565s t/a/x|313; 12.565s t/a/x|314; 12.565s t/b/y retain|315; 12.565s t/b/x retain|316; 12.565s t/b/y retain|317; 12.565s t/a/x|318; 12.565s t/a/y|319"
+- "12.565s t/b/x retain|320; 12.565s t/b/y retain|321; 12.565s t/a/y|322; 12.565s t/b/y retain|323; 12.565s t/a/x|324; 12.565s t/b/x retain|325; 12.565s t/b/y retain|326; 12.565s t/a/x|327"
+- "12.565s t/a/x|328; 12.565s t/b/y retain|329; 12.565s t/a/y|330; 12.565s t/a/y|331; 12.565s t/b/y retain|332; 12.565s t/b/x retain|333; 12.565s t/a/x|334; 12.565s t/b/y retain|335"
+- "12.565s t/b/x retain|336; 12.565s t/b/y retain|337; 12.565s t/a/x|338; 12.565s t/a/y|339; 12.565s t/a/y|340; 12.565s t/b/x retain|341; 12.565s t/b/y retain|342; 12.565s t/a/x|343"
+- "12.565s t/b/y retain|344; 12.565s t/b/x retain|345; 12.565s t/b/x retain|346; 12.565s t/a/x|347; 12.565s t/a/x|348; 12.565s t/b/x retain|349; 12.565s t/a/y|350; 12.565s t/a/x|351"
+- "12.565s t/a/x|352; 12.565s t/b/x retain|353; 12.565s t/b/x retain|354; 12.565s t/b/y retain|355; 12.565s t/a/y|356; 12.565s t/a/x|357; 12.565s t/a/y|358; 12.565s t/b/y retain|359"
+- "12.565s t/a/y|360; 12.565s t/a/x|361; 12.565s t/b/x retain|362; 12.565s t/a/y|363; 12.565s t/b/x retain|364; 12.565s t/a/x|365; 12.565s t/a/y|366; 12.565s t/b/y retain|367"
+- "12.565s t/b/y retain|368; 12.565s t/b/x retain|369; 12.565s t/a/x|370; 12.565s t/b/x retain|371; 12.565s t/a/x|372; 12.565s t/a/y|373; 12.565s t/a/x|374; 12.565s t/b/x retain|375"
+- "12.565s t/a/y|376; 12.565s t/b/y retain|377; 12.565s t/a/x|378; 12.565s t/b/x retain|379; 12.565s t/a/y|380; 12.565s t/b/x retain|381; 12.565s t/a/x|382; 12.565s t/a/x|383"
+- "12.565s t/a/y|384; 12.565s t/a/y|385; 12.565s t/a/x|386; 12.565s t/a/x|387; 12.565s t/a/x|388; 12.565s t/a/x|389; 12.565s t/b/y retain|390; 12.565s t/a/x|391"
+- "12.565s t/b/x retain|392; 12.565s t/a/x|393; 12.565s t/a/y|394; 12.565s t/a/x|395; 12.565s t/a/x|396; 12.565s t/a/x|397; 12.565s t/a/y|398; 12.565s t/b/y retain|399"
+- "12.565s t/b/x retain|400; 12.565s t/a/y|401; 12.565s t/a/y|402; 12.565s t/b/y retain|403; 12.565s t/b/y retain|404; 12.565s t/a/y|405; 12.565s t/a/x|406; 12.587s t/b/x retain|407"
+- "12.591s t/a/x|408; 12.594s t/b/x retain|409; 12.608s t/a/y|410; 12.613s t/a/y|411; 12.614s t/a/x|412; 12.618s t/b/y retain|413; 12.619s t/a/x|414; 12.636s t/b/x retain|415"
+- "12.655s t/b/y retain|416; 12.667s t/a/x|417; 12.668s t/a/y|418; 12.671s t/a/x|419; 12.672s t/b/x retain|420; 12.675s t/b/y retain|421; 12.683s t/a/x|422; 12.683s t/b/x retain|423"
+- "12.685s t/b/y retain|424; 12.685s t/a/x|425; 12.685s t/a/x|426; 12.685s t/b/y retain|427; 12.685s t/b/y retain|428; 12.685s t/b/x retain|429; 12.685s t/a/y|430; 12.685s t/a/y|431"
+- "12.685s t/a/x|432; 12.685s t/a/x|433; 12.685s t/b/x retain|434; 12.685s t/b/x retain|435; 12.685s t/a/y|436; 12.685s t/b/y retain|437; 12.685s t/a/x|438; 12.685s t/b/x retain|439"
+- "12.685s t/b/x retain|440; 12.685s t/b/y retain|441; 12.685s t/a/x|442; 12.685s t/b/y retain|443; 12.685s t/a/x|444; 12.685s t/b/y retain|445; 12.685s t/a/x|446; 12.685s t/b/y retain|447"
+- "12.685s t/a/x|448; 12.685s t/a/x|449; 12.685s t/a/x|450; 12.685s t/a/y|451; 12.685s t/a/y|452; 12.685s t/b/y retain|453; 12.685s t/b/x retain|454; 12.685s t/b/x retain|455"
+- "12.685s t/b/y retain|456; 12.685s t/b/x retain|457; 12.685s t/a/y|458; 12.685s t/a/y|459; 12.685s t/b/x retain|460; 12.685s t/a/x|461; 12.685s t/a/y|462; 12.685s t/b/y retain|463"
+- "12.685s t/a/y|464; 12.685s t/b/x retain|465; 12.685s t/a/y|466; 12.685s t/b/y retain|467; 12.685s t/b/x retain|468; 12.685s t/b/y retain|469; 12.685s t/a/y|470; 12.685s t/b/y retain|471"
+- "12.685s t/a/x|472; 12.685s t/a/x|473; 12.685s t/a/y|474; 12.685s t/a/x|475; 12.685s t/a/y|476; 12.685s t/a/x|477; 12.685s t/b/y retain|478; 12.685s t/a/x|479"
+- "12.685s t/a/y|480; 12.685s t/b/y retain|481; 12.685s t/b/y retain|482; 12.685s t/b/y retain|483; 12.685s t/b/y retain|484; 12.685s t/b/y retain|485; 12.685s t/a/x|486; 12.685s t/b/y retain|487"
+- "12.685s t/a/x|488; 12.685s t/a/x|489; 12.685s t/b/y retain|490; 12.685s t/a/y|491; 12.685s t/b/x|492; 12.685s t/b/y retain|493; 12.685s t/b/y retain|494; 12.685s t/a/x|495"
+- "12.685s t/b/x|496; 12.685s t/b/x|497; 12.685s t/a/y|498; 12.685s t/b/x|499; 12.685s t/b/x|500; 12.685s t/b/x|501; 12.685s t/b/x|502; 12.685s t/a/x|503"
+- "12.685s t/a/x|504; 12.685s t/b/x|505; 12.685s t/a/x|506; 12.685s t/b/x|507; 12.685s t/a/y|508; 12.685s t/b/x|509; 12.685s t/b/y retain|510; 12.685s t/b/x|511"
+- "12.685s t/b/x|512; 12.685s t/b/y retain|513; 12.685s t/a/y|514; 12.685s t/b/y retain|515; 12.685s t/a/x|516; 12.685s t/a/x|517; 12.685s t/a/y|518; 12.685s t/a/y|519"
+- "12.685s t/b/x|520; 12.685s t/a/x|521; 12.685s t/a/x|522; 12.685s t/a/x|523; 12.685s t/b/y retain|524; 12.685s t/a/y|525; 12.685s t/b/x|526; 12.685s t/a/y|527"
+- "12.685s t/b/x|528; 12.685s t/b/y retain|529; 12.685s t/a/y|530; 12.685s t/b/x|531; 12.685s t/a/y|532; 12.685s t/a/x|533; 12.685s t/a/x|534; 12.685s t/a/y|535"
+- "12.685s t/a/y|536; 12.685s t/a/x|537; 12.685s t/a/x|538; 12.685s t/a/x|539; 12.685s t/b/y retain|540; 12.685s t/b/x|541; 12.685s t/a/y|542; 12.685s t/b/y retain|543"
+- "12.685s t/b/x|544; 12.685s t/b/x|545; 12.685s t/a/y|546; 12.685s t/b/y retain|547; 12.685s t/b/y retain|548; 12.685s t/b/y retain|549; 12.685s t/a/y|550; 12.685s t/a/x|551"
+- "12.685s t/a/x|552; 12.685s t/b/x|553; 12.685s t/a/y|554; 12.685s t/a/x|555; 12.685s t/b/y retain|556; 12.685s t/a/y|557; 12.685s t/b/x|558; 12.685s t/a/x|559"
+- "12.685s t/a/x|560; 12.685s t/a/y|561; 12.685s t/b/y retain|562; 12.685s t/a/x|563; 12.685s t/b/x|564; 12.685s t/a/x|565; 12.685s t/a/y|566; 12.685s t/a/x|567"
+- "12.685s t/a/x|568; 12.685s t/b/x|569; 12.685s t/b/y retain|570; 12.685s t/a/x|571; 12.685s t/a/y|572; 12.685s t/a/x|573; 12.704s t/b/x|574; 12.706s t/a/x|575"
+- "12.707s t/a/x|576; 12.708s t/b/y retain|577; 12.71s t/b/y retain|578; 12.723s t/a/x|579; 12.724s t/b/y retain|580; 12.733s t/b/x|581; 12.733s t/a/x|582; 12.736s t/b/y retain|583"
+- "12.737s t/b/y retain|584; 12.737s t/b/x|585; 12.751s t/a/x|586; 12.753s t/a/y|587; 12.758s t/a/x|588; 12.764s t/a/x|589; 12.797s t/a/x|590; 12.829s t/a/x|591"
+- "12.837s t/a/x|592; 12.845s t/a/x|593; 12.861s t/a/x|594; 12.898s t/a/x|595; 12.93s t/b/y retain|596; 12.95s t/b/x|597; 12.953s t/b/x|598; 13.004s t/b/y retain|599"
+- "13.049s t/a/x|600; 13.073s t/b/y retain|601; 13.086s t/b/x|602; 13.098s t/a/y|603; 13.157s t/a/y|604; 13.161s t/b/x|605; 13.173s t/a/y|606; 13.218s t/b/y retain|607"
+- "13.244s t/a/x|608; 13.3s t/b/y retain|609; 13.307s t/b/y retain|610; 13.308s t/b/x|611; 13.313s t/b/x|612; 13.342s t/b/y retain|613; 13.342s t/a/y|614; 13.342s t/b/x|615"
+- "13.342s t/a/x|616; 13.342s t/a/x|617; 13.342s t/b/x|618; 13.342s t/a/y|619; 13.342s t/b/y retain|620; 13.342s t/a/x|621; 13.342s t/b/y retain|622; 13.342s t/b/y retain|623"
+- "13.342s t/b/y retain|624; 13.342s t/a/y|625; 13.342s t/b/x|626; 13.342s t/a/x|627; 13.342s t/a/x|628; 13.342s t/b/x|629; 13.342s t/b/x|630; 13.342s t/b/y retain|631"
+- "13.342s t/a/y|632; 13.342s t/b/x|633; 13.342s t/a/x|634; 13.342s t/b/y retain|635; 13.342s t/a/y|636; 13.342s t/a/y|637; 13.342s t/b/y retain|638; 13.342s t/a/x|639"
+- "13.342s t/b/x|640; 13.342s t/a/x|641; 13.342s t/b/x|642; 13.342s t/a/x|643; 13.342s t/a/y|644; 13.342s t/b/y retain|645; 13.342s t/a/x|646; 13.342s t/b/x|647"
+- "13.342s t/b/x|648; 13.342s t/b/x|649; 13.342s t/a/y|650; 13.342s t/a/y|651; 13.342s t/b/y retain|652; 13.344s t/a/x|653; 13.345s t/a/x|654; 13.397s t/a/y|655"
+- "13.398s t/b/x|656; 13.408s t/a/y|657; 13.41s t/a/y|658; 13.42s t/a/y|659; 13.427s t/a/y|660; 13.428s t/b/y retain|661; 13.43s t/a/y|662; 13.432s t/a/x|663"
+- "13.433s t/b/y retain|664; 13.433s t/b/x|665; 13.434s t/b/x|666; 13.434s t/b/y retain|667; 13.436s t/a/x|668; 13.437s t/b/y retain|669; 13.438s t/b/y retain|670; 13.438s t/b/x|671"
+- "13.448s t/a/x|672; 13.451s t/a/x|673; 13.454s t/b/x|674; 13.455s t/a/x|675; 13.455s t/a/x|676; 13.46s t/a/x|677; 13.462s t/b/y retain|678; 13.466s t/a/y|679"
+- "13.486s t/b/y retain|680; 13.506s t/b/y retain|681; 13.54s t/b/y retain|682; 13.601s t/b/y retain|683; 13.64s t/a/x|684; 13.759s t/a/x|685; 13.851s t/a/x|686; 13.907s t/b/x|687"
+- "13.926s t/a/x|688; 14.031s t/a/x|689; 14.179s t/a/x|690; 14.185s t/a/x|691; 14.395s t/b/x|692; 14.542s t/b/y retain|693; 14.746s t/a/y|694; 14.766s t/a/x|695"
+- "14.801s t/b/x|696; 14.822s t/b/x|697; 14.855s t/a/x|698; 14.941s t/a/y|699; 15.056s t/b/y retain|700; 15.06s t/b/y retain|701; 15.091s t/b/y retain|702; 15.498s t/a/x|703"
+- "15.645s t/b/y retain|704; 15.967s t/b/y retain|705; 16.415s t/b/y retain|706; 17.026s t/b/x|707; 17.966s t/a/x|708; 18.319s t/a/x|709; 18.4s t/b/x|710; 18.997s t/a/y|711"
+- "19.11s t/b/x|712; 19.507s t/b/y retain|713; 19.618s t/a/y|714; 19.885s t/a/x|715; 20.277s t/b/x|716; 21.659s t/b/x|717; 23.017s t/a/x|718; 24.789s t/a/y|719"
+- "29.552s t/b/y retain|720; 31.32s t/a/y|721; 32.235s t/b/x|722; 33.016s t/a/x|723; 33.052s t/a/y|724; 35.713s t/a/x|725; 35.841s t/a/y|726; 36.907s t/b/y retain|727"
+- "40.215s t/b/y retain|728; 41.018s t/a/y|729"
