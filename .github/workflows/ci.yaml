@@ -28,3 +28,12 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: .ci/run
+
+  # The tests with servers need Linux. These cover the journal with its syncs, and the demo runs the whole program.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - run: cargo test --locked --lib -p bridge-core -p bridge-files -p bridge-mqtt -p bridge-queue -p bridge-runtime -p bridge-trail
+      - run: cargo run --locked -- demo

@@ -95,7 +95,7 @@ pub struct ReloadSettings {
     #[schemars(extend("default" = true))]
     pub watch: bool,
     /// How long a file that was written in place has to stay the same before the bridge applies it by
-    /// itself, because half a file can be valid; a renamed file or a swapped link never waits.
+    /// itself, because half a file can be valid; on Linux, a renamed file or a swapped link never waits.
     #[schemars(transform = duration("0s", "1h"), extend("default" = "60s"))]
     pub debounce: Duration,
 }

@@ -7,6 +7,7 @@
 //!
 //! A file that is written in place may be incomplete, so the watcher lets it wait for `reload.debounce`.
 
+#[cfg(target_os = "linux")]
 mod creation;
 
 use std::fs;
@@ -24,7 +25,6 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
-use self::creation::CreationWatch;
 use crate::config::{Config, ReloadSettings};
 use crate::registry::Registry;
 use crate::telemetry::metrics::Samples;
@@ -297,7 +297,8 @@ impl ConfigFile {
     /// Asks for a reload whenever a watched file has changed. Never ends. The file must be the same
     /// in two checks in a row, so that a file that is still being written is not read.
     pub(crate) async fn watch(self) {
-        let mut creations = CreationWatch::new(&self.path);
+        #[cfg(target_os = "linux")]
+        let mut creations = creation::CreationWatch::new(&self.path);
         let (mut before, mut due) = (self.content().clone(), Instant::now());
         loop {
             sleep(POLL_INTERVAL).await;
@@ -318,10 +319,14 @@ impl ConfigFile {
             let before = before.replace(now.clone());
             let has_new_inode =
                 now.inode.is_some() && before.as_ref().is_none_or(|it| it.inode != now.inode);
-            let was_created = creations.as_mut().is_some_and(|it| it.poll(has_new_inode));
+            // Without a watch, every new file may still be incomplete.
+            let may_be_created = true;
+            #[cfg(target_os = "linux")]
+            let may_be_created =
+                (creations.as_mut()).map_or(may_be_created, |it| it.poll(has_new_inode));
             if before.as_ref() != Some(&now) {
                 let is_in_place =
-                    is_changed && now.inode.is_some() && (was_created || !has_new_inode);
+                    is_changed && now.inode.is_some() && (may_be_created || !has_new_inode);
                 let wait = watched.filter(|_| is_in_place).map(|it| it.debounce);
                 due = Instant::now() + wait.unwrap_or_default();
                 self.lock().waits_until = wait.map(|it| SystemClock::new().wall().after(it));

@@ -18,7 +18,7 @@ pub(super) struct CreationWatch {
 }
 
 impl CreationWatch {
-    /// `None` if the system cannot watch the folder. Then each new inode counts as a renamed file.
+    /// `None` if the system cannot watch the folder.
     pub(super) fn new(path: &Path) -> Option<Self> {
         let path = path.canonicalize().ok()?;
         let events = inotify::init(CreateFlags::NONBLOCK | CreateFlags::CLOEXEC).ok()?;
