@@ -394,6 +394,33 @@ fn no_name_and_no_value_can_break_a_line_for_influxdb() {
 }
 
 #[test]
+fn readings_that_arrive_in_one_millisecond_stay_separate_points_in_their_order() {
+    gives(
+        "influx_line: { measurement: m }",
+        &[
+            r#"payload: '{"a": 1}'"#,
+            r#"payload: '{"a": 2}'"#,
+            r#"payload: '{"b": 3}'"#,
+            r#"payload: '{"a": 4}'"#,
+            r#"payload: '{"a": 5}', after: 1ms"#,
+        ],
+        &[
+            "m a=1 1767225600000000000",
+            "m a=2 1767225600000000001",
+            "m b=3 1767225600000000000",
+            "m a=4 1767225600000000002",
+            "m a=5 1767225600001000000",
+        ],
+    );
+    // With its own time, a repeated reading is the same point.
+    gives(
+        "time: .t, influx_line: { measurement: m }",
+        &[r#"payload: '{"t": 1767225600}'"#; 2],
+        &["m t=1767225600 1767225600000000000"; 2],
+    );
+}
+
+#[test]
 fn check_refuses_a_durable_step_where_its_state_would_have_no_single_owner() {
     let recipe = include_str!("../../../../config/averages.yaml");
     for (right, wrong, words) in [

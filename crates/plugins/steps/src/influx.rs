@@ -67,7 +67,8 @@ impl InfluxLine {
         })
     }
 
-    fn line(&self, input: &StepInput<'_>) -> Result<Vec<u8>, Failure> {
+    /// The line without its time, and the series with the names of its fields.
+    fn point(&self, input: &StepInput<'_>) -> Result<(Vec<u8>, Vec<u8>), Failure> {
         let mut line = self.measurement.clone();
         if let Some(tags) = &self.tags {
             for (name, value) in pairs("tags", tags, input)? {
@@ -81,8 +82,9 @@ impl InfluxLine {
                 }
             }
         }
-        let mut separator = b' ';
+        let (mut separator, mut series) = (b' ', line.clone());
         for (name, value) in pairs("fields", &self.fields, input)? {
+            series.extend(name.iter().chain(b"\n"));
             push_name(std::mem::replace(&mut separator, b','), &name, &mut line)?;
             if self.integers.iter().any(|it| it.as_bytes() == name) {
                 let exact = String::from_utf8_lossy(&json::to_vec(&value))
@@ -121,18 +123,39 @@ impl InfluxLine {
         if separator == b' ' {
             return Err(Failure::Influx("the point has no field"));
         }
-        let time = u128::from(input.time().as_millis()) * 1_000_000
-            / u128::from(self.precision.nanoseconds());
-        line.extend(format!(" {time}").bytes());
         (line.len() <= MAX_BYTES)
-            .then_some(line)
+            .then_some((line, series))
             .ok_or(Failure::OutputTooLarge)
+    }
+
+    /// The time of the point, in the unit `precision`.
+    ///
+    /// InfluxDB keeps one value for a series, field and time, and a backlog arrives with many readings
+    /// in each millisecond. So times of arrival count up within their millisecond.
+    fn time(&self, input: &StepInput<'_>, series: &[u8], state: &mut dyn StepState) -> u128 {
+        const MILLISECOND: u128 = 1_000_000;
+        let unit = u128::from(self.precision.nanoseconds());
+        let time = u128::from(input.time().as_millis()) * MILLISECOND / unit;
+        if input.payload.own_time().is_some() || unit >= MILLISECOND {
+            return time;
+        }
+        let next = (state.recall(series))
+            .and_then(|last| Some(u128::from_le_bytes(*last.value.first_chunk()?) + 1))
+            .filter(|next| (time..time + MILLISECOND / unit).contains(next));
+        let time = next.unwrap_or(time);
+        state.remember(series, time.to_le_bytes().to_vec().into());
+        time
     }
 }
 
 impl Step for InfluxLine {
-    fn apply(&self, input: &StepInput<'_>, _: &mut dyn StepState) -> Result<StepOutput, StepError> {
-        let line = guard::run(input, || self.line(input))?;
+    fn apply(
+        &self,
+        input: &StepInput<'_>,
+        state: &mut dyn StepState,
+    ) -> Result<StepOutput, StepError> {
+        let (mut line, series) = guard::run(input, || self.point(input))?;
+        line.extend(format!(" {}", self.time(input, &series, state)).bytes());
         Ok(StepOutput::Replace(vec![Payload::new(
             line.into_boxed_slice(),
         )]))
