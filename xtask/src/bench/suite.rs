@@ -1,5 +1,5 @@
 //! The measurements of the book: routes, fan-out, payload size and latency, and the real brokers.
-//! It writes their tables and a chart into the chapter.
+//! It writes their tables into the chapter.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -15,7 +15,6 @@ use super::stats::{Spread, grouped};
 use crate::step::root;
 
 const CHAPTER: &str = "docs/src/benchmarks.md";
-const CHART: &str = "images/benchmarks.svg";
 /// The text between these lines of the chapter is replaced.
 const BEGIN: &str = "<!-- `cargo xtask bench suite` writes the text from here -->\n";
 const END: &str = "<!-- to here -->\n";
@@ -52,8 +51,7 @@ pub(super) fn write_into_book(reports: &[Report]) -> Result<()> {
     let chapter = root().join(CHAPTER);
     let before = fs::read_to_string(&chapter).with_context(|| format!("cannot read {CHAPTER}"))?;
     fs::write(&chapter, replaced(&before, &tables(&results))?)?;
-    fs::write(root().join("docs/src").join(CHART), chart(&results))?;
-    eprintln!("wrote {CHAPTER} and its {CHART}");
+    eprintln!("wrote {CHAPTER}");
     Ok(())
 }
 
@@ -82,8 +80,7 @@ fn tables(results: &Results<'_>) -> String {
     let all = rows.iter().flat_map(|(.., rounds)| *rounds);
     let elsewhere = Spread::of(all.map(|figures| figures.elsewhere));
     let mut text = format!(
-        "![CPU time and messages per second of each load]({CHART})\n\n\
-         The machine: {}. Other programs used {} % of the CPUs. The figures are the medians of {} rounds.\n\n\
+        "The machine: {}. Other programs used {} % of the CPUs. The figures are the medians of {} rounds.\n\n\
          | load | contender | messages/s | CPU µs/message | p50 ms | p99 ms | start, CPU ms | memory MiB |\n\
          |---|---|--:|--:|--:|--:|--:|--:|\n",
         machine(),
@@ -134,70 +131,13 @@ fn tables(results: &Results<'_>) -> String {
     text
 }
 
-/// Two panels of bars: CPU time and messages per second. Each load has its own scale.
-fn chart(results: &Results<'_>) -> String {
-    /// A title, its position, the decimals of its values, and how to get a value.
-    type Panel = (&'static str, f64, usize, fn(&Figures) -> f64);
-    const PANELS: [Panel; 2] = [
-        ("CPU µs/message", 250.0, 2, |f| f.cpu),
-        ("messages/s", 540.0, 0, |f| f.rate),
-    ];
-    const LINE: usize = 18;
-    const LONGEST_BAR: f64 = 210.0;
-    let (mut body, mut y) = (String::new(), 0);
-    for &(load, report) in results {
-        y += LINE + 10;
-        let _ = writeln!(
-            body,
-            r#"<text x="10" y="{y}" font-weight="bold">{load}</text>"#
-        );
-        for (title, x, ..) in PANELS {
-            let _ = writeln!(
-                body,
-                r##"<text x="{x}" y="{y}" fill="#555">{title}</text>"##
-            );
-        }
-        let rows = rows(&[(load, report)]);
-        for (_, entrant, rounds) in &rows {
-            y += LINE;
-            let name = entrant
-                .to_string()
-                .replace('&', "&amp;")
-                .replace('<', "&lt;");
-            let _ = writeln!(body, r#"<text x="20" y="{y}">{name}</text>"#);
-            let color = match (&entrant.build, entrant.contender.is_ours()) {
-                (None, true) => "#1f6fb5",
-                (Some(_), _) => "#e0a040",
-                (None, false) => "#999",
-            };
-            for (_, x, precision, read) in PANELS {
-                let all = rows.iter().map(|(.., rounds)| median(rounds, read));
-                let value = median(rounds, read);
-                let width = LONGEST_BAR * value / all.fold(f64::MIN_POSITIVE, f64::max);
-                let _ = writeln!(
-                    body,
-                    r#"<rect x="{x}" y="{}" width="{width:.1}" height="13" fill="{color}"/><text x="{:.1}" y="{y}">{}</text>"#,
-                    y - 11,
-                    x + width + 5.0,
-                    grouped(value, precision),
-                );
-            }
-        }
-    }
-    format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 830 {}\" font-family=\"sans-serif\" font-size=\"12\">\n\
-         <rect width=\"100%\" height=\"100%\" fill=\"white\"/>\n{body}</svg>\n",
-        y + LINE
-    )
-}
-
 #[cfg(test)]
 mod tests {
     use super::super::contender::OtherBuild;
     use super::*;
 
     #[test]
-    fn the_tables_have_the_ratios_and_the_chart_a_bar_for_each_figure() {
+    fn the_tables_have_the_ratios() {
         let old = [OtherBuild {
             name: "old".to_owned(),
             program: "/old".into(),
@@ -225,9 +165,6 @@ mod tests {
         ] {
             assert!(text.contains(line), "{line}\n{text}");
         }
-        let chart = chart(&results);
-        assert_eq!(chart.matches("<rect x=").count(), 2 * rows(&results).len());
-        assert!(chart.contains(r#"width="52.5""#), "{chart}");
     }
 
     #[test]
