@@ -1,4 +1,5 @@
-//! Data folders of earlier releases: this version delivers their messages.
+//! Data folders of earlier releases: this version delivers their messages, and reads their archive, their
+//! trail and the state of their steps.
 
 use std::env;
 use std::fs;
@@ -10,6 +11,14 @@ use crate::setup::{BRIDGE, TIMEOUT, asked, publish, said, subscriber, until, unt
 
 /// Each folder in it has the name of a release.
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases");
+
+/// Each topic with a number above 5 raises an alarm.
+fn with_alarms(source: &Mosquitto, destination: &Mosquitto) -> TestConfig {
+    TestConfig::between(source.url(), destination.url())
+        .top("archive: { keep: 3650d }")
+        .top("trail: { keep: 3650d }")
+        .route("steps: [alarm: { raise: '. > 5' }, transform: .state]")
+}
 
 /// Copies a data folder, without the large file that each start creates again.
 fn copy(from: &Path, to: &Path) {
@@ -36,14 +45,18 @@ async fn the_data_of_earlier_releases_is_read_and_delivered() {
         let source = Mosquitto::start().await;
         let destination = Mosquitto::start().await;
         let mut arrivals = subscriber(destination.port()).await;
-        let config = TestConfig::between(source.url(), destination.url());
-        let installation = Installation::new(&config);
+        let installation = Installation::new(&with_alarms(&source, &destination));
         copy(&release, &installation.data_dir());
 
         // It fails if there is damage.
         said(&installation, "journal verify DATA").await;
         let dead = asked(&installation, "dead-letters list DATA").await;
         assert_eq!(dead["dead_letters"][0]["topic"], "dead", "{dead}");
+        let found = said(&installation, "find DATA --text 4713").await;
+        assert!(
+            found.contains("second") && found.contains("merged"),
+            "{found}"
+        );
         let file = installation.config_path();
         let redrive = format!(
             "dead-letters redrive --offline --config {} --all --yes",
@@ -61,6 +74,10 @@ async fn the_data_of_earlier_releases_is_read_and_delivered() {
             ledger.is_drained() && ledger.delivered == 4
         })
         .await;
+        // Only an alarm that is still raised can be cleared.
+        publish(source.port(), [RawPublish::new("first", "0")]).await;
+        let arrived = arrivals.collect(1, TIMEOUT).await.unwrap();
+        assert_eq!(&*arrived[0].payload, b"cleared");
     }
 }
 
@@ -74,7 +91,7 @@ async fn keep_the_data_of_this_release() {
     let acl = "topic write first\ntopic write second\ntopic read #\n";
     let mut destination = Mosquitto::builder().acl(acl).start().await;
     let config = |window: &str| {
-        TestConfig::between(source.url(), destination.url())
+        with_alarms(&source, &destination)
             .route("delivery: outbox")
             .binding(format!(
                 "deferred: {{ window: {window}, retry_interval: 1s }}"
@@ -83,7 +100,7 @@ async fn keep_the_data_of_this_release() {
     let installation = Installation::new(&config("1s"));
     let later = config("1h");
     let mut bridge = installation.bridge(BRIDGE).start().await;
-    publish(source.port(), [RawPublish::new("dead", "0")]).await;
+    publish(source.port(), [RawPublish::new("dead", "4710")]).await;
     until(&bridge, "it is a dead letter", |ledger| {
         ledger.dead_letters == 1
     })
@@ -94,12 +111,12 @@ async fn keep_the_data_of_this_release() {
     installation.reconfigure(&later);
     bridge.relaunch();
     bridge.ready().await;
-    publish(source.port(), [RawPublish::new("deferred", "1")]).await;
+    publish(source.port(), [RawPublish::new("deferred", "4711")]).await;
     until(&bridge, "it is deferred", |ledger| ledger.deferred == 1).await;
     destination.stop().await;
     let waiting = [
-        RawPublish::new("first", "2"),
-        RawPublish::new("second", "3"),
+        RawPublish::new("first", "4712"),
+        RawPublish::new("second", "4713"),
     ];
     publish(source.port(), waiting).await;
     until_queued(&bridge, 2).await;
