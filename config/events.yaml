@@ -15,9 +15,11 @@ routes:
     from: { session: plant, topics: ["sensors/#"] }
     bindings: { cloud: { session: cloud } }
 
-  # A chat message when messages stop moving, and one when they move again.
+  # A chat message when messages stop moving or are refused, and one when that is over.
   trouble:
-    from: { session: events, topics: ["conditions/critical/+"] }
+    from:
+      session: events
+      topics: ["conditions/critical/+", conditions/warning/dead_letters, conditions/warning/messages_deferred]
     steps:
       - transform: '{text}'
     bindings: { chat: { session: chat, headers: { Content-Type: application/json } } }

@@ -33,6 +33,6 @@ routes:
           unit: "{header[unit]}"
           payload: "{payload}"
         # id_column: id
-        # upsert: { key: [sensor], newest: measured }     # in place of id_column: one row for each sensor
+        # upsert: { key: [sensor], newest: measured }     # in place of id_column, for a table whose key is the sensor
         # order_by: "{topic}"
         # batch: { max_messages: 1000, max_bytes: 512 KiB, linger: 100ms }

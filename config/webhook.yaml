@@ -21,7 +21,7 @@ routes:
     bindings:
       chat: { session: chat, headers: { Content-Type: application/json } }
 
-# `mqtt-bridge check` runs these.
+# `mqtt-bridge check` runs these. Change them with the limits and times above.
 tests:
   hot-cool-silent:
     messages:

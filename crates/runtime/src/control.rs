@@ -99,7 +99,7 @@ pub enum ControlError {
     #[error("there is no such route")]
     NoSuchRoute,
     /// The configuration has no such binding.
-    #[error("there is no such binding")]
+    #[error("there is no such binding; `mqtt-bridge status` lists them")]
     NoSuchBinding,
     /// The queue is not one of messages.
     #[error("this queue has the state of steps, and no messages; put the steps back, or purge it")]

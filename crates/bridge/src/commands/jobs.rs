@@ -105,7 +105,11 @@ async fn list(client: &AdminClient, json: bool) -> anyhow::Result<ExitCode> {
         let failed = failures(&job).to_string();
         [
             job.id,
-            job.kind,
+            if job.dry_run {
+                "dry run".to_owned()
+            } else {
+                job.kind
+            },
             job.state,
             done,
             failed,
@@ -248,7 +252,7 @@ fn summary(job: &JobView) -> String {
         .matched
         .saturating_sub(job.done + failed.into_iter().sum::<u64>());
     if kind == "resend" && filtered > 0 {
-        text = format!("{text}, {filtered} dropped by steps");
+        text = format!("{text}, {filtered} dropped or merged by steps");
     }
     if job.failed.is_empty() {
         return text;

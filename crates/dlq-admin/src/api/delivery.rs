@@ -69,7 +69,8 @@ async fn set(
     (route, binding): &(String, String),
     paused: bool,
 ) -> Result<Json<PauseResponse>, Problem> {
-    let unknown = || Problem::not_found("there is no such binding");
+    let unknown =
+        || Problem::not_found("there is no such binding; `mqtt-bridge status` lists them");
     let key = match (name(route), name(binding)) {
         (Ok(route), Ok(binding)) => BindingKey::new(route, binding),
         _ => return Err(unknown()),

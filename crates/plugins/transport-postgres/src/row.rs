@@ -108,10 +108,12 @@ pub(crate) fn create_table(test: &Outgoing) -> Option<String> {
     let id = MessageId::from_bytes([0; 16]).to_string();
     let time = Timestamp::default().to_string();
     let column = |(name, value): (&str, &TemplateValue)| {
+        let is_newest = upsert(&test.settings).is_some_and(|it| it.newest == name);
         let kind = match value {
+            // A reading without a time has to be refused, or it would count as an old one.
+            _ if is_newest => "timestamptz NOT NULL",
             TemplateValue::Text(value) if *value == id => "uuid",
             TemplateValue::Text(value) if value.get(..19) == time.get(..19) => "timestamptz",
-            _ if upsert(&test.settings).is_some_and(|it| it.newest == name) => "timestamptz",
             _ => "text",
         };
         let is_id = id_column(&test.settings) == Some(name);

@@ -26,7 +26,7 @@ pub enum RecordValuesError {
     NoTwoWayRoute,
     /// A session is not connected, or the broker has not granted its subscriptions.
     #[error(
-        "the session `{0}` cannot subscribe with a second client id; `mqtt-bridge check --connect` says why"
+        "the session `{0}` cannot connect or subscribe; run `mqtt-bridge check --connect`; if that passes, the broker refuses the client id that ends in `-record`"
     )]
     NotSubscribed(Name),
 }
