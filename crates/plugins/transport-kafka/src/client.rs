@@ -104,7 +104,13 @@ pub(crate) async fn config(
     openssl_sys::init();
     let servers: Vec<_> = settings.urls().map(|url| url.address.to_string()).collect();
     let mut config = ClientConfig::new();
-    config.set_log_level(RDKafkaLogLevel::Warning);
+    // Otherwise the property `debug` would show nothing.
+    let is_debug = (settings.options.properties.iter()).any(|(name, _)| name == "debug");
+    config.set_log_level(if is_debug {
+        RDKafkaLogLevel::Debug
+    } else {
+        RDKafkaLogLevel::Warning
+    });
     config
         .set("bootstrap.servers", servers.join(","))
         .set("client.id", settings.bridge.as_str());
