@@ -400,15 +400,15 @@ fn readings_that_arrive_in_one_millisecond_stay_separate_points_in_their_order()
         &[
             r#"payload: '{"a": 1}'"#,
             r#"payload: '{"a": 2}'"#,
-            r#"payload: '{"b": 3}'"#,
+            r#"payload: '{"a": 3, "b": 3}'"#,
             r#"payload: '{"a": 4}'"#,
             r#"payload: '{"a": 5}', after: 1ms"#,
         ],
         &[
             "m a=1 1767225600000000000",
             "m a=2 1767225600000000001",
-            "m b=3 1767225600000000000",
-            "m a=4 1767225600000000002",
+            "m a=3,b=3 1767225600000000002",
+            "m a=4 1767225600000000003",
             "m a=5 1767225600001000000",
         ],
     );

@@ -67,8 +67,8 @@ impl InfluxLine {
         })
     }
 
-    /// The line without its time, and the series with the names of its fields.
-    fn point(&self, input: &StepInput<'_>) -> Result<(Vec<u8>, Vec<u8>), Failure> {
+    /// The line without its time, and the length in bytes of its series: the measurement and the tags.
+    fn point(&self, input: &StepInput<'_>) -> Result<(Vec<u8>, usize), Failure> {
         let mut line = self.measurement.clone();
         if let Some(tags) = &self.tags {
             for (name, value) in pairs("tags", tags, input)? {
@@ -82,9 +82,8 @@ impl InfluxLine {
                 }
             }
         }
-        let (mut separator, mut series) = (b' ', line.clone());
+        let (mut separator, series_len) = (b' ', line.len());
         for (name, value) in pairs("fields", &self.fields, input)? {
-            series.extend(name.iter().chain(b"\n"));
             push_name(std::mem::replace(&mut separator, b','), &name, &mut line)?;
             if self.integers.iter().any(|it| it.as_bytes() == name) {
                 let exact = String::from_utf8_lossy(&json::to_vec(&value))
@@ -124,7 +123,7 @@ impl InfluxLine {
             return Err(Failure::Influx("the point has no field"));
         }
         (line.len() <= MAX_BYTES)
-            .then_some((line, series))
+            .then_some((line, series_len))
             .ok_or(Failure::OutputTooLarge)
     }
 
@@ -154,8 +153,9 @@ impl Step for InfluxLine {
         input: &StepInput<'_>,
         state: &mut dyn StepState,
     ) -> Result<StepOutput, StepError> {
-        let (mut line, series) = guard::run(input, || self.point(input))?;
-        line.extend(format!(" {}", self.time(input, &series, state)).bytes());
+        let (mut line, series_len) = guard::run(input, || self.point(input))?;
+        let time = self.time(input, line.get(..series_len).unwrap_or_default(), state);
+        line.extend(format!(" {time}").bytes());
         Ok(StepOutput::Replace(vec![Payload::new(
             line.into_boxed_slice(),
         )]))
