@@ -69,11 +69,9 @@ async fn set(
     (route, binding): &(String, String),
     paused: bool,
 ) -> Result<Json<PauseResponse>, Problem> {
-    let unknown =
-        || Problem::not_found("there is no such binding; `mqtt-bridge status` lists them");
     let key = match (name(route), name(binding)) {
         (Ok(route), Ok(binding)) => BindingKey::new(route, binding),
-        _ => return Err(unknown()),
+        _ => return Err(ControlError::NoSuchBinding.into()),
     };
     let record = app.audit(who, if paused { "pause" } else { "resume" }, &key);
     let (shared, binding) = (app.clone(), key.clone());

@@ -127,9 +127,7 @@ impl RecordedRequest {
     fn validate(&self) -> Result<Resend, Problem> {
         let (request, now) = (&self.request, Timestamp::from_millis(self.at));
         let binding = self.binding.parse::<BindingKey>();
-        let binding = binding.map_err(|_| {
-            Problem::not_found("there is no such binding; `mqtt-bridge status` lists them")
-        })?;
+        let binding = binding.map_err(|_| bridge_runtime::ControlError::NoSuchBinding)?;
         let filter = request.filter.validate(now)?;
         if !filter.which.matches_binding(&binding) {
             return Err(invalid(

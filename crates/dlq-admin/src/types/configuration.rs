@@ -106,7 +106,7 @@ impl fmt::Display for PlannedQueue {
         f.write_str(match (self.fate, self.dropped) {
             (QueueFate::Kept, _) => "; the queue is kept",
             (QueueFate::Redirected, _) => {
-                "; the queue goes elsewhere, because its URL, login or topic changes (for another recipient, retire the binding instead)"
+                "; the queue goes elsewhere, because its URL, login, topic or other address changes (for another recipient, retire the binding instead)"
             }
             (QueueFate::Orphaned, _) => "; the queue is orphaned: it stays stored, and is not sent",
             (QueueFate::Dropped, None) => "; the new limits may drop some",
