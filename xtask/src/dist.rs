@@ -11,7 +11,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, ensure};
 use bridge_testkit::find_program;
 use ring::digest::{SHA256, digest};
 
@@ -82,6 +82,10 @@ fn debian_name(target: &str) -> &str {
     }
 }
 
+fn runs_here(target: &str) -> bool {
+    target.starts_with(std::env::consts::ARCH)
+}
+
 pub(crate) fn run(args: &DistArgs) -> Result<()> {
     let mut report = Report::new(false);
     let builds = if args.debug {
@@ -101,6 +105,10 @@ pub(crate) fn run(args: &DistArgs) -> Result<()> {
             chosen => chosen.to_vec(),
         };
         // Fail before the first long build.
+        ensure!(
+            !args.trial || targets.iter().any(|target| runs_here(target)),
+            "--try needs a target that runs on this machine"
+        );
         targets
             .iter()
             .try_for_each(|target| provide_standard_library(target))?;
@@ -146,7 +154,7 @@ pub(crate) fn run(args: &DistArgs) -> Result<()> {
             format!("mqtt-bridge-{VERSION}-{architecture}.image.tar"),
             &image,
         )?;
-        if args.trial && build.target.starts_with(std::env::consts::ARCH) {
+        if args.trial && runs_here(&build.target) {
             to_try = Some((package, image));
         }
     }
@@ -188,7 +196,7 @@ fn build(target: &str, report: &mut Report) -> Result<Build> {
         (cpu, "")
     };
     let mut compiler = "cc".to_owned();
-    if cpu != std::env::consts::ARCH {
+    if !runs_here(target) {
         compiler = format!("{family}-linux-gnu{abi}-gcc");
         if find_program(&compiler).is_none() {
             setup::install(&format!("gcc-{}-linux-gnu{abi}", family.replace('_', "-")))?;
@@ -224,16 +232,13 @@ fn libraries(program: &Path) -> Result<Vec<String>> {
     Ok(libraries.map(str::to_owned).collect())
 }
 
-/// The manual and the completion scripts. The program writes them itself.
+/// The manual and the completion scripts. The program writes them itself, so it is also built for
+/// this machine if none of `builds` runs here.
 fn documents(builds: &[Build]) -> Result<Documents> {
-    let runs = |build: &&Build| build.target.starts_with(std::env::consts::ARCH);
-    let Some(build) = builds.iter().find(runs) else {
-        bail!(
-            "one of the targets has to run on this machine, because the program writes its manual"
-        );
-    };
+    let native = builds.iter().find(|build| runs_here(&build.target));
+    let program = crate::test::program(native.map(|build| build.path.as_path()))?;
     let folder = tempfile::tempdir()?;
-    output(Command::new(&build.path).arg("manual").arg(folder.path()))?;
+    output(Command::new(&program).arg("manual").arg(folder.path()))?;
     let mut manual = Vec::new();
     for entry in folder.path().read_dir()? {
         let path = entry?.path();
@@ -250,7 +255,7 @@ fn documents(builds: &[Build]) -> Result<Documents> {
         ),
     ];
     let completions = completions.map(|(shell, path)| {
-        let script = output(Command::new(&build.path).args(["completions", shell]))?.stdout;
+        let script = output(Command::new(&program).args(["completions", shell]))?.stdout;
         Ok((path, script))
     });
     Ok(Documents {
