@@ -33,7 +33,7 @@ pub(crate) struct ChaosArgs {
     #[arg(long)]
     seconds: Option<u64>,
     /// For how many seconds each run has faults
-    #[arg(long, default_value_t = 60, value_parser = value_parser!(u64).range(5..=1_800))]
+    #[arg(long, default_value_t = 60, value_parser = value_parser!(u64).range(5..=3_600))]
     length: u64,
     /// Leave out these faults
     #[arg(long, value_delimiter = ',')]
