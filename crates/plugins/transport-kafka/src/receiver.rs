@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use bridge_core::{BoxFuture, Message, Topic, TopicFilter};
@@ -31,6 +32,7 @@ const FULL: Duration = Duration::from_micros(500);
 const PAUSE_AFTER: Duration = Duration::from_secs(2);
 /// The shortest and the longest time between two requests for the topics.
 const CHECK: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(10));
+const SESSION_TIMEOUT: &str = "session.timeout.ms";
 
 type GroupConsumer = BaseConsumer<GroupContext>;
 
@@ -38,11 +40,15 @@ type GroupConsumer = BaseConsumer<GroupContext>;
 pub(crate) struct KafkaReceiver {
     settings: Arc<KafkaSettings>,
     topics: Vec<TopicFilter>,
+    /// After a join that has timed out, the source is down until a join succeeds (I32).
+    join_failed: Arc<AtomicBool>,
 }
 
 struct GroupContext {
     errors: ClientErrors,
     offsets: Mutex<Offsets>,
+    /// Since when the consumer waits for an assignment. An empty one also ends the wait.
+    joining_since: Mutex<Option<Instant>>,
     /// The warnings of librdkafka that it did not find an offset, until the consumer counts them.
     resets: Mutex<Vec<String>>,
     /// The error of the latest commit, so that it is logged once.
@@ -54,6 +60,7 @@ impl KafkaReceiver {
         Self {
             settings,
             topics: topics.to_vec(),
+            join_failed: Arc::default(),
         }
     }
 
@@ -71,7 +78,7 @@ impl KafkaReceiver {
             ("enable.auto.offset.store", "false"),
             ("auto.commit.interval.ms", "200"),
             // For this time, nobody reads the partitions of a replica that was killed. The default is 45 s.
-            ("session.timeout.ms", "10000"),
+            (SESSION_TIMEOUT, "10000"),
             ("topic.metadata.refresh.interval.ms", "10000"),
             ("fetch.queue.backoff.ms", "10"),
             ("queued.max.messages.kbytes", "16384"),
@@ -131,6 +138,36 @@ impl KafkaReceiver {
         })
     }
 
+    /// Reports which topics are read, or fails if joining the group takes too long. librdkafka reports
+    /// no error then, for example while the broker waits for a group leader that is gone.
+    fn report(
+        &self,
+        context: &GroupContext,
+        config: &ClientConfig,
+        inbox: &SourceInbox,
+        refused: &RefusedFilters,
+    ) -> Result<(), LinkFault> {
+        // A rebalance waits this long for a member that was killed.
+        let session = config.get(SESSION_TIMEOUT).and_then(|it| it.parse().ok());
+        let timeout = Duration::from_millis(session.unwrap_or(0)) + self.settings.answer_timeout;
+        match &mut *context.joining_since.lock() {
+            // Without a topic, librdkafka does not join.
+            Some(since) if refused.len() == self.topics.len() => *since = Instant::now(),
+            Some(since) if since.elapsed() >= timeout => {
+                self.join_failed.store(true, Ordering::Relaxed);
+                return Err(LinkFault::unavailable(format!(
+                    "the consumer group has not finished its rebalance within {timeout:?}; check its \
+                     coordinator and its other members"
+                )));
+            }
+            Some(_) if self.join_failed.load(Ordering::Relaxed) => return Ok(()),
+            Some(_) => {}
+            None => self.join_failed.store(false, Ordering::Relaxed),
+        }
+        inbox.subscribed(refused);
+        Ok(())
+    }
+
     /// The `metadata_client` asks for the topics. A request of the `consumer` would wait behind
     /// records, and time out on a narrow line.
     fn consume(
@@ -141,7 +178,8 @@ impl KafkaReceiver {
         inbox: &SourceInbox,
     ) -> Result<(), LinkFault> {
         let context = consumer.context();
-        inbox.subscribed(&self.first_contact(consumer)?);
+        let mut refused = self.first_contact(consumer)?;
+        self.report(context, config, inbox, &refused)?;
         let (mut forbidden, mut is_unanswered) = (Vec::new(), false);
         let topics: Vec<_> = self.topics.iter().map(TopicFilter::as_str).collect();
         consumer
@@ -157,21 +195,22 @@ impl KafkaReceiver {
                 context.store_settled(consumer);
                 // Its errors and log lines wait in memory until it is polled.
                 metadata_client.poll(Duration::ZERO);
+                self.report(context, config, inbox, &refused)?;
                 stored = now;
             }
             if now - checked >= CHECK.1
                 || (now - checked >= CHECK.0 && (context.errors.take_unchecked() || was_denied))
             {
                 // The first request may be on a connection that has just broken.
-                let refused = self
+                let missing = self
                     .refused(metadata_client)
                     .or_else(|_| self.refused(metadata_client));
-                let missing = refused.map_err(|error| context.errors.explain(&error))?;
+                let missing = missing.map_err(|error| context.errors.explain(&error))?;
                 // librdkafka reports a denied fetch only once.
                 if std::mem::take(&mut was_denied) || is_unanswered || !forbidden.is_empty() {
                     (forbidden, is_unanswered) = self.forbidden(config, &missing, &forbidden)?;
                 }
-                inbox.subscribed(&[missing.as_slice(), &forbidden].concat());
+                refused = [missing.as_slice(), &forbidden].concat();
                 checked = Instant::now();
             }
             if inbox.room() > 0 {
@@ -263,6 +302,7 @@ fn new_consumer(config: &ClientConfig, errors: ClientErrors) -> Result<GroupCons
     let context = GroupContext {
         errors,
         offsets: Mutex::default(),
+        joining_since: Mutex::new(Some(Instant::now())),
         resets: Mutex::default(),
         commit_error: Mutex::default(),
     };
@@ -335,6 +375,8 @@ impl ClientContext for GroupContext {
 
 impl ConsumerContext for GroupContext {
     fn pre_rebalance(&self, consumer: &GroupConsumer, rebalance: &Rebalance<'_>) {
+        *self.joining_since.lock() =
+            (!matches!(rebalance, Rebalance::Assign(_))).then(Instant::now);
         if let Rebalance::Assign(partitions) = rebalance
             && self.errors.settings.options.consumer.start == StartPosition::Latest
         {

@@ -267,6 +267,29 @@ async fn a_topic_that_may_be_described_but_not_read_is_refused_until_it_may() {
 }
 
 #[tokio::test]
+async fn i32_a_source_is_down_while_its_group_does_not_finish_a_rebalance() {
+    let (cluster, settings) = cluster();
+    let (clock, topics) = (Arc::new(SystemClock::new()), vec!["t".parse().unwrap()]);
+    let sink = BatchSink::start(&Kafka, settings.clone(), clock.clone(), None);
+    assert_eq!(send(&sink, "t").await, Answer::Accepted);
+    cluster.request_errors(
+        RDKafkaApiKey::JoinGroup,
+        &vec![Error::RD_KAFKA_RESP_ERR_COORDINATOR_LOAD_IN_PROGRESS; 5_000],
+    );
+    let source = ReceiverSource::start(&Kafka, settings, topics, clock).unwrap();
+    let (first, ()) = tokio::join!(tokio::time::timeout(2 * TIMEOUT, source.next()), async {
+        wait_until("the outage names the rebalance", TIMEOUT, || {
+            format!("{:?}", source.outage()).contains("has not finished its rebalance")
+        })
+        .await;
+        cluster.clear_request_errors(RDKafkaApiKey::JoinGroup);
+    });
+    assert!(first.unwrap().is_some());
+    wait_until("the outage is over", TIMEOUT, || source.outage().is_none()).await;
+    source.close().await;
+}
+
+#[tokio::test]
 async fn records_that_kafka_deletes_unread_are_counted() {
     let (_cluster, settings) = cluster();
     let clock = Arc::new(SystemClock::new());
