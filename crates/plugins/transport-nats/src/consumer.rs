@@ -3,7 +3,7 @@
 use async_nats::jetstream::ErrorCode;
 use async_nats::jetstream::consumer::{AckPolicy, Config, DeliverPolicy, Info};
 use bridge_transport_kit::{LinkFault, StartPosition};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::NatsSettings;
 use crate::connection::{ApiRefusal, NatsConnection};
@@ -38,12 +38,24 @@ impl DurableConsumer {
             Err(refusal) if refusal.code == Some(ErrorCode::CONSUMER_NOT_FOUND) => None,
             Err(refusal) => return Ok(Err(refusal.detail)),
         };
-        // The server must not give up a message (I19), and must wait for each one (I07).
+        if info.is_none()
+            && nats.settings.options.stream.is_some()
+            && lacks(nats, &stream, subject).await?
+        {
+            return Ok(Err(format!(
+                "the stream `{stream}` does not have the subjects `{subject}`: correct the filter or `stream`"
+            )));
+        }
+        // The server must not give up a message (I19), must wait for each one (I07), and must send all of it.
         if info.as_ref().is_some_and(|Info { config, .. }| {
-            config.max_deliver > 0 || config.ack_policy != AckPolicy::Explicit
+            config.max_deliver > 0
+                || config.ack_policy != AckPolicy::Explicit
+                || config.headers_only
+                || config.max_bytes > 0
         }) {
             return Ok(Err(format!(
-                "the consumer `{name}` could lose messages: it needs explicit acknowledgements and `max_deliver: -1`"
+                "the consumer `{name}` could lose or withhold messages: it needs explicit acknowledgements, \
+                 `max_deliver: -1`, and neither `headers_only` nor `max_bytes`"
             )));
         }
         Ok(Ok(Self {
@@ -86,6 +98,22 @@ impl DurableConsumer {
         let created = nats.request(&path, &body).await?;
         Ok(created.map_err(|refusal| refusal.detail))
     }
+}
+
+/// Whether `stream` certainly gets no message of `subject`. Newer servers accept a consumer for it anyway.
+async fn lacks(nats: &NatsConnection, stream: &str, subject: &str) -> Result<bool, LinkFault> {
+    let streams = nats.streams(subject).await?;
+    if !streams.is_ok_and(|names| names.iter().all(|name| name != stream)) {
+        return Ok(false);
+    }
+    let path = format!("STREAM.INFO.{stream}");
+    let info = nats.request::<Value>(&path, &json!({})).await?;
+    let other_inputs = [
+        "/config/mirror",
+        "/config/sources",
+        "/config/subject_transform",
+    ];
+    Ok(info.is_ok_and(|info| other_inputs.iter().all(|it| info.pointer(it).is_none())))
 }
 
 fn only(streams: Result<Vec<String>, ApiRefusal>, subject: &str) -> Result<String, String> {

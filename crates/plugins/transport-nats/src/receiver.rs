@@ -234,7 +234,8 @@ impl FilterReader {
             heard_at = Instant::now();
             let ready = std::iter::from_fn(|| messages.next().now_or_never().flatten());
             for message in std::iter::once(message).chain(ready) {
-                match message.status {
+                // A stored message can have a status line too, but only it has a reply subject.
+                match message.status.filter(|_| message.reply.is_none()) {
                     // The consumer is moving to another server. The next lookup tells if it is not.
                     Some(status) if is_moving(status, &message) => return Ok(None),
                     Some(status) if is_refusal(status, &message) => {
@@ -279,22 +280,16 @@ impl FilterReader {
             inbox,
             filters,
         } = cx;
-        let at_most = |limit: i64| {
-            usize::try_from(limit)
-                .ok()
-                .filter(|it| *it > 0)
-                .unwrap_or(usize::MAX)
-        };
+        let max_batch = usize::try_from(config.max_batch).ok().filter(|it| *it > 0);
         let share = (nats.settings.receive_maximum / filters).max(1);
         let room = share
             .saturating_sub(self.unacknowledged.len())
             .min(inbox.room());
-        let batch = room.min(at_most(config.max_batch));
+        let batch = room.min(max_batch.unwrap_or(room));
         if batch > 0 {
             let memory = usize::try_from(inbox.memory_limit()).unwrap_or(usize::MAX) / filters;
             // The largest message has to fit, with its subjects.
-            let bytes = memory.max(nats.client.max_payload() + (16 << 10));
-            let max_bytes = bytes.min(at_most(config.max_bytes));
+            let max_bytes = memory.max(nats.client.max_payload() + (16 << 10));
             let body = json!({ "batch": batch, "max_bytes": max_bytes, "expires": PULL_EXPIRY.as_nanos() });
             let sent = (nats.client).publish_with_reply(
                 next.to_owned(),
@@ -395,7 +390,7 @@ fn is_refusal(status: StatusCode, reply: &async_nats::Message) -> bool {
 /// The client ends the connection on a message that it cannot parse, and does not say so.
 fn unreadable(info: &Info) -> String {
     format!(
-        "each connection ends before the messages from {} on arrive; perhaps one has a header that is \
+        "each connection ends before the messages from {} on arrive; perhaps one has a subject or a header that is \
          not UTF-8, or a space in the name of a header: then remove it with `nats stream rmm {}`",
         info.ack_floor.stream_sequence + 1,
         info.stream_name

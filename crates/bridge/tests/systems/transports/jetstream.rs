@@ -256,3 +256,56 @@ async fn i32_a_message_that_the_client_cannot_parse_is_named_until_it_is_removed
     assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), "7");
     site.subscribed().await;
 }
+
+#[tokio::test]
+async fn a_message_with_a_status_line_is_a_message() {
+    let nats = JetStream::start().await;
+    let odd = b"CONNECT {\"headers\":true}\r\nHPUB numbers 16 17\r\nNATS/1.0 503\r\n\r\n1\r\n";
+    let site = receiving(&JetStream::session(&nats.source().0), "[numbers]", "outbox").await;
+    let mut subscriber = site.subscriber().await;
+    let mut publisher = tokio::net::TcpStream::connect(("127.0.0.1", nats.port()))
+        .await
+        .unwrap();
+    publisher.write_all(odd).await.unwrap();
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), "1");
+}
+
+#[tokio::test]
+async fn i07_a_consumer_that_would_withhold_payloads_is_refused() {
+    let nats = JetStream::start().await;
+    let site = receiving(&JetStream::session(&nats.source().0), "[numbers]", "outbox").await;
+    site.subscribed().await;
+    site.bridge.pause();
+    let list = nats.client().values("api CONSUMER.LIST.numbers {}").await;
+    let consumer = &list[0]["consumers"][0];
+    let name = consumer["name"].as_str().unwrap();
+    for (field, value) in [("headers_only", true.into()), ("max_bytes", 4096.into())] {
+        let mut body =
+            serde_json::json!({ "stream_name": "numbers", "config": consumer["config"] });
+        body["config"][field] = value;
+        for request in [
+            format!("api CONSUMER.DELETE.numbers.{name} null"),
+            format!("api CONSUMER.DURABLE.CREATE.numbers.{name} {body}"),
+        ] {
+            nats.client().run(&request, "").await;
+        }
+        let (succeeded, said) = command(&site, "check --connect").await;
+        assert!(!succeeded && said.contains(field), "{said}");
+    }
+    site.bridge.resume();
+}
+
+#[tokio::test]
+async fn i27_a_filter_outside_the_named_stream_is_refused_and_a_mirror_is_read() {
+    let mut nats = JetStream::start().await;
+    let session = JetStream::session(&nats.source().0);
+    let site = receiving(&format!("{session}, stream: numbers"), "[other]", "outbox").await;
+    has_condition(&site, "does not have the subjects `other`").await;
+
+    let mirror = r#"stream copy {"subjects":[],"mirror":{"name":"numbers"}}"#;
+    nats.client().run(mirror, "").await;
+    let site = receiving(&format!("{session}, stream: copy"), "[numbers]", "outbox").await;
+    let mut subscriber = site.subscriber().await;
+    nats.feed(7..8).await;
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), "7");
+}
