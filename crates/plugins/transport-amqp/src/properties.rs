@@ -42,6 +42,12 @@ pub(crate) fn of(outgoing: &Outgoing, frame_max: usize) -> Result<BasicPropertie
                     Some(text) => AMQPValue::LongString(text.into()),
                     None => AMQPValue::ByteArray(value.to_vec().into()),
                 };
+                // RabbitMQ takes these two as further routing keys, and refuses them as text.
+                let name = match name {
+                    "CC" => "amqp-cc",
+                    "BCC" => "amqp-bcc",
+                    other => other,
+                };
                 table.insert(short("the name of a header", name)?, value);
                 properties
             }

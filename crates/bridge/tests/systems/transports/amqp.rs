@@ -307,3 +307,13 @@ async fn the_second_url_works_over_tls_with_a_client_certificate_as_the_login() 
     site.until(|ledger| ledger.delivered == 1).await;
     assert_eq!(rabbitmq.arrivals().await.len(), 1);
 }
+
+#[tokio::test]
+async fn the_headers_cc_and_bcc_make_no_dead_letter() {
+    let rabbitmq = RabbitmqServer::start().await;
+    let site = sending(&rabbitmq, "exchange: ''").await;
+    let message = |name| RawPublish::new("numbers", "1").with(RawProperty::user(name, "[\"a\"]"));
+    site.publish(["CC", "BCC"].map(message)).await;
+    site.until(|ledger| ledger.delivered == 2).await;
+    assert_eq!(rabbitmq.arrivals().await.len(), 2);
+}
