@@ -299,9 +299,12 @@ impl Subscriber {
             ),
             _ => return Some(value),
         };
-        let topic = text(channel).replace(&self.settings.options.separator, "/");
-        let is_unfit = |c| matches!(c, '+' | '#') || bridge_core::escape::is_unfit_for_mqtt(c);
-        let topic = Topic::parse(&topic.replace(is_unfit, "_")).ok()?;
+        let is_unfit =
+            |c| matches!(c, '+' | '#' | '/') || bridge_core::escape::is_unfit_for_mqtt(c);
+        let levels: Vec<_> = (text(channel).split(&self.settings.options.separator))
+            .map(|level| level.replace(is_unfit, "_"))
+            .collect();
+        let topic = Topic::parse(&levels.join("/")).ok()?;
         // Redis sends a copy for each subscription, and only that of the first filter counts.
         let is_parent = |filter: &TopicFilter| filter.levels().count() > topic.levels().count();
         let mut matching = granted.iter().filter(|(filter, _)| filter.matches(&topic));

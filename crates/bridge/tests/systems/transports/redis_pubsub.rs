@@ -51,6 +51,9 @@ async fn the_recipe_carries_a_reading_out_and_a_command_back_and_check_says_at_m
     let line = lines.next_line().await.unwrap().unwrap();
     assert!(line.ends_with(r#""sensors:boiler","21.5""#), "{line}");
     assert_eq!(recipes::next(&mut reader, 1).await, ["commands/pump stop"]);
+    // Only the separator begins a level, or a filter with `+` would miss this channel.
+    redis.call("PUBLISH commands:a/b go").await;
+    assert_eq!(recipes::next(&mut reader, 1).await, ["commands/a_b go"]);
 }
 
 #[tokio::test]
