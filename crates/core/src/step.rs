@@ -265,11 +265,6 @@ impl Payload {
         self
     }
 
-    /// The time of the reading, if a step has named one.
-    pub const fn own_time(&self) -> Option<Timestamp> {
-        self.time
-    }
-
     /// The bytes.
     pub const fn bytes(&self) -> &Bytes {
         &self.bytes

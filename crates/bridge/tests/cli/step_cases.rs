@@ -407,7 +407,7 @@ fn readings_that_arrive_in_one_millisecond_stay_separate_points_in_their_order()
         &[
             "m a=1 1767225600000000000",
             "m a=2 1767225600000000001",
-            "m a=3,b=3 1767225600000000002",
+            "'m a=3,b=3 1767225600000000002'",
             "m a=4 1767225600000000003",
             "m a=5 1767225600001000000",
         ],
@@ -415,8 +415,14 @@ fn readings_that_arrive_in_one_millisecond_stay_separate_points_in_their_order()
     // With its own time, a repeated reading is the same point.
     gives(
         "time: .t, influx_line: { measurement: m }",
-        &[r#"payload: '{"t": 1767225600}'"#; 2],
-        &["m t=1767225600 1767225600000000000"; 2],
+        &[r#"payload: '{"t": 1767225599}'"#; 2],
+        &["m t=1767225599 1767225599000000000"; 2],
+    );
+    // The recipes for devices fall back to the time of arrival.
+    gives(
+        "time: '.t // $received', influx_line: { measurement: m }",
+        &[r#"payload: '{"a": 1}'"#, r#"payload: '{"a": 2}'"#],
+        &["m a=1 1767225600000000000", "m a=2 1767225600000000001"],
     );
 }
 

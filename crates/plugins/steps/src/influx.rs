@@ -135,7 +135,7 @@ impl InfluxLine {
         const MILLISECOND: u128 = 1_000_000;
         let unit = u128::from(self.precision.nanoseconds());
         let time = u128::from(input.time().as_millis()) * MILLISECOND / unit;
-        if input.payload.own_time().is_some() || unit >= MILLISECOND {
+        if input.time() != input.received || unit >= MILLISECOND {
             return time;
         }
         let next = (state.recall(series))
