@@ -16,7 +16,8 @@ use crate::output::format;
 const RECORDS: usize = 10_000;
 /// How many times this number is read if the records do not cover a second.
 const MAX_PAGES: usize = 10;
-/// Without a trail, this much arrives in each second. The bindings get equal parts of it.
+/// Without a trail, this much arrives in each second. The routes get equal parts of it, and each
+/// binding gets all messages of its route.
 const ASSUMED: Quantity = Quantity {
     entries: 100,
     bytes: 100 * 256,
@@ -42,7 +43,7 @@ fn measure(config: &Config) -> (BudgetsView, &'static str) {
     let bindings: Vec<_> = routes
         .flat_map(|route| route.keys().zip(&route.bindings))
         .collect();
-    let assumed = ArrivalRate::new(ASSUMED, Duration::from_secs(bindings.len() as u64));
+    let assumed = ArrivalRate::new(ASSUMED, Duration::from_secs(config.routes.len() as u64));
     let recorded = recorded_rates(config);
     let outage = covered_outage(bindings.iter().map(|(key, binding)| {
         let rate = recorded.as_ref().map(|rates| rates.get(key).copied());
