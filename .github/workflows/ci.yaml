@@ -14,7 +14,8 @@ jobs:
     # The tests expect the brokers and the browser of Debian, and need namespaces.
     container:
       image: rust:1-bookworm
-      options: --privileged --init
+      # An overlay cannot keep its changes on the overlay of the container.
+      options: --privileged --init --volume /tmp
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4

@@ -13,7 +13,8 @@ jobs:
     # Debian has the cross compilers, and trying the package needs namespaces.
     container:
       image: rust:1-bookworm
-      options: --privileged --init
+      # An overlay cannot keep its changes on the overlay of the container.
+      options: --privileged --init --volume /tmp
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@v4
@@ -22,8 +23,13 @@ jobs:
       - uses: taiki-e/install-action@v2
         with:
           tool: mdbook
-      - run: apt-get update && apt-get install --yes --no-install-recommends man-db mosquitto runc systemd-container
+      - run: apt-get update && apt-get install --yes --no-install-recommends man-db mosquitto qemu-user runc systemd-container
       - run: cargo xtask dist --try
+      - name: The programs for ARM read the data folder of this release
+        run: |
+          for pair in arm:armv7-unknown-linux-musleabihf aarch64:aarch64-unknown-linux-musl; do
+            "qemu-${pair%:*}" "target/${pair#*:}/dist/mqtt-bridge" journal verify --data-dir "crates/bridge/tests/releases/${GITHUB_REF_NAME#v}"
+          done
       - run: mdbook build docs --dest-dir "$PWD/target/book"
       - uses: actions/upload-artifact@v4
         with:
@@ -65,8 +71,10 @@ jobs:
       - name: Archives, packages, checksums and lists of components
         run: |
           sed --quiet "/^## ${GITHUB_REF_NAME#v} /,/^## /{/^## /!p}" CHANGELOG.md >notes.md
+          sed --in-place "s|](docs/|]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/|g" notes.md
           gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md dist/*
 
+  # In the settings of the repository, Pages must use Actions, and its environment must allow the tags `v*`.
   book:
     needs: publish
     runs-on: ubuntu-24.04

@@ -4,7 +4,7 @@ cd /trial
 
 dpkg --install bridge.deb
 # Not configured yet, so it does not run.
-! systemctl is-active mqtt-bridge
+if systemctl is-active mqtt-bridge; then exit 1; fi
 man --where mqtt-bridge
 # This name belongs to iproute2.
 [ ! -e /usr/bin/bridge ]
@@ -59,7 +59,7 @@ until [ "$(mqtt-bridge find sensors/boiler | grep --count delivered)" = 2 ]; do 
 # Nothing that the operator or the bridge wrote is deleted.
 dpkg --remove mqtt-bridge
 [ ! -e /usr/bin/mqtt-bridge ]
-! systemctl is-active mqtt-bridge
+if systemctl is-active mqtt-bridge; then exit 1; fi
 dpkg --purge mqtt-bridge
 [ -e /etc/bridge/bridge.yaml ]
 [ -d /var/lib/bridge/journal ]
