@@ -106,7 +106,7 @@ async fn list(client: &AdminClient, json: bool) -> anyhow::Result<ExitCode> {
         [
             job.id,
             if job.dry_run {
-                "dry run".to_owned()
+                format!("{}, dry run", job.kind)
             } else {
                 job.kind
             },
