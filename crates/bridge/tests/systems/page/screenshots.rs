@@ -125,7 +125,7 @@ async fn screenshots() {
     sleep(Duration::from_secs(95)).await;
     desk.go("#/").await;
     browser.sees("Curves:").await;
-    picture_of(&desk, "overview", &[LIGHT, DARK], (1280, 1004)).await;
+    picture_of(&desk, "overview", &[LIGHT], (1280, 1004)).await;
     picture_of(&desk, "phone", &[LIGHT, DARK], PHONE).await;
 
     desk.go("#/tail?route=telemetry").await;
@@ -149,7 +149,7 @@ async fn screenshots() {
     picture(&desk, "dead-letters", &[LIGHT]).await;
     browser.find("//tbody/tr[1]//a").await.click().await;
     browser.sees("\"value\": 412.50").await;
-    picture(&desk, "dead-letter", &[LIGHT, DARK]).await;
+    picture(&desk, "dead-letter", &[LIGHT]).await;
 
     stage.cloud.reload(MENDED).await;
     desk.click("a", "← Dead letters").await;
