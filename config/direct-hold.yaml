@@ -4,6 +4,7 @@
 # that are published with QoS 0 are lost after `send_retry_budget`.
 bridge: { id: gateway }
 data_dir: ./direct-hold-data
+archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
   field: { url: "mqtt://localhost:1883", client_id: gateway }

@@ -3,6 +3,7 @@
 # wait, because no message may be lost there.
 bridge: { id: plant-7 }
 data_dir: ./fan-out-data
+archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7 }

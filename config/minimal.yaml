@@ -2,6 +2,7 @@
 # While the other broker is disconnected, messages wait on disk, in order.
 bridge: { id: plant-7 }
 data_dir: ./minimal-data
+archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
   plant: { url: "mqtt://localhost:1883", client_id: plant-7 }

@@ -2,6 +2,7 @@
 # retried for a while.
 bridge: { id: line-3 }
 data_dir: ./outbox-data
+archive: { keep: 24h }    # for `find --text` and `resend`
 
 sessions:
   line: { url: "mqtt://localhost:1883", client_id: line-3 }

@@ -1,4 +1,4 @@
-# Inserts each reading as a row into PostgreSQL. `mqtt-bridge check --connect` prints a CREATE TABLE for it.
+# Inserts each reading as a row into PostgreSQL. `mqtt-bridge check --connect` prints a CREATE TABLE; adjust its types.
 # The recipe docs/src/to-postgres.md explains it. Fields in comments show their default, or an example.
 bridge: { id: plant-7 }
 data_dir: ./postgres-data

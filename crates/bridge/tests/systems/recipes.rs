@@ -7,7 +7,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use bridge_testkit::systems::{HttpApp, InfluxDb};
+use bridge_testkit::systems::{HttpApp, InfluxDb, RedisServer};
 use bridge_testkit::{
     BindingLedger, BridgeProcess, Installation, Mosquitto, PortLease, Postgres, RawClient,
     RawPublish, http, wait_for, wait_until,
@@ -28,9 +28,13 @@ pub(crate) fn read(path: &str) -> String {
 
 /// The first fenced block of a language.
 pub(crate) fn block(page: &str, language: &str) -> String {
-    let page = read(page);
-    let (_, rest) = page.split_once(&format!("```{language}\n")).unwrap();
-    rest.split_once("```").unwrap().0.to_owned()
+    blocks(page, language).remove(0)
+}
+
+fn blocks(page: &str, language: &str) -> Vec<String> {
+    let (page, fence) = (read(page), format!("```{language}\n"));
+    let content = |rest: &str| rest.split_once("```").unwrap().0.to_owned();
+    page.split(&fence).skip(1).map(content).collect()
 }
 
 async fn output_of(command: &mut Command) -> String {
@@ -200,10 +204,11 @@ async fn readings_become_rows_in_postgresql_and_a_bad_one_a_dead_letter() {
     const PAGE: &str = "docs/src/to-postgres.md";
     let (plant, mut database) = tokio::join!(Mosquitto::start(), Postgres::start());
     database.require_no_password().await;
-    let table = block(PAGE, "sql");
-    database.sql(&format!("SET ROLE bridge; {table}")).await;
+    let tables = blocks(PAGE, "sql").concat();
+    database.sql(&format!("SET ROLE bridge; {tables}")).await;
+    let text = read("config/postgres.yaml") + &blocks(PAGE, "yaml")[1];
     // The database of the tests has another name.
-    let text = read("config/postgres.yaml").replace(":5432/plant", ":5432/bridge");
+    let text = text.replace(":5432/plant", ":5432/bridge");
     let ports = [(PLANT, plant.port()), ("localhost:5432", database.port())];
     let recipe = Recipe::of_text(text, &ports).await;
     command(&recipe.installation, "check --connect").await;
@@ -215,6 +220,46 @@ async fn readings_become_rows_in_postgresql_and_a_bad_one_a_dead_letter() {
     let rows = "SELECT sensor, value, extract(epoch FROM measured)::numeric(13, 3), \
         payload->>'value' FROM readings";
     assert_eq!(database.sql(rows).await, "boiler|21.5|1700000000.123|21.5");
+
+    recipe.settled("readings", "latest", 1, 1).await;
+    let newer = r#"{"value": 22, "time": 1700000001000}"#;
+    publish(&plant, &[("sensors/boiler", newer)]).await;
+    recipe.settled("readings", "latest", 2, 1).await;
+    let rows = database.sql("SELECT sensor, value FROM latest").await;
+    assert_eq!(rows, "boiler|22");
+}
+
+#[tokio::test]
+async fn the_dead_letters_of_a_redis_stream_are_copied_to_a_stream_beside_it() {
+    const STREAM: &str = r#"stream: "{header[bridge-destination]|default('unknown')}:dlq""#;
+    assert!(read("docs/src/events.md").contains(STREAM));
+    let (plant, redis) = tokio::join!(Mosquitto::start(), RedisServer::start_with(&[]));
+    let text = format!(
+        "bridge: {{ id: test }}
+data_dir: data
+sessions:
+  plant: {{ url: 'mqtt://{PLANT}', client_id: plant }}
+  redis: {{ url: 'redis://localhost:6379' }}
+  events: {{ url: 'bridge://events' }}
+routes:
+  readings:
+    from: {{ session: plant, topics: ['sensors/#'] }}
+    steps: [transform: .value]
+    bindings: {{ redis: {{ session: redis, stream: readings }} }}
+  refused:
+    from: {{ session: events, topics: ['dead-letters/#'] }}
+    bindings: {{ redis: {{ session: redis, {STREAM} }} }}
+"
+    );
+    let ports = [(PLANT, plant.port()), ("localhost:6379", redis.port())];
+    let recipe = Recipe::of_text(text, &ports).await;
+
+    publish(&plant, &[("sensors/oven", "{broken")]).await;
+
+    recipe.settled("refused", "redis", 1, 0).await;
+    recipe.settled("readings", "redis", 0, 1).await;
+    let copies = redis.call("XRANGE readings:dlq - +").await.to_string();
+    assert!(copies.contains("{broken"), "{copies}");
 }
 
 #[tokio::test]
