@@ -3,6 +3,7 @@
 # Two secrets come from the environment: CLOUD_PASSWORD=… ADMIN_TOKEN=… mqtt-bridge run cloud.yaml
 bridge: { id: plant-7 }
 data_dir: ./cloud-data
+archive: { keep: 24h }    # for `find --text` and `resend`
 # For /readyz and /metrics.
 monitor: { listen: "127.0.0.1:9090" }
 # For the operator's page and for commands such as `mqtt-bridge status`. The token has at least 16 characters.
