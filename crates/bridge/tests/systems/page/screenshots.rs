@@ -94,7 +94,7 @@ async fn traffic(port: u16) {
 #[ignore = "writes the pictures of the book: cargo xtask screenshots"]
 async fn screenshots() {
     let mut stage = Stage::with(StageOptions {
-        routes: &more_routes(),
+        routes: &(more_routes() + "archive: { keep: 24h }\n"),
         reconnect: "{ min: 1s, max: 60s }",
         ..StageOptions::default()
     })
@@ -136,8 +136,8 @@ async fn screenshots() {
         .await;
     picture_of(&desk, "tail", &[LIGHT], (1280, 620)).await;
 
-    desk.go("#/messages?search=kiln").await;
-    browser.sees("5 messages").await;
+    desk.go("#/messages?search=kiln/zone").await;
+    browser.sees("Resend all that match").await;
     picture(&desk, "messages", &[LIGHT]).await;
 
     desk.go("#/dead-letters").await;
