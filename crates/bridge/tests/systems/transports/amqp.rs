@@ -107,8 +107,8 @@ async fn i02_messages_that_close_the_channel_or_are_returned_cost_only_themselve
     let message = |n: u32| match n % 500 {
         100 => RawPublish::new(format!("denied-{n}"), "bad"),
         200 => RawPublish::new("good-1", vec![b'1'; 10_000]),
-        // RabbitMQ wants a list in this header.
-        300 => RawPublish::new("good-2", "bad").with(RawProperty::user("CC", "x")),
+        // RabbitMQ would close the channel for a text in this header, so the bridge renames it.
+        300 => RawPublish::new("good-2", n.to_string()).with(RawProperty::user("CC", "x")),
         400 => RawPublish::new("g".repeat(256), "bad"),
         _ if n % 10 == 5 => RawPublish::new(format!("unbound-{n}"), "bad"),
         _ => RawPublish::new(format!("good-{}", n % 7), n.to_string()),
@@ -118,13 +118,13 @@ async fn i02_messages_that_close_the_channel_or_are_returned_cost_only_themselve
     site.until(|ledger| ledger.queued == 2_000).await;
     site.pause(false).await;
 
-    site.until(|it| (it.delivered, it.dead_letters) == (1_784, 216))
+    site.until(|it| (it.delivered, it.dead_letters) == (1_788, 212))
         .await;
     let arrivals = rabbitmq.arrivals().await;
     let distinct: BTreeSet<_> = arrivals.iter().map(|it| &it.payload).collect();
     assert_eq!(
         distinct.len(),
-        1_784,
+        1_788,
         "a returned message counts as delivered"
     );
     println!("{} duplicates", arrivals.len() - distinct.len());
