@@ -190,9 +190,13 @@ async fn a_replica_goes_on_with_a_database_that_has_become_empty() {
 async fn a_search_names_the_records_that_the_trail_has_lost() {
     let group = Group::start(1, Reading::Shared).await;
     let until_found = async |count: usize| {
-        wait_for("the trail has the messages", TIMEOUT, async || {
+        let what = format!("the trail has {count} messages");
+        wait_for(&what, TIMEOUT, async || {
             let found = group.ask(0, "GET", "messages?limit=100", "").await;
-            (found["items"].as_array()?.len() == count).then_some(found)
+            // A search also finds the messages in flight, which have no record yet.
+            let items = found["items"].as_array()?.iter();
+            let recorded = items.filter(|item| item["state"] == "delivered").count();
+            (recorded == count).then_some(found)
         })
         .await
     };
