@@ -64,6 +64,12 @@ async fn run(kind: Kind, denied: usize) -> Vec<String> {
     // The denied filter is the last one, so the others are granted by then.
     let has_asked = || is_warned_of(&bridge.output(), DENIED_FILTER);
     bridge_testkit::wait_until("the filter is found denied", SETTLING, has_asked).await;
+    // The denied filter keeps the bridge from being ready, so look at the conditions of the other source.
+    bridge_testkit::wait_for("the plant has granted its filters", SETTLING, async || {
+        let conditions = bridge.get("/readyz").await.ok()?.body;
+        (!conditions.contains("plant")).then_some(())
+    })
+    .await;
     let at_cloud = Subscriber::of("permitted/up/#", cloud.port, protocol).await;
     let at_plant = Subscriber::of("permitted/down/#", plant.port(), ProtocolLevel::V5).await;
     let topics = |kind: &str, count| (0..count).map(|n| format!("{kind}/{n}")).collect();
@@ -111,7 +117,8 @@ async fn run(kind: Kind, denied: usize) -> Vec<String> {
         let lost = sent
             .iter()
             .filter(|sent| subscriber.arrival(sent.number).is_none());
-        let (lost, median) = (lost.count(), shown(delays.median));
+        let numbers: Vec<_> = lost.map(|sent| sent.number).collect();
+        let (lost, median) = (numbers.len(), shown(delays.median));
         plan::note(&format!(
             "| one connection, {direction} {} | {} | {denied} | {median} | {} | {lost} of {} | {became} |",
             kind.name(),
@@ -121,7 +128,7 @@ async fn run(kind: Kind, denied: usize) -> Vec<String> {
         ));
         if lost > 0 || delays.median.is_none_or(|median| median > LONGEST_MEDIAN) {
             faults.push(format!(
-                "{direction} the broker: {lost} lost, median delay {median}"
+                "{direction} the broker: lost {numbers:?}, median delay {median}"
             ));
         }
     }
