@@ -194,9 +194,9 @@ async fn a_search_names_the_records_that_the_trail_has_lost() {
         wait_for(&what, TIMEOUT, async || {
             let found = group.ask(0, "GET", "messages?limit=100", "").await;
             // A search also finds the messages in flight, which have no record yet.
-            let items = found["items"].as_array()?.iter();
-            let recorded = items.filter(|item| item["state"] == "delivered").count();
-            (recorded == count).then_some(found)
+            let items = found["items"].as_array()?;
+            let are_recorded = items.iter().all(|item| item["state"] == "delivered");
+            (are_recorded && items.len() == count).then_some(found)
         })
         .await
     };
