@@ -23,7 +23,7 @@ jobs:
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest,cargo-deny,mdbook,lychee
-      # It installs the newer brokers and the API server of Kubernetes.
+      # It installs RabbitMQ and SeaweedFS.
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
-use bridge_testkit::find_program;
+use bridge_test_programs::find_program;
 use ring::digest::{SHA256, digest};
 
 use self::deb::Documents;
@@ -236,7 +236,7 @@ fn libraries(program: &Path) -> Result<Vec<String>> {
 /// this machine if none of `builds` runs here.
 fn documents(builds: &[Build]) -> Result<Documents> {
     let native = builds.iter().find(|build| runs_here(&build.target));
-    let program = crate::test::program(native.map(|build| build.path.as_path()))?;
+    let program = crate::build::program_or(native.map(|build| build.path.as_path()))?;
     let folder = tempfile::tempdir()?;
     output(Command::new(&program).arg("manual").arg(folder.path()))?;
     let mut manual = Vec::new();
@@ -286,7 +286,7 @@ fn archive(build: &Build, documents: &Documents, licences: &str, name: &str) -> 
 }
 
 /// Builds the static program of the packages for this machine, and returns its path.
-pub(crate) fn static_program() -> Result<PathBuf> {
+pub fn static_program() -> Result<PathBuf> {
     let target = format!("{}-unknown-linux-musl", std::env::consts::ARCH);
     provide_standard_library(&target)?;
     Ok(build(&target, &mut Report::new(false))?.path)

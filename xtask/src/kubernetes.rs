@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
-use bridge_testkit::{KUBERNETES_PACKAGES, helm, kubernetes_folder};
+use bridge_test_programs::kubernetes_folder;
 
-use crate::setup::{self, BUILD, Consent, TESTS};
+use crate::setup::{self, BUILD, Consent};
 use crate::step::{Report, output, root};
-use crate::test;
+use crate::test::{self, Suite};
 
-/// The tests that start an API server. `.config/nextest.toml` leaves them out of other runs.
+/// The tests that start an API server. They are part of the long suite.
 const FILTERSET: &str = "test(/(^|::)api_server::/)";
 /// The values with which the chart gives the plain manifests.
 const PLAIN: &str =
@@ -28,23 +29,22 @@ pub(crate) struct KubernetesArgs {
 /// Installs the programs, compares the plain manifests with the chart, and runs the tests. Each test
 /// starts its own servers, because some tests halt and kill them.
 pub(crate) fn run(args: &KubernetesArgs) -> Result<()> {
-    setup::conda_packages(&kubernetes_folder(), &KUBERNETES_PACKAGES)?;
+    setup::require(&setup::named(&["Kubernetes"]), Consent::Ask)?;
     plain_manifests(args.render)?;
     if args.render {
         return Ok(());
     }
-    let mut needed = TESTS.to_vec();
-    needed.retain(|one| ["cargo-nextest", "Mosquitto"].contains(&one.name));
+    let needed = setup::named(&["cargo-nextest", "Mosquitto"]);
     setup::provide(&[BUILD, &needed].concat(), Consent::Ask)?;
     let mut report = Report::new(false);
-    let tests = test::nextest("kubernetes", FILTERSET);
-    report.run(tests.args(["--ignore-default-filter"]))?;
+    test::build_and_run(&mut report, Suite::Long, test::ALL_PROGRAMS, FILTERSET)?;
     report.finish()
 }
 
 /// Renders one file for each template. Writes the files, or fails if one is out of date.
-fn plain_manifests(write: bool) -> Result<()> {
-    let mut template = helm().into_std();
+pub(crate) fn plain_manifests(write: bool) -> Result<()> {
+    let mut template = Command::new(kubernetes_folder().join("bin/helm"));
+    template.current_dir(root().join("config/helm/bridge"));
     let rendered = output(template.args(["template", "bridge", ".", "--set", PLAIN]))?;
     let mut files = split(&String::from_utf8(rendered.stdout)?)?;
     let folder = root().join(PLAIN_FOLDER);

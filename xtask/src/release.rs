@@ -149,7 +149,8 @@ pub(crate) fn run(args: &ReleaseArgs) -> Result<()> {
         )
         .env("RELEASE", &new),
     )?;
-    report.run(TaskStep::cargo("all checks", "xtask ci"))?;
+    report.run(TaskStep::new("gate", "bash", ".ci/run"))?;
+    report.run(TaskStep::cargo("long suite", "xtask long"))?;
     git("add --all")?;
     run_git(&["commit", "--message", &format!("Release {version}")])?;
     run_git(&[

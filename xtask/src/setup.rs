@@ -8,22 +8,23 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, bail};
-use bridge_testkit::{NPM_PACKAGES, find_program, npm_folder};
+use bridge_test_programs::{NPM_PACKAGES, find_program, npm_folder};
 
-pub(crate) use self::requirements::{
-    BUILD, CHECKS, PODMAN, SCHEMATHESIS, TESTS, schemathesis_folder,
+pub use self::requirements::{
+    BUILD, GATE, LINTS, LONG, PACKAGES, PODMAN, SCHEMATHESIS, schemathesis_folder,
 };
-use crate::step::{cargo, shown, tools};
+use crate::step::{cargo, succeed, tools};
 
 /// Something that a test or a check needs.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Requirement {
-    pub(crate) name: &'static str,
+pub struct Requirement {
+    /// The name that a developer knows it by.
+    pub name: &'static str,
     why: &'static str,
     origin: Origin,
     is_met: fn() -> bool,
     /// If only a few tests need it: these tests, as a filterset of nextest.
-    pub(crate) only_for: Option<&'static str>,
+    pub only_for: Option<&'static str>,
 }
 
 /// Where a requirement comes from.
@@ -45,25 +46,43 @@ enum Origin {
 
 /// Whether programs may be installed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Consent {
+pub enum Consent {
+    /// Install without asking.
     Given,
     /// Ask if there is a terminal.
     Ask,
 }
 
-/// Installs everything that the tests and the checks need.
-pub(crate) fn run() -> Result<()> {
-    provide(&[BUILD, TESTS, CHECKS].concat(), Consent::Given).map(drop)
+/// Installs everything that the two suites need.
+pub fn run() -> Result<()> {
+    provide(&everything(), Consent::Given).map(drop)
+}
+
+/// The requirements of both suites.
+pub fn everything() -> Vec<Requirement> {
+    [BUILD, LINTS, GATE, LONG, PACKAGES].concat()
+}
+
+/// Like [`provide`], but fails if anything is still missing.
+pub fn require(all: &[Requirement], consent: Consent) -> Result<()> {
+    let names: Vec<_> = provide(all, consent)?.iter().map(|one| one.name).collect();
+    if !names.is_empty() {
+        bail!(
+            "these are missing, and no test may be skipped: {}",
+            names.join(", ")
+        );
+    }
+    Ok(())
 }
 
 /// The requirements of the tests that have these names.
-pub(crate) fn named(names: &[&str]) -> Vec<Requirement> {
-    let all = TESTS.iter().copied();
+pub fn named(names: &[&str]) -> Vec<Requirement> {
+    let all = GATE.iter().chain(LONG).copied();
     all.filter(|one| names.contains(&one.name)).collect()
 }
 
 /// Lists and installs what is missing. Returns what is still missing, if only a few tests need it.
-pub(crate) fn provide(all: &[Requirement], consent: Consent) -> Result<Vec<Requirement>> {
+pub fn provide(all: &[Requirement], consent: Consent) -> Result<Vec<Requirement>> {
     let mut missing = all.to_vec();
     missing.retain(|requirement| !(requirement.is_met)());
     if missing.is_empty() {
@@ -172,7 +191,7 @@ fn has_packages(folder: &Path, packages: &[&str]) -> bool {
 }
 
 /// Installs Python packages into a virtual environment of their own.
-pub(crate) fn python_packages(folder: &Path, packages: &[&str]) -> Result<()> {
+pub fn python_packages(folder: &Path, packages: &[&str]) -> Result<()> {
     let (names, complete) = (packages.join(" "), folder.join("installed"));
     if has_packages(folder, packages) {
         return Ok(());
@@ -198,7 +217,7 @@ pub(crate) fn python_packages(folder: &Path, packages: &[&str]) -> Result<()> {
 }
 
 /// Installs packages of conda-forge into an environment of their own.
-pub(crate) fn conda_packages(folder: &Path, packages: &[&str]) -> Result<()> {
+pub fn conda_packages(folder: &Path, packages: &[&str]) -> Result<()> {
     let names = packages.join(" ");
     if has_packages(folder, packages) {
         return Ok(());
@@ -214,16 +233,6 @@ pub(crate) fn conda_packages(folder: &Path, packages: &[&str]) -> Result<()> {
     succeed(command.arg("--prefix").arg(folder).args(packages))?;
     println!("installed: {names}");
     Ok(fs::write(folder.join("installed"), names)?)
-}
-
-/// Runs a command that has to succeed.
-pub(crate) fn succeed(command: &mut Command) -> Result<()> {
-    let status = command.status();
-    let status = status.with_context(|| format!("cannot run {}", shown(command)))?;
-    if !status.success() {
-        bail!("{} failed: {status}", shown(command));
-    }
-    Ok(())
 }
 
 /// Installs the packages of npm, into a folder of its own below `target`.
@@ -247,7 +256,7 @@ fn install_npm_packages() -> Result<()> {
 }
 
 /// Installs Debian packages, whose names are separated by spaces.
-pub(crate) fn install(packages: &str) -> Result<()> {
+pub fn install(packages: &str) -> Result<()> {
     let Some(apt) = find_program("apt-get") else {
         bail!("there is no apt-get on this machine");
     };
@@ -263,7 +272,7 @@ pub(crate) fn install(packages: &str) -> Result<()> {
 }
 
 /// Installs a Debian package of an architecture that need not be that of this machine.
-pub(crate) fn install_for(package: &str, architecture: &str) -> Result<()> {
+pub fn install_for(package: &str, architecture: &str) -> Result<()> {
     let root = rustix::process::geteuid().is_root();
     let mut dpkg = apt_get(Path::new("dpkg"), root);
     succeed(dpkg.args(["--add-architecture", architecture]))?;
@@ -284,6 +293,7 @@ fn apt_get(apt: &Path, root: bool) -> Command {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::step::shown;
 
     #[test]
     fn apt_get_asks_no_questions_with_and_without_sudo() {

@@ -4,14 +4,14 @@ use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 use std::time::{Duration, Instant};
-use std::{env, io};
+use std::{env, fmt};
 
 use anyhow::{Context, Result, bail};
-use tokio::signal::unix::{SignalKind, signal};
+pub use bridge_test_programs::root;
 
 /// One command, run at the root of the workspace.
 #[derive(Debug)]
-pub(crate) struct TaskStep {
+pub struct TaskStep {
     name: &'static str,
     command: Command,
 }
@@ -27,14 +27,23 @@ enum StepOutcome {
 
 /// The results of the steps so far.
 #[derive(Debug)]
-pub(crate) struct Report {
+pub struct Report {
     keep_going: bool,
-    lines: Vec<(&'static str, StepOutcome, Duration)>,
+    steps: Vec<StepReport>,
+}
+
+/// One line of the summary, and the lines below it.
+#[derive(Debug)]
+struct StepReport {
+    name: &'static str,
+    outcome: StepOutcome,
+    took: Duration,
+    details: Vec<String>,
 }
 
 impl TaskStep {
     /// Runs `program` with `arguments`, which are separated by spaces.
-    pub(crate) fn new(name: &'static str, program: &str, arguments: &str) -> Self {
+    pub fn new(name: &'static str, program: impl AsRef<OsStr>, arguments: &str) -> Self {
         let mut command = Command::new(program);
         command
             .args(arguments.split_whitespace())
@@ -47,20 +56,20 @@ impl TaskStep {
     }
 
     /// Runs the same cargo that has started this program.
-    pub(crate) fn cargo(name: &'static str, arguments: &str) -> Self {
-        let mut step = Self::new(name, &cargo(), arguments);
+    pub fn cargo(name: &'static str, arguments: &str) -> Self {
+        let mut step = Self::new(name, cargo(), arguments);
         without_package_variables(&mut step.command);
         step
     }
 
     /// Adds arguments, which may contain spaces.
-    pub(crate) fn args(mut self, arguments: impl IntoIterator<Item: AsRef<OsStr>>) -> Self {
+    pub fn args(mut self, arguments: impl IntoIterator<Item: AsRef<OsStr>>) -> Self {
         self.command.args(arguments);
         self
     }
 
     /// Sets an environment variable for the command.
-    pub(crate) fn env(mut self, name: &str, value: &str) -> Self {
+    pub fn env(mut self, name: &str, value: &str) -> Self {
         self.command.env(name, value);
         self
     }
@@ -68,86 +77,131 @@ impl TaskStep {
 
 impl Report {
     /// An empty report. With `keep_going`, the next steps run also after a failure.
-    pub(crate) const fn new(keep_going: bool) -> Self {
+    pub const fn new(keep_going: bool) -> Self {
         Self {
             keep_going,
-            lines: Vec::new(),
+            steps: Vec::new(),
         }
     }
 
     /// Runs a step. Returns an error if it fails, unless `keep_going` is set.
-    pub(crate) fn run(&mut self, mut step: TaskStep) -> Result<()> {
+    pub fn run(&mut self, step: TaskStep) -> Result<()> {
+        self.run_with_details(step, Vec::new)
+    }
+
+    /// Like [`Self::run`]. After the step, `details` gives lines that the summary shows below it.
+    pub(crate) fn run_with_details(
+        &mut self,
+        mut step: TaskStep,
+        details: impl FnOnce() -> Vec<String>,
+    ) -> Result<()> {
         println!("\n=== {}: {}", step.name, shown(&step.command));
         let began = Instant::now();
-        let status = step
-            .command
-            .status()
-            .with_context(|| format!("cannot run {}", shown(&step.command)));
-        let passed = match &status {
-            Ok(status) => status.success(),
+        let result = succeed(&mut step.command);
+        self.end(step.name, result, began.elapsed(), details())
+    }
+
+    /// Like [`Self::run`], for a step that is a function.
+    pub(crate) fn time(
+        &mut self,
+        name: &'static str,
+        step: impl FnOnce() -> Result<()>,
+    ) -> Result<()> {
+        println!("\n=== {name}");
+        let began = Instant::now();
+        let result = step();
+        self.end(name, result, began.elapsed(), Vec::new())
+    }
+
+    /// Reports that a step is skipped, and why.
+    pub fn skip(&mut self, name: &'static str, why: &'static str) {
+        println!("\n=== {name}: skipped");
+        self.steps.push(StepReport {
+            name,
+            outcome: StepOutcome::Skipped(why),
+            took: Duration::ZERO,
+            details: Vec::new(),
+        });
+    }
+
+    /// Prints the summary. Returns an error if a step has failed.
+    pub fn finish(self) -> Result<()> {
+        self.print();
+        let failed = self
+            .steps
+            .iter()
+            .filter(|step| step.outcome == StepOutcome::Failed);
+        match failed.count() {
+            0 => Ok(()),
+            failed => bail!("{failed} of {} steps failed", self.steps.len()),
+        }
+    }
+
+    fn end(
+        &mut self,
+        name: &'static str,
+        result: Result<()>,
+        took: Duration,
+        details: Vec<String>,
+    ) -> Result<()> {
+        let outcome = match result {
+            Ok(()) => StepOutcome::Passed,
             Err(error) => {
                 println!("{error:#}");
-                false
+                StepOutcome::Failed
             }
         };
-        let outcome = if passed {
-            StepOutcome::Passed
-        } else {
-            StepOutcome::Failed
+        let step = StepReport {
+            name,
+            outcome,
+            took,
+            details,
         };
-        self.note(step.name, outcome, began.elapsed());
-        if !passed && !self.keep_going {
+        println!("--- {step}");
+        self.steps.push(step);
+        if outcome == StepOutcome::Failed && !self.keep_going {
             self.print();
-            bail!("the step `{}` failed", step.name);
+            bail!("the step `{name}` failed");
         }
         Ok(())
     }
 
-    /// Reports that a step is skipped, and why.
-    pub(crate) fn skip(&mut self, name: &'static str, why: &'static str) {
-        println!("\n=== {name}: skipped");
-        self.note(name, StepOutcome::Skipped(why), Duration::ZERO);
-    }
-
-    /// Prints the summary. Returns an error if a step has failed.
-    pub(crate) fn finish(self) -> Result<()> {
-        self.print();
-        let failed = self
-            .lines
-            .iter()
-            .filter(|(_, outcome, _)| *outcome == StepOutcome::Failed);
-        match failed.count() {
-            0 => Ok(()),
-            failed => bail!("{failed} of {} steps failed", self.lines.len()),
-        }
-    }
-
-    fn note(&mut self, name: &'static str, outcome: StepOutcome, took: Duration) {
-        println!("--- {}", line(name, outcome, took));
-        self.lines.push((name, outcome, took));
-    }
-
     fn print(&self) {
         println!("\n=== summary");
-        for (name, outcome, took) in &self.lines {
-            println!("  {}", line(name, *outcome, *took));
+        for step in &self.steps {
+            println!("  {step}");
+            for line in &step.details {
+                println!("      {line}");
+            }
         }
-        let total: Duration = self.lines.iter().map(|(_, _, took)| took).sum();
+        let total: Duration = self.steps.iter().map(|step| step.took).sum();
         println!("  {:<14} {:>8.1} s", "total", total.as_secs_f64());
     }
 }
 
-fn line(name: &str, outcome: StepOutcome, took: Duration) -> String {
-    let took = took.as_secs_f64();
-    match outcome {
-        StepOutcome::Passed => format!("{name:<14} {took:>8.1} s  passed"),
-        StepOutcome::Failed => format!("{name:<14} {took:>8.1} s  FAILED"),
-        StepOutcome::Skipped(why) => format!("{name:<14} {:>10}  skipped: {why}", "-"),
+impl fmt::Display for StepReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (name, took) = (self.name, self.took.as_secs_f64());
+        match self.outcome {
+            StepOutcome::Passed => write!(f, "{name:<14} {took:>8.1} s  passed"),
+            StepOutcome::Failed => write!(f, "{name:<14} {took:>8.1} s  FAILED"),
+            StepOutcome::Skipped(why) => write!(f, "{name:<14} {:>10}  skipped: {why}", "-"),
+        }
     }
 }
 
+/// Runs a command that has to succeed.
+pub(crate) fn succeed(command: &mut Command) -> Result<()> {
+    let status = command.status();
+    let status = status.with_context(|| format!("cannot run {}", shown(command)))?;
+    if !status.success() {
+        bail!("{} failed: {status}", shown(command));
+    }
+    Ok(())
+}
+
 /// Runs a command, and returns its output. Its messages are part of the error if it fails.
-pub(crate) fn output(command: &mut Command) -> Result<Output> {
+pub fn output(command: &mut Command) -> Result<Output> {
     let output = command.output();
     let output = output.with_context(|| format!("cannot run {}", shown(command)))?;
     if !output.status.success() {
@@ -158,7 +212,7 @@ pub(crate) fn output(command: &mut Command) -> Result<Output> {
 }
 
 /// The command as text, as a person would type it.
-pub(crate) fn shown(command: &Command) -> String {
+pub fn shown(command: &Command) -> String {
     let variables = command
         .get_envs()
         .filter(|(name, _)| *name != "PATH")
@@ -180,29 +234,15 @@ pub(crate) fn shown(command: &Command) -> String {
     words.join(" ")
 }
 
-/// Waits until this program is told to end, or its terminal is closed. A command that has started
-/// servers then has to stop them.
-pub(crate) async fn interruption() -> io::Result<()> {
-    let (mut terminate, mut hangup) = (
-        signal(SignalKind::terminate())?,
-        signal(SignalKind::hangup())?,
-    );
-    tokio::select! {
-        result = tokio::signal::ctrl_c() => result,
-        _ = terminate.recv() => Ok(()),
-        _ = hangup.recv() => Ok(()),
-    }
-}
-
 /// The path of the cargo that has started this program.
-pub(crate) fn cargo() -> String {
+pub fn cargo() -> String {
     env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned())
 }
 
 /// Removes the variables `CARGO_PKG_*` and `CARGO_MANIFEST_*` of this package from the environment
 /// of a cargo command. Build scripts read them, so with them cargo would compile many crates again
 /// that a cargo from the shell has already compiled.
-pub(crate) fn without_package_variables(cargo: &mut Command) {
+pub fn without_package_variables(cargo: &mut Command) {
     for (name, _) in env::vars_os() {
         let text = name.to_string_lossy();
         if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
@@ -212,15 +252,8 @@ pub(crate) fn without_package_variables(cargo: &mut Command) {
 }
 
 /// The folder into whose `bin` tools are installed.
-pub(crate) fn tools() -> PathBuf {
+pub fn tools() -> PathBuf {
     root().join("target/tools")
-}
-
-/// The root of the workspace.
-pub(crate) fn root() -> PathBuf {
-    let mut root = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
-    root.pop();
-    root
 }
 
 #[cfg(test)]

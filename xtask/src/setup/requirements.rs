@@ -4,19 +4,17 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use bridge_testkit::systems::{
-    CLIENT_PACKAGES, KAFKA_PACKAGES, SEAWEEDFS_PACKAGES, clients_folder, kafka_folder,
-    seaweedfs_folder,
-};
-use bridge_testkit::{
-    CONDA_BROKERS, conda_brokers_folder, find_program, npm_folder, postgres_folder,
+use bridge_test_programs::{
+    CLIENT_PACKAGES, CONDA_BROKERS, KAFKA_PACKAGES, KUBERNETES_PACKAGES, SEAWEEDFS_PACKAGES,
+    clients_folder, conda_brokers_folder, find_program, kafka_folder, kubernetes_folder,
+    npm_folder, postgres_folder, seaweedfs_folder,
 };
 
 use super::{Origin, Requirement, has_packages, tools};
 use crate::step::{output, root};
 
 /// For building all crates.
-pub(crate) const BUILD: &[Requirement] = &[
+pub const BUILD: &[Requirement] = &[
     Requirement {
         name: "make",
         why: "it builds librdkafka",
@@ -47,8 +45,8 @@ pub(crate) const BUILD: &[Requirement] = &[
     },
 ];
 
-/// For running all tests.
-pub(crate) const TESTS: &[Requirement] = &[
+/// For the tests of the gate.
+pub const GATE: &[Requirement] = &[
     Requirement {
         name: "openssl",
         why: "it makes certificates as the tutorials do",
@@ -92,13 +90,6 @@ pub(crate) const TESTS: &[Requirement] = &[
         only_for: None,
     },
     Requirement {
-        name: "PgBouncer",
-        why: "a pooler in front of PostgreSQL",
-        origin: Origin::Apt("pgbouncer"),
-        is_met: || has("pgbouncer"),
-        only_for: Some("test(pgbouncer)"),
-    },
-    Requirement {
         name: "nginx",
         why: "a real HTTP server",
         origin: Origin::Apt("nginx-light"),
@@ -106,25 +97,11 @@ pub(crate) const TESTS: &[Requirement] = &[
         only_for: None,
     },
     Requirement {
-        name: "InfluxDB",
-        why: "a real HTTP server that takes batches",
-        origin: Origin::Apt("influxdb"),
-        is_met: || has("influxd"),
-        only_for: Some("test(influxdb)"),
-    },
-    Requirement {
         name: "Redis",
         why: "Redis Streams (7.0 or newer)",
         origin: Origin::Apt("redis-server"),
         is_met: || has("redis-server"),
         only_for: None,
-    },
-    Requirement {
-        name: "Redis Sentinel",
-        why: "a failover of Redis",
-        origin: Origin::Apt("redis-sentinel"),
-        is_met: || has("redis-sentinel"),
-        only_for: Some("test(sentinel)"),
     },
     Requirement {
         name: "ip",
@@ -176,18 +153,69 @@ pub(crate) const TESTS: &[Requirement] = &[
         only_for: Some("test(/^(page|browser)::/)"),
     },
     Requirement {
-        name: "RabbitMQ",
-        why: "another broker",
-        origin: Origin::Apt("rabbitmq-server"),
-        is_met: || has("rabbitmq-server"),
-        only_for: Some("test(rabbitmq) - test(conda_)"),
-    },
-    Requirement {
         name: "NATS",
         why: "another broker",
         origin: Origin::Apt("nats-server"),
         is_met: || has("nats-server"),
         only_for: Some("test(/(^|_|:)nats|jetstream/)"),
+    },
+    Requirement {
+        name: "newer brokers",
+        why: "Mosquitto 2.0.20 and RabbitMQ 4",
+        origin: Origin::Conda(conda_brokers_folder, &CONDA_BROKERS),
+        is_met: || has_packages(&conda_brokers_folder(), &CONDA_BROKERS),
+        only_for: Some("test(/conda_|amqp/)"),
+    },
+    Requirement {
+        name: "namespaces",
+        why: "processes with their own hostname, network and mounts",
+        origin: Origin::Machine,
+        is_met: || {
+            succeeds("unshare --uts --net --mount true")
+                || succeeds("unshare --user --map-root-user --uts --net --mount true")
+        },
+        only_for: Some(
+            "test(/^full_disk::/) | test(the_first_steps_work) | test(as_an_ordinary_user) | test(what_compose_runs) | test(on_three_hosts) | test(comes_back_under_its_name) | test(another_program_has_filled) | test(while_the_volume_is_full) | test(i14_a_full_disk_makes)",
+        ),
+    },
+    Requirement {
+        name: "IPv6",
+        why: "connections to [::1]",
+        origin: Origin::Machine,
+        is_met: || TcpListener::bind("[::1]:0").is_ok(),
+        only_for: Some("test(ipv6)"),
+    },
+];
+
+/// For the tests of the long suite, in addition to [`GATE`].
+pub const LONG: &[Requirement] = &[
+    Requirement {
+        name: "PgBouncer",
+        why: "a pooler in front of PostgreSQL",
+        origin: Origin::Apt("pgbouncer"),
+        is_met: || has("pgbouncer"),
+        only_for: Some("test(pgbouncer)"),
+    },
+    Requirement {
+        name: "InfluxDB",
+        why: "a real HTTP server that takes batches",
+        origin: Origin::Apt("influxdb"),
+        is_met: || has("influxd"),
+        only_for: Some("test(influxdb)"),
+    },
+    Requirement {
+        name: "Redis Sentinel",
+        why: "a failover of Redis",
+        origin: Origin::Apt("redis-sentinel"),
+        is_met: || has("redis-sentinel"),
+        only_for: Some("test(sentinel)"),
+    },
+    Requirement {
+        name: "RabbitMQ",
+        why: "another broker",
+        origin: Origin::Apt("rabbitmq-server"),
+        is_met: || has("rabbitmq-server"),
+        only_for: Some("test(rabbitmq) - test(conda_)"),
     },
     Requirement {
         name: "ejabberd",
@@ -202,13 +230,6 @@ pub(crate) const TESTS: &[Requirement] = &[
         origin: Origin::Apt("activemq libmqtt-client-java"),
         is_met: || has("activemq") && Path::new("/usr/share/java/mqtt-client.jar").exists(),
         only_for: Some("test(activemq)"),
-    },
-    Requirement {
-        name: "newer brokers",
-        why: "Mosquitto 2.0.20 and RabbitMQ 4",
-        origin: Origin::Conda(conda_brokers_folder, &CONDA_BROKERS),
-        is_met: || has_packages(&conda_brokers_folder(), &CONDA_BROKERS),
-        only_for: Some("test(/conda_|amqp/)"),
     },
     Requirement {
         name: "npm",
@@ -232,28 +253,16 @@ pub(crate) const TESTS: &[Requirement] = &[
         only_for: Some("test(each_alert_fires) | test(every_alert_rule_has_a_test)"),
     },
     Requirement {
-        name: "namespaces",
-        why: "processes with their own hostname, network and mounts",
-        origin: Origin::Machine,
-        is_met: || {
-            succeeds("unshare --uts --net --mount true")
-                || succeeds("unshare --user --map-root-user --uts --net --mount true")
-        },
-        only_for: Some(
-            "test(/^full_disk::/) | test(the_first_steps_work) | test(as_an_ordinary_user) | test(what_compose_runs) | test(on_three_hosts) | test(comes_back_under_its_name) | test(another_program_has_filled) | test(while_the_volume_is_full) | test(i14_a_full_disk_makes)",
-        ),
-    },
-    Requirement {
-        name: "IPv6",
-        why: "connections to [::1]",
-        origin: Origin::Machine,
-        is_met: || TcpListener::bind("[::1]:0").is_ok(),
-        only_for: Some("test(ipv6)"),
+        name: "Kubernetes",
+        why: "an API server for the lease, and helm for the chart",
+        origin: Origin::Conda(kubernetes_folder, &KUBERNETES_PACKAGES),
+        is_met: || has_packages(&kubernetes_folder(), &KUBERNETES_PACKAGES),
+        only_for: Some("test(/(^|::)api_server::/)"),
     },
 ];
 
-/// For the other checks of `cargo xtask ci`.
-pub(crate) const CHECKS: &[Requirement] = &[
+/// For `cargo xtask lint`.
+pub const LINTS: &[Requirement] = &[
     Requirement {
         name: "cargo-deny",
         why: "licences and sources of the dependencies",
@@ -275,6 +284,10 @@ pub(crate) const CHECKS: &[Requirement] = &[
         is_met: || has("lychee"),
         only_for: None,
     },
+];
+
+/// For the steps of the long suite that try the admin API and the packages.
+pub const PACKAGES: &[Requirement] = &[
     Requirement {
         name: "schemathesis",
         why: "it tests the admin API against its description",
@@ -310,15 +323,15 @@ fn succeeds(line: &str) -> bool {
 
 /// A version that supports `OpenAPI` 3.1. It is fixed, because other versions may check other
 /// things.
-pub(crate) const SCHEMATHESIS: &[&str] = &["schemathesis==4.32.5"];
+pub const SCHEMATHESIS: &[&str] = &["schemathesis==4.32.5"];
 
 /// The folder of schemathesis.
-pub(crate) fn schemathesis_folder() -> PathBuf {
+pub fn schemathesis_folder() -> PathBuf {
     root().join("target/schemathesis")
 }
 
 /// Builds the image.
-pub(crate) const PODMAN: Requirement = Requirement {
+pub const PODMAN: Requirement = Requirement {
     name: "podman",
     why: "it builds and tries the image",
     origin: Origin::Apt("podman"),

@@ -1,8 +1,8 @@
 //! The broker aedes, which people embed in Node.js programs.
 
-use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use bridge_test_programs::npm_folder;
 use tempfile::TempDir;
 use tokio::net::TcpStream;
 use tokio::process::Command;
@@ -13,21 +13,12 @@ use crate::wait::wait_for;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The packages of npm that the tests use: a broker, and a Sparkplug node.
-pub const NPM_PACKAGES: [&str; 2] = ["aedes@1.2.0", "sparkplug-client@3.2.4"];
-
 /// A running aedes, which supports MQTT 3.1.1. It is killed on drop.
 #[derive(Debug)]
 pub struct Aedes {
     mqtt: PortLease,
     _server: Server,
     _folder: TempDir,
-}
-
-/// The folder in which `cargo xtask setup` installs the [`NPM_PACKAGES`]: the parent of `node_modules`.
-pub fn npm_folder() -> PathBuf {
-    let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
-    workspace.join(format!("target/npm-{}", NPM_PACKAGES.join("-")))
 }
 
 impl Aedes {

@@ -1,10 +1,11 @@
 //! A real API server of Kubernetes with its etcd. There are no nodes, so no pod runs.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
+use bridge_test_programs::{kubernetes_folder, root};
 use serde_json::json;
 use tempfile::TempDir;
 use tokio::process::Command;
@@ -18,23 +19,10 @@ use crate::wait::wait_for;
 const TIMEOUT: Duration = Duration::from_secs(180);
 const ADMIN_TOKEN: &str = "token-of-the-administrator";
 
-/// The packages of conda-forge that the tests need.
-pub const KUBERNETES_PACKAGES: [&str; 4] = [
-    "kubernetes-server=1.34",
-    "kubernetes-client=1.34",
-    "kubernetes-helm=4",
-    "etcd",
-];
-
-/// The folder into which `cargo xtask kubernetes` installs [`KUBERNETES_PACKAGES`].
-pub fn kubernetes_folder() -> PathBuf {
-    workspace().join("target/kubernetes-1.34")
-}
-
 /// A command for helm. It runs in the folder of the chart, so the name of the chart is `.`.
 pub fn helm() -> Command {
     let mut helm = program("helm");
-    helm.current_dir(workspace().join("config/helm/bridge"));
+    helm.current_dir(root().join("config/helm/bridge"));
     helm
 }
 
@@ -221,10 +209,6 @@ impl ApiServer {
         fs::write(&path, text).expect("the folder is writable");
         path
     }
-}
-
-fn workspace() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")
 }
 
 fn program(name: &str) -> Command {

@@ -79,8 +79,9 @@ mod websocket_front;
 
 pub use acceptor::Acceptor;
 pub use activemq::ActiveMq;
-pub use aedes::{Aedes, NPM_PACKAGES, npm_folder};
-pub use api_server::{ApiServer, KUBERNETES_PACKAGES, helm, kubernetes_folder};
+pub use aedes::Aedes;
+pub use api_server::{ApiServer, helm};
+pub use bridge_test_programs::{NPM_PACKAGES, find_program, npm_folder};
 pub use certificates::{CertificateAuthority, CertifiedKeyFiles};
 pub use client::{ClientOptions, PublishReport, RawClient};
 pub use codec::{
@@ -103,9 +104,8 @@ pub use nats::Nats;
 pub use numbered::{ArrivalCounts, number_of, numbered, trickle};
 pub use permit::ScriptedPermit;
 pub use port::PortLease;
-pub use postgres::{PgBouncer, Postgres, postgres_folder};
+pub use postgres::{PgBouncer, Postgres};
 pub use process::{BridgeProcess, BridgeProcessBuilder, MetricSample, ScrapedMetrics};
-pub use program::{CONDA_BROKERS, conda_brokers_folder, find_program};
 pub use prometheus::{Prometheus, promtool};
 pub use proxy::{CutMode, Proxy};
 pub use rabbitmq::Rabbitmq;

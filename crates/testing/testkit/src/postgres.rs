@@ -10,6 +10,7 @@ use std::process::Stdio;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
+use bridge_test_programs::postgres_folder;
 use rustix::process::{Pid, Signal as Number, kill_process};
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
@@ -18,7 +19,6 @@ use tokio::time::timeout;
 pub use self::pooler::PgBouncer;
 use crate::certificates::CertifiedKeyFiles;
 use crate::port::PortLease;
-use crate::program::find_program;
 use crate::signal::{self, Signal};
 use crate::wait::wait_for;
 
@@ -495,22 +495,6 @@ fn program(name: &str) -> PathBuf {
     folder
         .expect("PostgreSQL is not installed: run `cargo xtask setup`")
         .join(name)
-}
-
-/// The folder of the newest PostgreSQL server that is installed.
-pub fn postgres_folder() -> Option<PathBuf> {
-    let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten();
-    let mut folders: Vec<_> = versions
-        .flatten()
-        .filter_map(|entry| {
-            let version: u32 = entry.file_name().to_str()?.parse().ok()?;
-            let folder = entry.path().join("bin");
-            folder.join("initdb").is_file().then_some((version, folder))
-        })
-        .collect();
-    folders.sort();
-    let newest = folders.pop().map(|(_, folder)| folder);
-    newest.or_else(|| Some(find_program("initdb")?.parent()?.to_owned()))
 }
 
 /// A command for a program of PostgreSQL. If the test runs as root, the command runs as another

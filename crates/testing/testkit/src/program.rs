@@ -5,30 +5,13 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+pub(crate) use bridge_test_programs::{conda_brokers_folder, find_program};
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::process::{Child, Command};
 
 /// Erlang gets few threads, and none waits by spinning. Otherwise it needs minutes to start on a busy
 /// machine.
 pub(crate) const ERLANG_FLAGS: &str = "+S 1:1 +A 4 +sbwt none +sbwtdcpu none +sbwtdio none";
-
-/// The brokers of which conda-forge has newer versions than Debian.
-pub const CONDA_BROKERS: [&str; 2] = ["mosquitto=2.0.20", "rabbitmq-server=4.2"];
-
-/// The folder into which `cargo xtask setup` installs [`CONDA_BROKERS`].
-pub fn conda_brokers_folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/conda-brokers")
-}
-
-/// Finds a program in `PATH` or in the folders for daemons on Debian, which may not be in the
-/// `PATH` of a user.
-pub fn find_program(name: &str) -> Option<PathBuf> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    std::env::split_paths(&path)
-        .chain(["/usr/sbin", "/usr/local/sbin", "/usr/bin"].map(PathBuf::from))
-        .map(|folder| folder.join(name))
-        .find(|candidate| candidate.is_file())
-}
 
 /// A program and all processes that it starts. They are killed on drop.
 #[derive(Debug)]

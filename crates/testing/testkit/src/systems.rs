@@ -15,14 +15,16 @@ use std::ops::Range;
 use std::time::Duration;
 
 pub use self::amqp::RabbitmqServer;
-pub use self::clients::{CLIENT_PACKAGES, PythonClient, clients_folder};
+pub use bridge_test_programs::clients_folder;
+
+pub use self::clients::PythonClient;
 pub use self::http::{HttpApp, Nginx};
 pub use self::influxdb::InfluxDb;
 pub use self::jetstream::JetStream;
-pub use self::kafka::{KAFKA_PACKAGES, Tansu, kafka_folder};
+pub use self::kafka::Tansu;
 pub use self::postgres::PostgresTable;
 pub use self::redis::{RedisSentinel, RedisServer};
-pub use self::s3::{SEAWEEDFS_PACKAGES, SeaweedFs, seaweedfs_folder};
+pub use self::s3::SeaweedFs;
 use crate::{Proxy, RawPublish};
 
 /// A message that a server has stored.

@@ -1,27 +1,13 @@
 //! The usual Python clients of RabbitMQ, NATS and S3, and DuckDB.
 
-use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use bridge_test_programs::clients_folder;
 use serde_json::Value;
 use tokio::process::{Child, Command};
 
 use super::ServerMessage;
 use crate::program::run_client;
-
-/// The packages for [`PythonClient`].
-pub const CLIENT_PACKAGES: [&str; 5] = [
-    "boto3==1.45.10",
-    "duckdb==2.0.1",
-    "nats-py==2.17.0",
-    "nkeys==0.2.1",
-    "pika==1.5.2",
-];
-
-/// The virtual environment with [`CLIENT_PACKAGES`].
-pub fn clients_folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/python-clients")
-}
 
 /// A script with a client of one server. Its first line lists its actions.
 #[derive(Debug, Clone, Copy)]

@@ -2,8 +2,9 @@
 
 use std::fs;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
+use bridge_test_programs::seaweedfs_folder;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::process::Command;
@@ -11,9 +12,6 @@ use tokio::process::Command;
 use super::{PythonClient, ServerMessage, SystemUnderTest, SystemWithLogin};
 use crate::program::{Server, run_client};
 use crate::{PortLease, Proxy, RawPublish};
-
-/// The packages of conda-forge for [`SeaweedFs`].
-pub const SEAWEEDFS_PACKAGES: [&str; 1] = ["seaweedfs=4.18"];
 
 const SCRIPT: &str = include_str!("s3.py");
 /// Each of these has a port for HTTP and one for gRPC.
@@ -29,11 +27,6 @@ pub struct SeaweedFs {
     ports: [[PortLease; 2]; 4],
     proxy: Proxy,
     folder: TempDir,
-}
-
-/// The folder into which `cargo xtask setup` installs [`SEAWEEDFS_PACKAGES`].
-pub fn seaweedfs_folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/seaweedfs")
 }
 
 impl SeaweedFs {

@@ -15,8 +15,10 @@ use bridge_testkit::ExceptionCounts;
 use clap::{ValueEnum as _, value_parser};
 use tokio::sync::watch;
 
-use crate::setup::{self, Consent};
-use crate::step::{interruption, root};
+use xtask::setup::{self, Consent};
+use xtask::step::root;
+
+use crate::interruption;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ChaosArgs {
@@ -73,7 +75,7 @@ pub(crate) fn run(args: &ChaosArgs) -> Result<()> {
         println!("this machine cannot mount a small volume, so no disk gets full");
         without.push(FaultKind::DiskFull);
     }
-    let program = crate::test::program(args.bridge.as_deref())?;
+    let program = xtask::build::program_or(args.bridge.as_deref())?;
     if !scenarios.is_empty() {
         return run_all(args, &program, scenarios.into_iter());
     }

@@ -9,9 +9,10 @@ use anyhow::{Context, Result, bail};
 use bridge_testkit::{Installation, Mosquitto, PortLease, RawClient, RawPublish, http, wait_for};
 use serde_json::Value;
 
-use crate::setup;
-use crate::setup::{SCHEMATHESIS, schemathesis_folder};
-use crate::step::{root, shown};
+use xtask::build::Build;
+use xtask::setup;
+use xtask::setup::{SCHEMATHESIS, schemathesis_folder};
+use xtask::step::{root, shown};
 
 /// The admin token of the bridge under test.
 const TOKEN: &str = "schemathesis-0123456789";
@@ -29,7 +30,7 @@ fn program() -> PathBuf {
 /// Builds the bridge, starts it between brokers, produces some dead letters, and runs schemathesis.
 pub(crate) fn run() -> Result<()> {
     setup::python_packages(&schemathesis_folder(), SCHEMATHESIS)?;
-    let bridge = crate::test::program(None)?;
+    let bridge = xtask::build::program(Build::Optimized)?;
     let runtime = tokio::runtime::Runtime::new().context("cannot start threads")?;
     runtime.block_on(try_out(&bridge))
 }

@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use bridge_testkit::open_terminal;
 use vt100::{Cell, Color, Parser};
 
-use crate::step::{Report, TaskStep, root};
+use xtask::step::{Report, TaskStep, root};
 
 const ROWS: u16 = 30;
 const COLUMNS: u16 = 104;

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 
-use crate::step::root;
+use xtask::step::root;
 
 /// The fenced block after a line `<!-- copy of PATH -->` has the text of that file.
 const MARKER: &str = "<!-- copy of ";

@@ -6,8 +6,8 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 
-use crate::dist;
-use crate::step::output;
+use xtask::dist;
+use xtask::step::{output, root};
 
 /// The `f_type` of a tmpfs, see statfs(2). A tmpfs is in memory, so syncing it costs nothing.
 const TMPFS_MAGIC: u64 = 0x0102_1994;
@@ -16,7 +16,7 @@ const TMPFS_MAGIC: u64 = 0x0102_1994;
 pub(crate) fn again_in_release() -> Result<()> {
     // Keep the working directory, because arguments may contain relative paths.
     let status = cargo()
-        .args(["run", "--quiet", "--release", "--package", "xtask"])
+        .args(["run", "--quiet", "--release", "--package", "bridge-harness"])
         .args(["--locked", "--"])
         .args(std::env::args_os().skip(1))
         .status()
@@ -121,12 +121,6 @@ pub(crate) fn data_dir(asked: Option<&Path>) -> Result<PathBuf> {
         );
     }
     Ok(folder)
-}
-
-fn root() -> PathBuf {
-    let mut root = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
-    root.pop();
-    root
 }
 
 #[cfg(test)]

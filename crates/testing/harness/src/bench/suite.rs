@@ -12,7 +12,7 @@ use super::figures::Figures;
 use super::load::{BrokerKind, Load};
 use super::report::{Report, machine, ratio};
 use super::stats::{Spread, grouped};
-use crate::step::root;
+use xtask::step::root;
 
 const CHAPTER: &str = "docs/src/benchmarks.md";
 /// The text between these lines of the chapter is replaced.

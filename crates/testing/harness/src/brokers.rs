@@ -12,8 +12,10 @@ use bridge_system_tests::interop::{
 use bridge_testkit::ProtocolLevel;
 use clap::ValueEnum as _;
 
-use crate::setup::{self, Consent};
-use crate::step::{interruption, root};
+use xtask::setup::{self, Consent};
+use xtask::step::root;
+
+use crate::interruption;
 
 const PAGE: &str = "docs/src/interoperability.md";
 
@@ -88,7 +90,7 @@ pub(crate) fn run(args: &BrokersArgs) -> Result<()> {
             unmet.name
         );
     }
-    let program = crate::test::program(args.bridge.as_deref())?;
+    let program = xtask::build::program_or(args.bridge.as_deref())?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;

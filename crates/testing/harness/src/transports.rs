@@ -13,8 +13,8 @@ use bridge_testkit::systems::{
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{BindingLedger, Postgres, RawPublish, find_program};
 
-use crate::setup;
-use crate::step::{Report, TaskStep, output, root};
+use xtask::setup;
+use xtask::step::{Report, TaskStep, output, root};
 
 const PAYLOAD: [u8; 256] = [b'1'; 256];
 /// The number of messages in one measurement. HTTP has a tenth of them.

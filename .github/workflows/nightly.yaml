@@ -1,0 +1,41 @@
+name: Long suite
+
+on:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    runs-on: ubuntu-24.04
+    # The tests expect the brokers and the browser of Debian, and need namespaces.
+    container:
+      image: rust:1-bookworm
+      # An overlay cannot keep its changes on the overlay of the container.
+      options: --privileged --init --volume /tmp
+    timeout-minutes: 240
+    env:
+      CARGO_INCREMENTAL: "0"
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup component add clippy
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: cargo-nextest
+      # It installs the newer brokers and the API server of Kubernetes.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: cargo xtask long
+      # Each failed run is a scenario. Correct it, or add it to the known failures.
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: failed-runs
+          path: |
+            target/chaos
+            target/simulate

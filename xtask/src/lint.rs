@@ -1,0 +1,29 @@
+//! The checks of the gate that run no test.
+
+use anyhow::Result;
+
+use crate::setup::{self, BUILD, Consent, LINTS};
+use crate::step::{Report, TaskStep, root};
+
+/// Runs all checks, also after one has failed.
+pub(crate) fn run() -> Result<()> {
+    let mut report = Report::new(true);
+    report.time("installation", || {
+        setup::provide(&[BUILD, LINTS].concat(), Consent::Ask).map(drop)
+    })?;
+    report.run(TaskStep::cargo("format", "fmt --all --check"))?;
+    // Advisories change without a change here, and need the network: see CONTRIBUTING.md.
+    let deny = "deny --locked check --hide-inclusion-graph --allow duplicate licenses bans sources";
+    report.run(TaskStep::cargo("dependencies", deny))?;
+    // In this folder, a link that leaves the book is dead, as on a web server.
+    let book = root().join("target/site/bridge/book");
+    report.run(TaskStep::new("book", "mdbook", "build docs --dest-dir").args([&book]))?;
+    let links = "--offline --include-fragments --no-progress --exclude-path 404.html";
+    report.run(TaskStep::new("links", "lychee", links).args([&book]))?;
+    // `--all-targets` would leave out the test programs that need servers. With the profile `test`,
+    // clippy reads the unit tests too.
+    let clippy = "clippy --workspace --all-features --locked --keep-going --profile test \
+                  --lib --bins --examples --test * -- -D warnings";
+    report.run(TaskStep::cargo("lints", clippy))?;
+    report.finish()
+}
