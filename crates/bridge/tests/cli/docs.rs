@@ -277,7 +277,7 @@ fn every_test_that_a_page_names_exists() {
 }
 
 #[tokio::test]
-#[ignore = "needs Prometheus: `cargo xtask test --all` runs it"]
+#[ignore = "long suite: it needs Prometheus"]
 async fn every_alert_rule_has_a_test_and_passes_it() {
     let folder = root().join("config/prometheus");
     let (rules, tests) = (folder.join("rules.yaml"), folder.join("rules_test.yaml"));

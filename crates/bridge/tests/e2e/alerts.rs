@@ -621,6 +621,7 @@ async fn by_hand(views: &Views) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for the alerts of Prometheus"]
 async fn i32_each_condition_and_each_alert_is_there_with_its_cause_and_ends_with_it() {
     let views = Views::start(&hurried()).await;
     let watch = &views;

@@ -153,6 +153,7 @@ fn peak_memory(bridge: &BridgeProcess) -> u64 {
 // This test needs several threads, so that the monitor is asked in time while the brokers carry
 // 300 MiB.
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
+#[ignore = "long suite: it measures memory"]
 async fn a_source_that_sends_more_than_it_may_is_held_back_and_all_crosses() {
     const MESSAGES: u16 = 300;
     const MIB: usize = 1 << 20;

@@ -197,6 +197,7 @@ async fn i21_each_message_of_a_refused_bundle_is_kept_and_can_be_redriven() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits 4.5 s for a condition that must not come"]
 async fn i32_a_bundle_that_lingers_is_no_condition_and_a_stop_sends_it() {
     let mut line = Line::start(|config| config.binding("batch: { linger: 1m }")).await;
     let mut subscriber = line.subscriber().await;

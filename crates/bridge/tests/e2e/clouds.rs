@@ -171,38 +171,44 @@ async fn carries_a_backlog(preset: &str, limits: EnforcedLimits, size: usize, al
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures a rate"]
 async fn the_preset_for_aws_iot_carries_a_backlog_at_the_allowed_rate() {
     carries_a_backlog("aws-iot", AWS_IOT, 64, 100).await;
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures a rate"]
 async fn the_preset_for_aws_iot_carries_large_messages_at_the_allowed_bandwidth() {
     // With its header, a message has a little less than 16 KiB.
     carries_a_backlog("aws-iot", AWS_IOT, 16 * 1024 - 64, 32).await;
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures a rate"]
 async fn the_preset_for_azure_iot_hub_carries_a_backlog_at_the_allowed_rate() {
     carries_a_backlog("azure-iot-hub", IOT_HUB, 64, 100).await;
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures a rate"]
 async fn the_preset_for_azure_event_grid_carries_large_messages_at_the_allowed_bandwidth() {
     carries_a_backlog("azure-event-grid", EVENT_GRID, 10_000 - 64, 100).await;
 }
 
 #[tokio::test]
-#[ignore = "a measurement: a debug build reaches this rate only on an idle machine"]
+#[ignore = "long suite: it measures a rate"]
 async fn the_preset_for_azure_event_grid_carries_a_backlog_at_the_allowed_rate() {
     carries_a_backlog("azure-event-grid", EVENT_GRID, 64, 1_000).await;
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures a rate"]
 async fn the_preset_for_thingsboard_carries_a_backlog_at_the_allowed_rate() {
     carries_a_backlog("thingsboard", THINGSBOARD, 64, 10).await;
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures a rate"]
 async fn reconnects_and_a_reload_of_all_filters_keep_to_the_limits() {
     let plant = Mosquitto::start().await;
     let cloud = LimitedBroker::start(AWS_IOT).await;
@@ -244,6 +250,7 @@ async fn burst(cloud_line: &str) -> (LimitedBroker, BridgeProcess, impl Sized) {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures a rate"]
 async fn a_burst_of_live_messages_is_sent_at_the_declared_rate() {
     let (unlimited, _bridge, _kept) = burst("keep_alive: 30s").await;
     wait_until("without a limit, the broker discards", TIMEOUT, || {
@@ -264,6 +271,7 @@ async fn a_burst_of_live_messages_is_sent_at_the_declared_rate() {
 /// Five bindings share one message a second, so each waits for longer than a destination may be
 /// silent, and longer than `answer_timeout`.
 #[tokio::test]
+#[ignore = "long suite: it waits for messages at one a second"]
 async fn i31_i32_waiting_for_the_rate_holds_no_source_and_is_named_but_hides_no_stall() {
     const ANSWERED: usize = 7;
     let plant = Mosquitto::builder().stock().start().await;

@@ -182,6 +182,7 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures processor time and reconnects for 20 s"]
 async fn i17_two_bridges_with_one_client_id_at_mosquitto_do_little_harm_and_are_loud() {
     let source = Mosquitto::start().await;
     let destination = Mosquitto::start().await;
@@ -189,6 +190,7 @@ async fn i17_two_bridges_with_one_client_id_at_mosquitto_do_little_harm_and_are_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it needs a newer Mosquitto"]
 async fn i17_two_bridges_with_one_client_id_at_conda_mosquitto_which_says_so_do_little_harm_and_are_loud()
  {
     let source = Mosquitto::builder().conda().start().await;
@@ -243,6 +245,7 @@ routes:
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures the delays between reconnects"]
 async fn a_collision_on_a_busy_line_with_latency_is_named_and_damped() {
     let (plant, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
     let line = Proxy::start(cloud.port()).await;

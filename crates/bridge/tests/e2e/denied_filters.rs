@@ -15,6 +15,7 @@ const DENIED: usize = 10;
 /// The granted filter is the last one, the line has a round trip of 40 ms, and the same connection
 /// publishes.
 #[tokio::test]
+#[ignore = "long suite: it needs aedes"]
 async fn both_directions_flow_while_ten_denied_filters_are_probed() {
     let aedes = Aedes::denying("denied").await;
     let line = Proxy::start(aedes.port()).await;

@@ -376,6 +376,7 @@ async fn syncs_in_an_outage(variant: Variant) -> u64 {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures a rate"]
 async fn an_outage_syncs_as_rarely_as_the_window_of_the_source_allows() {
     let on_3_1_1 = |window| Variant {
         protocol: Some("3.1.1"),
@@ -394,6 +395,7 @@ async fn an_outage_syncs_as_rarely_as_the_window_of_the_source_allows() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: its broker drops messages if the bridge gets no core for 200 ms"]
 async fn i36_late_syncs_lose_nothing_at_a_source_that_drops_above_64_kib() {
     const SENT: u64 = 80;
     let mut site = TwoRoutes::start(Variant {

@@ -78,6 +78,7 @@ async fn i07_a_full_queue_and_a_stop_lose_neither_a_result_nor_a_reading_of_qos_
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits several times for a timer of 3 s"]
 async fn only_a_source_that_is_held_up_stops_the_timers() {
     let line = Line::start(|config| {
         config
@@ -140,6 +141,7 @@ async fn i07_a_kill_causes_no_second_alarm_and_no_false_all_clear() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits several times for a timer of 3 s"]
 async fn an_outage_of_the_source_is_no_silence_even_if_the_connection_looks_alive() {
     const SILENT_AFTER: Duration = Duration::from_secs(3);
     let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());

@@ -70,17 +70,20 @@ async fn killed_under_load(store: Store) -> Store {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn i18_a_standby_delivers_soon_after_the_active_was_killed_with_a_file() {
     killed_under_load(Store::file()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn i18_a_standby_delivers_soon_after_the_active_was_killed_with_postgresql() {
     killed_under_load(Store::postgres().await).await;
 }
 
 /// Changes the sessions of both replicas, and then restarts one after the other.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it keeps two replicas under load"]
 async fn a_pair_goes_over_to_another_file_and_rolls_and_nothing_is_lost() {
     const MESSAGES: u64 = 20_000;
     let mut pair = Pair::start(Store::file(), Destination::OfEach).await;
@@ -172,11 +175,13 @@ async fn halted_past_its_lease(store: Store) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn i18_an_active_that_was_halted_past_its_lease_writes_nothing_more_with_a_file() {
     halted_past_its_lease(Store::file()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn i18_an_active_that_was_halted_past_its_lease_writes_nothing_more_with_postgresql() {
     halted_past_its_lease(Store::postgres().await).await;
 }
@@ -237,16 +242,19 @@ async fn without_its_store(store: Store, how: Away) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn i18_a_file_that_is_away_for_longer_than_the_lease_makes_the_active_step_down() {
     without_its_store(Store::file(), Away::Gone).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn i18_a_database_that_is_silent_for_longer_than_the_lease_makes_the_active_step_down() {
     without_its_store(Store::postgres().await, Away::Silent).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn i18_a_database_that_is_gone_for_longer_than_the_lease_makes_the_active_step_down() {
     without_its_store(Store::postgres().await, Away::Gone).await;
 }

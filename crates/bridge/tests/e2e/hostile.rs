@@ -190,6 +190,7 @@ const IDLE: [&[u8]; 3] = [
 ];
 
 #[tokio::test]
+#[ignore = "long suite: it measures the time of an answer"]
 async fn idle_connections_starve_neither_a_probe_nor_an_operator_nor_a_tap() {
     let site = Neighbourhood::start(Behaviour::new(), ("", &[]), |config| config).await;
     let mut tap = TcpStream::connect(("127.0.0.1", site.admin.port()))
@@ -223,6 +224,7 @@ async fn idle_connections_starve_neither_a_probe_nor_an_operator_nor_a_tap() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures the time of an answer"]
 async fn connections_that_stop_in_the_tls_handshake_do_not_starve_an_operator() {
     let authority = CertificateAuthority::new();
     let files = authority.server();
@@ -244,6 +246,7 @@ async fn connections_that_stop_in_the_tls_handshake_do_not_starve_an_operator() 
 
 #[cfg(feature = "http")]
 #[tokio::test]
+#[ignore = "long suite: it measures the time of an answer"]
 async fn bodies_that_never_end_do_not_starve_an_http_source() {
     let (port, destination) = (PortLease::take(), ScriptedBroker::accepting().await);
     let installation = Installation::with(|monitor| {

@@ -271,11 +271,13 @@ async fn large_messages(database: Option<&Postgres>, name: &str) {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn a_queue_of_large_messages_is_sent_within_the_budget() {
     large_messages(None, "1 MiB").await;
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn a_queue_of_large_messages_in_postgresql_is_sent_within_the_budget() {
     large_messages(Some(&Postgres::start().await), "1 MiB, PostgreSQL").await;
 }
@@ -295,11 +297,13 @@ async fn many_routes(routes: u64, each: u64, size: usize) {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn many_routes_in_an_outage_share_the_budget() {
     many_routes(100, sized(50, 250), 16_000).await;
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn i34_routes_whose_messages_are_larger_than_their_shares_take_turns() {
     many_routes(sized(40, 100), 2, 2 * MIB).await;
 }
@@ -332,11 +336,13 @@ async fn deferred_topics(name: &str, count: u64, length: usize) {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn refused_topics_beyond_the_budget_become_dead_letters_and_none_is_lost() {
     deferred_topics("refused topics", sized(6_000, 1_000_000), 8).await;
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn topics_that_a_larger_budget_has_deferred_are_sent_within_a_small_one() {
     let (count, budget, large) = (sized(9_000, 1_000_000), sized(64, 128), 32 << 10);
     let mut gateway = Gateway::start(GatewayOptions {
@@ -360,6 +366,7 @@ async fn topics_that_a_larger_budget_has_deferred_are_sent_within_a_small_one() 
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn i34_large_dead_letters_of_many_routes_are_listed_within_the_budget() {
     let routes = sized(80, 300);
     let admin = bridge_testkit::PortLease::take();
@@ -383,6 +390,7 @@ async fn i34_large_dead_letters_of_many_routes_are_listed_within_the_budget() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn i34_messages_of_qos_0_and_2_stay_within_the_budget() {
     let count = sized(400, 3_000);
     for qos in [0, 2] {
@@ -397,6 +405,7 @@ async fn i34_messages_of_qos_0_and_2_stay_within_the_budget() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn refused_topics_in_postgresql_stay_within_the_budget() {
     let (database, count) = (Postgres::start().await, sized(400, 200_000));
     let mut gateway = Gateway::start(GatewayOptions {
@@ -410,11 +419,13 @@ async fn refused_topics_in_postgresql_stay_within_the_budget() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn i34_long_topics_count_with_their_length() {
     deferred_topics("refused topics of 30 kB", sized(900, 5_000), 30_000).await;
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn i34_the_retained_topics_of_a_shared_queue_stay_within_the_budget() {
     let (count, database) = (sized(1_300, 200_000), Postgres::start().await);
     let length = usize::try_from(sized(30_000, 1_000)).unwrap();
@@ -437,6 +448,7 @@ fn with_empty_properties(number: u64) -> RawPublish {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn empty_user_properties_take_no_more_memory_than_they_count() {
     let count = sized(80, 500);
     let gateway = Gateway::start(GatewayOptions::default()).await;
@@ -445,6 +457,7 @@ async fn empty_user_properties_take_no_more_memory_than_they_count() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn max_bytes_counts_empty_user_properties() {
     let binding = "queue: { max_bytes: 1 MiB }";
     let mut gateway = Gateway::start(GatewayOptions {
@@ -477,6 +490,7 @@ async fn max_bytes_counts_empty_user_properties() {
 
 #[cfg(feature = "http")]
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn i34_many_large_request_bodies_at_once_wait_for_memory() {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::net::TcpStream;

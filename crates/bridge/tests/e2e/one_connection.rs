@@ -332,11 +332,13 @@ async fn two_full_queues_flow_again(protocol: &str) {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it sends 220 MiB"]
 async fn i31_two_full_queues_in_opposite_directions_flow_again_with_mqtt_5() {
     two_full_queues_flow_again("5").await;
 }
 
 #[tokio::test]
+#[ignore = "long suite: it sends 220 MiB"]
 async fn i31_two_full_queues_in_opposite_directions_flow_again_with_mqtt_3_1_1() {
     two_full_queues_flow_again("3.1.1").await;
 }

@@ -170,6 +170,7 @@ async fn i25_a_file_that_cannot_be_used_changes_nothing_and_everyone_is_told_unt
 
 /// Replaces a subscription by a wider one and back, while messages arrive through it.
 #[tokio::test]
+#[ignore = "long suite: it reloads under a load of 20,000 messages"]
 async fn another_topic_filter_of_a_session_loses_no_message_of_its_other_routes() {
     let site = Site::start(&route("one", "t/#", "{ session: cloud }")).await;
     let collector = MessageCollector::start(site.destination.port(), "t/#").await;

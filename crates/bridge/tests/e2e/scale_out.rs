@@ -224,6 +224,7 @@ async fn i15_three_replicas_on_three_hosts_share_the_work() {
 /// As in a stateful set: the replica starts again with the same hostname, and gets the messages
 /// that the broker has kept for it.
 #[tokio::test]
+#[ignore = "long suite: it keeps three replicas under load"]
 async fn i07_a_replica_that_is_killed_and_comes_back_under_its_name_loses_nothing() {
     let broker = Mosquitto::builder().terse().start().await;
     let mut replicas = Replicas::start(&file(&broker, LASTING), on_edge).await;
@@ -308,6 +309,7 @@ async fn one_of_three_is_stopped_amid(delivery: &str, queues: bool) {
 /// A `ConfigMap` changes. Each replica applies the change by itself, and then all are restarted one
 /// after the other.
 #[tokio::test]
+#[ignore = "long suite: it keeps three replicas under load"]
 async fn replicas_go_over_to_another_file_and_roll_and_nothing_is_lost() {
     let broker = Mosquitto::builder().terse().start().await;
     let file = file(&broker, "client_id_suffix: nonce");
@@ -359,16 +361,19 @@ async fn replicas_go_over_to_another_file_and_roll_and_nothing_is_lost() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it keeps three replicas under load"]
 async fn a_replica_that_is_stopped_in_order_loses_nothing_of_a_session_that_is_not_kept() {
     one_of_three_is_stopped_amid("store_and_forward", false).await;
 }
 
 #[tokio::test]
+#[ignore = "long suite: it keeps three replicas under load"]
 async fn nor_does_one_that_has_nowhere_to_keep_it() {
     one_of_three_is_stopped_amid("direct_hold", false).await;
 }
 
 #[tokio::test]
+#[ignore = "long suite: it keeps three replicas under load"]
 async fn nor_does_one_that_keeps_all_of_it() {
     one_of_three_is_stopped_amid("outbox", true).await;
 }

@@ -33,6 +33,7 @@ async fn counter(bridge: &BridgeProcess, name: &str, labels: &[(&str, &str)]) ->
 }
 
 #[tokio::test]
+#[ignore = "long suite: it kills the bridge 20 times under load"]
 async fn i07_with_20_kills_under_load_on_change_and_dedupe_lose_no_change_and_no_first_copy() {
     const KILLS: u64 = 20;
     const ROUND: u64 = 150;

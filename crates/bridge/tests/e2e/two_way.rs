@@ -568,6 +568,7 @@ async fn a_broker_that_refuses_the_bridge_bit_is_named_with_the_remedy() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it needs aedes"]
 async fn aedes_sends_no_echo_to_a_session_with_the_bridge_bit() {
     let (plant, cloud) = (Mosquitto::start().await, Aedes::denying("denied").await);
     let config = TestConfig::between(plant.url(), format!("mqtt://127.0.0.1:{}", cloud.port()))

@@ -171,6 +171,7 @@ async fn i05_what_this_broker_can_never_take_is_decided_without_asking_it() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits 4 s for an answer"]
 async fn a_destination_that_pings_and_never_answers_a_message_is_noticed() {
     let deaf = Behaviour::new().reply(|received: &ReceivedPublish| {
         if received.connection == 0 {
@@ -203,6 +204,7 @@ async fn a_destination_that_pings_and_never_answers_a_message_is_noticed() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits 5 s for an expiry"]
 async fn an_expiry_counts_down_in_the_queue_and_what_is_expired_is_counted() {
     let mut judged = Judged::start(Behaviour::new(), |config| config).await;
     judged.publish_to_the_queue(&[]).await;

@@ -263,6 +263,7 @@ routes:
 }
 
 #[tokio::test]
+#[ignore = "long suite: it needs InfluxDB"]
 async fn readings_become_points_in_influxdb_and_no_payload_adds_a_line() {
     let (plant, influx) = tokio::join!(Mosquitto::start(), InfluxDb::start());
     let query = async |query: &str| {
@@ -323,6 +324,7 @@ async fn a_webhook_gets_one_alarm_and_one_all_clear_each_time() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures the bytes on a line"]
 async fn a_metered_line_carries_every_change_in_a_tenth_of_the_bytes_of_the_readings() {
     let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let _unpacker = Recipe::run("metered-cloud.yaml", &[(CLOUD, cloud.port())]).await;

@@ -36,7 +36,7 @@ const VARIANTS: [(&str, &str); 6] = [
 ];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs the programs that `cargo xtask kubernetes` installs"]
+#[ignore = "long suite: it needs Kubernetes"]
 async fn the_chart_and_the_plain_manifests_work_in_a_cluster() {
     let server = ApiServer::start().await;
     // The server warns of a workload whose pods it would refuse.
@@ -168,7 +168,7 @@ async fn in_a_pod_check_tries_the_lease_with_the_service_account(server: &ApiSer
 }
 
 #[test]
-#[ignore = "needs the programs that `cargo xtask kubernetes` installs"]
+#[ignore = "long suite: it needs Kubernetes"]
 fn the_chart_refuses_a_configuration_that_would_lose_messages_or_not_run() {
     let values = yaml::document(&crate::deployment::read("config/helm/bridge/values.yaml"));
     let folder = tempfile::tempdir().unwrap();

@@ -242,6 +242,7 @@ async fn a_resend_leaves_the_state_of_live_steps_alone() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it sends 100,000 messages twice"]
 async fn a_resend_of_100_000_messages_survives_kills_while_live_messages_flow() {
     const COUNT: u64 = 100_000;
     let broker = || {
@@ -414,6 +415,7 @@ async fn a_resend_replaces_no_value_that_its_binding_has_never_seen() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it resends for 6 s at a fixed rate"]
 async fn a_rename_and_a_stop_neither_end_a_resend_nor_repeat_a_message() {
     const COUNT: u64 = 600;
     let mut line = Line::start(|config| config.top(ARCHIVE)).await;

@@ -228,6 +228,7 @@ async fn nats_needs_mqtt_3_1_1_without_the_bridge_bit_and_without_qos_2() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it needs aedes"]
 async fn aedes_denies_by_closing_and_grants_a_shared_subscription_that_it_lacks() {
     let broker = Aedes::denying("denied").await;
     assert_needs(within(broker.port()), &[V311], &[V311, NO_RESTORES]).await;
@@ -238,7 +239,7 @@ async fn aedes_denies_by_closing_and_grants_a_shared_subscription_that_it_lacks(
 }
 
 #[tokio::test]
-#[ignore = "needs RabbitMQ 4"]
+#[ignore = "long suite: it needs RabbitMQ with MQTT"]
 async fn rabbitmq_shortens_the_session_and_keeps_none_for_a_publisher() {
     let broker = Rabbitmq::conda_denying("denied").await;
     assert_needs(
@@ -251,7 +252,7 @@ async fn rabbitmq_shortens_the_session_and_keeps_none_for_a_publisher() {
 }
 
 #[tokio::test]
-#[ignore = "needs ActiveMQ"]
+#[ignore = "long suite: it needs ActiveMQ"]
 async fn activemq_keeps_a_session_and_does_not_say_so() {
     let broker = ActiveMq::permitting("ok").await;
     assert_needs(within(broker.port()), &[V311], &[V311, NO_RESTORES]).await;
@@ -259,7 +260,7 @@ async fn activemq_keeps_a_session_and_does_not_say_so() {
 }
 
 #[tokio::test]
-#[ignore = "needs ejabberd"]
+#[ignore = "long suite: it needs ejabberd"]
 async fn ejabberd_shortens_the_session() {
     let broker = Ejabberd::permitting("ok").await;
     let user = format!("username: {}", Ejabberd::USERNAME);

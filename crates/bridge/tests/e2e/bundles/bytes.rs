@@ -128,12 +128,14 @@ async fn compare(readings: &[RawPublish], steps: &str, passing: usize, part: usi
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures the bytes on a line"]
 async fn varied_readings_in_bundles_need_a_fifth_of_the_bytes_of_mosquittos_bridge() {
     let (readings, changes) = readings(1);
     compare(&readings, "", changes, 5).await;
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures the bytes on a line"]
 async fn readings_that_mostly_repeat_need_a_tenth_with_on_change() {
     let (readings, changes) = readings(5);
     compare(

@@ -8,7 +8,7 @@ use super::{LEASE_TTL, killed_under_load, some_more};
 use crate::setup::{BRIDGE, TIMEOUT, publish};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs the programs that `cargo xtask kubernetes` installs"]
+#[ignore = "long suite: it needs Kubernetes"]
 async fn i18_a_pair_loses_nothing_when_the_active_is_killed_or_the_api_server_is_away() {
     let store = killed_under_load(Store::kubernetes().await).await;
 
@@ -29,7 +29,7 @@ async fn i18_a_pair_loses_nothing_when_the_active_is_killed_or_the_api_server_is
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs the programs that `cargo xtask kubernetes` installs"]
+#[ignore = "long suite: it needs Kubernetes"]
 async fn a_pod_with_an_empty_data_folder_knows_the_subscriptions_by_the_lease() {
     let store = Store::kubernetes().await;
     let (source, destination) = (Mosquitto::start().await, Mosquitto::start().await);

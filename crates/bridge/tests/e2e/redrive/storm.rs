@@ -67,6 +67,7 @@ impl Client {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it makes 200 calls at once, with cuts at random times"]
 async fn i21_of_200_redrives_of_the_same_dead_letters_exactly_one_moves_each_whatever_breaks() {
     let count = size("BRIDGE_REDRIVE_ENTRIES", 400);
     let mut night = Night::with_dead_letters(count).await;

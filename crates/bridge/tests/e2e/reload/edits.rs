@@ -507,6 +507,7 @@ async fn i33_declared_edits_lose_nothing_by_restart() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits 20 s for a condition of the shared queue"]
 async fn i33_a_rollout_with_a_declared_revert_loses_nothing() {
     reverted_rollout(true).await;
 }
@@ -522,6 +523,7 @@ async fn i33_undeclared_edits_are_refused_and_after_a_restart_the_advice_recover
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits 20 s for a condition of the shared queue"]
 async fn i33_after_the_plain_revert_of_a_rollout_the_advice_recovers_all() {
     reverted_rollout(false).await;
 }

@@ -109,6 +109,7 @@ fn feed(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it publishes at a fixed rate for seconds"]
 async fn reloads_under_load_cost_no_message_and_the_other_routes_nothing() {
     let (reloads, rate): (u64, u64) = (20, 1_000);
     let routes = |round: u64| -> String {

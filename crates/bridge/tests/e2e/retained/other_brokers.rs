@@ -40,6 +40,7 @@ async fn resync(rig: &Rig) {
 
 /// RabbitMQ keeps a subscription for each QoS with which a filter was named.
 #[tokio::test]
+#[ignore = "long suite: it needs RabbitMQ with MQTT"]
 async fn after_a_resync_rabbitmq_sends_each_live_message_once() {
     let (plant, cloud) = tokio::join!(Rabbitmq::start(), Mosquitto::start());
     let rig = start(plant.port(), PROTOCOLS[1], &cloud, ALL).await;
@@ -54,6 +55,7 @@ async fn after_a_resync_rabbitmq_sends_each_live_message_once() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it needs aedes"]
 async fn i28_a_resync_at_aedes_ends_and_keeps_the_connection() {
     for protocol in [PROTOCOLS[1], PROTOCOLS[2]] {
         let (plant, cloud) = tokio::join!(Aedes::denying("denied"), Mosquitto::start());
@@ -68,6 +70,7 @@ async fn i28_a_resync_at_aedes_ends_and_keeps_the_connection() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it needs aedes"]
 async fn after_a_restart_old_values_of_aedes_do_not_replace_newer_ones_at_the_other_broker() {
     let (plant, cloud) = tokio::join!(Aedes::denying("denied"), Mosquitto::start());
     publish(plant.port(), retained(20, "old")).await;
@@ -86,6 +89,7 @@ async fn after_a_restart_old_values_of_aedes_do_not_replace_newer_ones_at_the_ot
 
 /// aedes keeps the retain flag on the messages that it queues.
 #[tokio::test]
+#[ignore = "long suite: it needs aedes"]
 async fn a_route_that_skips_replays_gets_the_retained_messages_that_aedes_has_queued() {
     let (plant, cloud) = tokio::join!(Aedes::denying("denied"), Mosquitto::start());
     let mut line = Proxy::start(plant.port()).await;

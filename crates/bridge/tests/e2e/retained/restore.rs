@@ -122,6 +122,7 @@ async fn a_restored_value_of_a_two_way_route_neither_returns_nor_replaces_a_newe
 }
 
 #[tokio::test]
+#[ignore = "long suite: it depends on the broker being faster than the bridge"]
 async fn all_values_of_a_stock_source_cross_with_mqtt_5_and_3_1_1_warns_of_its_queue() {
     const VALUES: usize = 12_500;
     let source = Mosquitto::builder().stock().start().await;
@@ -142,6 +143,7 @@ async fn all_values_of_a_stock_source_cross_with_mqtt_5_and_3_1_1_warns_of_its_q
 
 /// The values are too large for the buffers of the sockets, so Mosquitto drops them with QoS 0 too.
 #[tokio::test]
+#[ignore = "long suite: it depends on the broker being faster than the bridge"]
 async fn i29_values_that_the_source_drops_anyway_are_reported_and_resync_gets_them_later() {
     const VALUES: usize = 2_000;
     let mut source = Mosquitto::builder().stock().persistence(true).start().await;

@@ -97,6 +97,7 @@ async fn ordered_brokers_end_equal_after_the_first_start_and_after_an_outage() {
 
 /// The fetch at the empty hub ends after the bridge has begun to publish there.
 #[tokio::test]
+#[ignore = "long suite: it publishes at a fixed rate for seconds"]
 async fn i08_no_value_comes_back_from_a_distant_hub_that_was_empty_at_first() {
     let (plant, hub) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let line = Proxy::start(hub.port()).await;
@@ -123,6 +124,7 @@ async fn i08_no_value_comes_back_from_a_distant_hub_that_was_empty_at_first() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it publishes at a fixed rate for seconds"]
 async fn i08_a_restore_waits_for_the_newer_values_in_a_backlog() {
     let (mut plant, hub) = tokio::join!(Mosquitto::start(), Mosquitto::start());
     let mut line = Proxy::start(hub.port()).await;

@@ -102,6 +102,7 @@ async fn checked(desk: &Desk, view: &str) {
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn every_view_has_names_contrast_and_structure_and_fits_a_narrow_window() {
     let mut stage = Stage::start().await;
     let long = format!("sensors/{}", "very-long-name".repeat(20));

@@ -42,6 +42,7 @@ fn line(topic: &str) -> RawPublish {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures the time of a search"]
 async fn the_night_call_answers_ten_fates_with_one_search_each() {
     let more = ", queue: { max_entries: 5, on_full: drop_newest }";
     let mut stage = Stage::with_cloud(more).await;
@@ -148,6 +149,7 @@ const UNROUTED: &str = "const ask = window.fetch; \
     }";
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn a_message_is_found_by_its_key_and_a_gap_is_shown_beside_the_results() {
     let routes = "  orders:
     from: { session: plant, topics: [orders] }

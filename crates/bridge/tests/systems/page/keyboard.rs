@@ -30,6 +30,7 @@ async fn reach(desk: &Desk, key: &str, name: &str) {
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn the_night_call_needs_no_mouse() {
     let stage = Stage::start().await;
     stage
@@ -101,6 +102,7 @@ async fn the_night_call_needs_no_mouse() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn what_is_over_and_goes_from_the_list_does_not_take_the_focus_along() {
     let mut stage = Stage::start().await;
     stage.publish([RawPublish::new("sensors/kiln", "1")]).await;

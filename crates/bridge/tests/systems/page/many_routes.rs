@@ -50,6 +50,7 @@ async fn fits_a_phone(desk: &Desk) {
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn one_destination_of_40_routes_is_one_entry_on_the_first_screen_of_a_phone() {
     let mut stage = stage_with(40, |_| "historian").await;
     let desk = Desk::logged_in(&stage).await;
@@ -80,6 +81,7 @@ async fn one_destination_of_40_routes_is_one_entry_on_the_first_screen_of_a_phon
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn with_1000_routes_the_page_stays_small_and_a_refresh_keeps_what_the_user_has_chosen() {
     let mut stage = stage_with(1_000, |n| if n % 4 == 0 { "historian" } else { "cloud" }).await;
     stage.historian.stop().await;

@@ -7,6 +7,7 @@ use crate::page::desk::Desk;
 use crate::page::stage::{Stage, StageOptions, TIMEOUT, subscriber, until_topic};
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of_it() {
     let stage = Stage::start().await;
     let mut at_historian = subscriber(&stage.historian).await;
@@ -58,6 +59,7 @@ async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn very_many_become_a_job_that_tells_how_far_it_is() {
     // A part of a burst goes through the queue, and is deferred first.
     let stage = Stage::with_cloud(", deferred: { window: 1s, retry_interval: 1s }").await;
@@ -100,6 +102,7 @@ async fn very_many_become_a_job_that_tells_how_far_it_is() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn a_job_that_gets_no_further_says_where_and_why_until_it_does() {
     let bounds = ", queue: { max_entries: 4 }, dead_letters: { max_entries: 5 }";
     let stage = Stage::with_cloud(bounds).await;
@@ -137,6 +140,7 @@ async fn a_job_that_gets_no_further_says_where_and_why_until_it_does() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn the_queues_of_removed_bindings_are_reassigned_and_purged() {
     let routes = "  old: { from: { session: plant, topics: [old/#] }, delivery: outbox, \
                   bindings: { a: { session: cloud }, b: { session: cloud, topic: \"b/{topic}\" } } }\n";

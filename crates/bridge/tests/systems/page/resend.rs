@@ -7,6 +7,7 @@ use crate::page::desk::Desk;
 use crate::recipes::{CLOUD, PLANT, Recipe, block, command, next, publish, subscriber};
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn an_order_that_a_transform_spoiled_is_found_by_its_number_and_resent() {
     let cloud = Mosquitto::builder().config_line("max_packet_size 150");
     let (plant, cloud) = tokio::join!(Mosquitto::start(), cloud.start());

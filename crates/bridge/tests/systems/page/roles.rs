@@ -6,6 +6,7 @@ use crate::page::desk::Desk;
 use crate::page::stage::{OPERATOR, READ_ONLY, Stage, TOKEN, VIEWER};
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn each_role_sees_its_name_and_only_the_controls_that_it_may_use() {
     let stage = Stage::start().await;
     stage

@@ -7,6 +7,7 @@ use crate::page::desk::Desk;
 use crate::page::stage::TOKEN;
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn an_instance_that_stands_by_says_so_and_is_in_no_trouble() {
     let broker = Mosquitto::start().await;
     let shared = tempdir().unwrap();
@@ -54,6 +55,7 @@ routes:
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn the_page_shows_the_other_replicas_and_pauses_them_too() {
     let (broker, database) = (Mosquitto::start().await, Postgres::start().await);
     let ports = [PortLease::take(), PortLease::take()];

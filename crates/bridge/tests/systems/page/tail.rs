@@ -16,6 +16,7 @@ async fn ended(stage: &Stage, count: usize) {
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn the_tail_shows_the_messages_of_a_route_while_they_pass_and_ends_with_its_view() {
     let stage = Stage::start().await;
     let desk = Desk::logged_in(&stage).await;

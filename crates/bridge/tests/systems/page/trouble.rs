@@ -20,6 +20,7 @@ async fn guess(stage: &Stage) {
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn the_page_logs_in_while_wrong_tokens_come_from_its_address() {
     let stage = Stage::start().await;
     let desk = Desk::at(&stage).await;
@@ -37,6 +38,7 @@ async fn the_page_logs_in_while_wrong_tokens_come_from_its_address() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn a_session_that_ends_asks_for_the_token_and_goes_on_where_one_was() {
     let stage = Stage::start().await;
     let desk = Desk::logged_in(&stage).await;
@@ -55,6 +57,7 @@ async fn a_session_that_ends_asks_for_the_token_and_goes_on_where_one_was() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn a_bridge_that_does_not_answer_is_told_and_so_is_its_return() {
     let mut stage = Stage::start().await;
     let desk = Desk::logged_in(&stage).await;
@@ -82,6 +85,7 @@ async fn a_bridge_that_does_not_answer_is_told_and_so_is_its_return() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn a_session_without_its_broker_is_what_needs_attention() {
     let mut stage = Stage::start().await;
     stage.historian.stop().await;
@@ -93,6 +97,7 @@ async fn a_session_without_its_broker_is_what_needs_attention() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it depends on the time that the page takes to notice a hang"]
 async fn i32_the_page_of_a_bridge_that_hangs_does_not_say_that_all_is_well() {
     let stage = Stage::start().await;
     let desk = Desk::logged_in(&stage).await;
@@ -106,6 +111,7 @@ async fn i32_the_page_of_a_bridge_that_hangs_does_not_say_that_all_is_well() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: the gate opens the page only for the night call and for markup"]
 async fn reconnect_now_ends_a_long_back_off_of_a_source_and_of_a_destination() {
     let mut stage = Stage::with(StageOptions {
         reconnect: "{ min: 1h, max: 1h }",
@@ -146,6 +152,7 @@ const HELD: &str = "const ask = window.fetch; \
     }";
 
 #[tokio::test]
+#[ignore = "long suite: it waits 4 s for a request that must not come"]
 async fn a_list_that_is_slow_to_come_is_asked_for_once() {
     let stage = Stage::start().await;
     stage.publish([RawPublish::new("sensors/kiln", "1")]).await;

@@ -63,6 +63,7 @@ impl DeviceServers {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it needs InfluxDB"]
 async fn five_families_of_devices_fill_postgresql_and_influxdb_without_a_dead_letter() {
     let servers = DeviceServers::start().await;
     let tasmota = |time: &str, power| {
@@ -118,6 +119,7 @@ async fn five_families_of_devices_fill_postgresql_and_influxdb_without_a_dead_le
 }
 
 #[tokio::test]
+#[ignore = "long suite: it needs InfluxDB and sparkplug-client"]
 async fn sparkplug_client_is_asked_for_its_births_and_they_outlast_a_kill() {
     let servers = DeviceServers::start().await;
     let mut recipe = servers.run("sparkplug").await;
@@ -212,6 +214,7 @@ async fn sparkplug_client_is_asked_for_its_births_and_they_outlast_a_kill() {
 /// Each device sends a reading every 15 s, for two minutes, and one more that closes the second window.
 /// The variable `DEVICES` sets their number.
 #[tokio::test]
+#[ignore = "long suite: it kills the bridge 20 times under load"]
 async fn i07_with_20_kills_averages_and_alarms_are_those_of_sql() {
     const ROUNDS: u64 = 9;
     const KILLS: u64 = 20;

@@ -58,6 +58,7 @@ async fn i30_every_replica_finds_the_same_originals() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn another_replica_continues_the_resend_of_one_that_was_killed() {
     const COUNT: u64 = 2_000;
     let mut group = with_archive().await;

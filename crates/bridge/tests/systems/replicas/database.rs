@@ -28,6 +28,7 @@ impl Group {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn a_replica_that_loses_its_queue_keeps_its_ephemeral_session() {
     const WAITING: u64 = 400;
     const ALL: u64 = 3_000;
@@ -52,6 +53,7 @@ async fn a_replica_that_loses_its_queue_keeps_its_ephemeral_session() {
 
 /// The connection that publishes is also the one that reads.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn a_halt_does_not_end_an_ephemeral_session_that_also_publishes() {
     const MESSAGES: u64 = 1_000;
     let database = Postgres::start().await;
@@ -156,22 +158,26 @@ async fn goes_back_in_time(reading: Reading, loss: Loss) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it replaces the database, and waits for the leases"]
 async fn after_a_failover_to_a_standby_that_lags_the_loss_is_reported_and_delivery_goes_on() {
     goes_back_in_time(Reading::Ephemeral, Loss::Failover).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it replaces the database, and waits for the leases"]
 async fn a_pair_goes_on_in_order_after_a_failover_to_a_standby_that_lags() {
     goes_back_in_time(Reading::Exclusive, Loss::Failover).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it replaces the database, and waits for the leases"]
 async fn after_a_backup_was_restored_the_loss_is_reported_and_delivery_goes_on() {
     goes_back_in_time(Reading::Shared, Loss::Restore).await;
 }
 
 /// The backup is older than the tables.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it replaces the database, and waits for the leases"]
 async fn a_replica_goes_on_with_a_database_that_has_become_empty() {
     let mut group = Group::prepare(Reading::Shared).await;
     group.route = "delivery: outbox";
@@ -187,6 +193,7 @@ async fn a_replica_goes_on_with_a_database_that_has_become_empty() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it replaces the database, and waits for the leases"]
 async fn a_search_names_the_records_that_the_trail_has_lost() {
     let group = Group::start(1, Reading::Shared).await;
     let until_found = async |count: usize| {
@@ -212,6 +219,7 @@ async fn a_search_names_the_records_that_the_trail_has_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it replaces the database, and waits for the leases"]
 async fn a_replica_that_starts_does_not_use_the_former_primary() {
     let mut group = Group::with_follower(1, Reading::Exclusive).await;
     let collector = group.collector().await;
@@ -349,6 +357,7 @@ async fn a_table_that_cannot_be_dropped_is_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it needs PgBouncer"]
 async fn replicas_work_behind_pgbouncer_and_no_setting_reaches_its_other_clients() {
     let mut group = Group::prepare(Reading::Exclusive).await;
     let weak = "ALTER DATABASE bridge SET synchronous_commit = off";

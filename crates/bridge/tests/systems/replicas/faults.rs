@@ -117,16 +117,19 @@ async fn rounds_of_faults(count: usize, reading: Reading) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: its faults are random and last up to 8 s"]
 async fn i07_three_replicas_lose_nothing_in_rounds_of_faults() {
     rounds_of_faults(3, Reading::Shared).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: its faults are random and last up to 8 s"]
 async fn i07_a_pair_loses_nothing_and_keeps_the_order_in_rounds_of_faults() {
     rounds_of_faults(2, Reading::Exclusive).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn a_replica_that_was_halted_past_its_lease_sends_nothing_of_its_old_queue() {
     const MESSAGES: u64 = 2_000;
     let mut group = Group::start(2, Reading::Shared).await;
@@ -152,6 +155,7 @@ async fn a_replica_that_was_halted_past_its_lease_sends_nothing_of_its_old_queue
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn after_a_long_outage_of_the_database_each_replica_goes_on_with_its_own_queue() {
     const MESSAGES: u64 = 1_000;
     let mut group = Group::start(2, Reading::Shared).await;
@@ -182,6 +186,7 @@ async fn after_a_long_outage_of_the_database_each_replica_goes_on_with_its_own_q
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn a_replica_that_was_halted_past_its_lease_publishes_no_stored_message_from_its_memory() {
     const MESSAGES: u64 = 20;
     let messages = || (0..MESSAGES).map(|number| numbered("t", number, 64));
@@ -226,6 +231,7 @@ async fn a_replica_that_was_halted_past_its_lease_publishes_no_stored_message_fr
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn new_messages_pass_while_the_database_is_away_for_longer_than_the_lease() {
     let mut group = Group::start(1, Reading::Shared).await;
     let collector = group.collector().await;
@@ -254,6 +260,7 @@ async fn new_messages_pass_while_the_database_is_away_for_longer_than_the_lease(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn i14_without_its_database_a_bridge_sends_what_it_can_and_acknowledges_nothing_else() {
     let mut group = Group::start(1, Reading::Shared).await;
     let collector = group.collector().await;

@@ -137,6 +137,7 @@ async fn every_replica_finds_30_of_30_also_after_all_were_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn i30_messages_that_wait_at_another_replica_are_found_and_a_killed_one_is_named() {
     let mut group = Group::with_keys(2).await;
     let denied = format!("{ALLOWED}topic deny t/secret\n");
@@ -263,6 +264,7 @@ async fn records_that_the_database_refuses_are_written_later_and_once() {
 /// With `TRAIL_MESSAGES` and `TRAIL_ROUNDS`, this measures the cost of the trail: see the chapter
 /// "How fast it is" of the book.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it measures a rate and the space in the database"]
 async fn a_record_needs_far_less_space_in_the_database_than_a_row() {
     let messages = asked("TRAIL_MESSAGES").unwrap_or(3_000);
     let mut ratios = Vec::new();

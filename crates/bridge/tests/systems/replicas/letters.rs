@@ -40,6 +40,7 @@ async fn i21_every_replica_sees_all_dead_letters_and_a_redrive_happens_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn i08_an_older_retained_message_of_a_lost_replica_does_not_replace_a_newer_one() {
     let mut group = Group::start(2, Reading::Shared).await;
     let several = |payload: &'static str| {

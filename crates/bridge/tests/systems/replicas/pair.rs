@@ -16,11 +16,13 @@ async fn the_first_replica_with_an_empty_database_is_active_without_waiting_for_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn i08_a_standby_goes_on_with_the_queue_of_the_active_replica_in_order() {
     goes_on_in_order(false).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn i08_new_messages_do_not_overtake_the_queue_while_a_standby_takes_it_over() {
     goes_on_in_order(true).await;
 }
@@ -79,6 +81,7 @@ async fn what_waits_arrives_after_the_session_has_become_exclusive_or_is_not_any
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it keeps a slow database under load"]
 async fn i11_a_route_that_moves_between_two_sessions_under_load_leaves_nothing_behind() {
     let database = Postgres::start().await;
     let source = Mosquitto::builder().terse().start().await;

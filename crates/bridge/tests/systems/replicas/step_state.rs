@@ -5,6 +5,7 @@ use bridge_testkit::{RawClient, RawPublish};
 use crate::replicas::group::{Group, Reading, TIMEOUT};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits three times for a lease to end"]
 async fn i07_an_open_window_moves_to_the_next_active_replica_and_back() {
     let mut group = Group::prepare(Reading::Exclusive).await;
     group.route =

@@ -6,6 +6,7 @@ use crate::replicas::group::{Group, Reading, TIMEOUT, asked};
 
 /// `BRIDGE_REPLICA_MESSAGES` sets the number of messages.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn the_queue_of_a_replica_that_is_gone_arrives_through_the_others() {
     let messages = asked("BRIDGE_REPLICA_MESSAGES").unwrap_or(3_000);
     let mut group = Group::start(3, Reading::Shared).await;
@@ -46,6 +47,7 @@ async fn a_replica_that_stops_leaves_its_queue_to_the_others() {
 
 /// Both files are in use at once, and each replica takes over a queue with the name of the other file.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for a lease to end"]
 async fn replicas_with_the_old_and_the_new_name_send_each_others_queues() {
     for survivor in [0, 1] {
         let mut group = Group::start(2, Reading::Shared).await;

@@ -166,6 +166,7 @@ async fn i19_a_full_queue_and_a_memory_alarm_are_conditions_and_keep_the_order()
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits for timeouts of RabbitMQ"]
 async fn i19_waiting_in_the_bridge_does_not_use_up_the_delivery_limit_of_a_quorum_queue() {
     let rabbitmq = RabbitmqServer::start_with("", "consumer_timeout = 500").await;
     let often = "eval application:set_env(rabbit,channel_tick_interval,100).";
@@ -245,6 +246,7 @@ async fn i27_i28_unusable_queues_and_odd_messages_cost_only_themselves() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures memory"]
 async fn i34_large_messages_that_wait_stay_at_rabbitmq_and_cost_no_connection() {
     let rabbitmq = RabbitmqServer::start().await;
     let client = rabbitmq.client();

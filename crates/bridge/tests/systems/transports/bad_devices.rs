@@ -73,6 +73,7 @@ async fn to_table(database: &PostgresTable, table: &str) -> ConformanceSetup {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it compares two rates"]
 async fn i35_good_devices_keep_half_their_rate_at_a_database() {
     let database = PostgresTable::start().await;
     let good = assert_half_the_rate(&to_table(&database, "numbers").await).await;
@@ -82,6 +83,7 @@ async fn i35_good_devices_keep_half_their_rate_at_a_database() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it compares two rates"]
 async fn i35_good_devices_keep_half_their_rate_with_http_batches() {
     let app = HttpApp::start().await;
     app.set_latency(20..20);
@@ -102,6 +104,7 @@ async fn i35_good_devices_keep_half_their_rate_with_http_batches() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it sends 150,000 messages"]
 async fn i35_rows_without_a_partition_wait_on_disk_and_arrive_in_order_when_it_exists() {
     const OLD: u64 = 150_000;
     let database = PostgresTable::start().await;

@@ -78,6 +78,7 @@ async fn templates_make_the_request_and_a_publisher_cannot_change_its_login() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures the time between requests"]
 async fn i19_retry_after_is_honoured_and_no_overload_or_outage_spends_an_attempt() {
     let (app, site) = to_app("", "max_attempts: 1").await;
     let mut answers = [
@@ -338,6 +339,7 @@ async fn a_secret_of_a_binding_is_masked_where_a_server_repeats_it() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits 15 s for a token to expire"]
 async fn a_valid_token_is_used_while_its_renewal_fails() {
     let (issuer, mut number) = (HttpApp::start().await, 0);
     issuer.answer(move |_, _| {

@@ -62,6 +62,7 @@ async fn i35_a_server_that_gives_every_request_the_same_error_makes_no_dead_lett
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures the time until a retry"]
 async fn i35_paths_from_the_messages_are_retried_soon_after_a_deployment() {
     let (app, site) = to_app("path: '{topic}'").await;
     app.answer(|_, _| "404 No".to_owned());
@@ -111,6 +112,7 @@ async fn i35_a_binding_that_has_to_wait_does_not_delay_another_one_of_its_sessio
 
 /// One request at a time would need five minutes.
 #[tokio::test]
+#[ignore = "long suite: it measures a rate"]
 async fn a_distant_server_gets_500_messages_a_second_from_100_topics_each_in_order() {
     let (app, site) = to_app("").await;
     app.set_latency(50..100);
@@ -158,6 +160,7 @@ async fn a_json_array_has_only_json_and_a_status_can_get_another_meaning() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it needs InfluxDB"]
 async fn influxdb_gets_compressed_batches_and_a_bad_line_is_one_dead_letter() {
     let influx = InfluxDb::start().await;
     let session = format!("url: '{}'", influx.url());

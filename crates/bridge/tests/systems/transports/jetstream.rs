@@ -78,6 +78,7 @@ async fn the_stream_drops_a_message_that_is_sent_again_and_no_publisher_controls
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures the time of a backlog"]
 async fn i35_forbidden_silent_and_impossible_subjects_cost_only_themselves() {
     let nats = JetStream::start().await;
     // With such a subscriber, the server does not say that a subject has no stream.
@@ -117,6 +118,7 @@ async fn i35_forbidden_silent_and_impossible_subjects_cost_only_themselves() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits 3 s for a delivery that must not come"]
 async fn i19_a_message_that_waits_in_the_bridge_is_not_delivered_again() {
     let mut nats = JetStream::start().await;
     let session = JetStream::session(&nats.source().0);

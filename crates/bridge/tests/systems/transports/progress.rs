@@ -42,6 +42,7 @@ async fn receives(url: &str, timeouts: &str) {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits for timeouts of several seconds"]
 async fn a_large_message_crosses_a_narrow_line_to_redis_and_back() {
     let redis = RedisServer::start().await;
     let (url, proxy) = redis.destination();
@@ -51,6 +52,7 @@ async fn a_large_message_crosses_a_narrow_line_to_redis_and_back() {
 
 #[cfg(feature = "kafka")]
 #[tokio::test]
+#[ignore = "long suite: it waits for timeouts of several seconds"]
 async fn a_large_message_crosses_a_narrow_line_to_kafka_and_back() {
     let kafka = bridge_testkit::systems::Tansu::start().await;
     kafka.create("large", 1).await;
@@ -62,6 +64,7 @@ async fn a_large_message_crosses_a_narrow_line_to_kafka_and_back() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits for timeouts of several seconds"]
 async fn a_large_request_crosses_a_narrow_line_to_an_http_server() {
     let app = HttpApp::start().await;
     let proxy = Proxy::start(app.port()).await;
@@ -75,6 +78,7 @@ async fn a_large_request_crosses_a_narrow_line_to_an_http_server() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits for timeouts of several seconds"]
 async fn an_http_source_waits_for_a_body_unless_it_only_trickles() {
     let port = PortLease::take();
     let session = format!("url: 'http://127.0.0.1:{}', {TIMEOUTS}", port.port());
@@ -90,6 +94,7 @@ async fn an_http_source_waits_for_a_body_unless_it_only_trickles() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits for timeouts of several seconds"]
 async fn i19_an_http_server_that_goes_on_just_after_the_timeout_spends_no_attempt() {
     let app = HttpApp::start().await;
     let proxy = Proxy::start(app.port()).await;
@@ -106,6 +111,7 @@ async fn i19_an_http_server_that_goes_on_just_after_the_timeout_spends_no_attemp
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits for timeouts of several seconds"]
 async fn i19_an_http_server_that_only_sends_102_costs_the_message_after_its_window() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());

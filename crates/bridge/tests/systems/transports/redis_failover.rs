@@ -18,6 +18,7 @@ async fn logs(site: &ConformanceSetup, words: &str) {
 
 /// With two replicas, the one that is not promoted still confirms entries of the old primary.
 #[tokio::test]
+#[ignore = "long suite: it needs Redis Sentinel"]
 async fn a_failover_by_a_sentinel_loses_no_delivered_message() {
     let old = RedisServer::start().await;
     let replicas = [old.replica().await, old.replica().await];
@@ -72,6 +73,7 @@ fn pairs_value(list: &serde_json::Value, name: &str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it needs Redis Sentinel"]
 async fn a_url_that_names_a_sentinel_or_a_replica_makes_no_dead_letters() {
     let primary = RedisServer::start().await;
     let replica = primary.replica().await;
@@ -97,6 +99,7 @@ async fn a_url_that_names_a_sentinel_or_a_replica_makes_no_dead_letters() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits for timeouts of several seconds"]
 async fn nothing_is_delivered_or_repeated_while_a_replica_is_missing() {
     let primary = RedisServer::start().await;
     let mut replica = primary.replica().await;

@@ -109,6 +109,7 @@ async fn a_web_page_cannot_send_a_message_unless_it_is_allowed() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it measures the time of 40 logins"]
 async fn wrong_tokens_are_logged_and_slowed_and_the_right_one_still_works() {
     let (port, site) = listening("token: the-right-token", "outbox").await;
     let began = Instant::now();

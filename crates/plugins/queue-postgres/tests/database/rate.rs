@@ -147,6 +147,7 @@ async fn bare(server: &Postgres, messages: usize) -> (Duration, Duration) {
 
 #[ignore = "a measurement for a machine with nothing else to do"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it measures a rate"]
 async fn messages_per_second_beside_a_bare_insert() {
     const MESSAGES: usize = 200_000;
     let server = server().await;
@@ -174,6 +175,7 @@ async fn messages_per_second_beside_a_bare_insert() {
 
 #[ignore = "a measurement for a machine with nothing else to do"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it measures a rate"]
 async fn a_long_queue_drains_at_a_constant_rate() {
     let messages: usize = std::env::var("MESSAGES").map_or(5_000_000, |text| text.parse().unwrap());
     let server = server().await;
