@@ -42,6 +42,14 @@ fn ledger(text: &str) -> (u64, Vec<u64>) {
     (numbers.next().unwrap(), numbers.collect())
 }
 
+/// The number before this word in the table at the end of the demo.
+fn counted(text: &str, word: &str) -> u64 {
+    let (_, table) = text.split_once("Nothing was lost").unwrap();
+    let (before, _) = table.split_once(&format!(" {word} ")).unwrap();
+    let number = before.split_whitespace().last().unwrap();
+    number.replace(',', "").parse().unwrap()
+}
+
 /// A demo that is killed when its test is over.
 struct Running(Child);
 
@@ -72,8 +80,12 @@ fn i24_the_demo_redrives_and_finds_the_refused_messages_and_leaves_nothing_behin
         panic!("a ledger of five places was expected in {text}");
     };
     assert_eq!(received, places.iter().sum::<u64>(), "{text}");
-    // How many readings there are depends on the speed of the machine.
-    assert!(delivered > 5, "{text}");
+    assert!(delivered > 100, "{text}");
+    // The sensors, the bridge and the subscriber at the cloud each count for themselves.
+    let [published, arrived] = ["published", "arrived"].map(|word| counted(&text, word));
+    assert_eq!([received, delivered, arrived], [published; 3], "{text}");
+    assert!(counted(&text, "waited") > 0, "{text}");
+    assert_eq!(counted(&text, "refused"), 5, "{text}");
     assert_eq!((queued, deferred, dead, dropped), (0, 0, 0, 0), "{text}");
     assert!(
         text.contains("ACL corrected; 5 refused messages arrived"),

@@ -10,6 +10,8 @@ use super::traffic::Count;
 
 /// How many messages are published that the destination refuses.
 pub(super) const REFUSED_MESSAGES: u32 = 5;
+/// How many messages the first chapter delivers at least, also on a slow machine.
+const LIVE_MESSAGES: u64 = 100;
 
 /// The state of the demo at one moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -259,7 +261,7 @@ impl Story {
     fn is_fulfilled(&self, now: &Snapshot) -> bool {
         let ledger = &now.ledger;
         match self.chapter {
-            Chapter::Live => ledger.delivered > 0,
+            Chapter::Live => ledger.delivered >= LIVE_MESSAGES,
             Chapter::Away => ledger.queued > 0,
             Chapter::Restart => {
                 ledger.carried_over >= self.opening.ledger.queued
