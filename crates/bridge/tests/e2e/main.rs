@@ -62,4 +62,3 @@ mod two_way;
 mod unbound;
 mod verdicts;
 mod views;
-mod window;

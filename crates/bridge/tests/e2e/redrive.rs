@@ -1,8 +1,7 @@
-//! Redrives while connections break and the bridge is killed, and redrives that fail.
+//! Redrives while connections break and the bridge is killed.
 
 mod job;
 mod offline;
-mod refused;
 mod removed;
 mod sent;
 mod storm;

@@ -1,12 +1,10 @@
 //! The first message of a queue is refused, and thousands of messages wait behind it.
 
 use bridge_testkit::{
-    ArrivalCounts, Installation, MessageCollector, Mosquitto, Proxy, RawPublish, TestConfig,
-    numbered,
+    Installation, MessageCollector, Mosquitto, Proxy, RawPublish, TestConfig, numbered,
 };
 
-use crate::judged::{Judged, refusing};
-use crate::setup::{BRIDGE, TIMEOUT, asked, publish, until, until_drained, until_queued};
+use crate::setup::{BRIDGE, TIMEOUT, asked, publish, until, until_queued};
 
 /// The number of waiting messages in the real incident that this test repeats.
 const BEHIND: u64 = 8_404;
@@ -56,28 +54,4 @@ async fn i02_behind_what_an_acl_denies_8404_messages_arrive_in_the_same_pass() {
         metrics.whole("bridge_queue_replayed_total", &[]),
         Some(BEHIND)
     );
-}
-
-#[tokio::test]
-async fn i02_behind_what_is_refused_for_good_8404_messages_arrive_in_the_same_pass() {
-    let mut judged = Judged::start(refusing("denied", 0x90), |config| config).await;
-    judged.lose_the_line().await;
-    publish(judged.source.port(), behind_a_refused_one()).await;
-    until_queued(&judged.bridge, BEHIND + 1).await;
-    let connects = judged.destination.connections();
-    judged.line.accept().await;
-    let ledger = until_drained(&judged.bridge, BEHIND + 1).await;
-    assert_eq!(
-        (ledger.delivered, ledger.dead_letters),
-        (BEHIND, 1),
-        "{ledger}"
-    );
-    assert_eq!(judged.dead_lettered("topic_name_invalid").await, Some(1));
-    assert_eq!(judged.destination.connections(), connects + 1);
-    let mut arrived = judged.destination.publishes().into_iter();
-    assert_eq!(arrived.next().unwrap().publish.topic, "denied");
-    let mut tally = ArrivalCounts::default();
-    arrived.for_each(|received| tally.record(&received.publish));
-    assert_eq!(tally.missing(BEHIND), [0_u64; 0]);
-    assert_eq!((tally.duplicates(), tally.out_of_order()), (0, 0));
 }

@@ -6,6 +6,7 @@ mod redrive;
 mod replays;
 mod restore;
 pub(crate) mod rig;
+mod unavailable;
 
 use bridge_testkit::{Installation, Mosquitto, RawPublish, TestConfig};
 

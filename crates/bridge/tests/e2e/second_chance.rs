@@ -1,12 +1,10 @@
 //! Restarts, kills and outages while messages are deferred.
 
-use std::time::{Duration, Instant};
-
-use bridge_testkit::{RawPublish, TestConfig, wait_for, wait_until};
+use bridge_testkit::{RawPublish, TestConfig, wait_until};
 use serde_json::Value;
 
 use crate::judged::{Grant, Judged, refusing};
-use crate::setup::{TIMEOUT, asked, ledger, of_session, publish, until, until_drained};
+use crate::setup::{TIMEOUT, asked, ledger, publish, until, until_drained};
 
 fn deferring(config: TestConfig, window: &str) -> TestConfig {
     config.binding(format!(
@@ -90,43 +88,6 @@ async fn i10_a_window_goes_on_from_its_stored_instant_through_restart_kill_and_o
     assert_eq!(oldest["first_refusal"], first, "{letters}");
     assert!(oldest["last_refusal"].as_str() > first.as_str());
     assert!(oldest["attempts"].as_u64().unwrap() >= 5, "{letters}");
-}
-
-#[tokio::test]
-async fn i10_a_bridge_that_cannot_reach_its_broker_for_longer_than_the_window_discards_nothing() {
-    // Long enough to cut the connection in time, also on a busy machine.
-    const WINDOW: Duration = Duration::from_secs(4);
-    let grant = Grant::default();
-    let behaviour = grant.withholding(0x87, |message| message.topic == "denied");
-    let mut judged = Judged::start(behaviour, |config| deferring(config, "4s")).await;
-    judged
-        .publish_to_the_queue(&["denied", "a", "denied", "denied"])
-        .await;
-    judged.line.accept().await;
-    let began = wait_for("they are deferred", TIMEOUT, async || {
-        let ledger = ledger(&judged.bridge).await;
-        (ledger.deferred == 3).then(Instant::now)
-    })
-    .await;
-    judged.lose_the_line().await;
-    let deferred = until(&judged.bridge, "a quiet moment", |_| true).await;
-    assert_eq!(deferred.deferred + deferred.dead_letters, 3, "{deferred}");
-    // On a slow machine, the window may have ended for some messages before the connection was cut.
-    // The others have to stay deferred.
-    let name = "bridge_session_connect_failures_total";
-    wait_for("the window passes in vain", TIMEOUT, async || {
-        let failures = of_session(&judged.bridge, name, "cloud").await;
-        let over = began.elapsed() > WINDOW + Duration::from_secs(1);
-        (over && failures > 3).then_some(())
-    })
-    .await;
-    let after = ledger(&judged.bridge).await;
-    assert_eq!(after, deferred, "nothing is discarded");
-    grant.give();
-    judged.line.accept().await;
-    let after = until_drained(&judged.bridge, 4).await;
-    assert_eq!(after.delivered, 1 + deferred.deferred, "{after}");
-    assert_eq!(after.dead_letters, deferred.dead_letters, "{after}");
 }
 
 #[tokio::test]

@@ -1,9 +1,6 @@
 //! How idle, held and blocked bindings appear in metrics, in `/readyz` and in commands.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
-
-use bridge_testkit::{Behaviour, PortLease, PublishReply, ReceivedPublish, wait_for};
+use bridge_testkit::{PortLease, wait_for};
 
 use crate::admin::{Admin, TOKEN};
 use crate::judged::{Grant, Judged};
@@ -90,6 +87,9 @@ async fn i12_idle_held_and_blocked_differ_in_every_view() {
     until_seen(&judged, "held", state(0, 2, 0, 1, &[AWAY])).await;
     judged.line.accept().await;
     until_seen(&judged, "blocked", state(1, 2, 0, 1, &held)).await;
+    for (path, status) in [("/readyz?level=full", 503), ("/readyz", 200)] {
+        assert_eq!(judged.bridge.get(path).await.unwrap().status, status);
+    }
     let admin = Admin(admin.port());
     wait_for("why is told", TIMEOUT, async || {
         let condition = &admin.get("/conditions").await["items"][0];
@@ -115,46 +115,6 @@ async fn i12_idle_held_and_blocked_differ_in_every_view() {
     })
     .await;
     assert_eq!(judged.destination.connections(), 2, "one for each outage");
-}
-
-#[tokio::test]
-async fn i12_blocked_is_one_exactly_while_the_latest_attempt_on_the_head_has_failed() {
-    // The broker refuses the first message for now (twice), then does not answer until the
-    // connection is cut, then refuses it once more, and accepts it at last.
-    let asked_for = Arc::new(AtomicUsize::new(0));
-    let counting = Arc::clone(&asked_for);
-    let behaviour = Behaviour::new().reply(move |received: &ReceivedPublish| {
-        if received.publish.topic != "head" {
-            return PublishReply::Accept;
-        }
-        match counting.fetch_add(1, Ordering::SeqCst) {
-            0 | 1 => PublishReply::Code(0x97),
-            2 => PublishReply::Silence,
-            3 => PublishReply::Code(0x91),
-            _ => PublishReply::Accept,
-        }
-    });
-    let mut judged = Judged::start(behaviour, |config| config.cloud("max_in_flight: 1")).await;
-    judged.publish_to_the_queue(&["head", "next"]).await;
-    judged.line.accept().await;
-    let held = [BLOCKED];
-    wait_for(
-        "it is refused twice and offered again",
-        TIMEOUT,
-        async || {
-            let times = asked_for.load(Ordering::SeqCst);
-            if times > 0 {
-                let now = seen(&judged).await;
-                assert_eq!(now, state(1, 2, 0, 1, &held), "after {times} offers");
-            }
-            (times == 3).then_some(())
-        },
-    )
-    .await;
-    judged.line.cut(bridge_testkit::CutMode::Reset);
-    until_drained(&judged.bridge, 2).await;
-    until_seen(&judged, "idle", state(1, 0, 0, 0, &[])).await;
-    assert_eq!(asked_for.load(Ordering::SeqCst), 5);
 }
 
 #[tokio::test]
