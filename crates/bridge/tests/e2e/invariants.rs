@@ -1,16 +1,22 @@
-//! The invariants whose other tests need a scripted broker or another server, each between two real
-//! Mosquittos. `xtask/src/test.rs` lists one test for every invariant.
+//! The invariants whose other tests need a scripted broker, another server or much time, each between
+//! two real Mosquittos. The gate demands a test in this program for every invariant.
 
 use std::fs::{self, File};
 use std::io::Write as _;
+use std::path::PathBuf;
+use std::time::Duration;
 
 use bridge_testkit::{
-    BindingLedger, Installation, Mosquitto, PortLease, RawPublish, TestConfig, wait_for, wait_until,
+    BindingLedger, ClientOptions, Installation, Mosquitto, PortLease, RawPublish, TestConfig,
+    wait_for, wait_until,
 };
 use serde_json::{Value, json};
 
 use crate::admin::{self, Admin};
-use crate::setup::{BRIDGE, Line, TIMEOUT, asked, ledger, of_session, publish, until, until_live};
+use crate::denied_filters::assert_no_collision;
+use crate::setup::{
+    BRIDGE, Line, TIMEOUT, asked, ledger, of_session, publish, until, until_drained, until_live,
+};
 
 const DENYING: &str = "topic read #\ntopic write open/#\n";
 
@@ -39,6 +45,14 @@ fn acknowledgements(source: &Mosquitto) -> usize {
         .log()
         .matches("Received PUBACK from bridge-plant")
         .count()
+}
+
+/// Fills the volume of the data folder with a file, and returns its path.
+fn fill_the_volume(installation: &Installation) -> PathBuf {
+    let filler = installation.data_dir().join("filler");
+    let mut file = File::create(&filler).unwrap();
+    while file.write_all(&[0; 16_384]).is_ok() {}
+    filler
 }
 
 #[tokio::test]
@@ -132,6 +146,48 @@ async fn i06_permitted_messages_pass_a_broker_that_closes_after_each_refusal() {
     .await;
     let connects = of_session(&line.bridge, "bridge_session_connects_total", "cloud").await;
     assert!(connects > 1 || line.destination.version() != "2.0.11");
+    assert_no_collision(&line.bridge);
+}
+
+#[tokio::test]
+async fn i07_a_kill_loses_neither_the_stored_messages_nor_those_that_found_no_room() {
+    let mut line = Line::start(|config| config.binding("queue: { max_entries: 2 }")).await;
+    line.destination.stop().await;
+    let sent = ["0", "1", "2", "3", "4"];
+    line.publish(messages(sent)).await;
+    wait_for(
+        "two are stored, and three have no room",
+        TIMEOUT,
+        async || {
+            let ledger = ledger(&line.bridge).await;
+            let is_told = acknowledgements(&line.source) >= 2;
+            (is_told && (ledger.queued, ledger.in_progress) == (2, 3)).then_some(())
+        },
+    )
+    .await;
+    line.bridge.kill().await;
+    assert_eq!(acknowledgements(&line.source), 2);
+
+    line.destination.restart().await;
+    let mut subscriber = line.subscriber().await;
+    line.bridge.relaunch();
+    let arrived = subscriber.collect(sent.len(), TIMEOUT).await.unwrap();
+    let topics: Vec<_> = arrived.iter().map(|it| it.topic.as_str()).collect();
+    assert_eq!(topics, sent);
+}
+
+#[tokio::test]
+async fn i11_a_reconnect_wakes_a_binding_although_no_message_arrives() {
+    let mut line = Line::start(|config| config).await;
+    line.destination.stop().await;
+    line.publish(messages(["a"; 3])).await;
+    line.queued(3).await;
+    line.destination.restart().await;
+
+    // After 30 seconds, the binding would wake without a reason.
+    let (binding, limit) = (("all", "out"), Duration::from_secs(20));
+    let is_sent = |ledger: &BindingLedger| ledger.delivered == 3;
+    BindingLedger::until(&line.bridge, binding, "the queue is sent", limit, is_sent).await;
 }
 
 #[tokio::test]
@@ -176,6 +232,62 @@ async fn i13_a_full_queue_counts_what_its_policy_drops() {
 }
 
 #[tokio::test]
+async fn i14_a_full_volume_makes_the_source_wait_and_loses_nothing() {
+    let (source, mut destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
+    destination.stop().await;
+    let _volume = installation.mount_volume(64).await;
+    let bridge = installation.bridge(BRIDGE).start().await;
+    let filler = fill_the_volume(&installation);
+
+    // It is too large for the space that the journal has allocated in advance.
+    publish(source.port(), [RawPublish::new("a", vec![0; 3 << 20])]).await;
+    wait_until("the message cannot be stored", TIMEOUT, || {
+        bridge.stderr().contains("disk_full")
+    })
+    .await;
+    assert_eq!(acknowledgements(&source), 0);
+
+    fs::remove_file(filler).unwrap();
+    wait_until("it is acknowledged", TIMEOUT, || {
+        acknowledgements(&source) == 1
+    })
+    .await;
+    destination.restart().await;
+    assert_eq!(until_drained(&bridge, 1).await.delivered, 1);
+}
+
+#[tokio::test]
+async fn i14_a_damaged_record_is_reported_and_costs_no_other_message() {
+    let mut line = Line::start(|config| config).await;
+    line.destination.stop().await;
+    let sent = ["the first", "the second", "the third"];
+    line.publish(sent.map(|text| RawPublish::new("a", text)))
+        .await;
+    line.queued(3).await;
+    line.bridge.sigterm();
+    assert!(line.bridge.wait().await.success());
+
+    let files = fs::read_dir(line.installation.data_dir().join("journal")).unwrap();
+    let segment = files.map(|file| file.unwrap().path()).min().unwrap();
+    let mut bytes = fs::read(&segment).unwrap();
+    let place = bytes.windows(10).position(|text| text == b"the second");
+    bytes[place.unwrap()] ^= 1;
+    fs::write(segment, bytes).unwrap();
+
+    line.destination.restart().await;
+    let mut subscriber = line.subscriber().await;
+    line.bridge.relaunch();
+    for text in [sent[0], sent[2]] {
+        assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), text);
+    }
+    wait_until("the damage is reported", TIMEOUT, || {
+        line.bridge.stderr().contains("the journal was damaged")
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn i16_an_exclusive_session_with_a_suffix_never_connects() {
     let broker = Mosquitto::start().await;
     let config = TestConfig::between(broker.url(), broker.url()).topics(&["a/#"]);
@@ -191,6 +303,34 @@ async fn i16_an_exclusive_session_with_a_suffix_never_connects() {
         bridge.output()
     );
     assert!(!broker.log().contains("bridge-plant"), "{}", broker.log());
+}
+
+#[tokio::test]
+async fn i17_a_client_that_takes_the_client_id_again_and_again_is_named_and_costs_no_message() {
+    let line = Line::start(|config| config).await;
+    let mut subscriber = line.subscriber().await;
+    let connects = || of_session(&line.bridge, "bridge_session_connects_total", "plant");
+    // A newer Mosquitto states the reason, and 2.0.11 only closes the connection.
+    let hint = "two replicas run with the same client_id";
+    for takeovers in 1..=4 {
+        let options = ClientOptions::new("bridge-plant").resumed(Duration::from_secs(3_600));
+        let _other = options.connect(line.source.port()).await.unwrap();
+        wait_for("the bridge has returned", TIMEOUT, async || {
+            let is_ready = line.bridge.get("/readyz").await.unwrap().status == 200;
+            (is_ready && connects().await > takeovers).then_some(())
+        })
+        .await;
+        if takeovers == 1 {
+            assert!(!line.bridge.stderr().contains(hint), "once is no mistake");
+        }
+    }
+    wait_until("the log names the mistake", TIMEOUT, || {
+        line.bridge.stderr().contains(hint)
+    })
+    .await;
+
+    line.publish(messages(["a"])).await;
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "a");
 }
 
 #[tokio::test]
@@ -219,10 +359,7 @@ async fn i20_a_refused_message_stays_with_its_source_while_the_volume_is_full() 
     let _volume = installation.mount_volume(64).await;
     let bridge = installation.bridge(BRIDGE).start().await;
     until_live(&bridge, "all/out", 1).await;
-    let filler = installation.data_dir().join("filler");
-    let mut file = File::create(&filler).unwrap();
-    while file.write_all(&[0; 16_384]).is_ok() {}
-    drop(file);
+    let filler = fill_the_volume(&installation);
     // It is too large for the space that the journal has allocated in advance.
     publish(
         source.port(),
@@ -313,6 +450,13 @@ async fn i27_a_denied_filter_is_named_and_costs_no_other_filter() {
     .await;
     publish(source.port(), messages(["open/1"])).await;
     until(&bridge, "it is delivered", |ledger| ledger.delivered == 1).await;
+    assert_eq!(bridge.get("/readyz").await.unwrap().status, 503);
+    wait_until("the log names the filter", TIMEOUT, || {
+        let log = bridge.stderr();
+        log.lines()
+            .any(|line| line.contains("subscription_refused") && line.contains("denied/#"))
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -339,6 +483,23 @@ async fn i28_pings_leave_while_a_full_queue_makes_the_source_wait() {
         of_session(&line.bridge, "bridge_session_connects_total", "plant").await,
         1
     );
+}
+
+#[tokio::test]
+async fn i31_the_source_does_not_wait_for_a_halted_destination() {
+    const SENT: usize = 500;
+    let line = Line::start(|config| config.cloud("answer_timeout: 10m")).await;
+    until_live(&line.bridge, "all/out", 1).await;
+    line.destination.pause();
+    line.publish(vec![RawPublish::new("a", "x"); SENT]).await;
+    wait_until("all are acknowledged", TIMEOUT, || {
+        acknowledgements(&line.source) == SENT
+    })
+    .await;
+    assert_eq!(ledger(&line.bridge).await.delivered, 0);
+
+    line.destination.resume();
+    assert_eq!(line.drained(SENT as u64).await.delivered, SENT as u64);
 }
 
 #[tokio::test]
