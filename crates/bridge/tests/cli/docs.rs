@@ -305,7 +305,7 @@ fn commands(page: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs Mosquitto and namespaces: `cargo xtask test --all` runs it"]
+#[ignore = "long suite: its commands sleep for seconds"]
 fn the_first_steps_work_as_they_are_written() {
     let folder = tempfile::tempdir().unwrap();
     let page = std::fs::read_to_string(root().join("docs/src/first-steps.md")).unwrap();

@@ -2,12 +2,10 @@
 
 mod needs;
 
-use std::time::Duration;
-
-use bridge_testkit::{Installation, Mosquitto, PortLease, RawPublish, TestConfig};
+use bridge_testkit::{Installation, Mosquitto, PortLease, RawPublish, TestConfig, wait_for};
 use serde_json::Value;
 
-use crate::setup::{BRIDGE, TIMEOUT, publish, subscriber};
+use crate::setup::{BRIDGE, TIMEOUT, assert_no_more, publish, subscriber};
 
 async fn check(config: &TestConfig, options: &[&str]) -> (bool, Value) {
     let installation = Installation::new(config);
@@ -82,16 +80,12 @@ async fn a_circle_that_no_single_file_shows_comes_to_an_end() {
     publish(east.port(), [RawPublish::new("t", "x")]).await;
     let came = subscriber.collect(4, TIMEOUT).await.unwrap();
     assert!(came.iter().all(|message| message.topic == "t"));
-    let more = subscriber.collect_until_quiet(Duration::from_millis(500));
-    assert_eq!(
-        more.await.unwrap(),
-        [],
-        "once as it was sent, and after 2, 4 and 6 bridges"
-    );
-    let metrics = bridges[0].0.metrics().await;
-    let ended = metrics.whole(
-        "bridge_queue_dead_lettered_total",
-        &[("reason", "too_many_hops")],
-    );
-    assert_eq!(ended, Some(1));
+    wait_for("the message is a dead letter", TIMEOUT, async || {
+        let metrics = bridges[0].0.metrics().await;
+        let reason = [("reason", "too_many_hops")];
+        (metrics.whole("bridge_queue_dead_lettered_total", &reason) == Some(1)).then_some(())
+    })
+    .await;
+    // It has come as it was sent, and after 2, 4 and 6 bridges.
+    assert_no_more(east.port(), &mut subscriber).await;
 }

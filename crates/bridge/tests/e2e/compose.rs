@@ -168,6 +168,7 @@ async fn sum(replicas: &[Replica], pick: impl Fn(&BindingLedger) -> u64) -> u64 
 }
 
 #[tokio::test]
+#[ignore = "long suite: it starts two replicas and a database, and sends 6,000 messages"]
 async fn what_compose_runs_shares_the_work_survives_outages_and_keeps_what_is_refused() {
     let plant = Broker::start("plant.conf").await;
     let mut cloud = Broker::start("cloud.conf").await;

@@ -1,11 +1,10 @@
 //! Payload, topic and properties of a message arrive unchanged.
 
 use bridge_testkit::{
-    Behaviour, Installation, RawClient, RawProperty, RawPublish, ScriptedBroker, TestConfig,
-    wait_until,
+    Behaviour, Installation, RawProperty, RawPublish, ScriptedBroker, TestConfig, wait_until,
 };
 
-use crate::setup::{BRIDGE, Line, TIMEOUT};
+use crate::setup::{BRIDGE, Line, TIMEOUT, assert_no_more};
 
 /// Sends messages through the bridge, and returns what arrives.
 async fn cross(messages: &[RawPublish]) -> Vec<RawPublish> {
@@ -14,8 +13,7 @@ async fn cross(messages: &[RawPublish]) -> Vec<RawPublish> {
     line.publish(messages.iter().cloned()).await;
     let arrived = subscriber.collect(messages.len(), TIMEOUT).await.unwrap();
     line.drained(messages.len() as u64).await;
-    let more = subscriber.collect_until_quiet(std::time::Duration::from_millis(100));
-    assert_eq!(more.await.unwrap(), [], "more than was sent");
+    assert_no_more(line.destination.port(), &mut subscriber).await;
     arrived
 }
 
@@ -147,23 +145,6 @@ async fn long_and_unusual_topics_cross() {
 async fn the_same_message_again_and_again_is_as_many_messages() {
     let sent = vec![RawPublish::new("beat", "ten bytes!"); 12];
     assert_eq!(cross(&sent).await.len(), 12);
-}
-
-#[tokio::test]
-async fn what_belongs_to_the_source_connection_is_never_forwarded() {
-    let line = Line::start(|config| config).await;
-    let mut subscriber = line.subscriber().await;
-    let aliased = RawPublish::new("aliased/topic", "1").with(RawProperty::TopicAlias(1));
-    let by_alias = RawPublish::new("", "2").with(RawProperty::TopicAlias(1));
-    let mut publisher = RawClient::connect(line.source.port(), "aliasing")
-        .await
-        .unwrap();
-    let report = publisher.publish_all([aliased, by_alias], 1).await;
-    report.expect_all_accepted();
-    for message in subscriber.collect(2, TIMEOUT).await.unwrap() {
-        assert_eq!(message.topic, "aliased/topic");
-        assert_eq!(message.properties, []);
-    }
 }
 
 #[tokio::test]

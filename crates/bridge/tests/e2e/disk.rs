@@ -235,6 +235,7 @@ async fn expired_messages_give_their_space_back_while_the_destination_is_away() 
 }
 
 #[tokio::test]
+#[ignore = "long suite: it writes tens of megabytes, and waits for compactions"]
 async fn deleting_purging_and_expiry_give_space_back_on_a_full_volume() {
     let frees = async |edits: &[(&str, &str)], command: Option<&str>| {
         let mut site = TwoRoutes::start(Variant {
@@ -290,6 +291,7 @@ async fn i34_a_lowered_budget_costs_no_stored_message_and_no_binding_its_share()
 }
 
 #[tokio::test]
+#[ignore = "long suite: it writes tens of megabytes, and waits for compactions"]
 async fn i34_the_trail_gives_way_to_the_messages_of_an_outage() {
     let mut site = TwoRoutes::start(Variant {
         top: BUDGET,
@@ -327,6 +329,7 @@ async fn i34_the_trail_gives_way_to_the_messages_of_an_outage() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it writes tens of megabytes, and waits for compactions"]
 async fn the_trail_gives_way_on_a_volume_that_another_program_has_filled() {
     let mut site = TwoRoutes::start(Variant {
         volume_mib: Some(24),

@@ -7,6 +7,7 @@ use bridge_testkit::{Installation, Mosquitto, RawPublish, wait_for};
 use crate::setup::{BRIDGE, TIMEOUT, publish, subscriber};
 
 #[tokio::test]
+#[ignore = "long suite: it starts a bridge with a thousand routes"]
 async fn a_thousand_routes_take_their_own_messages_and_have_small_metrics() {
     let (source, destination) = (Mosquitto::start().await, Mosquitto::start().await);
     let installation = Installation::with(|port| {

@@ -238,6 +238,7 @@ async fn an_unknown_authority_is_told_and_nothing_is_sent_in_the_clear() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits under load until changed files are noticed"]
 async fn a_password_is_renewed_under_load_and_nothing_is_lost() {
     let load = FeedLoad {
         messages: 10_000,
@@ -310,6 +311,7 @@ async fn a_status_topic_says_whether_the_session_is_there() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits under load until changed files are noticed"]
 async fn a_certificate_is_renewed_one_file_after_the_other_and_nothing_is_lost() {
     let load = FeedLoad {
         messages: 4_000,

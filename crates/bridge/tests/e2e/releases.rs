@@ -84,7 +84,7 @@ async fn the_data_of_earlier_releases_is_read_and_delivered() {
 /// `cargo xtask release` runs it: writes the data folder of the release `RELEASE`, in which two
 /// messages wait, one is deferred and one is a dead letter.
 #[tokio::test]
-#[ignore = "it writes a data folder for the test above"]
+#[ignore = "a tool: it writes a data folder for the test above"]
 async fn keep_the_data_of_this_release() {
     let release = env::var("RELEASE").expect("RELEASE names the version");
     let source = Mosquitto::start().await;

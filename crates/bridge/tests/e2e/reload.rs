@@ -117,7 +117,9 @@ async fn a_route_is_added_changed_and_removed_and_no_session_connects_anew() {
         })
         .await;
         assert_eq!(message.topic, came);
-        while subscriber.recv(Duration::from_millis(200)).await.is_ok() {}
+        // The repetitions arrive before this message.
+        publish(site.source.port(), [RawPublish::new(sent, "last")]).await;
+        while subscriber.recv(TIMEOUT).await.unwrap().text() != "last" {}
     };
     arrives(&mut subscriber, "two/x", "a/two/x").await;
     site.reload(

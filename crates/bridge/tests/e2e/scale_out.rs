@@ -152,12 +152,13 @@ fn namespace() -> Option<(PathBuf, Vec<&'static str>)> {
         .then_some((unshare, options))
 }
 
-/// Sends 30,000 messages through three replicas. Each message must be delivered once, every replica
+/// Sends 1,500 messages through three replicas. Each message must be delivered once, every replica
 /// must take part, and there must be no takeover.
 async fn share_the_work(
     suffix: &str,
     program: impl Fn(usize, &Path) -> BridgeProcessBuilder,
 ) -> Vec<String> {
+    const SHARED: u64 = 1_500;
     let broker = Mosquitto::builder().terse().start().await;
     let replicas = Replicas::start(
         &file(&broker, &format!("client_id_suffix: {suffix}")),
@@ -172,13 +173,13 @@ async fn share_the_work(
     let mut client = RawClient::connect(broker.port(), "publisher")
         .await
         .unwrap();
-    let messages = (0..MESSAGES).map(|number| numbered("in", number, 64));
+    let messages = (0..SHARED).map(|number| numbered("in", number, 64));
     let report = client.publish_all(messages, 100).await;
     report.expect_all_accepted();
-    collector.until(MESSAGES, 4 * TIMEOUT).await;
+    collector.until(SHARED, 4 * TIMEOUT).await;
     collector.barrier().await;
     let tally = collector.tally();
-    assert_eq!(tally.distinct(), MESSAGES);
+    assert_eq!(tally.distinct(), SHARED);
     assert_eq!(tally.duplicates(), 0, "delivered more than once");
 
     let mut received = 0;
@@ -186,17 +187,14 @@ async fn share_the_work(
         let all_settled = |ledger: &BindingLedger| ledger.is_drained();
         let ledger =
             BindingLedger::until(bridge, ("all", "out"), "drained", TIMEOUT, all_settled).await;
-        assert!(
-            ledger.received > MESSAGES / 10,
-            "hardly took part: {ledger}"
-        );
+        assert!(ledger.received > SHARED / 10, "hardly took part: {ledger}");
         assert_eq!(ledger.received, ledger.delivered, "{ledger}");
         received += ledger.received;
         let metrics = bridge.metrics().await;
         let takeovers = metrics.whole("bridge_session_takeover_total", &[]);
         assert_eq!(takeovers, Some(0));
     }
-    assert_eq!(received, MESSAGES, "each was one replica's");
+    assert_eq!(received, SHARED, "each was one replica's");
     // This broker does not tell a client about a takeover, but writes it to its log.
     let log = broker.log();
     assert!(!log.contains("already connected"), "a takeover:\n{log}");

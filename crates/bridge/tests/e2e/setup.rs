@@ -232,3 +232,10 @@ impl Withholding {
 pub(crate) fn tested_program() -> String {
     std::env::var("BRIDGE_PROGRAM").unwrap_or_else(|_| BRIDGE.to_owned())
 }
+
+/// Checks that the broker at `port` has no further message for `subscriber`: a marker arrives next.
+pub(crate) async fn assert_no_more(port: u16, subscriber: &mut RawClient) {
+    publish(port, [RawPublish::new("marker", "")]).await;
+    let next = subscriber.recv(TIMEOUT).await.unwrap();
+    assert_eq!(next.topic, "marker", "a further message: {next:?}");
+}

@@ -27,19 +27,14 @@ fn farewells(broker: &ScriptedBroker) -> Vec<usize> {
 async fn ends_in_good_order(signal: impl Fn(&BridgeProcess)) {
     let source = ScriptedBroker::accepting().await;
     let destination = ScriptedBroker::accepting().await;
-    let config = TestConfig::between(source.url(), destination.url()).top("drain_timeout: 10s");
+    // The test fails if an idle bridge waits for this time.
+    let config = TestConfig::between(source.url(), destination.url()).top("drain_timeout: 1h");
     let installation = Installation::new(&config);
     let process = installation.bridge(BRIDGE).ready_path("/readyz?level=full");
     let mut bridge = process.start().await;
-    let asked = Instant::now();
     signal(&bridge);
     let status = bridge.wait().await;
     assert_eq!(status.code(), Some(0), "{}", bridge.output());
-    assert!(
-        asked.elapsed() < Duration::from_secs(10),
-        "{:?}",
-        asked.elapsed()
-    );
     for broker in [&source, &destination] {
         wait_until("both say goodbye", TIMEOUT, || farewells(broker) == [0]).await;
         assert_eq!(broker.connections(), 1);

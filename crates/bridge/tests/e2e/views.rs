@@ -87,9 +87,16 @@ async fn i12_idle_held_and_blocked_differ_in_every_view() {
     until_seen(&judged, "held", state(0, 2, 0, 1, &[AWAY])).await;
     judged.line.accept().await;
     until_seen(&judged, "blocked", state(1, 2, 0, 1, &held)).await;
-    for (path, status) in [("/readyz?level=full", 503), ("/readyz", 200)] {
-        assert_eq!(judged.bridge.get(path).await.unwrap().status, status);
-    }
+    wait_for(
+        "it has lasted long enough to be critical",
+        TIMEOUT,
+        async || {
+            let answer = judged.bridge.get("/readyz?level=full").await.unwrap();
+            (answer.status == 503).then_some(())
+        },
+    )
+    .await;
+    assert_eq!(judged.bridge.get("/readyz").await.unwrap().status, 200);
     let admin = Admin(admin.port());
     wait_for("why is told", TIMEOUT, async || {
         let condition = &admin.get("/conditions").await["items"][0];

@@ -27,6 +27,7 @@ async fn passes_its_trials(broker: InstalledBroker, protocol: ProtocolLevel) {
 macro_rules! brokers {
     ($($name:ident: $broker:ident $protocol:ident)*) => {$(
         #[tokio::test]
+        #[ignore = "long suite: it is the matrix of brokers, and its trials measure times"]
         async fn $name() {
             passes_its_trials(InstalledBroker::$broker, ProtocolLevel::$protocol).await;
         }

@@ -455,6 +455,7 @@ async fn the_events_tell_the_chat_and_the_local_broker_that_the_uplink_is_down()
     feature = "objects"
 ))]
 #[tokio::test]
+#[ignore = "long suite: it starts a bridge for each recipe"]
 async fn each_recipe_is_written_by_init_and_starts_as_an_ordinary_user_in_an_empty_folder() {
     use std::os::unix::fs::PermissionsExt as _;
     use std::process::Stdio;

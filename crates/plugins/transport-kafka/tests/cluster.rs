@@ -267,6 +267,7 @@ async fn a_topic_that_may_be_described_but_not_read_is_refused_until_it_may() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits for a timeout of 6 s"]
 async fn i32_a_source_is_down_while_its_group_does_not_finish_a_rebalance() {
     let (cluster, settings) = cluster();
     let (clock, topics) = (Arc::new(SystemClock::new()), vec!["t".parse().unwrap()]);
@@ -391,6 +392,7 @@ async fn twenty_thousand_records_stay_in_order_when_batches_are_too_large() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits for a timeout of 6 s"]
 async fn a_topic_without_a_leader_does_not_delay_another_one() {
     let (cluster, settings) = cluster();
     cluster.create_topic("stuck", 1, 1).unwrap();

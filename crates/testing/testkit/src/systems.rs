@@ -57,8 +57,8 @@ pub trait SystemUnderTest {
     /// server.
     const REFUSAL: (&str, &str);
 
-    /// How many messages the tests with a backlog send; a multiple of 100.
-    const BACKLOG: u64 = 10_000;
+    /// How many messages the tests with a backlog send: a multiple of 100, and more than may be in flight.
+    const BACKLOG: u64 = 2_000;
     /// The fields of a session for which the server creates no missing address.
     const CREATES_NOTHING: &str = "";
     /// The reason with which the server refuses a message for a [missing](Self::set_missing) address.

@@ -38,7 +38,7 @@ async fn server(
         source: TokenSource::Environment,
     };
     let place = ListenerUrl::of_url(&url).unwrap();
-    let client = ApiConnection::new(place, token, None, Duration::from_millis(300));
+    let client = ApiConnection::new(place, token, None, Duration::from_secs(30));
     (client, task)
 }
 
@@ -79,20 +79,22 @@ async fn a_request_has_the_token_only_in_its_header() {
 
 #[tokio::test]
 async fn a_silent_server_is_given_up_before_and_within_an_answer() {
-    let failure = failure_of("", true).await;
-    assert!(
-        matches!(
-            failure,
-            ClientError::Timeout {
-                changing: false,
-                ..
-            }
-        ),
-        "{failure}"
-    );
-    let half = "HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\n{";
-    let failure = failure_of(half, true).await;
-    assert!(matches!(failure, ClientError::Timeout { .. }), "{failure}");
+    for answer in ["", "HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\n{"] {
+        let (mut client, _server) = server(answer, true).await;
+        client.time_limit = Duration::from_millis(300);
+        let failure = client.get("/api/v1/bindings").await.unwrap_err();
+        assert!(
+            matches!(
+                failure,
+                ClientError::Timeout {
+                    changing: false,
+                    ..
+                }
+            ),
+            "{failure}"
+        );
+        assert!(!format!("{failure:?} {failure}").contains("swordfish"));
+    }
 }
 
 #[tokio::test]

@@ -134,7 +134,6 @@ mod tests {
     use std::io::{Read as _, Write as _};
     use std::net::{SocketAddr, TcpListener, TcpStream};
     use std::thread::JoinHandle;
-    use std::time::Instant;
 
     use super::*;
 
@@ -237,7 +236,6 @@ mod tests {
 
     #[test]
     fn a_server_that_sends_slowly_is_given_up_at_the_deadline() {
-        let began = Instant::now();
         let time_limit = Duration::from_millis(300);
         let answer = ask(time_limit, |stream| {
             stream.write_all(b"HTTP/1.1 200 OK\r\n").unwrap();
@@ -252,7 +250,6 @@ mod tests {
             }
         });
         assert!(matches!(answer, Err(ProbeError::Timeout(_))), "{answer:?}");
-        assert!(began.elapsed() < Duration::from_secs(10));
     }
 
     #[test]

@@ -16,6 +16,7 @@ async fn begin(night: &Night) -> String {
 }
 
 #[tokio::test]
+#[ignore = "long suite: it waits for 2,000 dead letters, and kills the bridge twice"]
 async fn i21_a_job_that_is_killed_in_the_middle_loses_none_and_the_next_one_goes_on() {
     let count = size("BRIDGE_REDRIVE_JOB", 2_000);
     let mut night = Night::with_dead_letters(count).await;

@@ -2,8 +2,8 @@
 
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{
-    CutMode, Mosquitto, Proxy, RawConnAck, RawPacket, RawProperty, RawPublish, RawSubAck,
-    ScriptedBroker, wait_for, wait_until,
+    CutMode, Mosquitto, MosquittoBuilder, Proxy, RawConnAck, RawPacket, RawProperty, RawPublish,
+    RawSubAck, ScriptedBroker, wait_for, wait_until,
 };
 
 use super::rig::{PROTOCOLS, Rig, mqtt, retain, until_same_values, values};
@@ -49,38 +49,35 @@ async fn beside_a_webhook(
     (rig, cloud, app)
 }
 
+async fn restores_without_a_webhook(broker: MosquittoBuilder, session: &str, filter: &str) {
+    let plant = broker.stock().start().await;
+    let (_rig, mut cloud, app) = beside_a_webhook(&plant, session, filter).await;
+    cloud.restart().await;
+    until_values(&cloud, 50).await;
+    publish(plant.port(), [RawPublish::new("v/0", "2").retained()]).await;
+    wait_until("the live value arrives", TIMEOUT, || {
+        app.accepted().iter().any(|(_, body)| *body == "2")
+    })
+    .await;
+    assert_eq!(app.accepted().len(), 1, "{session} {filter}");
+}
+
 #[tokio::test]
 async fn i36_a_restore_passes_on_change_and_calls_no_webhook_whatever_the_source_announces() {
-    let stock = || Mosquitto::builder().stock();
-    for (broker, session, filter) in [
-        (
-            stock().config_line("max_topic_alias 20"),
-            PROTOCOLS[0],
-            "v/#",
-        ),
-        (
-            stock().conda().config_line("max_topic_alias 0"),
-            PROTOCOLS[0],
-            "#",
-        ),
-        (
-            stock().acl("topic readwrite v/+\n"),
-            "session_mode: ephemeral",
-            "v/+",
-        ),
-        (stock(), PROTOCOLS[1], "#"),
-    ] {
-        let plant = broker.start().await;
-        let (_rig, mut cloud, app) = beside_a_webhook(&plant, session, filter).await;
-        cloud.restart().await;
-        until_values(&cloud, 50).await;
-        publish(plant.port(), [RawPublish::new("v/0", "2").retained()]).await;
-        wait_until("the live value arrives", TIMEOUT, || {
-            app.accepted().iter().any(|(_, body)| *body == "2")
-        })
-        .await;
-        assert_eq!(app.accepted().len(), 1, "{session} {filter}");
-    }
+    let aliases = Mosquitto::builder().config_line("max_topic_alias 20");
+    restores_without_a_webhook(aliases, PROTOCOLS[0], "v/#").await;
+    let one_level = Mosquitto::builder().acl("topic readwrite v/+\n");
+    restores_without_a_webhook(one_level, "session_mode: ephemeral", "v/+").await;
+    restores_without_a_webhook(Mosquitto::builder(), PROTOCOLS[1], "#").await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it needs a newer Mosquitto"]
+async fn i36_a_restore_from_conda_mosquitto_passes_on_change_and_calls_no_webhook() {
+    let broker = Mosquitto::builder()
+        .conda()
+        .config_line("max_topic_alias 0");
+    restores_without_a_webhook(broker, PROTOCOLS[0], "#").await;
 }
 
 #[tokio::test]

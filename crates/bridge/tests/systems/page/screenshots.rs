@@ -91,7 +91,7 @@ async fn traffic(port: u16) {
 }
 
 #[tokio::test]
-#[ignore = "writes the pictures of the book: cargo xtask screenshots"]
+#[ignore = "a tool: `cargo xtask screenshots` writes the pictures of the book with it"]
 async fn screenshots() {
     let mut stage = Stage::with(StageOptions {
         routes: &(more_routes() + "archive: { keep: 24h }\n"),

@@ -79,6 +79,7 @@ async fn any_replica_says_who_deleted_and_a_checkpoint_shows_a_deleted_chain() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for retries of several seconds"]
 async fn a_refused_checkpoint_and_an_unrecorded_reload_are_conditions_until_they_succeed() {
     let folder = tempfile::tempdir().unwrap();
     let key = folder.path().join("key").display().to_string();

@@ -93,6 +93,7 @@ fn keys(items: &[Value]) -> Vec<&str> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it starts six replicas"]
 async fn every_replica_finds_30_of_30_also_after_all_were_replaced() {
     let mut group = Group::with_keys(3).await;
     group.until_found(0, "limit=100", 0).await;

@@ -255,6 +255,16 @@ impl Group {
         .await;
     }
 
+    /// Waits until the database has no message, and checks that `subscriber` has got no further one.
+    pub(crate) async fn assert_no_more(&self, subscriber: &mut RawClient) {
+        self.until_stored(0).await;
+        let client = RawClient::connect(self.destination.port(), "marker").await;
+        let marker = RawPublish::new("t/marker", "");
+        client.unwrap().publish(marker).await.unwrap();
+        let next = subscriber.recv(TIMEOUT).await.unwrap();
+        assert_eq!(next.topic, "t/marker", "a further message: {next:?}");
+    }
+
     /// Waits until the first replica owns its queue. Returns the name of the owner.
     pub(crate) async fn first_owner(&self) -> String {
         wait_for("the queue has an owner", TIMEOUT, async || {

@@ -1,7 +1,5 @@
 //! Dead letters and retained messages of all replicas.
 
-use std::time::Duration;
-
 use bridge_testkit::{RawClient, RawPublish, wait_for};
 
 use crate::replicas::group::{ALLOWED, Group, Reading, TIMEOUT};
@@ -35,8 +33,7 @@ async fn i21_every_replica_sees_all_dead_letters_and_a_redrive_happens_once() {
         .collect(usize::try_from(MESSAGES).unwrap(), TIMEOUT)
         .await;
     assert_eq!(came.unwrap().len() as u64, MESSAGES);
-    let more = subscriber.collect_until_quiet(Duration::from_secs(2)).await;
-    assert_eq!(more.unwrap().len(), 0, "each once");
+    group.assert_no_more(&mut subscriber).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

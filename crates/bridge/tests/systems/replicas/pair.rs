@@ -55,6 +55,7 @@ async fn goes_on_in_order(returns: bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it starts two databases and four replicas"]
 async fn what_waits_arrives_after_the_session_has_become_exclusive_or_is_not_any_more() {
     const MESSAGES: u64 = 500;
     for before in [Reading::Exclusive, Reading::Shared] {

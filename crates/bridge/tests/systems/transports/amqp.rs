@@ -23,6 +23,7 @@ async fn sending(rabbitmq: &RabbitmqServer, binding: &str) -> ConformanceSetup {
 }
 
 #[tokio::test]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
 async fn the_recipe_carries_a_reading_out_and_a_command_back() {
     let (plant, rabbitmq) = tokio::join!(Mosquitto::start(), RabbitmqServer::start());
     let client = rabbitmq.client();
@@ -62,6 +63,7 @@ async fn the_recipe_carries_a_reading_out_and_a_command_back() {
 }
 
 #[tokio::test]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
 async fn i35_a_wrong_vhost_and_a_missing_or_forbidden_exchange_make_no_dead_letter() {
     let rabbitmq = RabbitmqServer::start().await;
     rabbitmq.client().run("bind numbers #", "").await;
@@ -99,6 +101,7 @@ async fn i35_a_wrong_vhost_and_a_missing_or_forbidden_exchange_make_no_dead_lett
 }
 
 #[tokio::test]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
 async fn i02_messages_that_close_the_channel_or_are_returned_cost_only_themselves() {
     let rabbitmq = RabbitmqServer::start_with("", "max_message_size = 8192").await;
     rabbitmq.client().run("bind numbers good.#", "").await;
@@ -139,6 +142,7 @@ async fn i02_messages_that_close_the_channel_or_are_returned_cost_only_themselve
 }
 
 #[tokio::test]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
 async fn i19_a_full_queue_and_a_memory_alarm_are_conditions_and_keep_the_order() {
     let rabbitmq = RabbitmqServer::start().await;
     let small = r#"declare small {"x-queue-type":"classic","x-max-length":150,"x-overflow":"reject-publish"}"#;
@@ -209,6 +213,7 @@ async fn i19_waiting_in_the_bridge_does_not_use_up_the_delivery_limit_of_a_quoru
 }
 
 #[tokio::test]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
 async fn i27_i28_unusable_queues_and_odd_messages_cost_only_themselves() {
     let rabbitmq = RabbitmqServer::start().await;
     let client = rabbitmq.client();
@@ -278,6 +283,7 @@ async fn i34_large_messages_that_wait_stay_at_rabbitmq_and_cost_no_connection() 
 }
 
 #[tokio::test]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
 async fn the_second_url_works_over_tls_with_a_client_certificate_as_the_login() {
     let (authority, port, closed) = (
         CertificateAuthority::new(),
@@ -311,6 +317,7 @@ async fn the_second_url_works_over_tls_with_a_client_certificate_as_the_login() 
 }
 
 #[tokio::test]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
 async fn the_headers_cc_and_bcc_make_no_dead_letter() {
     let rabbitmq = RabbitmqServer::start().await;
     let site = sending(&rabbitmq, "exchange: ''").await;

@@ -31,8 +31,20 @@ async fn has_condition(site: &ConformanceSetup, words: &str) {
 }
 
 #[tokio::test]
-async fn readings_become_typed_rows_through_a_pooler_and_a_bad_one_costs_only_itself() {
+async fn readings_become_typed_rows_and_a_bad_one_costs_only_itself() {
     let server = Postgres::start().await;
+    readings_become_typed_rows(&server, &server.url()).await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it needs PgBouncer"]
+async fn readings_become_typed_rows_through_pgbouncer() {
+    let server = Postgres::start().await;
+    let pooler = PgBouncer::start(&server).await;
+    readings_become_typed_rows(&server, &pooler.url()).await;
+}
+
+async fn readings_become_typed_rows(server: &Postgres, url: &str) {
     server
         .sql(
             "SET ROLE bridge; CREATE SCHEMA plant; CREATE DOMAIN unit AS varchar(3); \
@@ -41,12 +53,11 @@ async fn readings_become_typed_rows_through_a_pooler_and_a_bad_one_costs_only_it
                 raw bytea, PRIMARY KEY (at, id))",
         )
         .await;
-    let pooler = PgBouncer::start(&server).await;
     let binding = "table: plant.Readings, columns: { id: '{id}', \
         at: \"{.ms|unix_time('ms')}\", arrived: '{received}', sensor: '{topic[0]}', \
         value: '{.v}', unit: '{header[unit]}', note: '{.note}', doc: '{payload}', \
         raw: '{payload}' }";
-    let site = inserting(&server, &pooler.url(), binding).await;
+    let site = inserting(server, url, binding).await;
     let reading = |rest: &str| RawPublish::new("boiler", format!(r#"{{"ms": 1500, {rest}}}"#));
     let deep = format!(r#""x": {}{}"#, "[".repeat(100_000), "]".repeat(100_000));
     site.pause(true).await;
