@@ -424,8 +424,6 @@ routes:
     # When the bridge acknowledges a message to the source:
     #   store_and_forward    when each destination has accepted the message, or it is on disk for that destination
     #   outbox               when the message is on disk for each destination
-    #   direct_hold          when each destination has accepted the message, or it is a dead letter or deferred on
-    #                        suspicion. Until then the source keeps it
     delivery: store_and_forward
 
     # Where a message has the value by which `mqtt-bridge find --key` finds it: the name of a header (in MQTT 5: a user
@@ -550,14 +548,9 @@ routes:
         # bridge-message-id, and none for MQTT.
         id_header: message-id
 
-  # Example of a route with `delivery: direct_hold`.
+  # Example of a second route.
   alarms:
     from: { session: plant, topics: ["alarms/#"] }
-    # Better give such a route a source session of its own: while its destination is unavailable, the other routes of the session
-    # have to wait as well.
-    delivery: direct_hold
-    # How long the bridge holds a message before it leaves it with the source, which delivers it again. 60s is the default.
-    send_retry_budget: 60s
     # The longest usual time between two messages. If the route receives nothing for longer, the bridge reports the
     # condition `route_silent`. Default: no check.
     expect_every: 15m

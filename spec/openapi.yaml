@@ -3037,7 +3037,7 @@ components:
                 description: The names of its bindings.
               delivery:
                 type: string
-                description: "`store_and_forward`, `outbox` or `direct_hold`."
+                description: "`store_and_forward` or `outbox`."
               expect_every_seconds:
                 type:
                 - integer
@@ -4205,7 +4205,7 @@ components:
           description: The names of its bindings.
         delivery:
           type: string
-          description: "`store_and_forward`, `outbox` or `direct_hold`."
+          description: "`store_and_forward` or `outbox`."
         expect_every_seconds:
           type:
           - integer

@@ -7,7 +7,7 @@
 # lease-pair.yaml. Here, these messages are lost:
 #   - what a pod has received and not delivered, if it is killed, or stopped while the cloud cannot be reached
 #   - what is published while no pod is connected
-#   - the dead letters of a pod, when it ends
+#   - the messages in the small queue of a pod, its deferred messages and its dead letters, when it ends
 #
 # Do not set `hostNetwork: true`: all pods of a node would have the same hostname, and so the same client id.
 apiVersion: apps/v1
@@ -97,9 +97,9 @@ spec:
             items:
               - { key: admin-token, path: admin-token }
               - { key: cloud-password, path: cloud-password }
-        # The trail and the dead letters, which are deleted with the pod. The log has an entry for each topic and reason.
-        # Each of them has at most 1 GiB (`trail.max_bytes` and `dead_letters.max_bytes`). Kubernetes ends a pod that
-        # uses more than this limit.
+        # The small queue, the trail and the dead letters, which are deleted with the pod. The log has an entry for each
+        # refused topic and reason. The trail and the dead letters each have at most 1 GiB (`trail.max_bytes` and
+        # `dead_letters.max_bytes`). Kubernetes ends a pod that uses more than this limit.
         - name: data
           emptyDir: { sizeLimit: 3Gi }
 ---

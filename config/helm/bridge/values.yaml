@@ -183,7 +183,7 @@ scaleOut:
     limits: { memory: 512Mi }
   config: |
     bridge: { id: plant-7-telemetry }
-    # An emptyDir, which is deleted with its pod. So no messages may wait in it: see `delivery`.
+    # An emptyDir, which is deleted with its pod. So only few messages may wait in it: see `queue`.
     data_dir: /var/lib/bridge
     drain_timeout: 30s
     monitor: { listen: "0.0.0.0:9090" }
@@ -210,8 +210,12 @@ scaleOut:
     routes:
       telemetry:
         from: { session: plant, topics: ["$share/telemetry/sensors/#"] }
-        # The bridge acknowledges a message when the cloud has accepted it, because this pod has no disk that survives
-        # it.
-        delivery: direct_hold
         bindings:
-          cloud: { session: cloud, topic: "plants/7/{topic}" }
+          cloud:
+            session: cloud
+            topic: "plants/7/{topic}"
+            # The messages in this queue are lost if their pod ends. So it is small, and further messages wait at the
+            # source. The chart allows at most 1000.
+            queue: { max_entries: 100, on_full: backpressure }
+            # The default would be the limit of the queue.
+            dead_letters: { max_entries: 1000000 }

@@ -30,17 +30,6 @@ pub trait Acknowledge: Send + Sync + fmt::Debug {
     /// The message stays with the source, which has to deliver it again. An MQTT source does this
     /// on the next connection; the implementation decides when to reconnect for this.
     fn leave(self: Box<Self>);
-
-    /// Whether the source would also deliver messages again that have settled, for example those of the
-    /// same bundle.
-    fn is_shared(&self) -> bool {
-        false
-    }
-
-    /// Whether another part of the same delivery was left with the source.
-    fn is_left(&self) -> bool {
-        false
-    }
 }
 
 /// Collects settled messages, and acknowledges them together when it is dropped.
@@ -82,16 +71,6 @@ impl Receipt {
         {
             own.leave();
         }
-    }
-
-    /// See [`Acknowledge::is_shared`].
-    pub fn is_shared(&self) -> bool {
-        matches!(&self.0, Some(ReceiptKind::Own(own)) if own.is_shared())
-    }
-
-    /// See [`Acknowledge::is_left`].
-    pub fn is_left(&self) -> bool {
-        matches!(&self.0, Some(ReceiptKind::Own(own)) if own.is_left())
     }
 }
 

@@ -15,7 +15,6 @@ use crate::settlement::window::WindowSlot;
 /// A message that waits until its bindings have settled it (I07).
 #[derive(Debug)]
 struct Settlement {
-    bindings: usize,
     waiting_for: AtomicUsize,
     acknowledge: Mutex<Option<Receipt>>,
     /// The memory permit of the message, released when all bindings have settled. The semaphore is
@@ -72,7 +71,6 @@ pub(crate) fn tokens(
         return Vec::new();
     }
     let settlement = Arc::new(Settlement {
-        bindings,
         waiting_for: AtomicUsize::new(bindings),
         acknowledge: Mutex::new(Some(acknowledge)),
         share,
@@ -90,14 +88,6 @@ impl Acknowledge for SettlementToken {
 
     fn leave(self: Box<Self>) {
         Self::leave(*self);
-    }
-
-    fn is_shared(&self) -> bool {
-        Self::is_shared(self)
-    }
-
-    fn is_left(&self) -> bool {
-        Self::is_left(self)
     }
 }
 
@@ -126,25 +116,9 @@ impl SettlementToken {
         self.1 = Urgency::None;
     }
 
-    /// Whether another binding, or another message of its bundle, has settled its part. If the message
-    /// were left with the source, that part would come again. Returns false after any part was left.
-    pub(crate) fn is_shared(&self) -> bool {
-        !self.is_left()
-            && match &self.0 {
-                SettlementPart::Whole(receipt, _) => receipt.is_shared(),
-                SettlementPart::OneOf(all) => {
-                    all.waiting_for.load(Ordering::Acquire) < all.bindings
-                        || all.receipt().as_ref().is_some_and(Receipt::is_shared)
-                }
-            }
-    }
-
     /// Whether another part was left with the source.
     pub(crate) fn is_left(&self) -> bool {
-        match &self.0 {
-            SettlementPart::Whole(receipt, _) => receipt.is_left(),
-            SettlementPart::OneOf(all) => all.receipt().as_ref().is_none_or(Receipt::is_left),
-        }
+        matches!(&self.0, SettlementPart::OneOf(all) if all.receipt().is_none())
     }
 
     /// Whether a reload has ended the source, so that its broker delivers the message again.
@@ -255,19 +229,15 @@ mod tests {
     }
 
     #[test]
-    fn a_message_knows_whether_another_one_of_its_bundle_has_settled_or_was_left() {
-        let (counted, shares) = (Counted::default(), Arc::new(Semaphore::new(3)));
+    fn a_message_knows_whether_another_one_of_its_bundle_was_left() {
+        let (counted, shares) = (Counted::default(), Arc::new(Semaphore::new(2)));
         let [a, b, c] = three(&counted, &shares);
         let share = shares.clone().try_acquire_owned().unwrap();
         let at_binding = tokens(Receipt::new(b), share, 1, &Urgency::None).remove(0);
-        assert!(!at_binding.is_shared());
         a.settled();
-        assert!(at_binding.is_shared());
-        let share = shares.clone().try_acquire_owned().unwrap();
-        let sibling = tokens(Receipt::new(c), share, 1, &Urgency::None).remove(0);
-        assert!(!sibling.is_left());
+        assert!(!c.is_left());
         at_binding.leave();
-        assert!(sibling.is_left() && !sibling.is_shared());
+        assert!(c.is_left());
     }
 
     #[test]

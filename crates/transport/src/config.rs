@@ -74,8 +74,6 @@ pub struct SessionConfig {
     /// brokers then keep the retain flag of the messages that they send; on MQTT 5 every client can
     /// request this.
     pub bridge_bit: bool,
-    /// A source waits for the connection that only publishes, so it reconnects as fast as a reader (I36).
-    pub holds_source: bool,
     /// Whether the session connects without the bridge bit to a broker that refuses it.
     pub bridge_bit_fallback: bool,
     /// What happens to a message whose QoS the broker does not support.
@@ -128,7 +126,6 @@ impl SessionConfig {
             max_packet_size: 4 << 20,
             oversized: Oversized::default(),
             bridge_bit: false,
-            holds_source: false,
             bridge_bit_fallback: false,
             qos_unavailable: QosUnavailable::default(),
             retain_unavailable: RetainUnavailable::default(),

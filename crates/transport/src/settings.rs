@@ -286,8 +286,6 @@ fn read_session(
         brokers: brokers?,
         network: Network::System,
         protocol: fields.protocol,
-        holds_source: session.holds_source
-            && (session.sources.is_empty() || identity.publisher_client_id.is_some()),
         client_id: identity.client_id,
         publisher_client_id: identity.publisher_client_id,
         kind: identity.kind,

@@ -45,13 +45,15 @@ app.kubernetes.io/instance: {{ include "bridge.instance" . }}
 {{- end -}}
 {{- end }}
 
-{{/* Refuses a configuration whose messages would wait in a folder that is deleted with its pod. */}}
+{{/* Refuses a configuration whose backlog would wait in a folder that is deleted with its pod. */}}
 {{- define "bridge.requireNoJournal" -}}
 {{- $config := include "bridge.config" . | fromJson -}}
 {{- if not (dig "store" "postgres" "" $config) -}}
 {{- range $name, $route := $config.routes -}}
-{{- if ne ($route.delivery | default "") "direct_hold" -}}
-{{- fail (printf "the pods of %s have no volume, so the waiting messages of the route %s would be lost with a pod: use leasePair, `store.postgres` or `delivery: direct_hold`" $.key $name) -}}
+{{- range $binding := $route.bindings -}}
+{{- if not (regexMatch "^([0-9]{1,3}|1000)$" (dig "queue" "max_entries" "" $binding | toString)) -}}
+{{- fail (printf "the pods of %s have no volume, so the waiting messages of the route %s would be lost with a pod: use leasePair or `store.postgres`, or limit this loss with a `queue.max_entries` of at most 1000 at each binding" $.key $name) -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

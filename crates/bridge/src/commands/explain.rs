@@ -280,34 +280,32 @@ impl<'a> Explanation<'a> {
                         output::escape(mapped),
                     );
                 }
-                if !matches!(route.mode, DeliveryMode::DirectHold { .. }) {
-                    let _ = writeln!(
-                        out,
-                        "      queue of up to {} messages or {}, then {}; {} {}",
-                        binding.queue.max_entries,
-                        show_size(binding.queue.max_bytes),
-                        on_full(binding).replace('_', " "),
-                        match binding.queue.max_age {
-                            Some(most) => format!(
-                                "a message that is older than {} or expired",
-                                show_duration(most)
-                            ),
-                            None => "an expired message".to_owned(),
-                        },
-                        match binding.on_expired {
-                            OnExpired::Drop => "is dropped",
-                            OnExpired::DeadLetter => "becomes a dead letter",
-                        },
-                    );
-                    let _ = writeln!(
-                        out,
-                        "      not authorized while queued: tried again every {} for {}, up to {} messages or {}",
-                        show_duration(binding.deferral.retry_interval),
-                        show_duration(binding.deferral.window),
-                        binding.deferral.max_entries,
-                        show_size(binding.deferral.max_bytes),
-                    );
-                }
+                let _ = writeln!(
+                    out,
+                    "      queue of up to {} messages or {}, then {}; {} {}",
+                    binding.queue.max_entries,
+                    show_size(binding.queue.max_bytes),
+                    on_full(binding).replace('_', " "),
+                    match binding.queue.max_age {
+                        Some(most) => format!(
+                            "a message that is older than {} or expired",
+                            show_duration(most)
+                        ),
+                        None => "an expired message".to_owned(),
+                    },
+                    match binding.on_expired {
+                        OnExpired::Drop => "is dropped",
+                        OnExpired::DeadLetter => "becomes a dead letter",
+                    },
+                );
+                let _ = writeln!(
+                    out,
+                    "      not authorized while queued: tried again every {} for {}, up to {} messages or {}",
+                    show_duration(binding.deferral.retry_interval),
+                    show_duration(binding.deferral.window),
+                    binding.deferral.max_entries,
+                    show_size(binding.deferral.max_bytes),
+                );
                 if let Some(late) = catch_up(binding) {
                     let _ = writeln!(out, "      after an outage: {late}");
                 }
@@ -334,7 +332,6 @@ impl<'a> Explanation<'a> {
 
     fn route(&self, taken: &RouteMatch<'_>) -> Value {
         let route = taken.route;
-        let queued = !matches!(route.mode, DeliveryMode::DirectHold { .. });
         let bindings: Vec<Value> = taken
             .bindings
             .iter()
@@ -361,18 +358,18 @@ impl<'a> Explanation<'a> {
                             RetainPolicy::Never => "never",
                         },
                         "max_in_flight": binding.max_in_flight,
-                        "queue": queued.then(|| json!({
+                        "queue": {
                             "max_entries": binding.queue.max_entries,
                             "max_bytes": binding.queue.max_bytes,
                             "on_full": on_full(binding),
                             "max_age": binding.queue.max_age.map(show_duration),
-                        })),
-                        "deferred": queued.then(|| json!({
+                        },
+                        "deferred": {
                             "window": show_duration(binding.deferral.window),
                             "retry_interval": show_duration(binding.deferral.retry_interval),
                             "max_entries": binding.deferral.max_entries,
                             "max_bytes": binding.deferral.max_bytes,
-                        })),
+                        },
                         "dead_letters": {
                             "max_entries": binding.dead_letters.max_entries,
                             "max_bytes": binding.dead_letters.max_bytes,
@@ -410,7 +407,6 @@ impl<'a> Explanation<'a> {
             "delivery": match route.mode {
                 DeliveryMode::StoreAndForward => "store_and_forward",
                 DeliveryMode::Outbox => "outbox",
-                DeliveryMode::DirectHold { .. } => "direct_hold",
             },
             "bindings": bindings,
         })
@@ -533,16 +529,10 @@ impl<'a> BindingMatch<'a> {
     }
 }
 
-fn acknowledged(mode: DeliveryMode) -> String {
+const fn acknowledged(mode: DeliveryMode) -> &'static str {
     match mode {
-        DeliveryMode::StoreAndForward => {
-            "when each destination has accepted it, or it is on disk".to_owned()
-        }
-        DeliveryMode::Outbox => "when it is on disk".to_owned(),
-        DeliveryMode::DirectHold { send_retry_budget } => format!(
-            "when each destination has accepted it; without success it stays at the source after {}",
-            show_duration(send_retry_budget)
-        ),
+        DeliveryMode::StoreAndForward => "when each destination has accepted it, or it is on disk",
+        DeliveryMode::Outbox => "when it is on disk",
     }
 }
 

@@ -35,8 +35,7 @@ routes:
       levels: { session: cloud, topic: "rooms/{topic[2]}", qos: 0, retain: never, max_in_flight: 1 }
   alarms:
     from: { session: plant, topics: ["alarms/#"], qos: 2 }
-    delivery: direct_hold
-    send_retry_budget: 90s
+    expect_every: 90s
     bindings:
       cloud: { session: cloud, retain: always }
   commands:
@@ -113,7 +112,7 @@ fn check_shows_the_budgets_and_the_outage_that_they_cover() {
 fn check_answers_scripts() {
     let spoilt = TWO_ROUTES
         .replace("session: cloud, retain", "session: clod, retain")
-        .replace("send_retry_budget: 90s", "send_retry_budget: 90")
+        .replace("expect_every: 90s", "expect_every: 90")
         .replace("\"commands/#\"", "\"commands/#\", \"commands/x\"");
     let folder = folder_with(&spoilt);
     insta::assert_snapshot!(
@@ -179,7 +178,6 @@ fn explain_answers_scripts() {
     let folder = folder_with(TWO_ROUTES);
     for (topic, snapshot) in [
         ("sensors/state", "explain_json"),
-        ("alarms/fire", "explain_json_direct"),
         ("nothing", "explain_json_nothing"),
     ] {
         let args = ["explain", topic, "--json", "--config", "bridge.yaml"];

@@ -437,11 +437,6 @@ fn check_refuses_a_durable_step_where_its_state_would_have_no_single_owner() {
         ),
         ("\"sensors/+\"", "\"$share/g/sensors/+\"", "with `$share`"),
         (
-            "    steps:",
-            "    delivery: direct_hold\n    steps:",
-            "with `direct_hold`",
-        ),
-        (
             "-averages }",
             "-averages, session_mode: exclusive }",
             "after a failover",

@@ -6,8 +6,8 @@ use std::fs;
 use std::time::Duration;
 
 use bridge_testkit::{
-    BridgeProcess, CutMode, Installation, MessageCollector, Mosquitto, Proxy, RawClient,
-    TestConfig, numbered, wait_for, wait_until,
+    BridgeProcess, Installation, MessageCollector, Mosquitto, Proxy, RawClient, TestConfig,
+    numbered, wait_for, wait_until,
 };
 use tokio::time::{Instant, sleep};
 
@@ -313,38 +313,4 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_damped() {
         let dead_letters = bridge.metrics().await.whole("bridge_dead_letters", &[]);
         assert_eq!(dead_letters, Some(0), "{}", bridge.output());
     }
-}
-
-#[tokio::test]
-async fn i36_a_suspected_collision_at_the_destination_does_not_keep_a_held_source_waiting() {
-    let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
-    let line = Proxy::start(cloud.port()).await;
-    let (plant_url, cloud_url) = (plant.url(), line.url());
-    let installation = Installation::with(|monitor| {
-        format!(
-            r#"bridge: {{ id: one }}
-data_dir: data
-monitor: {{ listen: "127.0.0.1:{monitor}" }}
-sessions:
-  plant: {{ url: "{plant_url}", client_id: one }}
-  cloud: {{ url: "{cloud_url}", client_id: one }}
-routes:
-  up:
-    from: {{ session: plant, topics: ["t/#"] }}
-    delivery: direct_hold
-    bindings: {{ cloud: {{ session: cloud }} }}
-"#
-        )
-    });
-    let bridge = installation.bridge(BRIDGE).start().await;
-    for connects in 1..=7 {
-        // With a doubling penalty, the last of these would take over twelve seconds.
-        wait_for("it reconnects", Duration::from_secs(8), async || {
-            let seen = of_session(&bridge, "bridge_session_connects_total", "cloud").await;
-            (seen == connects).then_some(())
-        })
-        .await;
-        line.cut(CutMode::Finish);
-    }
-    assert!(of_session(&bridge, SUSPECTED, "cloud").await >= 4);
 }

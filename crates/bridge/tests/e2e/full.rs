@@ -12,8 +12,9 @@ const KEPT: usize = 2;
 const SENT: u64 = 5;
 
 fn bounded(config: TestConfig, on_full: &str) -> TestConfig {
-    // No message is queued, however long a busy machine takes for the refusal.
-    config.route("delivery: direct_hold").binding(format!(
+    // `bad` has no such level, so the bridge refuses it without the destination. Otherwise a busy
+    // machine could queue the message before the refusal comes.
+    config.binding("topic: '{topic[2]}'").binding(format!(
         "dead_letters: {{ max_entries: {KEPT}, on_full: {on_full} }}"
     ))
 }
@@ -25,9 +26,7 @@ async fn overflowing(on_full: &str) -> Judged {
     let messages = (0..SENT).map(|number| RawPublish::new("bad", number.to_string()));
     publish(judged.source.port(), messages).await;
     wait_for("all are refused", TIMEOUT, async || {
-        let refused = [("outcome", "refused")];
-        let metrics = judged.bridge.metrics().await;
-        (metrics.whole("bridge_publish_total", &refused) == Some(SENT)).then_some(())
+        (overflow(&judged, on_full).await == Some(SENT - KEPT as u64)).then_some(())
     })
     .await;
     judged
@@ -72,7 +71,7 @@ async fn i13_full_dead_letters_keep_the_first_and_count_what_they_discard() {
         "{ready}"
     );
     // Accepted messages are still delivered.
-    judged.publish(&["fine"]).await;
+    judged.publish(&["this/is/fine"]).await;
     let ledger = until_drained(&judged.bridge, SENT + 1).await;
     assert_eq!(ledger.delivered, 1, "{ledger}");
 }
@@ -91,7 +90,7 @@ async fn i13_full_dead_letters_that_hold_keep_all_and_acknowledge_nothing_for_it
     .await;
     assert_eq!(overflow(&judged, "hold").await, Some(3));
     assert_eq!(overflow(&judged, "discard_newest").await, Some(0));
-    judged.publish(&["fine"]).await;
+    judged.publish(&["this/is/fine"]).await;
     until_delivered(&judged, 1).await;
     let acknowledged = || {
         let log = judged.source.log();

@@ -415,11 +415,13 @@ async fn i23_a_redrive_that_moves_only_some_answers_207() {
 
 #[tokio::test]
 async fn i26_many_refusals_of_a_topic_are_one_line_of_the_log() {
-    let line = denying(|config| config.route("delivery: direct_hold")).await;
+    // A busy machine may queue a message before its refusal comes.
+    let deferred = "deferred: { window: 1s, retry_interval: 1s }";
+    let line = denying(|config| config.binding(deferred)).await;
     until_live(&line.bridge, "all/out", 1).await;
     line.publish(messages(["denied/1"; 20])).await;
     line.publish(messages(["denied/2"])).await;
-    assert_eq!(line.drained(21).await.dead_letters, 21);
+    until(&line.bridge, "all are given up", |it| it.dead_letters == 21).await;
     let naming = |topic| {
         let log = line.bridge.stderr();
         log.lines()

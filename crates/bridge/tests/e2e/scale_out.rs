@@ -246,9 +246,10 @@ async fn i07_a_replica_that_is_killed_and_comes_back_under_its_name_loses_nothin
 /// As in a deployment that shrinks or is updated: the broker keeps no messages for a replica that
 /// stops, so the replica has to settle all messages that it has received. With `queues`, it stores
 /// them in its own folder, and sends them when it runs again.
-async fn one_of_three_is_stopped_amid(delivery: &str, queues: bool) {
+async fn one_of_three_is_stopped_amid(delivery: &str, queue: &str, queues: bool) {
     let broker = Mosquitto::builder().terse().start().await;
-    let mut file = file(&broker, "client_id_suffix: nonce");
+    let file = file(&broker, "client_id_suffix: nonce");
+    let mut file = file.replace("out: { ", &format!("out: {{ queue: {{ {queue} }}, "));
     file.push_str("    delivery: ");
     file.push_str(delivery);
     let mut replicas = Replicas::start(&file, plain).await;
@@ -361,17 +362,17 @@ async fn replicas_go_over_to_another_file_and_roll_and_nothing_is_lost() {
 #[tokio::test]
 #[ignore = "long suite: it keeps three replicas under load"]
 async fn a_replica_that_is_stopped_in_order_loses_nothing_of_a_session_that_is_not_kept() {
-    one_of_three_is_stopped_amid("store_and_forward", false).await;
+    one_of_three_is_stopped_amid("store_and_forward", "", false).await;
 }
 
 #[tokio::test]
 #[ignore = "long suite: it keeps three replicas under load"]
-async fn nor_does_one_that_has_nowhere_to_keep_it() {
-    one_of_three_is_stopped_amid("direct_hold", false).await;
+async fn nor_does_one_with_a_small_queue() {
+    one_of_three_is_stopped_amid("store_and_forward", "max_entries: 100", false).await;
 }
 
 #[tokio::test]
 #[ignore = "long suite: it keeps three replicas under load"]
 async fn nor_does_one_that_keeps_all_of_it() {
-    one_of_three_is_stopped_amid("outbox", true).await;
+    one_of_three_is_stopped_amid("outbox", "", true).await;
 }

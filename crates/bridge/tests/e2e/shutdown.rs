@@ -9,9 +9,7 @@ use bridge_testkit::{
 };
 use tokio::time::Instant;
 
-use crate::setup::{
-    BRIDGE, Line, TIMEOUT, Withholding, ledger, publish, until, until_drained, until_live,
-};
+use crate::setup::{BRIDGE, Line, TIMEOUT, Withholding, ledger, publish, until, until_live};
 
 /// The numbers of the connections on which the bridge has sent DISCONNECT.
 fn farewells(broker: &ScriptedBroker) -> Vec<usize> {
@@ -95,7 +93,7 @@ async fn a_service_that_never_got_a_connection_ends_as_well() {
     assert_eq!(bridge.wait().await.code(), Some(0), "{}", bridge.output());
 }
 
-/// The number of unsettled messages when the bridge is asked to stop.
+/// The number of undelivered messages when the bridge is asked to stop.
 const IN_FLIGHT: u64 = 436;
 
 struct Busy {
@@ -106,7 +104,7 @@ struct Busy {
 }
 
 impl Busy {
-    /// A bridge with 436 unsettled messages. 256 of them are sent and not answered.
+    /// A bridge with 436 messages. Its queue has room for one, and 256 are sent and not answered.
     async fn start(drain_timeout: &str) -> Self {
         let source = Mosquitto::builder()
             .max_inflight_messages(1_000)
@@ -115,8 +113,7 @@ impl Busy {
         let destination = Withholding::start().await;
         let config = TestConfig::between(source.url(), destination.broker.url())
             .top(format!("drain_timeout: {drain_timeout}"))
-            // In the other modes, the messages would settle in the queue.
-            .route("delivery: direct_hold")
+            .binding("queue: { max_entries: 1, on_full: backpressure }")
             .plant("receive_maximum: 1000")
             .cloud("max_in_flight: 256");
         let installation = Installation::new(&config);
@@ -126,7 +123,7 @@ impl Busy {
         wait_for("all are under way", TIMEOUT, async || {
             let ledger = ledger(&bridge).await;
             let sent = destination.broker.publish_count();
-            (ledger.in_progress == IN_FLIGHT && sent == 256).then_some(())
+            (ledger.received == IN_FLIGHT && ledger.queued == 1 && sent == 256).then_some(())
         })
         .await;
         Self {
@@ -165,7 +162,9 @@ async fn what_is_under_way_settles_before_the_end_and_the_rest_stays_at_the_sour
     let status = busy.bridge.wait().await;
     assert_eq!(status.code(), Some(0), "{}", busy.bridge.output());
     let numbers = |to: u64| (0..to).map(|n| n.to_string()).collect::<Vec<_>>();
-    assert_eq!(busy.arrived(), numbers(IN_FLIGHT), "once and in order");
+    // After its first second, a stop sends no message behind a queued one.
+    let sent = busy.arrived().len() as u64;
+    assert_eq!(busy.arrived(), numbers(sent), "once and in order");
     wait_until("it says goodbye", TIMEOUT, || {
         farewells(&busy.destination.broker) == [0]
     })
@@ -173,13 +172,16 @@ async fn what_is_under_way_settles_before_the_end_and_the_rest_stays_at_the_sour
 
     busy.bridge.relaunch();
     busy.bridge.ready().await;
-    let after = until_drained(&busy.bridge, 10).await;
-    assert_eq!((after.carried_over, after.received), (0, 10), "{after}");
-    assert_eq!(
-        busy.arrived(),
-        numbers(IN_FLIGHT + 10),
-        "nothing was lost or doubled"
-    );
+    let after = until(&busy.bridge, "the rest is delivered", |ledger| {
+        ledger.is_drained() && busy.arrived().contains(&(IN_FLIGHT + 9).to_string())
+    })
+    .await;
+    let mut arrived = busy.arrived();
+    // A stop waits at most two seconds for the answer to a queued message, and then leaves it in the queue.
+    let doubled = arrived.len() as u64 - (IN_FLIGHT + 10);
+    assert!(doubled <= after.carried_over.cast_unsigned(), "{after}");
+    arrived.dedup();
+    assert_eq!(arrived, numbers(IN_FLIGHT + 10), "nothing was lost");
 }
 
 #[tokio::test]

@@ -80,31 +80,20 @@ async fn an_expiry_counts_down_in_the_queue_and_what_is_expired_is_counted() {
 }
 
 #[tokio::test]
-async fn direct_hold_leaves_with_the_source_what_the_destination_does_not_take_in_time() {
-    let mut judged = Judged::start(Behaviour::new(), |config| {
-        config
-            .route("delivery: direct_hold")
-            .route("send_retry_budget: 4s")
-    })
-    .await;
+async fn a_small_queue_leaves_with_the_source_what_it_has_no_room_for() {
+    let queue = "queue: { max_entries: 1, on_full: backpressure }";
+    let mut judged = Judged::start(Behaviour::new(), |config| config.binding(queue)).await;
     judged.publish(&["before"]).await;
     until_drained(&judged.bridge, 1).await;
-    judged.publish_to_the_queue(&[]).await;
-    judged.publish(&["during"]).await;
-    let left = until(&judged.bridge, "it is left with the source", |ledger| {
-        ledger.left == 1
-    })
-    .await;
-    assert_eq!(left.queued, 0, "nothing is ever queued");
-    judged.line.accept().await;
-    // The source sends the message again after a new connection.
+    judged.publish_to_the_queue(&["queued"]).await;
+    judged.publish(&["held"]).await;
+    until(&judged.bridge, "it is held", |ledger| ledger.received == 3).await;
     judged.bridge.sigterm();
     assert!(judged.bridge.wait().await.success());
+    judged.line.accept().await;
     judged.bridge.relaunch();
     judged.bridge.ready().await;
-    wait_until("it is delivered", TIMEOUT, || {
-        judged.destination.publish_count() == 2
-    })
-    .await;
-    assert_eq!(judged.arrived(), ["before", "during"]);
+    let after = until_drained(&judged.bridge, 1).await;
+    assert_eq!((after.carried_over, after.received), (1, 1), "{after}");
+    assert_eq!(judged.arrived(), ["before", "queued", "held"]);
 }

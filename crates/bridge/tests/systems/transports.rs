@@ -80,6 +80,14 @@ async fn receiving(session: &str, topics: &str, delivery: &str) -> ConformanceSe
     ConformanceSetup::start(PROGRAM, session, &route).await
 }
 
+/// Like [`receiving`], with a queue for one message. During a pause, the source has to keep the others.
+async fn holding(session: &str, topics: &str) -> ConformanceSetup {
+    let route = format!(
+        "from: {{ session: other, topics: {topics} }}, bindings: {{ out: {{ session: mqtt, queue: {{ max_entries: 1 }} }} }}"
+    );
+    ConformanceSetup::start(PROGRAM, session, &route).await
+}
+
 /// The destination has repeated `value` in its refusal of a message. An admin sees it, and a viewer does not.
 async fn assert_hidden_from_viewers(site: &ConformanceSetup, value: &str) {
     let config = site.installation.config_path();

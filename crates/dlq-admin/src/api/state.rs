@@ -226,7 +226,6 @@ pub(crate) async fn routes(
             delivery: match route.mode {
                 DeliveryMode::StoreAndForward => "store_and_forward",
                 DeliveryMode::Outbox => "outbox",
-                DeliveryMode::DirectHold { .. } => "direct_hold",
             }
             .to_owned(),
             bindings: route.bindings.iter().map(|b| b.name.to_string()).collect(),

@@ -188,7 +188,7 @@ pub struct RouteView {
     pub topics: Vec<String>,
     /// The topic filters that the broker refuses.
     pub refused_topics: Vec<String>,
-    /// `store_and_forward`, `outbox` or `direct_hold`.
+    /// `store_and_forward` or `outbox`.
     pub delivery: String,
     /// The names of its bindings.
     pub bindings: Vec<String>,

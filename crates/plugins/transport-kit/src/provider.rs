@@ -83,8 +83,6 @@ pub struct SessionSection<'a> {
     pub published_qos: Option<QoS>,
     /// Whether routes in opposite directions need No Local at this session.
     pub two_way: bool,
-    /// Whether a route with `direct_hold` lets its source wait for this session.
-    pub holds_source: bool,
 }
 
 /// What one route reads.

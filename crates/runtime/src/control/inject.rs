@@ -142,9 +142,7 @@ impl Control {
     }
 
     /// Stops sending at a binding. New messages are queued, and messages that are being sent still
-    /// settle. A binding of a `direct_hold` route never queues: it holds new messages as long as
-    /// its retry budget allows, and then leaves them with the source. Returns whether the binding
-    /// was running before.
+    /// settle. Returns whether the binding was running before.
     ///
     /// A pause ends with [`Control::resume`], or with the process unless
     /// [`Control::record_pause`] is called too.

@@ -100,7 +100,6 @@ impl OfflineRuntime {
                     spec: spec.clone(),
                     mode: route.mode,
                     backoff: Backoff::default(),
-                    redelivers: true,
                     random: rand::random,
                     // Without a running bridge, no message leaves the store, so there is nothing to
                     // record.

@@ -182,7 +182,8 @@ impl Lane {
         if self.effects.is_empty() {
             self.memory.forget_wanted();
             self.review_excess(usage);
-            self.leave_held_messages();
+            self.leave_superseded();
+            self.leave_after_reload();
             self.offer_next(offers, usage);
         }
         // The usage of the store is right only after the earlier effects.
@@ -215,17 +216,13 @@ impl Lane {
     pub(crate) fn arrive(
         &mut self,
         message: &Arc<StoredMessage>,
-        mut token: SettlementToken,
+        token: SettlementToken,
         usage: UsageFn<'_>,
     ) -> (EntryHandle, bool) {
         self.reporter.arrived(&self.time, message.message.size());
         let number = self.entries.next_number();
         if token.source_waits() {
             self.writes.write_through(number);
-        }
-        if !self.settings.mode.stores_waiting {
-            // Other bindings cannot end this wait by writing their messages.
-            token.release_window();
         }
         let mut entry = self.new_entry(message.clone(), StorageState::Memory(number));
         (entry.origin, entry.token) = (EntryOrigin::Source, Some(token));

@@ -67,15 +67,11 @@ struct ProbeBudget {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct PoisonEvidence {
     strikes: u8,
-    /// The strikes count as a refusal.
-    is_enough: bool,
     /// How many messages the session had accepted at the first and at the latest strike.
     accepted_at_first: u64,
     accepted_at_latest: u64,
     /// The next strike counts even if no further message is accepted.
     confirming: bool,
-    /// The broker has answered later messages, but not this one. So each further timeout counts.
-    skipped: bool,
     /// How many probes since the latest strike have proved nothing, and how many of these ended a
     /// stable connection.
     inconclusive: u32,
@@ -96,8 +92,6 @@ pub(crate) struct Strike<'a> {
     pub(crate) topic: &'a Topic,
     pub(crate) size: u64,
     pub(crate) kind: StrikeKind,
-    /// Whether other messages arrive while this one waits.
-    pub(crate) expects_evidence: bool,
     /// When the connection began, when the message was sent, and when the connection ended.
     pub(crate) connected_at: Duration,
     pub(crate) sent_at: Duration,
@@ -239,7 +233,6 @@ impl PoisonDetector {
         let counts = match strike.kind {
             StrikeKind::KnownTopic => worked,
             StrikeKind::SizeProbe => false,
-            StrikeKind::TimedOut if evidence.skipped => true,
             _ => self.is_conclusive(evidence),
         };
         evidence.add(strike, counts.then_some(self.accepted), delay);
@@ -264,10 +257,7 @@ impl PoisonDetector {
             {
                 PoisonCause::Size
             }
-            // A source must not wait for the whole window, so its message is deferred with the topic.
-            StrikeKind::TimedOut
-                if strike.expects_evidence && known > Some(evidence.accepted_at_first) =>
-            {
+            StrikeKind::TimedOut if known > Some(evidence.accepted_at_first) => {
                 PoisonCause::Message
             }
             _ => PoisonCause::Topic,
@@ -279,13 +269,10 @@ impl PoisonDetector {
         {
             self.trusted_after = self.trusted_after.max(evidence.accepted_at_first);
         }
-        // A message is blamed for its size only if another one was accepted before each strike,
-        // unless the source waits for it.
+        // A message is blamed for its size only if another one was accepted before each strike.
         evidence.confirming = counts
             && evidence.strikes > 1
-            && (cause == PoisonCause::Topic
-                || strike.kind == StrikeKind::TimedOut
-                || !strike.expects_evidence);
+            && (cause == PoisonCause::Topic || strike.kind == StrikeKind::TimedOut);
         let has_precedent = match cause {
             PoisonCause::Size => self
                 .too_large
@@ -307,7 +294,6 @@ impl PoisonDetector {
             StrikeKind::Probe if worked && has_precedent => true,
             _ => evidence.strikes >= MAX_STRIKES,
         };
-        evidence.is_enough |= is_proven;
         match is_proven.then_some(cause)? {
             PoisonCause::Topic => self.closes_on_topics |= worked,
             PoisonCause::Size if worked && !has_precedent => self.too_large = Some(strike.size),
@@ -341,14 +327,6 @@ impl PoisonDetector {
 // === impl PoisonEvidence ===
 
 impl PoisonEvidence {
-    /// The evidence after the first timeout of a message, which is no strike.
-    pub(crate) fn timed_out(skipped: bool) -> Self {
-        Self {
-            skipped,
-            ..Self::default()
-        }
-    }
-
     /// Sorts suspects whose next strike would count before the others.
     pub(crate) const fn priority(&self) -> u64 {
         if self.strikes == 0 || self.confirming {
@@ -356,11 +334,6 @@ impl PoisonEvidence {
         } else {
             self.accepted_at_latest + 1
         }
-    }
-
-    /// Whether the strikes count as a refusal, or the next probe has to wait for a stable connection.
-    pub(crate) const fn is_lasting(&self) -> bool {
-        self.is_enough || !self.min_uptime.is_zero()
     }
 
     pub(crate) const fn not_before(&self) -> Duration {

@@ -4,7 +4,6 @@
 //! |---|---|
 //! | who is to blame for an answer without a verdict | [`Blame`] |
 //! | how many messages may be in flight | [`SendWindow`] |
-//! | what the delivery mode allows | [`ModePolicy`] |
 //! | when a message is written | [`WritePolicy`] |
 //! | whether the store has room | [`StoreBounds`] |
 //! | whether the memory has room | [`MessageMemory`], [`KeyMemory`] |
@@ -19,7 +18,6 @@ mod connection;
 mod fixture;
 mod link;
 mod memory;
-mod mode;
 mod request;
 mod settings;
 mod window;
@@ -34,7 +32,6 @@ pub(crate) use self::breaker::BindingHold;
 pub(crate) use self::connection::ConnectionBlame;
 pub(crate) use self::link::{LinkTracker, Reconnected};
 pub(crate) use self::memory::{KeyMemory, MemoryUse, MessageMemory, memory_of};
-use self::mode::ModePolicy;
 pub(crate) use self::request::RequestBlame;
 pub(crate) use self::settings::PolicySettings;
 pub(crate) use self::window::SendWindow;

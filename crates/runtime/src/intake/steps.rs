@@ -90,14 +90,6 @@ impl Acknowledge for StepOutputs {
             .into_iter()
             .for_each(SettlementToken::leave);
     }
-
-    fn is_shared(&self) -> bool {
-        self.token.as_ref().is_some_and(SettlementToken::is_shared)
-    }
-
-    fn is_left(&self) -> bool {
-        self.token.as_ref().is_some_and(SettlementToken::is_left)
-    }
 }
 
 impl Drop for StepOutputs {

@@ -17,11 +17,16 @@ use crate::route::spec::{
 
 /// The largest number of filters that are compared with each other. This is only for a warning.
 const MAX_COMPARED: usize = 1_000;
+/// The successor of a mode of version 0.1.0. The limit of the queue is also the default for dead letters.
+const INSTEAD_OF_DIRECT_HOLD: &str = "the successor of `direct_hold` is a small queue that lets the source wait: \
+    remove this line, and give each binding `queue: { max_entries: 100, on_full: backpressure }` and \
+    `dead_letters: { max_entries: 1000000 }`; the queue is in `data_dir`, which has to outlive the process";
 
 /// Takes messages from one session and publishes them to one or more destinations.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[schemars(extend("x-removed" = {
-    "renamed_from": "give each binding of this route its old `route/binding` as `id`"
+    "renamed_from": "give each binding of this route its old `route/binding` as `id`",
+    "send_retry_budget": INSTEAD_OF_DIRECT_HOLD
 }))]
 pub struct RouteSection {
     /// The messages that the route takes.
@@ -35,13 +40,11 @@ pub struct RouteSection {
     /// all bridges at one hub must name the hub.
     pub ordered_by: Option<String>,
     /// When the bridge acknowledges a message to the source.
-    #[schemars(extend("default" = "store_and_forward"))]
-    delivery: DeliveryKind,
-    /// With `delivery: direct_hold`: how long the bridge holds a message that the destination has
-    /// not accepted; then it leaves the message with the source, which sends it again; messages from
-    /// an ephemeral session are held without a limit.
-    #[schemars(transform = duration("1s", "1d"), extend("default" = "60s"))]
-    send_retry_budget: Duration,
+    #[schemars(extend(
+        "default" = "store_and_forward",
+        "x-removed" = { "direct_hold": INSTEAD_OF_DIRECT_HOLD }
+    ))]
+    pub delivery: DeliveryMode,
     /// The longest usual time between two messages; if the route receives nothing for longer, the
     /// bridge reports the condition `route_silent`; no check if left out.
     #[schemars(transform = duration("1s", "365d"))]
@@ -73,18 +76,6 @@ pub enum RouteDirection {
     Forward,
     /// Also back, as the route `<name>-back`; this needs one binding, and MQTT on both sides.
     Both,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-enum DeliveryKind {
-    /// When each destination has accepted the message, or it is on disk for that destination.
-    StoreAndForward,
-    /// When the message is on disk for each destination.
-    Outbox,
-    /// When each destination has accepted the message, or it is a dead letter; if only some of them
-    /// accept it, the bridge queues it for the others.
-    DirectHold,
 }
 
 /// The messages that a route takes.
@@ -231,23 +222,6 @@ impl RouteSection {
         key.inspect_err(|error| section.at("trail_key").error(error, remedy))
             .ok()
     }
-
-    /// Checks when the source is acknowledged.
-    pub fn mode(&self, section: &Cursor<'_>) -> DeliveryMode {
-        if self.delivery != DeliveryKind::DirectHold && section.at("delivery").is_valid() {
-            section.no_effect(
-                "send_retry_budget",
-                "only `delivery: direct_hold` holds messages",
-            );
-        }
-        match self.delivery {
-            DeliveryKind::StoreAndForward => DeliveryMode::StoreAndForward,
-            DeliveryKind::Outbox => DeliveryMode::Outbox,
-            DeliveryKind::DirectHold => DeliveryMode::DirectHold {
-                send_retry_budget: self.send_retry_budget,
-            },
-        }
-    }
 }
 
 impl SourceSection {
@@ -321,19 +295,6 @@ impl SourceSection {
 }
 
 impl BindingSection {
-    /// Reports the fields that have no effect with `mode`.
-    pub fn check_mode(section: &Cursor<'_>, mode: DeliveryMode) {
-        if matches!(mode, DeliveryMode::DirectHold { .. }) {
-            let why = "with `delivery: direct_hold`, waiting messages stay at the source";
-            section.no_effect("queue", why);
-            section.no_effect("catch_up", why);
-            section.no_effect(
-                "deferred",
-                &format!("{why}, and only queued ones are deferred"),
-            );
-        }
-    }
-
     /// The default limits are those of the queue, because a broker can refuse a whole backlog at
     /// once (I13).
     pub fn deferral(&self) -> DeferralSpec {

@@ -346,17 +346,13 @@ pub enum CatchUpOrder {
 }
 
 /// When the source of a route is acknowledged.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum DeliveryMode {
-    /// When each binding has delivered the message or stored it on disk.
+    /// When each destination has accepted the message, or it is on disk for that destination.
     StoreAndForward,
-    /// When each binding has stored it on disk. Every message goes through the queue.
+    /// When the message is on disk for each destination.
     Outbox,
-    /// When each binding has delivered it. Messages are never queued.
-    DirectHold {
-        /// How long a message is held before it is left with the source.
-        send_retry_budget: Duration,
-    },
 }
 
 /// How a binding sets the retain flag.

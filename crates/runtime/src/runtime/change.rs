@@ -82,8 +82,6 @@ impl Runtime {
                 .states
                 .extend(state.clone().map(|state| (route.clone(), state)));
             let steps = RouteSteps::new(route, first.and_then(|binding| binding.steps()), state);
-            let mut of_route = route.sources().filter_map(|name| sources.get(name));
-            let redelivers = of_route.all(|source| source.redelivers());
             for (index, (key, spec)) in route.keys().zip(&route.bindings).enumerate() {
                 if let Some(sink) = sinks.get(&spec.sink) {
                     let config = LaneConfig {
@@ -93,7 +91,6 @@ impl Runtime {
                         mode: route.mode,
                         steps: steps.clone().map(|route| BindingSteps { route, index }),
                         backoff: self.backoff,
-                        redelivers,
                         random: rand::random,
                         trail: self.control.trail.with_key(route.trail_key.clone()),
                         taps: self.control.taps.clone(),

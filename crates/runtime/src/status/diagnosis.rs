@@ -163,7 +163,7 @@ impl BindingFacts<'_> {
         let Some((link, outage)) = self.link else {
             let summary =
                 format!("messages of {BINDINGS} wait at this replica, which is on standby");
-            // With `direct_hold`, messages wait only in memory.
+            // Messages that the store cannot take wait only in memory.
             let stored = self.usage.queue.entries + self.usage.deferred.entries;
             let waits = self.is_sent_here && (stored > 0 || lane.has_waiting);
             return waits.then(|| Symptom::new(Type::QueueUnattended, summary));

@@ -191,8 +191,8 @@ impl RuntimeMetrics {
             )?,
             left: counter(
                 "left_at_source_total",
-                "Messages that stay with the source, because direct_hold had held them for long \
-                 enough, or because a stop could neither send nor store them.",
+                "Messages that stay with the source, because a stop or a reload could neither send \
+                 nor store them, or because another replica may have received them.",
                 &BINDING,
             )?,
             store_failures: counter(

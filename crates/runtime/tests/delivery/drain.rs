@@ -3,14 +3,12 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use bridge_runtime::DeliveryMode;
+use bridge_runtime::{DeliveryMode, OnFull};
 
 use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
-const BUDGET: Duration = Duration::from_secs(60);
-
-async fn is_emptied(mode: DeliveryMode) {
-    let fixture = Setup::new(mode).start();
+async fn is_emptied(setup: Setup) {
+    let fixture = setup.start();
     fixture.go_live().await;
     fixture.source.loses();
     fixture.sink().policy(|_| SinkReply::Hold);
@@ -43,15 +41,12 @@ async fn is_emptied(mode: DeliveryMode) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_source_that_would_lose_it_is_emptied_and_what_it_gave_settles() {
-    is_emptied(DeliveryMode::StoreAndForward).await;
+    is_emptied(Setup::new(DeliveryMode::StoreAndForward)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn so_is_one_whose_messages_are_never_queued() {
-    is_emptied(DeliveryMode::DirectHold {
-        send_retry_budget: BUDGET,
-    })
-    .await;
+async fn so_is_one_whose_queue_is_full() {
+    is_emptied(Setup::new(DeliveryMode::StoreAndForward).queue(1, OnFull::Backpressure)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bridge_core::{SystemClock, Template, TopicFilter, TopicSearch};
 use bridge_runtime::{
     DeliveryMode, EntryId, EntryOutcome, FoundPage, MessageFilter, MessageState, OfflineRuntime,
-    RedriveOptions, RedriveVerdict, Selection,
+    OnFull, RedriveOptions, RedriveVerdict, Selection,
 };
 
 use tokio::time::timeout;
@@ -258,29 +258,41 @@ async fn i30_an_id_finds_the_message_through_all_its_redrives() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i30_one_message_a_page_finds_them_all() {
-    let mode = DeliveryMode::DirectHold {
-        send_retry_budget: Duration::from_secs(60),
-    };
-    let fixture = Setup::new(mode).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .queue(1, OnFull::Backpressure)
+        .start();
     fixture.go_live().await;
     fixture.source.arrive("t");
     fixture.acknowledges(1).await;
+    fixture.waits(0, (0, 0, 0)).await;
     fixture.sink().cut();
-    fixture.source.arrive("t");
+    fixture.source.arrive_many(2, "t");
+    fixture.acknowledges(2).await;
     wait_until("it is held", || fixture.binding(0).open == 1).await;
     let control = fixture.runtime.control();
     let one = control.find(&of("t"), 1, None).await.unwrap();
     let other = control.find(&of("t"), 1, one.next.as_ref()).await.unwrap();
-    let states = [&one, &other].map(|page| page.messages[0].place.state());
-    assert_eq!(states, [MessageState::InProgress, MessageState::Delivered]);
+    let last = control
+        .find(&of("t"), 1, other.next.as_ref())
+        .await
+        .unwrap();
+    let states = [&one, &other, &last].map(|page| page.messages[0].place.state());
+    assert_eq!(
+        states,
+        [
+            MessageState::InProgress,
+            MessageState::Queued,
+            MessageState::Delivered
+        ]
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn messages_that_are_held_in_memory_are_found_page_by_page() {
-    let mode = DeliveryMode::DirectHold {
-        send_retry_budget: Duration::from_secs(60),
-    };
-    let fixture = Setup::new(mode).bindings(2).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .queue(1, OnFull::Backpressure)
+        .bindings(2)
+        .start();
     fixture.source.arrive_many(60, "t");
     let control = fixture.runtime.control();
     let expected = async {
@@ -289,8 +301,8 @@ async fn messages_that_are_held_in_memory_are_found_page_by_page() {
         }
     };
     timeout(TIMEOUT, expected).await.unwrap();
-    wait_until("all are held", || {
-        (0..2).all(|n| fixture.binding(n).open == 60)
+    wait_until("all but the first are held", || {
+        (0..2).all(|n| fixture.binding(n).open == 59)
     })
     .await;
     let (mut cursor, mut seen) = (None, Vec::new());

@@ -67,7 +67,6 @@ pub(crate) struct Setup {
     adjust: Box<dyn Fn(&mut BindingSpec)>,
     data: Option<tempfile::TempDir>,
     clock: Arc<dyn Clock>,
-    ephemeral: bool,
 }
 
 impl Setup {
@@ -78,7 +77,6 @@ impl Setup {
             adjust: Box::new(|_| {}),
             data: None,
             clock: Arc::new(SystemClock::new()),
-            ephemeral: false,
         }
     }
 
@@ -108,12 +106,6 @@ impl Setup {
     /// Uses a clock that stands still, so that no message is written only because the machine is busy.
     pub(crate) fn stopped_clock(self) -> Self {
         self.clock(&Arc::new(ManualClock::new(SystemClock::new().wall())))
-    }
-
-    /// The source loses unsettled messages when it is closed.
-    pub(crate) fn ephemeral(mut self) -> Self {
-        self.ephemeral = true;
-        self
     }
 
     /// Continues with the data of an earlier run.
@@ -192,9 +184,6 @@ impl Setup {
         let data = self.data.unwrap_or_else(|| tempfile::tempdir().unwrap());
         let store = Arc::new(store::open(data.path()));
         let source = Arc::new(TestSource::new(self.clock.clone()));
-        if self.ephemeral {
-            source.loses();
-        }
         let sinks: Vec<_> = (0..self.bindings)
             .map(|_| Arc::new(TestSink::new()))
             .collect();

@@ -85,29 +85,6 @@ async fn a_pause_outlasts_an_outage_and_a_stop_loses_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_paused_binding_that_never_queues_leaves_with_the_source_what_it_held_too_long() {
-    let budget = Duration::from_millis(100);
-    let mode = DeliveryMode::DirectHold {
-        send_retry_budget: budget,
-    };
-    let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
-    let fixture = Setup::new(mode).clock(&clock).start();
-    fixture.go_live().await;
-    let control = fixture.runtime.control();
-    control.pause(&key("b0")).unwrap();
-    fixture.is_in(0, "paused").await;
-    fixture.source.arrive("t");
-    wait_until("it is held", || fixture.binding(0).open == 1).await;
-    clock.advance(budget);
-    wait_until("left", || fixture.source.left() == [0]).await;
-    control.resume(&key("b0")).unwrap();
-    fixture.source.arrive("t");
-    fixture.acknowledges(1).await;
-    assert_eq!(fixture.sink().accepted(), [1]);
-    fixture.ledger_balances(0).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i24_a_test_message_goes_through_the_pipeline_or_to_one_binding_and_is_counted() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)

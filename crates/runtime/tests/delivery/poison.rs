@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{ManualClock, Reason, Sink, Timestamp, View};
-use bridge_runtime::DeliveryMode;
+use bridge_runtime::{DeliveryMode, OnFull};
 
 use crate::fixture::{Fixture, Setup, SinkReply, name, wait_until};
 
@@ -171,11 +171,10 @@ async fn i06_beside_a_binding_that_kills_the_connection_nobody_else_is_condemned
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn i36_direct_hold_defers_a_suspected_refusal_and_lets_the_source_go_on() {
-    let fixture = Setup::new(DeliveryMode::DirectHold {
-        send_retry_budget: Duration::from_secs(60),
-    })
-    .start();
+async fn i36_a_small_queue_defers_a_suspected_refusal_and_lets_the_source_go_on() {
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .queue(2, OnFull::Backpressure)
+        .start();
     close_on_bad(&fixture);
     fixture.go_live().await;
     for topic in ["good", "bad", "good", "good", "good"] {
@@ -354,11 +353,10 @@ async fn i06_a_broker_that_closes_on_large_messages_gets_all_others_of_their_top
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn i06_on_the_live_path_alone_a_burst_of_a_denied_topic_costs_as_much_as_one() {
-    let fixture = Setup::new(DeliveryMode::DirectHold {
-        send_retry_budget: Duration::from_secs(60),
-    })
-    .start();
+async fn i06_with_a_small_queue_a_burst_of_a_denied_topic_costs_as_much_as_one() {
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .queue(2, OnFull::Backpressure)
+        .start();
     close_on_bad(&fixture);
     fixture.go_live().await;
     fixture.source.arrive("good");

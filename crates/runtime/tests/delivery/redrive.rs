@@ -79,10 +79,7 @@ async fn i22_a_redrive_reaches_the_binding_that_refused_and_no_other() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_binding_that_is_live_and_idle_delivers_a_redrive_at_once_in_every_mode() {
-    let held = DeliveryMode::DirectHold {
-        send_retry_budget: Duration::from_secs(60),
-    };
-    for mode in [DeliveryMode::StoreAndForward, DeliveryMode::Outbox, held] {
+    for mode in [DeliveryMode::StoreAndForward, DeliveryMode::Outbox] {
         let fixture = Setup::new(mode).start();
         fixture.sink().policy(|_| SinkReply::Refuse(0x99));
         fixture.sink().connect();

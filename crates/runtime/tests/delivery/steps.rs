@@ -313,17 +313,18 @@ async fn i07_a_repeat_is_acknowledged_only_when_its_first_copy_has_settled() {
 
 #[tokio::test]
 async fn i07_a_message_that_is_left_with_its_source_is_forgotten_and_its_repeat_is_left_too() {
-    let setup = Setup::new(DeliveryMode::DirectHold {
-        send_retry_budget: Duration::from_millis(200),
-    });
+    let setup = stores().queue(1, OnFull::Backpressure);
     let (fixture, _) = start(setup, vec![TextStep::Changed], Vec::new());
-    arrive(&fixture, &["1", "1"]);
+    arrive(&fixture, &["0", "1", "1"]);
+    fixture.acknowledges(1).await;
+    wait_until("the second is held", || fixture.binding(0).open == 1).await;
+    fixture.runtime.leave_unstored(&[name("route")].into());
     wait_until("both to be left", || fixture.source.left().len() == 2).await;
     fixture.go_live().await;
     arrive(&fixture, &["1", "1"]);
-    fixture.acknowledges(2).await;
-    assert_eq!(fixture.source.acknowledged(), [2, 3]);
-    gets(&fixture, 0, &["1"]).await;
+    fixture.acknowledges(3).await;
+    assert_eq!(fixture.source.acknowledged(), [0, 3, 4]);
+    gets(&fixture, 0, &["0", "1"]).await;
 }
 
 #[tokio::test]

@@ -7,13 +7,11 @@ mod ordered_by;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU16;
-use std::time::Duration;
 
 use bridge_config::{Cursor, Schema};
 use bridge_core::{BindingKey, Envelope, Name, QoS, Subscription, Template, TopicShape};
 use bridge_runtime::{
-    BindingSection, BindingSpec, DeliveryMode, RetainPolicy, RouteDirection, RouteSection,
-    RouteSpec,
+    BindingSection, BindingSpec, RetainPolicy, RouteDirection, RouteSection, RouteSpec,
 };
 use bridge_transport_kit::{
     ConfiguredSession, EchoCause, RouteContext, SourceUse, TransportProvider as _, accept_template,
@@ -29,8 +27,6 @@ use crate::events::EventTransport;
 /// The name of the binding of a way back, and the end of the name of its route. Stored messages
 /// have these names, so they must never change.
 pub(crate) const BACK: &str = "back";
-/// With `direct_hold`, a source whose window is 20 sends only 20 messages in each `linger`.
-const MAX_DIRECT_LINGER: Duration = Duration::from_millis(100);
 
 const SHARED: EchoCause = EchoCause {
     why: "a shared subscription cannot have No Local",
@@ -83,14 +79,6 @@ pub(super) fn read<'a>(
         sessions.warn_of_unused();
     }
     let specs: Vec<_> = routes.iter().map(|route| &route.spec).collect();
-    let holding = specs
-        .iter()
-        .filter(|route| matches!(route.mode, DeliveryMode::DirectHold { .. }));
-    for binding in holding.flat_map(|route| &route.bindings) {
-        if let Some(session) = sessions.get_mut(&binding.sink) {
-            session.holds_source = true;
-        }
-    }
     let opposite = two_way::opposite_sessions(&specs, |name| sessions.has_no_local(name));
     let topic_matches = two_way::topic_matches(&specs, |name| opposite.contains(name));
     let mut echoes: BTreeMap<Name, Vec<&TopicShape>> = BTreeMap::new();
@@ -122,14 +110,7 @@ pub(super) fn connect(
     sessions: &BTreeMap<Name, ConfiguredSession>,
 ) -> Vec<RouteSpec> {
     for route in &mut pending.routes {
-        let holds_source = matches!(route.spec.mode, DeliveryMode::DirectHold { .. });
         for (binding, section) in route.spec.bindings.iter_mut().zip(&route.bindings) {
-            if holds_source && binding.envelope.linger() > MAX_DIRECT_LINGER {
-                section.at("batch").at("linger").error(
-                    "with `delivery: direct_hold`, the source waits for each batch, and its broker may drop messages meanwhile",
-                    "use at most 100ms, or remove `delivery`",
-                );
-            }
             if let Some(session) = sessions
                 .get(&binding.sink)
                 .filter(|_| !section.has("max_in_flight"))
@@ -424,7 +405,7 @@ fn read_route<'a>(
 ) -> Option<PendingRoute<'a>> {
     let fields: RouteSection = section.parse()?;
     let steps = steps::read(section, false, kinds);
-    let mode = fields.mode(section);
+    let mode = fields.delivery;
     let trail_key = fields.trail_key(section);
     let mut usage = SourceUse {
         section: section.at("from"),
@@ -466,7 +447,6 @@ fn read_route<'a>(
         .at("bindings")
         .sections("binding", &sessions.fallback.binding)
     {
-        BindingSection::check_mode(&binding, mode);
         specs.push(read_binding(name, &binding, &context, sessions, kinds));
         bindings.push(binding);
     }

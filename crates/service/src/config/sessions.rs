@@ -119,7 +119,6 @@ impl<'a> SessionTable<'a> {
                 sources: Vec::new(),
                 published_qos: None,
                 two_way: false,
-                holds_source: false,
             };
             sessions.push((transport, session));
         }

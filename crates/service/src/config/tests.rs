@@ -174,8 +174,7 @@ sessions:
 routes:
   r:
     from: { session: a, topics: [x/#, k], qos: 2 }
-    delivery: direct_hold
-    send_retry_budget: 9s
+    delivery: store_and_forward
     bindings:
       one: { session: b, strip_prefix: "", add_prefix: "p/", qos: 0, retain: always, max_in_flight: 2 }
       two: { session: b, topic: "{route}/{topic}", qos: 2, retain: never, on_expired: dead_letter }
@@ -223,8 +222,7 @@ routes:
     };
     assert_eq!(r.subscriptions.len(), 2);
     assert_eq!(r.subscriptions[1].qos, QoS::ExactlyOnce);
-    let send_retry_budget = Duration::from_secs(9);
-    assert_eq!(r.mode, DeliveryMode::DirectHold { send_retry_budget });
+    assert_eq!(r.mode, DeliveryMode::StoreAndForward);
     let [one, two] = r.bindings.as_slice() else {
         panic!("two bindings");
     };

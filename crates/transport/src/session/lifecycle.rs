@@ -91,8 +91,7 @@ impl SessionLifecycle {
         });
         let status = StatusPublisher::new(&config);
         Self {
-            reconnect: ReconnectPolicy::new(config.backoff)
-                .subscribing(role.subscribes() || config.holds_source),
+            reconnect: ReconnectPolicy::new(config.backoff).subscribing(role.subscribes()),
             connected_at: Duration::ZERO,
             shares: Arc::default(),
             exclusive: false,

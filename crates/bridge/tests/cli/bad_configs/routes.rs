@@ -377,26 +377,30 @@ fn loops() {
 }
 
 #[test]
+fn direct_hold_is_refused_with_a_successor_that_is_valid() {
+    let queue = "queue: { max_entries: 100, on_full: backpressure }";
+    let dead_letters = "dead_letters: { max_entries: 1000000 }";
+    for (field, value) in [("delivery", "direct_hold"), ("send_retry_budget", "30s")] {
+        let text = with("    from:", &format!("    {field}: {value}\n    from:"));
+        let (said, satisfied) = check(text.as_bytes());
+        assert!(!satisfied, "{said}");
+        let place = format!("routes.telemetry.{field}");
+        for words in ["no longer exists", &place, queue, dead_letters] {
+            assert!(said.contains(words), "{words}:\n{said}");
+        }
+    }
+    let binding = "        session: cloud";
+    let successor = with(
+        binding,
+        &format!("{binding}\n        {queue}\n        {dead_letters}"),
+    );
+    let (said, satisfied) = check(successor.as_bytes());
+    assert!(satisfied, "{said}");
+}
+
+#[test]
 fn fields_that_do_nothing() {
     let cases = [
-        (
-            "a budget without direct_hold",
-            with("    from:", "    send_retry_budget: 30s\n    from:"),
-        ),
-        (
-            "a queue with direct_hold",
-            with("    from:", "    delivery: direct_hold\n    from:").replace(
-                "        session: cloud",
-                "        session: cloud\n        queue: { max_entries: 5 }",
-            ),
-        ),
-        (
-            "a second chance with direct_hold",
-            with("    from:", "    delivery: direct_hold\n    from:").replace(
-                "        session: cloud",
-                "        session: cloud\n        deferred: { window: 1h }",
-            ),
-        ),
         (
             "dead letters without end",
             GOOD.replace(

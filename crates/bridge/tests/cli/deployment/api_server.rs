@@ -175,8 +175,8 @@ fn the_chart_refuses_a_configuration_that_would_lose_messages_or_not_run() {
     for (workload, from, to, remedy) in [
         (
             "scaleOut",
-            "delivery: direct_hold",
-            "",
+            "max_entries: 100,",
+            "max_entries: 1001,",
             "would be lost with a pod",
         ),
         (

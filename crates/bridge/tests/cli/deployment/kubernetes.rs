@@ -148,8 +148,11 @@ fn all_workloads_mount_files_of_the_one_config_map_as_a_folder() {
             .filter(|claim| claim["metadata"]["name"] == *data)
             .count()
             == 1;
-        let queued = !text.contains("delivery: direct_hold") && parsed.get("store").is_none();
-        assert_eq!(lasting, queued, "{key}: what is queued outlives the pod");
+        let routes = parsed["routes"].as_object().unwrap().values();
+        let mut bindings = routes.flat_map(|it| it["bindings"].as_object().unwrap().values());
+        let is_small = bindings.all(|it| it["queue"]["max_entries"] == 100);
+        let needs_volume = !is_small && parsed.get("store").is_none();
+        assert_eq!(lasting, needs_volume, "{key}: a backlog outlives the pod");
     }
     let all: Vec<_> = config_map["data"]
         .as_object()

@@ -119,8 +119,6 @@ const CHANGES: &[(&str, &str)] = &[
     ("trail_key: .order.id", "trail_key: order-id"),
     (".temp != null", ".temp > 0"),
     ("deadband: 2", "deadband: 0.25"),
-    ("delivery: direct_hold\n", "delivery: outbox\n"),
-    ("send_retry_budget: 60s", "send_retry_budget: 50s"),
     ("expect_every: 15m", "expect_every: 20m"),
     ("        topic: \"{topic}\"", "        topic: \"x/{topic}\""),
     ("qos: keep", "qos: 1"),
@@ -203,7 +201,6 @@ const NOT_BESIDE: &[(&str, &[&str])] = &[
             "  lease_ttl: 15s",
         ],
     ),
-    ("delivery: outbox\n", &["    send_retry_budget: 60s"]),
 ];
 
 /// Checks that every line of the file is in one of the lists.

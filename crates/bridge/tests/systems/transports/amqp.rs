@@ -10,7 +10,7 @@ use bridge_testkit::{
 };
 
 use crate::recipes::{self, PLANT, Recipe};
-use crate::transports::{PROGRAM, command, edit, has_condition, receiving};
+use crate::transports::{PROGRAM, command, edit, has_condition, holding, receiving};
 
 bridge_testkit::transport_conformance!(RabbitmqServer, PROGRAM);
 bridge_testkit::transport_conformance!(RabbitmqServer, PROGRAM, login);
@@ -180,9 +180,11 @@ async fn i19_waiting_in_the_bridge_does_not_use_up_the_delivery_limit_of_a_quoru
         .run(r#"declare few {"x-delivery-limit":2}"#, "")
         .await;
     let (url, proxy) = rabbitmq.source();
-    let site = receiving(&format!("url: '{url}'"), "[few]", "direct_hold").await;
+    let site = holding(&format!("url: '{url}'"), "[few]").await;
     site.subscribed().await;
     site.pause(true).await;
+    let (is_queued, said) = command(&site, "inject route few 0").await;
+    assert!(is_queued, "{said}");
     client.run("write few", "1 2 3").await;
     // RabbitMQ ends the channel, and takes the messages back.
     has_condition(&site, "timed out").await;
@@ -207,9 +209,9 @@ async fn i19_waiting_in_the_bridge_does_not_use_up_the_delivery_limit_of_a_quoru
     let mut subscriber = site.subscriber().await;
     site.pause(false).await;
     // The copies of the bridge, and then those of RabbitMQ.
-    let arrivals = subscriber.collect(6, TIMEOUT).await.unwrap();
+    let arrivals = subscriber.collect(7, TIMEOUT).await.unwrap();
     let payloads: Vec<_> = arrivals.iter().map(RawPublish::text).collect();
-    assert_eq!(payloads, ["1", "2", "3", "1", "2", "3"]);
+    assert_eq!(payloads, ["0", "1", "2", "3", "1", "2", "3"]);
 }
 
 #[tokio::test]
@@ -259,7 +261,7 @@ async fn i34_large_messages_that_wait_stay_at_rabbitmq_and_cost_no_connection() 
         .run(r#"declare large {"x-queue-type":"classic"}"#, "")
         .await;
     let session = format!("url: 'amqp://127.0.0.1:{}'", rabbitmq.port());
-    let site = receiving(&session, "[large]", "direct_hold").await;
+    let site = holding(&session, "[large]").await;
     site.subscribed().await;
     site.pause(true).await;
     let line = "1".repeat(500_000) + "\n";

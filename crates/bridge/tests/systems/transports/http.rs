@@ -10,7 +10,7 @@ use bridge_testkit::{
     wait_until,
 };
 
-use crate::transports::{PROGRAM, assert_hidden_from_viewers, command, receiving};
+use crate::transports::{PROGRAM, assert_hidden_from_viewers, command, holding, receiving};
 
 bridge_testkit::transport_conformance!(Nginx, PROGRAM);
 bridge_testkit::transport_conformance!(Nginx, PROGRAM, login);
@@ -210,7 +210,7 @@ async fn i07_a_source_answers_202_only_when_the_message_has_settled() {
         "url: 'http://127.0.0.1:{}/in', token: t, settle_timeout: 2s, max_body_size: 1 KiB",
         port.port()
     );
-    let site = receiving(&session, "['a/#']", "direct_hold").await;
+    let site = holding(&session, "['a/#']").await;
     site.subscribed().await;
     let mut subscriber = site.subscriber().await;
     let ask = async |method, path, token, body: &str| {
@@ -225,6 +225,8 @@ async fn i07_a_source_answers_202_only_when_the_message_has_settled() {
         .unwrap()
     };
     site.pause(true).await;
+    let (is_queued, said) = command(&site, "inject route a/queued").await;
+    assert!(is_queued, "{said}");
     let answer = ask("POST", "/in/a/x%20y", "Bearer t", "1").await;
     assert_eq!(
         (answer.status, answer.header("retry-after")),
@@ -248,7 +250,8 @@ async fn i07_a_source_answers_202_only_when_the_message_has_settled() {
             "{method} {path}"
         );
     }
-    assert_eq!(site.until(|ledger| ledger.delivered > 0).await.received, 1);
+    assert_eq!(site.until(|ledger| ledger.delivered > 1).await.received, 1);
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "a/queued");
     let message = subscriber.recv(TIMEOUT).await.unwrap();
     assert_eq!(message.topic, "a/x y");
     assert_eq!(

@@ -8,7 +8,7 @@ use bridge_testkit::{CertificateAuthority, CutMode, Mosquitto, RawProperty, RawP
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
 use crate::recipes::{self, PLANT, Recipe};
-use crate::transports::{PROGRAM, command, edit, has_condition, has_counts, receiving};
+use crate::transports::{PROGRAM, command, edit, has_condition, has_counts, holding, receiving};
 
 bridge_testkit::transport_conformance!(JetStream, PROGRAM);
 bridge_testkit::transport_conformance!(JetStream, PROGRAM, login);
@@ -122,10 +122,11 @@ async fn i35_forbidden_silent_and_impossible_subjects_cost_only_themselves() {
 async fn i19_a_message_that_waits_in_the_bridge_is_not_delivered_again() {
     let mut nats = JetStream::start().await;
     let session = JetStream::session(&nats.source().0);
-    let site = receiving(&session, "[numbers]", "direct_hold").await;
+    let site = holding(&session, "[numbers]").await;
     site.subscribed().await;
     site.pause(true).await;
-    nats.feed(0..3).await;
+    nats.feed(0..4).await;
+    site.until(|ledger| ledger.queued == 1).await;
     // Three times `ack_wait` have to pass without an event.
     let end = tokio::time::Instant::now() + Duration::from_secs(3);
     let consumer = wait_for("the time passes", TIMEOUT, async || {
@@ -134,7 +135,7 @@ async fn i19_a_message_that_waits_in_the_bridge_is_not_delivered_again() {
     })
     .await;
     assert_eq!(consumer["num_ack_pending"], 3);
-    assert_eq!(consumer["delivered"]["consumer_seq"], 3, "{consumer}");
+    assert_eq!(consumer["delivered"]["consumer_seq"], 4, "{consumer}");
 
     // The server would give up messages with this limit.
     let mut config = consumer["config"].clone();

@@ -6,12 +6,12 @@ use bridge_testkit::systems::{HttpApp, ServerMessage};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{PortLease, RawProperty, RawPublish, http, wait_until};
 
-use crate::transports::{PROGRAM, command, receiving};
+use crate::transports::{PROGRAM, command, holding, receiving};
 
-async fn listening(fields: &str, delivery: &str) -> (PortLease, ConformanceSetup) {
+async fn listening(fields: &str) -> (PortLease, ConformanceSetup) {
     let port = PortLease::take();
     let session = format!("url: 'http://127.0.0.1:{}', {fields}", port.port());
-    let site = receiving(&session, "['#']", delivery).await;
+    let site = receiving(&session, "['#']", "outbox").await;
     site.subscribed().await;
     (port, site)
 }
@@ -23,13 +23,19 @@ async fn post(port: &PortLease, headers: &[(&str, &str)], body: &str) -> u16 {
 
 #[tokio::test]
 async fn a_key_survives_a_kill_if_and_only_if_its_message_has_settled() {
-    let (port, mut site) = listening("settle_timeout: 2s", "direct_hold").await;
+    let port = PortLease::take();
+    let session = format!(
+        "url: 'http://127.0.0.1:{}', settle_timeout: 2s",
+        port.port()
+    );
+    let mut site = holding(&session, "['#']").await;
+    site.subscribed().await;
+    site.pause(true).await;
     let mut subscriber = site.subscriber().await;
     let send = async |key, body| post(&port, &[("idempotency-key", key)], body).await;
     assert_eq!(send("a", "1").await, 202);
     site.kill_and_start().await;
     assert_eq!([send("a", "1").await, send("a", "other").await], [202, 422]);
-    site.pause(true).await;
     assert_eq!(send("b", "2").await, 503);
     site.kill_and_start().await;
     site.pause(false).await;
@@ -44,11 +50,7 @@ async fn a_key_survives_a_kill_if_and_only_if_its_message_has_settled() {
 /// The secret, the body and the signature are the example in the documentation of GitHub.
 #[tokio::test]
 async fn a_source_takes_only_signed_requests() {
-    let (port, site) = listening(
-        "signature: { secret: \"It's a Secret to Everybody\" }",
-        "outbox",
-    )
-    .await;
+    let (port, site) = listening("signature: { secret: \"It's a Secret to Everybody\" }").await;
     let mut subscriber = site.subscriber().await;
     let signed = [(
         "X-Hub-Signature-256",
@@ -78,7 +80,7 @@ async fn a_source_takes_only_signed_requests() {
 #[tokio::test]
 async fn one_bridge_signs_what_another_one_checks_and_a_publisher_cannot_choose_the_id() {
     let signature = "signature: { secret: whsec_c2VjcmV0, format: standard_webhooks }";
-    let (port, far) = listening(signature, "outbox").await;
+    let (port, far) = listening(signature).await;
     let session = format!("url: 'http://127.0.0.1:{}', {signature}", port.port());
     let near = ConformanceSetup::sending(PROGRAM, &session, "path: t").await;
     let forged = |_| RawPublish::new("t", "1").with(RawProperty::user("webhook-id", "same"));
@@ -88,7 +90,7 @@ async fn one_bridge_signs_what_another_one_checks_and_a_publisher_cannot_choose_
 
 #[tokio::test]
 async fn a_web_page_cannot_send_a_message_unless_it_is_allowed() {
-    let (port, site) = listening("allowed_origins: ['https://app.example']", "outbox").await;
+    let (port, site) = listening("allowed_origins: ['https://app.example']").await;
     let rebound = format!("http://127.0.0.1:{}", port.port());
     for (name, value, status) in [
         ("origin", "https://evil.example", 403),
@@ -111,7 +113,7 @@ async fn a_web_page_cannot_send_a_message_unless_it_is_allowed() {
 #[tokio::test]
 #[ignore = "long suite: it measures the time of 40 logins"]
 async fn wrong_tokens_are_logged_and_slowed_and_the_right_one_still_works() {
-    let (port, site) = listening("token: the-right-token", "outbox").await;
+    let (port, site) = listening("token: the-right-token").await;
     let began = Instant::now();
     for _ in 0..40 {
         assert_eq!(
@@ -213,7 +215,7 @@ async fn a_compressed_body_arrives_decoded_and_cannot_exceed_the_limit() {
     use flate2::read::{DeflateEncoder, GzEncoder, ZlibEncoder};
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-    let (port, site) = listening("max_body_size: 4 KiB", "outbox").await;
+    let (port, site) = listening("max_body_size: 4 KiB").await;
     let mut subscriber = site.subscriber().await;
     let (level, text, bomb) = (
         flate2::Compression::best(),

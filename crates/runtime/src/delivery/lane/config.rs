@@ -37,8 +37,6 @@ pub(crate) struct LaneConfig {
     pub(crate) metrics: BindingMetrics,
     /// The delays between retries.
     pub(crate) backoff: Backoff,
-    /// Whether the source redelivers messages that are not acknowledged.
-    pub(crate) redelivers: bool,
     /// The random numbers for the delays.
     pub(crate) random: fn() -> u32,
     /// Records what became of each message.
@@ -63,6 +61,11 @@ impl LaneConfig {
         self.spec.envelope.order_by.is_some()
     }
 
+    /// Whether a message may be sent before it is stored.
+    pub(super) fn sends_unstored(&self) -> bool {
+        self.mode == DeliveryMode::StoreAndForward
+    }
+
     /// The result of `order_by`, if the binding has it.
     pub(super) fn order_key(&self, message: &StoredMessage) -> Option<Topic> {
         mapping::order_key(message, &self.key.route, &self.spec)
@@ -82,7 +85,6 @@ impl LaneConfig {
 
     pub(super) fn policy_settings(&self) -> PolicySettings {
         PolicySettings {
-            mode: self.mode.into(),
             max_attempts: self.spec.max_attempts.get(),
             retry_window: self.spec.deferral.window,
             retry_interval: self.spec.deferral.retry_interval,

@@ -142,7 +142,7 @@ impl Lane {
             _ if self.lifecycle.is_removed() || !self.prefetcher.knows_deferrals() => false,
             Some(_) if self.lifecycle.is_stopping() => self.sends_at_stop(&entry.message),
             Some(_) => !self.is_paced(&entry.message),
-            None => self.settings.mode.sends_unstored(),
+            None => self.config.sends_unstored(),
         };
         let would_park = || {
             self.scheduler.gate(entry.key()).is_some()
@@ -186,7 +186,7 @@ impl Lane {
     }
 
     fn is_in_grace(&self) -> bool {
-        self.settings.mode.sends_at_stop()
+        self.config.sends_unstored()
             && !self.lifecycle.is_removed()
             && self.lifecycle.is_in_grace(self.now())
     }
@@ -248,7 +248,7 @@ impl Lane {
     pub(super) fn passes_the_queue(&self, stored: &StoredMessage) -> bool {
         let spec = &self.config.spec;
         spec.catch_up.order == CatchUpOrder::LiveFirst
-            && self.settings.mode.sends_unstored()
+            && self.config.sends_unstored()
             && self.can_send()
             && (self.prefetcher.is_behind() || self.entries.has(EntryGroup::Prefetched))
             && !spec.retain.apply(&stored.message)
@@ -318,16 +318,10 @@ impl Lane {
             (Some(refusal), _) if entry.origin == EntryOrigin::Queue => {
                 self.defer_behind(handle, refusal.reason);
             }
-            (Some(refusal), _)
-                if live
-                    && refusal.closes
-                    && !self.settings.mode.defers_unstored(refusal.is_guess()) =>
-            {
-                self.give_up_unsent(handle, refusal.reason);
-            }
             _ if is_behind_others => self.park(handle),
             (Some(refusal), Some(KeyGate::GiveUp(at))) if self.was_overdue(entry, at) => {
-                self.give_up_unsent(handle, refusal.reason);
+                let why = "not sent: the broker closes the connection on messages of this topic";
+                self.give_up(handle, refusal.reason, Some(why.to_owned()));
             }
             (_, Some(KeyGate::GiveUp(_))) => {
                 self.park_behind(handle, key, KeyGate::Until(self.next_retry()));

@@ -86,8 +86,6 @@ pub(crate) struct LaneActivity {
     pub(crate) read_failure: Option<StoreError>,
     /// The latest write that found the disk full, with the monotonic time.
     pub(crate) disk_full: Option<(StoreError, Duration)>,
-    /// When the oldest message arrived that was left with the source since the latest delivery.
-    pub(crate) left_since: Option<Duration>,
     /// Why a waiting message was skipped.
     pub(crate) unreadable: Option<StoreError>,
 }
@@ -191,7 +189,7 @@ impl Reporter {
         time: &AgeTracker,
     ) {
         self.activity.verdicts += 1;
-        (self.activity.refusals, self.activity.left_since) = (None, None);
+        self.activity.refusals = None;
         self.refusal_log
             .accepted(&entry.message.message.topic, time.now().monotonic);
         if let MessageOutcome::Dropped(policy) = outcome {
@@ -322,12 +320,6 @@ impl Reporter {
         }
         self.config
             .record(message, None, outcome, None, now, Duration::ZERO);
-    }
-
-    /// A message that came at the monotonic time `since` is left with its source.
-    pub(super) fn left(&mut self, since: Duration) {
-        self.config.metrics.left.inc();
-        self.activity.left_since.get_or_insert(since);
     }
 
     /// A message is retried after a fault.

@@ -85,7 +85,7 @@ impl Lane {
             LinkState::Up { .. } if self.hold().is_some() => return LanePhase::Blocked,
             LinkState::Up { .. } if self.head.is_blocked(self.now()) => LanePhase::Blocked,
             LinkState::Up { .. } => {
-                let replays = !self.settings.mode.sends_unstored()
+                let replays = !self.config.sends_unstored()
                     || self.has_queue()
                     || self.is_slow()
                     || self.deferrals.pending() > 0
@@ -128,16 +128,9 @@ impl Lane {
         };
         let unacknowledged = entries.clone().filter(|entry| entry.token.is_some());
         let flushing = self.writer.flushing_since();
-        // The source still waits while it delivers these messages again.
-        let left = self
-            .reporter
-            .activity()
-            .left_since
-            .filter(|_| !self.can_send());
         let unacknowledged = unacknowledged
             .map(|entry| entry.since)
             .chain(flushing)
-            .chain(left)
             .min();
         let unwritten = self.entries.first(EntryGroup::Unwritten);
         LaneStatus {

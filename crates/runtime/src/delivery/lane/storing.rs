@@ -73,9 +73,8 @@ impl Lane {
             return None;
         }
         let cx = WriteContext {
-            mode: &self.settings.mode,
+            mode: self.config.mode,
             entries: &self.entries,
-            scheduler: &self.scheduler,
             deferrals: &self.deferrals,
             is_halted: !can_send || (lifecycle.is_stopping() && self.has_queue()),
         };
@@ -96,7 +95,7 @@ impl Lane {
     /// before it is sent, or one that waits until a stored message can make room for it.
     pub(crate) fn waits_for_sync(&self) -> bool {
         let unwritten = self.entries.first(EntryGroup::Unwritten);
-        (!self.settings.mode.sends_unstored() && self.can_send())
+        (!self.config.sends_unstored() && self.can_send())
             || unwritten.is_some_and(|(_, entry)| self.is_write_due(entry) && !self.has_queue())
     }
 
@@ -452,7 +451,7 @@ impl Lane {
         self.writer.supersede(last);
     }
 
-    fn leave_superseded(&mut self) {
+    pub(super) fn leave_superseded(&mut self) {
         let Some(last) = self.writer.superseded() else {
             return;
         };
@@ -475,10 +474,8 @@ impl Lane {
         }
     }
 
-    /// Leaves messages with their source if a reload has ended the source, or if they have
-    /// waited as long as the delivery mode allows.
-    pub(super) fn leave_held_messages(&mut self) {
-        self.leave_superseded();
+    /// Leaves messages with their source if a reload has ended that source.
+    pub(super) fn leave_after_reload(&mut self) {
         let source_ended = |entry: &LaneEntry| {
             entry
                 .token
@@ -491,26 +488,6 @@ impl Lane {
             .is_some_and(|(_, entry)| source_ended(entry))
         {
             self.leave_unsent(source_ended);
-        }
-        let mode = self.settings.mode;
-        if mode.leave_after.is_none() {
-            return;
-        }
-        let is_stuck = !self.can_send() || self.head.is_blocked(self.now());
-        let stops = self.lifecycle.is_stopping() && !self.lifecycle.is_removed();
-        let cannot_go = !self.link.get().is_up() || self.lifecycle.paused().is_some();
-        if stops && (cannot_go || self.has_queue() || self.entries.has(EntryGroup::Parked)) {
-            // The source is about to be closed. It keeps every message that is not acknowledged.
-            self.leave_unsent(|_| true);
-        }
-        // The source would not deliver a message to a removed binding again.
-        if !is_stuck || !self.config.redelivers || self.lifecycle.is_removed() {
-            return;
-        }
-        let by_key = self.config.orders_by_key();
-        for handle in mode.overdue(&self.entries, &self.scheduler, by_key, self.now()) {
-            let token = self.leave(handle);
-            self.effects.extend(token.map(LaneEffect::Leave));
         }
     }
 
@@ -525,7 +502,7 @@ impl Lane {
     fn leave(&mut self, handle: EntryHandle) -> Option<SettlementToken> {
         self.withdraw(handle);
         let entry = self.entries.remove(handle)?;
-        self.reporter.left(entry.since);
+        self.config.metrics.left.inc();
         entry.token
     }
 }

@@ -106,7 +106,6 @@ impl LaneHarness {
             spec: spec(),
             mode: DeliveryMode::StoreAndForward,
             backoff: Backoff::default(),
-            redelivers: true,
             random: || 0,
             trail: Trail::default(),
             taps: Taps::default(),
@@ -824,25 +823,6 @@ fn a_redrive_finds_room_while_others_leave_the_queue() {
     assert!(table.lane.deferrals.pending() > 0);
     assert!(table.lane.has_room_for_operator(1, &|| usage(2)));
     assert!(!table.lane.has_room_for_operator(1, &|| usage(1_000)));
-}
-
-#[test]
-fn a_lane_that_shares_its_source_wakes_up_when_a_held_message_has_to_be_left() {
-    let mut table = LaneHarness::new(0);
-    let send_retry_budget = Duration::from_secs(8);
-    table.configure(|config| config.mode = DeliveryMode::DirectHold { send_retry_budget });
-    let (heard, no_queue) = (table.heard.clone(), usage(0));
-    table
-        .lane
-        .arrive(&message(1, "t"), token(&heard), &|| no_queue);
-    for (now, next) in [(1, 2), (2, 9)] {
-        table.lane.advance_time(at(now), ClockJumps::default);
-        assert!(table.next().is_none());
-        let wakes_at = table.lane.wakes_at();
-        assert_eq!(wakes_at, at(next).monotonic);
-    }
-    table.lane.advance_time(at(9), ClockJumps::default);
-    assert!(matches!(table.next(), Some(LaneEffect::Leave(_))));
 }
 
 #[test]

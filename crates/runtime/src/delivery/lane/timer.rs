@@ -5,7 +5,6 @@ use std::time::Duration;
 use super::Lane;
 use super::storing::EXPIRY_INTERVAL;
 use crate::delivery::order::{EntryGroup, KeyClass};
-use crate::delivery::policy::WritePolicy;
 
 /// A lane looks for work at least this often, even if no event comes (I11).
 const MAX_IDLE: Duration = Duration::from_secs(30);
@@ -15,8 +14,6 @@ const MAX_IDLE: Duration = Duration::from_secs(30);
 enum LaneTimer {
     /// The oldest message in memory is written.
     Write,
-    /// The oldest message in memory is left with its source.
-    Leave,
     /// A write is retried.
     WriteRetry,
     /// Failed writes are forgotten.
@@ -44,9 +41,8 @@ enum LaneTimer {
 }
 
 impl LaneTimer {
-    const ALL: [Self; 14] = [
+    const ALL: [Self; 13] = [
         Self::Write,
-        Self::Leave,
         Self::WriteRetry,
         Self::WriteFailuresEnd,
         Self::ReadRetry,
@@ -63,11 +59,8 @@ impl LaneTimer {
 
     /// When the timer fires, on the monotonic clock. The time may have passed.
     fn due(self, lane: &Lane, now: Duration) -> Option<Duration> {
-        let unwritten = || Some(lane.entries.first(EntryGroup::Unwritten)?.1);
         match self {
-            Self::Write => unwritten()
-                .map(|it| (lane.write_at(it)).unwrap_or_else(|| WritePolicy::review_at(it))),
-            Self::Leave => Some(lane.settings.mode.leave_after? + unwritten()?.since),
+            Self::Write => lane.write_at(lane.entries.first(EntryGroup::Unwritten)?.1),
             Self::WriteRetry => Some(lane.writer.retry_at()),
             Self::WriteFailuresEnd => lane.writer.failures_end_at(),
             Self::ReadRetry => Some(lane.prefetcher.retry_at()),

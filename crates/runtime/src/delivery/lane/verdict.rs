@@ -391,8 +391,6 @@ impl Lane {
         } else {
             if entry.seq().is_some() {
                 self.defer(handle, reason, reason_string);
-            } else if !self.settings.mode.defers_unstored(suspected) {
-                self.give_up(handle, reason, reason_string);
             } else {
                 // It is deferred as soon as it is stored.
                 self.put_back(handle);
@@ -546,11 +544,6 @@ impl Lane {
             OnExpired::DeadLetter => self.give_up(handle, Reason::Expired, None),
             OnExpired::Drop => self.drop_message(handle, DropPolicy::Expired),
         }
-    }
-
-    pub(super) fn give_up_unsent(&mut self, handle: EntryHandle, reason: Reason) {
-        let why = "not sent: the broker closes the connection on messages of this topic";
-        self.give_up(handle, reason, Some(why.to_owned()));
     }
 
     /// Gives up a message: it becomes a dead letter, and the messages behind it are sent (I02).

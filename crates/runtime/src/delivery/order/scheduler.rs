@@ -149,14 +149,6 @@ pub(crate) fn key_bytes(key: &Topic) -> u64 {
     900 + 3 * key.as_str().len() as u64
 }
 
-// === impl KeyRefusal ===
-
-impl KeyRefusal {
-    pub(crate) fn is_guess(self) -> bool {
-        self.reason == Reason::SuspectedRefusal
-    }
-}
-
 // === impl Scheduler ===
 
 impl Scheduler {
@@ -235,12 +227,6 @@ impl Scheduler {
 
     pub(crate) fn evidence(&self, key: &Topic) -> Option<&PoisonEvidence> {
         self.keys.get(key)?.evidence.as_deref()
-    }
-
-    /// Whether the next message of a key is to be deferred on suspicion, or waits for a stable connection.
-    pub(crate) fn has_lasting_suspicion(&self, key: &Topic) -> bool {
-        self.refusal(key).is_some_and(KeyRefusal::is_guess)
-            || self.evidence(key).is_some_and(PoisonEvidence::is_lasting)
     }
 
     /// Whether this message of the queue is parked.

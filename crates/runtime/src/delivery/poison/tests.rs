@@ -13,7 +13,6 @@ impl Case {
             topic: &Topic::parse("t").unwrap(),
             size: 10,
             kind: StrikeKind::Probe,
-            expects_evidence: true,
             connected_at: Duration::ZERO,
             sent_at: before,
             now: before + after,

@@ -190,16 +190,10 @@ impl CircuitBreaker {
     // === a message that always fails, without evidence from other keys ===
 
     /// Whether a message may be given up although nothing shows that it is at fault: only once in
-    /// each `window`, and only if no other key fails. A binding that `expects_evidence` from no healthy
-    /// message ignores the other keys.
-    pub(super) fn gives_up(
-        &mut self,
-        expects_evidence: bool,
-        window: Duration,
-        now: Duration,
-    ) -> bool {
-        let gives_up = (!expects_evidence || self.has_one_failing_key())
-            && self.gave_up_at.is_none_or(|at| now >= at + window);
+    /// each `window`, and only if no other key fails.
+    pub(super) fn gives_up(&mut self, window: Duration, now: Duration) -> bool {
+        let gives_up =
+            self.has_one_failing_key() && self.gave_up_at.is_none_or(|at| now >= at + window);
         if gives_up {
             // The next message may have another key, and then be the only one that fails.
             (self.gave_up_at, self.failing) = (Some(now), None);

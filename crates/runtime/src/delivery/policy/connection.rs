@@ -12,10 +12,8 @@ use super::{
     Blame, BlameContext, BlameDecision, DestinationFault, DiagnosticContext, KeyBackOff,
     OfferAttempt, Reconnected,
 };
-use crate::delivery::order::{
-    EntryHandle, KeyClass, KeyGate, OfferKind, Scheduled, Scheduler, SendOrder,
-};
-use crate::delivery::poison::{PoisonCause, PoisonDetector, PoisonEvidence, Strike, StrikeKind};
+use crate::delivery::order::{EntryHandle, KeyClass, KeyGate, OfferKind, Scheduled, Scheduler};
+use crate::delivery::poison::{PoisonCause, PoisonDetector, Strike, StrikeKind};
 use crate::delivery::session::SessionShare;
 
 /// A message that is refused for now holds up the other keys for about this long. Then only its own
@@ -39,8 +37,6 @@ pub(crate) struct ConnectionBlame {
     isolated: Option<IsolatedOffer>,
     /// The latest refusal and its time, if no message was accepted since.
     refusal: Option<(Topic, Reason, Duration)>,
-    /// The latest accepted message.
-    accepted: Option<SendOrder>,
 }
 
 /// A message that is sent alone.
@@ -60,7 +56,6 @@ impl ConnectionBlame {
             is_admitted_alone: false,
             isolated: None,
             refusal: None,
-            accepted: None,
         }
     }
 
@@ -89,7 +84,6 @@ impl ConnectionBlame {
             topic: &attempt.key,
             size: attempt.size,
             kind,
-            expects_evidence: cx.settings.mode.expects_evidence,
             connected_at: cx.link.offered_on_since(),
             sent_at: attempt.offer.at,
             now: cx.now(),
@@ -194,7 +188,7 @@ impl Blame for ConnectionBlame {
             cx.scheduler.retry_suspected(cx.now());
         }
         (self.session).accepted(is_proof.then_some((key, attempt.size)));
-        (self.refusal, self.accepted) = (None, Some(attempt.position));
+        self.refusal = None;
         match (offer.kind, &attempt.evidence) {
             (OfferKind::SizeProbe, Some(evidence)) => cx.scheduler.suspect(key, evidence.clone()),
             (OfferKind::Probe, evidence) => {
@@ -221,20 +215,20 @@ impl Blame for ConnectionBlame {
             return BlameDecision::Defer(fault.reason, fault.detail.clone());
         }
         let (key, offer, now, settings) = (&attempt.key, attempt.offer, cx.now(), cx.settings);
-        let (window, may_step_aside) = (&mut *cx.window, settings.mode.stores_waiting);
+        let window = &mut *cx.window;
         // A refusal says nothing about the other keys if its key already waits, or if the key is
         // refused again and again while others are accepted.
         let is_repeated = offer.was_parked
             || (window.was_reduced_by(key) && window.refused_for(now) >= MAX_HEAD_OF_LINE_WAIT);
         let only_the_key = offer.kind != OfferKind::Pipelined
             || matches!(cx.scheduler.gate(key), Some(KeyGate::Until(_)))
-            || (window.take_others_flow() && is_repeated && may_step_aside);
+            || (window.take_others_flow() && is_repeated);
         let refusals =
             (!only_the_key && offer.round == window.round()).then(|| window.shrink(key, now));
         // If another key already waits, the keys have no common order any more.
         let has_waited = window.refused_for(now) >= MAX_HEAD_OF_LINE_WAIT
             || cx.scheduler.oldest_stored().is_some();
-        let steps_aside = offer.was_parked || (has_waited && may_step_aside);
+        let steps_aside = offer.was_parked || has_waited;
         let pause =
             refusals.map(|n| now + settings.overload_delay(if steps_aside { 1 } else { n }));
         if let Some(until) = pause {
@@ -270,9 +264,7 @@ impl Blame for ConnectionBlame {
             OfferKind::Probe => StrikeKind::Probe,
             _ if timed_out => {
                 // The first timeout is no strike. The message is sent alone next time.
-                let skipped =
-                    !cx.settings.mode.expects_evidence && self.accepted > Some(attempt.position);
-                attempt.evidence = Some(Box::new(PoisonEvidence::timed_out(skipped)));
+                attempt.evidence = Some(Box::default());
                 return BlameDecision::Resend;
             }
             _ => StrikeKind::Unplanned,
@@ -353,12 +345,6 @@ fn plan_probe(
         _ => Duration::ZERO,
     };
     probe.at = at.max(detector.next_probe_at(busy));
-    if let Some(delay) = cx.settings.mode.max_probe_delay
-        && matches!(probe.class, KeyClass::Suspect | KeyClass::Untried)
-        && !cx.scheduler.has_lasting_suspicion(&probe.key)
-    {
-        probe.at = probe.at.min(up_since + delay);
-    }
     Some(probe)
 }
 
@@ -369,14 +355,14 @@ mod tests {
     use bridge_core::ReasonCode;
 
     use super::*;
-    use crate::DeliveryMode::{self, StoreAndForward};
     use crate::delivery::order::FaultKind;
-    use crate::delivery::policy::fixture::{BlameFixture, DIRECT_HOLD};
+    use crate::delivery::poison::PoisonEvidence;
+    use crate::delivery::policy::fixture::BlameFixture;
     use crate::delivery::session::SinkSession;
 
-    fn fixture(mode: DeliveryMode) -> BlameFixture<ConnectionBlame> {
+    fn fixture() -> BlameFixture<ConnectionBlame> {
         let share = Arc::new(SinkSession::default()).join(Arc::default());
-        BlameFixture::new(ConnectionBlame::new(share), mode)
+        BlameFixture::new(ConnectionBlame::new(share))
     }
 
     /// Sends a probe of the key `bad`, on which the broker closes. Returns the decision.
@@ -394,7 +380,7 @@ mod tests {
 
     #[test]
     fn i06_a_key_is_blamed_at_the_third_close_if_others_are_accepted_in_between() {
-        let (mut fixture, mut evidence) = (fixture(StoreAndForward), None);
+        let (mut fixture, mut evidence) = (fixture(), None);
         let decisions = [(); 3].map(|()| {
             fixture.accept("good");
             probe(&mut fixture, &mut evidence)
@@ -411,7 +397,7 @@ mod tests {
 
     #[test]
     fn i06_an_outage_alone_blames_no_message() {
-        let (mut fixture, mut evidence) = (fixture(StoreAndForward), None);
+        let (mut fixture, mut evidence) = (fixture(), None);
         fixture.accept("good");
         for _ in 0..100 {
             assert_eq!(probe(&mut fixture, &mut evidence), BlameDecision::Resend);
@@ -420,7 +406,7 @@ mod tests {
 
     #[test]
     fn i06_others_wait_two_seconds_for_a_message_that_is_sent_alone() {
-        let mut fixture = fixture(StoreAndForward);
+        let mut fixture = fixture();
         fixture.blame.chosen(true, Duration::ZERO);
         fixture.offer("bad", OfferKind::Probe);
         for (millis, may_choose) in [(1_900, false), (2_100, true)] {
@@ -430,18 +416,16 @@ mod tests {
     }
 
     #[test]
-    fn i06_a_key_over_its_quota_steps_aside_after_three_seconds_unless_the_source_is_held() {
+    fn i06_a_key_over_its_quota_steps_aside_after_three_seconds() {
         let quota = Reason::Broker(ReasonCode::new(0x97));
         let fault = DestinationFault::new(FaultKind::Overload, quota, None);
-        for (mode, steps_aside) in [(StoreAndForward, true), (DIRECT_HOLD, false)] {
-            let mut fixture = fixture(mode);
-            let decisions = [0, 2_900, 3_000].map(|millis| {
-                fixture.advance_to(millis);
-                let mut attempt = fixture.offer("a", OfferKind::Pipelined);
-                let decision = fixture.fault(&mut attempt, &fault);
-                matches!(decision, BlameDecision::Retry { key: Some(_), .. })
-            });
-            assert_eq!(decisions, [false, false, steps_aside], "{mode:?}");
-        }
+        let mut fixture = fixture();
+        let decisions = [0, 2_900, 3_000].map(|millis| {
+            fixture.advance_to(millis);
+            let mut attempt = fixture.offer("a", OfferKind::Pipelined);
+            let decision = fixture.fault(&mut attempt, &fault);
+            matches!(decision, BlameDecision::Retry { key: Some(_), .. })
+        });
+        assert_eq!(decisions, [false, false, true]);
     }
 }

@@ -11,16 +11,11 @@ use super::{
     Blame, BlameContext, BlameDecision, DestinationFault, LinkTracker, OfferAttempt,
     PolicySettings, SendWindow,
 };
-use crate::DeliveryMode;
 use crate::delivery::order::{
     EntryHandle, EntryOrigin, FailedAttempts, LaneEntries, LaneEntry, Offer, OfferKind, Scheduler,
     StorageState,
 };
 use crate::telemetry::ages::{AgeTracker, ClockReading};
-
-pub(super) const DIRECT_HOLD: DeliveryMode = DeliveryMode::DirectHold {
-    send_retry_budget: Duration::from_secs(10),
-};
 
 pub(super) fn at(millis: u64) -> ClockReading {
     let monotonic = Duration::from_millis(millis);
@@ -59,11 +54,10 @@ pub(super) struct BlameFixture<B> {
 }
 
 impl<B: Blame> BlameFixture<B> {
-    pub(super) fn new(blame: B, mode: DeliveryMode) -> Self {
+    pub(super) fn new(blame: B) -> Self {
         Self {
             blame,
             settings: PolicySettings {
-                mode: mode.into(),
                 max_attempts: 3,
                 retry_window: Duration::from_secs(900),
                 retry_interval: Duration::from_secs(120),

@@ -42,14 +42,13 @@ impl RequestBlame {
         cx: &mut BlameContext<'_>,
     ) -> BlameDecision {
         let settings = cx.settings;
-        let can_store = settings.mode.stores_waiting;
-        if !attempt.is_deferred && (settings.fixed_address || !can_store) {
+        if !attempt.is_deferred && settings.fixed_address {
             let failures = self.count_failure(attempt, FaultKind::Address, cx);
             if failures.is_none_or(|failures| failures.refused < settings.max_attempts) {
                 return self.wait(attempt, fault, cx);
             }
         }
-        if attempt.is_stored() || !can_store {
+        if attempt.is_stored() {
             return BlameDecision::Defer(fault.reason, fault.detail.clone());
         }
         let delay = |n| settings.overload_delay(n);
@@ -84,10 +83,7 @@ impl RequestBlame {
             && failures.count >= max_attempts
             && offer.kind != OfferKind::Bypass
             && is_over;
-        let expects_evidence = cx.settings.mode.expects_evidence;
-        if failures.spent >= max_attempts
-            || (is_overdue && self.breaker.gives_up(expects_evidence, window, now))
-        {
+        if failures.spent >= max_attempts || (is_overdue && self.breaker.gives_up(window, now)) {
             if failures.spent > 0 {
                 // A key that has failed for the whole window spends only one attempt on each further message.
                 let spent = if is_over { max_attempts - 1 } else { 0 };
@@ -279,7 +275,6 @@ mod tests {
     use bridge_core::Refusal;
 
     use super::*;
-    use crate::DeliveryMode::StoreAndForward;
     use crate::delivery::policy::fixture::BlameFixture;
 
     const FAILED: DestinationFault =
@@ -288,7 +283,7 @@ mod tests {
         DestinationFault::new(FaultKind::Address, Reason::Refused(Refusal::NotFound), None);
 
     fn fixture() -> BlameFixture<RequestBlame> {
-        BlameFixture::new(RequestBlame::default(), StoreAndForward)
+        BlameFixture::new(RequestBlame::default())
     }
 
     /// After how many failures a message is given up, if at all. It has three attempts.

@@ -4,15 +4,12 @@ use std::time::Duration;
 
 use bridge_core::Backoff;
 
-use super::ModePolicy;
-
 /// The first delay after a refusal for now. Most quotas are counted per second.
 const FIRST_OVERLOAD_DELAY: Duration = Duration::from_millis(100);
 
 /// The settings of the policies of one lane.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct PolicySettings {
-    pub(crate) mode: ModePolicy,
     pub(crate) max_attempts: u32,
     /// `deferred.window`.
     pub(crate) retry_window: Duration,

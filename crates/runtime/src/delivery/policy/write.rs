@@ -2,12 +2,8 @@
 
 use std::time::Duration;
 
-use super::ModePolicy;
-use super::mode::WriteRule;
-use crate::delivery::order::{
-    Deferrals, DeliveryState, LaneEntries, LaneEntry, Scheduler, SendOrder,
-};
-use crate::settlement::SettlementToken;
+use crate::DeliveryMode;
+use crate::delivery::order::{Deferrals, DeliveryState, LaneEntries, LaneEntry, SendOrder};
 
 /// Messages are written when the oldest one has made no progress for this time. A source with a
 /// queue of 1,000 messages survives this pause at up to 20,000 messages per second.
@@ -27,9 +23,8 @@ pub(crate) struct WritePolicy {
 /// What the time of a write depends on.
 #[derive(Debug)]
 pub(crate) struct WriteContext<'a> {
-    pub(crate) mode: &'a ModePolicy,
+    pub(crate) mode: DeliveryMode,
     pub(crate) entries: &'a LaneEntries,
-    pub(crate) scheduler: &'a Scheduler,
     pub(crate) deferrals: &'a Deferrals,
     /// Whether it is clear that a new message is not sent soon.
     pub(crate) is_halted: bool,
@@ -48,54 +43,37 @@ impl WritePolicy {
 
     /// When `entry` is written; `None` if it needs no write at present.
     pub(crate) fn due_at(&self, entry: &LaneEntry, cx: &WriteContext<'_>) -> Option<Duration> {
-        match (cx.mode.writes, &entry.delivery) {
-            (WriteRule::First, _) | (WriteRule::Behind, DeliveryState::Parked) => {
-                Some(Duration::ZERO)
-            }
-            // A guess must neither make a dead letter at once, nor keep the source waiting (I36).
-            (WriteRule::LastResort, _) if cx.scheduler.has_lasting_suspicion(entry.key()) => {
-                Some(Duration::ZERO)
-            }
-            (WriteRule::LastResort, _) => {
-                // A binding that has settled the message would get it twice if it were left.
-                let is_shared = entry.token.as_ref().is_some_and(SettlementToken::is_shared);
-                is_shared.then(|| Self::review_at(entry))
-            }
-            (WriteRule::Behind, DeliveryState::Retained) => {
+        match entry.delivery {
+            _ if cx.mode == DeliveryMode::Outbox => Some(Duration::ZERO),
+            DeliveryState::Parked => Some(Duration::ZERO),
+            DeliveryState::Retained => {
                 (cx.entries.has_older_value(entry, cx.deferrals)).then_some(Duration::ZERO)
             }
             _ if cx.is_halted || entry.position() <= SendOrder::Memory(self.write_through) => {
                 Some(Duration::ZERO)
             }
-            (WriteRule::Behind, _) => {
+            _ => {
                 let oldest = cx.entries.oldest_active().filter(|_| !entry.live_first);
                 let oldest = oldest.map_or(entry.since, |it| it.since.min(entry.since));
                 Some((oldest.max(self.progress_at) + MAX_STALL).min(oldest + MAX_UNWRITTEN_AGE))
             }
         }
     }
-
-    /// When to ask again about an entry that needs no write at present. Another binding may have
-    /// settled the message by then.
-    pub(crate) fn review_at(entry: &LaneEntry) -> Duration {
-        entry.since + MAX_UNWRITTEN_AGE
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::DeliveryMode::{self, Outbox, StoreAndForward};
-    use crate::delivery::policy::fixture::{DIRECT_HOLD, arrived, at};
+    use crate::DeliveryMode::{Outbox, StoreAndForward};
+    use crate::delivery::policy::fixture::{arrived, at};
 
     /// When a message that has come at 100 ms is written, in milliseconds.
     fn due(policy: &WritePolicy, mode: DeliveryMode, is_halted: bool) -> Option<u128> {
         let mut entries = LaneEntries::default();
         let handle = arrived(&mut entries, "a", at(100));
         let cx = WriteContext {
-            mode: &mode.into(),
+            mode,
             entries: &entries,
-            scheduler: &Scheduler::default(),
             deferrals: &Deferrals::default(),
             is_halted,
         };
@@ -106,10 +84,10 @@ mod tests {
     #[test]
     fn each_mode_has_its_time_to_write() {
         let policy = WritePolicy::default();
-        let modes = [Outbox, StoreAndForward, DIRECT_HOLD];
+        let modes = [Outbox, StoreAndForward];
         let due = |is_halted| modes.map(|mode| due(&policy, mode, is_halted));
-        assert_eq!(due(false), [Some(0), Some(150), None]);
-        assert_eq!(due(true), [Some(0), Some(0), None]);
+        assert_eq!(due(false), [Some(0), Some(150)]);
+        assert_eq!(due(true), [Some(0), Some(0)]);
     }
 
     #[test]

@@ -115,14 +115,27 @@ pub(crate) fn outage() -> NoDeadLetterStore {
             WriteKind::Move(change) => matches!(change, Move::DeadLetter { .. }),
             WriteKind::Flush => false,
         };
-        dead.then(|| StoreError::Io {
-            action: "write",
-            place: "the dead letters".to_owned(),
-            error: "outage".to_owned(),
-        })
+        dead.then(|| failure("the dead letters"))
     });
     store.fail(true);
     store
+}
+
+/// Like [`outage`], but the queue takes no message either. So the source has to keep each one.
+pub(crate) fn outage_with_queue() -> NoDeadLetterStore {
+    let store = FailingStore::new(MemoryStore::new(), |write| {
+        matches!(write, WriteKind::Put(_)).then(|| failure("the store"))
+    });
+    store.fail(true);
+    store
+}
+
+fn failure(place: &str) -> StoreError {
+    StoreError::Io {
+        action: "write",
+        place: place.to_owned(),
+        error: "outage".to_owned(),
+    }
 }
 
 /// One route from `reader` to one binding.
@@ -135,16 +148,11 @@ pub(crate) struct Running {
 }
 
 impl Running {
-    pub(crate) fn start(
-        mode: DeliveryMode,
-        source: Arc<dyn Source>,
-        store: Arc<NoDeadLetterStore>,
-    ) -> Self {
-        Self::adjusted(mode, source, store, |_| {})
+    pub(crate) fn start(source: Arc<dyn Source>, store: Arc<NoDeadLetterStore>) -> Self {
+        Self::adjusted(source, store, |_| {})
     }
 
     pub(crate) fn adjusted(
-        mode: DeliveryMode,
         source: Arc<dyn Source>,
         store: Arc<NoDeadLetterStore>,
         adjust: impl FnOnce(&mut BindingSpec),
@@ -208,7 +216,7 @@ impl Running {
                 archive: bridge_runtime::ArchivePolicy::Off,
                 source_id: None,
                 steps: Vec::new(),
-                mode,
+                mode: DeliveryMode::StoreAndForward,
                 bindings: vec![binding],
             }],
             sources: BTreeMap::from([(name("reader"), source)]),
@@ -241,6 +249,16 @@ impl Running {
     /// The number of messages for which the worker counts attempts.
     pub(crate) fn counted(&self) -> u64 {
         self.metric("bridge_counted_attempts")
+    }
+
+    /// Whether a message waits because its dead letter cannot be written.
+    pub(crate) fn holds_a_dead_letter(&self) -> bool {
+        self.runtime.overview().status().bindings[0].held_dead_letters == 1
+    }
+
+    /// Leaves the messages in memory with the source, which delivers them again.
+    pub(crate) fn leave(&self) {
+        self.runtime.leave_unstored(&[name("route")].into());
     }
 
     /// How often a message was left with the source.

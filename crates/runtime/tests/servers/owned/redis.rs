@@ -4,14 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Backoff, Reason, SystemClock};
-use bridge_runtime::DeliveryMode;
 use bridge_testkit::systems::{RedisServer, SystemUnderTest as _};
 use bridge_testkit::transport_conformance::TIMEOUT;
 use bridge_testkit::{wait_for, wait_until};
 use bridge_transport_kit::{Address, ReceiverSource, SessionSettings, Transport as _};
 use bridge_transport_redis::{Redis, RedisOptions};
 
-use crate::owned::parts::{Running, Unmarked, asking, name, outage};
+use crate::owned::parts::{Running, Unmarked, asking, name, outage, outage_with_queue};
 use crate::owned::{ROUNDS, refused_by_all};
 
 const PENDING: &str = "XPENDING t reader.reader - + 10";
@@ -53,11 +52,8 @@ async fn without_an_owner_redis_gives_up_the_message_and_with_one_it_does_not() 
     // This entry is far beyond the limit when the runtime claims it.
     owned.call("XADD t 1 payload poison\nXGROUP CREATE t reader.reader $\nXCLAIM t reader.reader dead 0 1 FORCE RETRYCOUNT 99").await;
     let second = Running::start(
-        DeliveryMode::DirectHold {
-            send_retry_budget: TIMEOUT,
-        },
         Arc::new(source(&owned, claim_after)),
-        Arc::new(outage()),
+        Arc::new(outage_with_queue()),
     );
     unowned.call("XADD t * payload poison").await;
     wait_for("the transport gives up", TIMEOUT, async || {
@@ -74,26 +70,33 @@ async fn without_an_owner_redis_gives_up_the_message_and_with_one_it_does_not() 
 
 #[tokio::test]
 async fn i20_redis_holds_a_message_through_10_000_nacks_and_a_dead_letter_outage() {
-    let (redis, store) = (RedisServer::start().await, Arc::new(outage()));
-    let mode = DeliveryMode::DirectHold {
-        send_retry_budget: Duration::ZERO,
-    };
+    let (redis, store) = (RedisServer::start().await, Arc::new(outage_with_queue()));
     let running = Running::adjusted(
-        mode,
         Arc::new(source(&redis, Duration::from_secs(3))),
         store.clone(),
         |spec| (spec.max_attempts, spec.deferral.window) = (3.try_into().unwrap(), Duration::ZERO),
     );
     running.sink.answer_with(0x97);
     redis.call("XADD t * payload poison").await;
-    wait_until("10,000 nacks", TIMEOUT, || running.left() >= ROUNDS).await;
+    // The timeout is for a lack of progress, because a busy machine needs longer for all rounds.
+    for nacks in (0..=ROUNDS).step_by(1_000) {
+        let leaving = async {
+            while running.left() < nacks {
+                for _ in 0..100 {
+                    running.leave();
+                    tokio::time::sleep(Duration::from_millis(1)).await;
+                }
+            }
+        };
+        tokio::time::timeout(TIMEOUT, leaving).await.unwrap();
+    }
     running.sink.fail();
     wait_until("the lane counts the attempts", TIMEOUT, || {
         running.counted() == 1
     })
     .await;
     wait_until("the dead letter cannot be written", TIMEOUT, || {
-        store.failed() >= 2
+        running.holds_a_dead_letter()
     })
     .await;
     assert_eq!(running.open(), 1);
@@ -120,14 +123,11 @@ async fn i20_redis_holds_a_message_through_10_000_nacks_and_a_dead_letter_outage
 
 #[tokio::test]
 async fn i19_10_000_redeliveries_by_redis_are_one_message_with_one_counter() {
-    let (redis, store) = (RedisServer::start().await, Arc::new(outage()));
+    let (redis, store) = (RedisServer::start().await, Arc::new(outage_with_queue()));
     // The source claims its own entry again and again, and Redis counts each delivery.
     let source = Arc::new(source(&redis, Duration::ZERO));
     redis.call("XADD t 1 payload poison\nXGROUP CREATE t reader.reader $\nXCLAIM t reader.reader dead 0 1 FORCE").await;
-    let mode = DeliveryMode::DirectHold {
-        send_retry_budget: TIMEOUT * 10,
-    };
-    let running = Running::adjusted(mode, source, store.clone(), |spec| {
+    let running = Running::adjusted(source, store.clone(), |spec| {
         spec.max_attempts = std::num::NonZeroU32::MAX;
     });
     let delivered = async |times| {
@@ -145,7 +145,7 @@ async fn i19_10_000_redeliveries_by_redis_are_one_message_with_one_counter() {
     assert_eq!((running.open(), running.counted()), (1, 1));
     running.sink.answer_with(0x99);
     wait_until("the dead letter cannot be written", TIMEOUT, || {
-        store.failed() > 0
+        running.holds_a_dead_letter()
     })
     .await;
     delivered(delivered(0).await + 100).await;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use bridge_core::Name;
-use bridge_runtime::DeliveryMode;
 use bridge_transport_kit::{ConfiguredSession, Mode};
 
 use super::PendingRoutes;
@@ -44,11 +43,6 @@ impl PendingRoutes<'_> {
                 (
                     "with `$share`, each replica would get only some messages of a key".to_owned(),
                     "remove `$share/<group>/`; for replicas, use `session_mode: exclusive` and `store.postgres`",
-                )
-            } else if matches!(route.mode, DeliveryMode::DirectHold { .. }) {
-                (
-                    "with `direct_hold`, its results could not wait for the destination".to_owned(),
-                    "remove `delivery`",
                 )
             } else if is_exclusive && !has_shared_store {
                 (

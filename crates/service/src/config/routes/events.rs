@@ -9,18 +9,14 @@ use bridge_runtime::{BindingSpec, DEAD_LETTER_EVENTS, DeliveryMode, RouteSpec};
 use super::{PendingRoutes, loops};
 use crate::events::URL;
 
-/// Only `store_and_forward` both sends without the disk, and keeps what it cannot send.
+/// Only `store_and_forward` sends without the disk.
 pub(super) fn check_mode(route: &Cursor<'_>, mode: DeliveryMode) {
-    let why = match mode {
-        DeliveryMode::StoreAndForward => return,
-        DeliveryMode::Outbox => "with `outbox`, the event of a full disk would wait for that disk",
-        DeliveryMode::DirectHold { .. } => {
-            "with `direct_hold`, a stop would lose the events that wait"
-        }
-    };
-    route
-        .at("delivery")
-        .error(why, "remove `delivery` from this route of events");
+    if mode == DeliveryMode::Outbox {
+        route.at("delivery").error(
+            "with `outbox`, the event of a full disk would wait for that disk",
+            "remove `delivery` from this route of events",
+        );
+    }
 }
 
 impl PendingRoutes<'_> {

@@ -52,11 +52,6 @@ fn the_checks_follow_the_topic_of_a_bundle_and_the_topics_inside() {
             unpack("$share/g/s", "session: a"),
             Some("cannot contain a shared"),
         ),
-        (
-            pack("session: b, batch: { linger: 1s }")
-                .replace("from:", "delivery: direct_hold, from:"),
-            Some("use at most 100ms"),
-        ),
         (both(pack(batch)), Some("cannot be used with `batch`")),
         (
             both(unpack("s/#", "session: a")),

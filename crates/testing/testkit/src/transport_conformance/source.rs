@@ -8,8 +8,8 @@ use crate::{RawClient, RawProperty, wait_for};
 
 /// The number of messages around each fault.
 const ROUND: u64 = 100;
-/// The bridge stores nothing, so only the source can save a message.
-const ROUTE: &str = "from: { session: other, topics: [numbers] }, delivery: direct_hold, bindings: { out: { session: mqtt } }";
+/// The queue has room for one message, so only the source can save the others.
+const ROUTE: &str = "from: { session: other, topics: [numbers] }, bindings: { out: { session: mqtt, queue: { max_entries: 1 } } }";
 
 struct SourceRun<S> {
     site: ConformanceSetup,
@@ -53,7 +53,7 @@ impl<S: SystemUnderTest> SourceRun<S> {
         self.feed(ROUND).await;
         wait_for("the bridge holds a message", TIMEOUT, async || {
             (crate::BindingLedger::of(&self.site.bridge.metrics().await, "route", "out").received
-                > before)
+                > before + 1)
                 .then_some(())
         })
         .await;

@@ -407,23 +407,6 @@ fn i36_a_large_message_arrives_after_the_line_has_flapped() {
 }
 
 #[test]
-fn i36_with_direct_hold_a_suspicion_ends_within_two_seconds_after_the_last_cut() {
-    for seconds in [5, 40, 100, 200] {
-        let mut scene = losing_large_messages_until(seconds * 1_000);
-        let send_retry_budget = Duration::from_secs(3_600);
-        scene
-            .table
-            .configure(|config| config.mode = DeliveryMode::DirectHold { send_retry_budget });
-        scene.run(1, |_| {});
-        scene.publish("t", 20_000);
-        scene.run(seconds + 1, |_| {});
-        let acknowledged = scene.table.heard.0.load(Ordering::Relaxed);
-        assert_eq!(acknowledged, 1, "after cuts for {seconds} s");
-        assert_eq!(scene.usage().dead_letters.entries, 0);
-    }
-}
-
-#[test]
 fn large_messages_of_falling_size_do_not_hold_up_their_topic() {
     let mut scene = losing_large_messages_until(u64::MAX);
     let large = (0..30).map(|number| 20_000 - 100 * number);

@@ -6,10 +6,9 @@ use super::*;
 use crate::memory::RuntimeMemory;
 
 /// A connected lane with little memory, whose messages each have a key of their own.
-fn unordered(queue: u64, mode: DeliveryMode) -> LaneHarness {
+fn unordered(queue: u64) -> LaneHarness {
     let mut table = LaneHarness::new(queue);
     let mut config = LaneConfig::clone(&table.lane.config);
-    config.mode = mode;
     config.spec.envelope.order_by = Some(OrderBy::Nothing);
     config.memory = RuntimeMemory::new(MemoryBudget::default().with_cache_limit(100_000));
     let session = table.lane.session.join(Arc::default());
@@ -20,7 +19,7 @@ fn unordered(queue: u64, mode: DeliveryMode) -> LaneHarness {
 
 #[test]
 fn i34_a_long_hold_does_not_collect_keys_without_a_limit() {
-    let mut table = unordered(1_000, DeliveryMode::StoreAndForward);
+    let mut table = unordered(1_000);
     for step in 4..2_000 {
         table.lane.advance_time(at(step / 2), ClockJumps::default);
         if let Some(handle) = table.offer() {
@@ -34,7 +33,7 @@ fn i34_a_long_hold_does_not_collect_keys_without_a_limit() {
 
 #[test]
 fn i35_a_backlog_whose_addresses_are_all_missing_does_not_overflow_into_dead_letters() {
-    let mut table = unordered(1_000, DeliveryMode::StoreAndForward);
+    let mut table = unordered(1_000);
     while let Some(handle) = table.offer() {
         table.lane.answered(handle, Ok(MISSING));
     }
@@ -51,7 +50,7 @@ const FAILED: Answer = Answer::Failed {
 /// Gives message 1 these answers in turn, and accepts the other messages of the queue in between.
 /// Returns after how many answers it is given up.
 fn given_up_after(queue: u64, answers: &[Answer]) -> Option<usize> {
-    let mut table = unordered(queue, DeliveryMode::StoreAndForward);
+    let mut table = unordered(queue);
     let mut config = LaneConfig::clone(&table.lane.config);
     config.spec.envelope.fixed_address = true;
     config.spec.max_in_flight = 1.try_into().unwrap();
@@ -95,7 +94,7 @@ fn i35_a_long_hold_does_not_shorten_the_window_of_later_failures() {
 
 #[test]
 fn i36_three_bad_keys_hold_up_a_healthy_destination_only_for_seconds() {
-    let mut table = unordered(50, DeliveryMode::StoreAndForward);
+    let mut table = unordered(50);
     let mut accepted = Vec::new();
     for second in 2..7 {
         table.lane.advance_time(at(second), ClockJumps::default);
@@ -115,7 +114,7 @@ fn i36_three_bad_keys_hold_up_a_healthy_destination_only_for_seconds() {
 
 /// A queue in which only every thousandth message has the key `good`. The store forgets no message.
 fn mostly_bad(queue: u64) -> LaneHarness {
-    let mut table = unordered(queue, DeliveryMode::StoreAndForward);
+    let mut table = unordered(queue);
     let mut config = LaneConfig::clone(&table.lane.config);
     config.spec.envelope.order_by = Some(OrderBy::Topic);
     config.spec.max_in_flight = 1.try_into().unwrap();
@@ -252,8 +251,7 @@ fn a_server_that_fails_for_longer_than_the_window_costs_a_good_message() {
 
 #[test]
 fn a_stop_does_not_recall_a_message_that_it_would_offer_again() {
-    let send_retry_budget = Duration::from_secs(60);
-    let mut table = unordered(0, DeliveryMode::DirectHold { send_retry_budget });
+    let mut table = unordered(0);
     let token = token(&table.heard);
     table.lane.arrive(&message(1, "t"), token, &|| usage(0));
     table.lane.lifecycle().stop(at(1).monotonic);
@@ -263,7 +261,7 @@ fn a_stop_does_not_recall_a_message_that_it_would_offer_again() {
 
 #[test]
 fn a_stop_recalls_a_backlog() {
-    let mut table = unordered(1, DeliveryMode::StoreAndForward);
+    let mut table = unordered(1);
     let handle = table.offers(1);
     table.lane.advance_time(at(10), ClockJumps::default);
     table.lane.lifecycle().stop(at(10).monotonic);
