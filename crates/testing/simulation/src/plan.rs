@@ -351,12 +351,10 @@ impl Plan {
                 ProtocolLevel::V5
             }
         };
-        let mode = match draw.between(0, 7) {
-            0..=2 => DeliveryMode::Outbox,
-            3 | 4 => DeliveryMode::DirectHold {
-                send_retry_budget: Duration::from_secs(draw.between(2, 20)),
-            },
-            _ => DeliveryMode::StoreAndForward,
+        let (mode, small_queue) = match draw.between(0, 7) {
+            0..=2 => (DeliveryMode::Outbox, None),
+            3 | 4 => (DeliveryMode::StoreAndForward, Some(draw.between(2, 20))),
+            _ => (DeliveryMode::StoreAndForward, None),
         };
         let hosts = &DESTINATIONS[..usize::try_from(draw.between(1, 2)).unwrap_or(1)];
         let names = &BINDINGS[..usize::try_from(draw.between(1, 3)).unwrap_or(1)];
@@ -378,17 +376,14 @@ impl Plan {
             draw_store.database_faults(&mut faults, span);
         }
         faults.sort_by_key(|fault| fault.at);
-        let plan = Self {
+        let mut plan = Self {
             seed,
             bottleneck: None,
             mode,
             source_protocol: protocol(&mut draw),
             receive_maximum: draw.pick(&[1, 10, 100, 1000]),
-            // A bridge without a disk often has neither a queue nor a persistent session.
-            ephemeral: draw.one_in(match mode {
-                DeliveryMode::DirectHold { .. } => 2,
-                _ => 8,
-            }),
+            // A bridge with little disk often has no persistent session either.
+            ephemeral: draw.one_in(if small_queue.is_some() { 2 } else { 8 }),
             pair: draw.one_in(6),
             spare: false,
             unfenced: false,
@@ -411,10 +406,15 @@ impl Plan {
             server: None,
         };
         if seed % 32 == 18 {
-            draw.halted_beside_a_spare(plan)
-        } else {
-            plan
+            return draw.halted_beside_a_spare(plan);
         }
+        // All queues are small, and let the source wait.
+        if let Some(entries) = small_queue {
+            for binding in &mut plan.bindings {
+                (binding.max_entries, binding.on_full) = (entries, OnFull::Backpressure);
+            }
+        }
+        plan
     }
 
     /// The same plan without some of its parts.
@@ -463,11 +463,6 @@ impl Plan {
     /// Whether the plan has such a fault.
     pub fn has(&self, such: impl Fn(&Trouble) -> bool) -> bool {
         self.faults.iter().any(|fault| such(&fault.trouble))
-    }
-
-    /// Whether the delivery mode is `direct_hold`.
-    pub const fn holds(&self) -> bool {
-        matches!(self.mode, DeliveryMode::DirectHold { .. })
     }
 
     /// The link to a host.

@@ -58,7 +58,6 @@ pub enum Exception {
     DelayDeferred,
     SourceWaits,
 
-    DirectHold,
     ClockWasSet,
     LimitAfterRestart,
     TrailAfterKill,

@@ -1,7 +1,7 @@
 # A message is left with the source while later ones of its topic settle.
 bindings:
-- {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":5,"name":"one","on_expired":"dead_letter","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
-- {"host":"west","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":50,"name":"two","on_expired":"dead_letter","on_full":"backpressure","own_session":true,"qos":null,"route":"route"}
+- {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":5,"max_in_flight":5,"name":"one","on_expired":"dead_letter","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
+- {"host":"west","max_dead_letters":10000,"max_deferred":10000,"max_entries":5,"max_in_flight":50,"name":"two","on_expired":"dead_letter","on_full":"backpressure","own_session":true,"qos":null,"route":"route"}
 ephemeral: false
 faults:
 - {"at":"0ns","lasts":"50.194666666s","trouble":{"Refused":"east"}}
@@ -15,7 +15,7 @@ faults:
 has_steps: true
 links: {}
 longest_sync: "10ms"
-mode: {"DirectHold":{"send_retry_budget":"8s"}}
+mode: "StoreAndForward"
 pair: false
 protocols:
 - "V5"

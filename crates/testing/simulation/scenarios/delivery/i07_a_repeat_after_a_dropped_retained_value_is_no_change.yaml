@@ -1,7 +1,7 @@
 # The judge took a repeat for a change: the source had dropped the retained value between them.
 bindings:
-- {"host":"west","max_dead_letters":10000,"max_deferred":3,"max_entries":10000,"max_in_flight":1,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":2,"route":"route"}
-- {"host":"west","max_dead_letters":10000,"max_deferred":10000,"max_entries":50,"max_in_flight":5,"name":"two","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
+- {"host":"west","max_dead_letters":10000,"max_deferred":3,"max_entries":5,"max_in_flight":1,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":2,"route":"route"}
+- {"host":"west","max_dead_letters":10000,"max_deferred":10000,"max_entries":5,"max_in_flight":5,"name":"two","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
 ephemeral: true
 faults:
 - {"at":"15.385s","lasts":"7.58s","trouble":{"SyncsFail":1}}
@@ -10,7 +10,7 @@ faults:
 has_steps: true
 links: {}
 longest_sync: "20ms"
-mode: {"DirectHold":{"send_retry_budget":"14s"}}
+mode: "StoreAndForward"
 pair: false
 protocols:
 - "V5"

@@ -1,8 +1,8 @@
 # A refused live message made deferred ones of its topic due.
 bindings:
-- {"host":"east","max_dead_letters":3,"max_deferred":10000,"max_entries":10000,"max_in_flight":1,"name":"one","on_expired":"drop","on_full":"drop_newest","own_session":false,"qos":null,"route":"route"}
+- {"host":"east","max_dead_letters":3,"max_deferred":10000,"max_entries":5,"max_in_flight":1,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
 - {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":5,"max_in_flight":50,"name":"two","on_expired":"drop","on_full":"backpressure","own_session":true,"qos":null,"route":"route"}
-- {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":1000,"name":"three","on_expired":"drop","on_full":"backpressure","own_session":true,"qos":1,"route":"route"}
+- {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":5,"max_in_flight":1000,"name":"three","on_expired":"drop","on_full":"backpressure","own_session":true,"qos":1,"route":"route"}
 ephemeral: true
 faults:
 - {"at":"0ns","lasts":"4.037s","trouble":{"Refused":"east"}}
@@ -11,7 +11,7 @@ faults:
 has_steps: false
 links: {}
 longest_sync: "20ms"
-mode: {"DirectHold":{"send_retry_budget":"20s"}}
+mode: "StoreAndForward"
 pair: false
 protocols:
 - "V5"

@@ -1,12 +1,12 @@
 # A message that always fails waited for ever after one of another key was given up.
 bindings:
-- {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":1000,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":true,"qos":2,"route":"route"}
+- {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":5,"max_in_flight":1000,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":true,"qos":2,"route":"route"}
 ephemeral: false
 faults: []
 has_steps: false
 links: {}
 longest_sync: "10ms"
-mode: {"DirectHold":{"send_retry_budget":"19s"}}
+mode: "StoreAndForward"
 pair: false
 protocols:
 - "V5"

@@ -1,6 +1,6 @@
-# With `direct_hold`, a message without an answer held its source for ever.
+# A message without an answer must not hold the source of a small queue for ever.
 bindings:
-- {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":1000,"name":"one","on_expired":"drop","on_full":"drop_newest","own_session":true,"qos":null,"route":"route"}
+- {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":5,"max_in_flight":1000,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":true,"qos":null,"route":"route"}
 ephemeral: false
 faults:
 - {"at":"1.32s","lasts":"812ms","trouble":"Kill"}
@@ -15,7 +15,7 @@ faults:
 has_steps: false
 links: {}
 longest_sync: "20ms"
-mode: {"DirectHold":{"send_retry_budget":"4s"}}
+mode: "StoreAndForward"
 pair: false
 protocols:
 - "V5"

@@ -1,12 +1,12 @@
-# With `direct_hold`, two keys that always fail held the source for ever.
+# Two keys that always fail must not hold the source of a small queue for ever.
 bindings:
-- {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":1000,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
+- {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":5,"max_in_flight":1000,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
 ephemeral: false
 faults: []
 has_steps: false
 links: {}
 longest_sync: "20ms"
-mode: {"DirectHold":{"send_retry_budget":"13s"}}
+mode: "StoreAndForward"
 pair: false
 protocols:
 - "V5"

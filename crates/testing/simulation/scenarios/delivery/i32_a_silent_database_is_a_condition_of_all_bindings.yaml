@@ -1,8 +1,8 @@
 # A silent database was a condition only of the bindings that had tried to use it.
 bindings:
-- {"host":"west","max_dead_letters":10000,"max_deferred":3,"max_entries":10000,"max_in_flight":1000,"name":"one","on_expired":"dead_letter","on_full":"backpressure","own_session":true,"qos":null,"route":"route"}
-- {"host":"west","max_dead_letters":10000,"max_deferred":3,"max_entries":10000,"max_in_flight":1000,"name":"two","on_expired":"drop","on_full":"drop_oldest","own_session":false,"qos":null,"route":"route"}
-- {"host":"west","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":50,"name":"three","on_expired":"drop","on_full":"backpressure","own_session":true,"qos":2,"route":"route"}
+- {"host":"west","max_dead_letters":10000,"max_deferred":3,"max_entries":5,"max_in_flight":1000,"name":"one","on_expired":"dead_letter","on_full":"backpressure","own_session":true,"qos":null,"route":"route"}
+- {"host":"west","max_dead_letters":10000,"max_deferred":3,"max_entries":5,"max_in_flight":1000,"name":"two","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
+- {"host":"west","max_dead_letters":10000,"max_deferred":10000,"max_entries":5,"max_in_flight":50,"name":"three","on_expired":"drop","on_full":"backpressure","own_session":true,"qos":2,"route":"route"}
 ephemeral: false
 faults:
 - {"at":"16.754s","lasts":"321.205s","trouble":{"Paused":"two"}}
@@ -16,7 +16,7 @@ faults:
 has_steps: false
 links: {}
 longest_sync: "10ms"
-mode: {"DirectHold":{"send_retry_budget":"20s"}}
+mode: "StoreAndForward"
 pair: false
 protocols:
 - "V5"

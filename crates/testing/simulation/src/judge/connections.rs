@@ -54,9 +54,7 @@ impl Judge<'_> {
             let left = self.around.brokers[host].with_record(|record| record.left.clone());
             if let Some((at, client)) = left.first() {
                 let at = at.saturating_duration_since(self.times.begun);
-                self.find_unless(
-                    // The bridge closes the connection to make the source send a message again.
-                    (host == SOURCE && self.plan.holds()).then_some(Exception::DirectHold),
+                self.find(
                     "I01",
                     format_args!("{client} disconnected from {host} after {at:?} without a reason"),
                 );
@@ -153,10 +151,7 @@ impl Judge<'_> {
                 }
             }
         });
-        // With `direct_hold`, the source waits for the next probe of a message without an answer.
-        let waits_for_a_probe = plan.holds()
-            && plan.has(|trouble| matches!(trouble, Trouble::Denied(_, rule) if rule.refusal == BrokerRefusal::NoAnswer));
-        let soon = if waits_for_a_probe || self.another_holds_the_source() {
+        let soon = if self.another_holds_the_source() {
             FOUND_OUT
         } else {
             SOON
@@ -184,14 +179,7 @@ impl Judge<'_> {
             {
                 since = (*stored).clamp(since, since + FOUND_OUT.saturating_sub(soon));
             }
-            let excuse = Exception::first_of([
-                (came <= since + soon, Exception::DelaySuspectedRefusal),
-                // The source sends no other message until the bridge has settled this one.
-                (
-                    plan.holds() && plan.receive_maximum == 1,
-                    Exception::DirectHold,
-                ),
-            ]);
+            let excuse = (came <= since + soon).then_some(Exception::DelaySuspectedRefusal);
             late.push((excuse, number, delay));
         }
         let promise = if only_refusals { "I06" } else { "I11" };

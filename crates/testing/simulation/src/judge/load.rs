@@ -31,13 +31,8 @@ pub(super) fn the_source_never_waits(
             binding.max_entries <= u64::from(binding.max_in_flight) || plan.disk_budget.is_some();
         (binding.on_full == OnFull::Backpressure || cannot_drop) && plan.may_fill(binding)
     });
-    let excuse = Exception::first_of([
-        (
-            fills_up || plan.has(Trouble::affects_the_store),
-            Exception::SourceWaits,
-        ),
-        (plan.holds(), Exception::DirectHold),
-    ]);
+    let may_wait = fills_up || plan.has(Trouble::affects_the_store);
+    let excuse = may_wait.then_some(Exception::SourceWaits);
     let finding = |seen| Some(Finding::new("I31", seen).unless(excuse));
     let disturbed = plan.has(|trouble| {
         trouble.ends_the_process() || *trouble == Trouble::Halt || trouble.host() == Some(SOURCE)

@@ -164,7 +164,6 @@ impl Judge<'_> {
                         self.was_adopted(number, arrival.at),
                         Exception::OrderAfterTakeover,
                     ),
-                    (plan.holds(), Exception::DirectHold),
                     (
                         plan.has(|trouble| *trouble == Trouble::Redrive),
                         Exception::OrderRedriven,
@@ -218,10 +217,7 @@ impl Judge<'_> {
 
     /// I09: a message arrives twice only if a connection or a process has ended.
     pub(super) fn nothing_comes_twice(&mut self) {
-        let excuse = Exception::first_of([
-            (!self.connections_stand(), excuse_for_duplicates(self.plan)),
-            (self.plan.holds(), Exception::DirectHold),
-        ]);
+        let excuse = (!self.connections_stand()).then(|| excuse_for_duplicates(self.plan));
         let mut seen = BTreeSet::new();
         let taken = self
             .arrivals

@@ -45,20 +45,9 @@ pub async fn judge_server(
                 | Trouble::Server(ServerFault::Flaky { stores: true })
         )
     });
-    let may_double = Exception::first_of([
-        (loses_answers, excuse_for_duplicates(plan)),
-        (plan.holds(), Exception::DirectHold),
-    ]);
-    let may_pass = Exception::first_of([
-        (
-            plan.shared && plan.has(Trouble::ends_the_process),
-            Exception::OrderAfterTakeover,
-        ),
-        (
-            plan.holds() && plan.bindings.len() > 1,
-            Exception::DirectHold,
-        ),
-    ]);
+    let may_double = loses_answers.then(|| excuse_for_duplicates(plan));
+    let adopts = plan.shared && plan.has(Trouble::ends_the_process);
+    let may_pass = adopts.then_some(Exception::OrderAfterTakeover);
     for binding in &plan.bindings {
         let mut find = |excuse, promise, numbers: Vec<u64>, what: &str| {
             let seen = format!("binding {}: {} {what}", binding.name, few(&numbers));
@@ -119,14 +108,8 @@ pub async fn judge_server(
             fault.trouble == Trouble::Server(ServerFault::Failing)
                 && fault.lasts > Duration::from_secs(1)
         };
-        // `direct_hold` cannot defer a key whose address is missing while others are accepted.
-        let cannot_defer =
-            plan.holds() && plan.has(|it| *it == Trouble::Server(ServerFault::OneMissing));
         let bypassed = BYPASSED * plan.faults.iter().filter(is_long_failure).count();
-        let excuse = Exception::first_of([
-            (blamed.len() <= bypassed, Exception::DeadLetterDuringFailure),
-            (cannot_defer, Exception::DirectHold),
-        ]);
+        let excuse = (blamed.len() <= bypassed).then_some(Exception::DeadLetterDuringFailure);
         find(
             excuse,
             "I35",

@@ -63,7 +63,6 @@ impl Judge<'_> {
                     self.had_its_second_chance(checks, history, reason);
                 }
                 self.expiry_counts_down(checks, history);
-                self.is_held_until_answered(checks, history, dead);
                 if !forgets && !plan.silences(self.binding.host) {
                     self.ends_at_a_verdict(checks, history, dead);
                     self.is_deferred_by_the_rules(checks, history);
@@ -145,7 +144,6 @@ impl Judge<'_> {
         }
         let excuse = Exception::first_of([
             (self.deferred_may_overflow(), Exception::DeadLetterEarly),
-            (self.plan.holds(), Exception::DirectHold),
             (self.clock_jumps(), Exception::ClockWasSet),
         ]);
         // The window of a message may begin when it lines up behind others of its topic.
@@ -312,30 +310,6 @@ impl Judge<'_> {
             history.offers.is_empty() || !self.is_too_large(history),
             "I05",
             "was sent, although it is larger than the broker allows",
-        );
-    }
-
-    /// I07: with `direct_hold`, the bridge acknowledges a message only after its answer.
-    fn is_held_until_answered(
-        &self,
-        checks: &mut Checks,
-        history: &MessageHistory<'_>,
-        dead: Option<Reason>,
-    ) {
-        let redrives = self.plan.has(|trouble| *trouble == Trouble::Redrive);
-        // At a stop, the bridge queues the messages that an ephemeral session would lose.
-        let may_queue = self.plan.bindings.len() > 1 || self.plan.ephemeral || redrives
- // It also stores messages to defer them on suspicion.
- || self.of_topic(history).any(|offer| matches!(offer.refusal, Some(BrokerRefusal::Close | BrokerRefusal::NoAnswer | BrokerRefusal::CodeThenClose(_))));
-        if !self.plan.holds() || dead.is_some() {
-            return;
-        }
-        let mut both = history.acknowledged.zip(history.accepted()).into_iter();
-        checks.ensure_unless(
-            may_queue.then_some(Exception::DirectHold),
-            both.all(|(acknowledged, offer)| offer.at <= acknowledged),
-            "I07",
-            "was acknowledged before the destination had it",
         );
     }
 

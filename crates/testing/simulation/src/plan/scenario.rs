@@ -60,10 +60,6 @@ impl Plan {
 pub(super) enum DeliveryModeDef {
     StoreAndForward,
     Outbox,
-    DirectHold {
-        #[serde(with = "crate::duration")]
-        send_retry_budget: Duration,
-    },
 }
 
 #[derive(Serialize, Deserialize)]
