@@ -139,7 +139,7 @@ groups:
           increase(bridge_session_takeover_total[15m]) + increase(bridge_session_collision_suspected_total[15m]) >= 3
         labels: { severity: page }
         annotations:
-          summary: "Another client may use the client id of session {{ $labels.session }} ({{ $labels.role }}) of {{ $labels.instance }}"
+          summary: "The line of session {{ $labels.session }} ({{ $labels.role }}) of {{ $labels.instance }} breaks again and again, or another client uses its client id"
           runbook: alerts.md#bridgeclientidtaken
 
       - alert: BridgeDiskAlmostFull

@@ -337,7 +337,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, job: bridge, instance: "a:9090", session: plant, role: reader }
             exp_annotations:
-              summary: Another client may use the client id of session plant (reader) of a:9090
+              summary: The line of session plant (reader) of a:9090 breaks again and again, or another client uses its client id
               runbook: alerts.md#bridgeclientidtaken
       - { <<: *taken, eval_time: 30m30s }
 

@@ -29,7 +29,7 @@ pub enum ReconnectOutcome {
     NotWaiting,
     /// The delay has ended, and the next attempt begins.
     Started,
-    /// The delay continues, because another client seems to use the same client id (I17).
+    /// The delay continues, because the broker has reported another client with the same client id (I17).
     Damped,
 }
 

@@ -150,7 +150,8 @@ impl Observer {
         found.extend(self.client_ids.symptoms());
         for (session, _, stats) in applied.connections() {
             found.extend(symptoms::losses(session, &stats));
-            found.extend(symptoms::collisions(session, &stats));
+            found.extend(symptoms::takeovers(session, &stats));
+            found.extend(symptoms::unexplained_closes(session, &stats));
             let certificate = stats.certificate_expiry.and_then(|expiry| {
                 symptoms::certificate(&format!("session {session}"), expiry, self.clock.wall())
             });

@@ -208,12 +208,12 @@ impl MqttSession {
                     self.lifecycle.failed(&broker, &disconnect_reason, all)
                 }
             };
-            let is_collision = self.closes.latest().is_collision();
+            let is_takeover = self.closes.latest() == CloseCause::Takeover;
             tokio::select! {
                 biased;
                 () = side.finished(&cancel) => return,
-                () = self.line.delay.wait_damped(delay), if is_collision => {}
-                () = self.line.delay.wait(delay), if !is_collision => {}
+                () = self.line.delay.wait_damped(delay), if is_takeover => {}
+                () = self.line.delay.wait(delay), if !is_takeover => {}
             }
         }
     }

@@ -13,11 +13,11 @@ use bridge_runtime::ConditionType as Type;
 use bridge_testkit::{
     Behaviour, BridgeProcess, CertificateAuthority, CertifiedKeyFiles, Installation, Mosquitto,
     Postgres, Prometheus, PublishReply, RawClient, RawDisconnect, RawPublish, ScriptedBroker,
-    TestConfig,
+    TestConfig, wait_for,
 };
 
-use self::views::{Views, command, with_admin};
-use crate::setup::{BRIDGE, Line, publish, until_live, until_queued};
+use self::views::{Views, command, conditions, with_admin};
+use crate::setup::{BRIDGE, Line, TIMEOUT, publish, until_live, until_queued};
 
 fn rules() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../config/prometheus/rules.yaml")
@@ -275,6 +275,33 @@ async fn client_id_taken(views: &Views) {
             "client id of session plant: session_taken_over",
         )
         .await;
+}
+
+async fn connection_unstable(views: &Views) {
+    let (source, destination) = (
+        ScriptedBroker::accepting().await,
+        ScriptedBroker::accepting().await,
+    );
+    let config = with_admin(TestConfig::between(source.url(), destination.url()));
+    let installation = Installation::new(&config);
+    let bridge = installation.bridge(BRIDGE).start().await;
+    wait_for("the closes are reported", TIMEOUT, async || {
+        destination.close_all();
+        let found = conditions(&bridge, Type::ConnectionUnstable).await?;
+        (!found.is_empty()).then_some(())
+    })
+    .await;
+    views
+        .show(
+            &bridge,
+            Type::ConnectionUnstable,
+            "a guess: the line breaks, or another client",
+        )
+        .await;
+    assert_eq!(
+        conditions(&bridge, Type::ClientIdTaken).await,
+        Some(Vec::new())
+    );
 }
 
 fn may_mount() -> bool {
@@ -632,6 +659,7 @@ async fn i32_each_condition_and_each_alert_is_there_with_its_cause_and_ends_with
         refused_messages(watch),
         lost_at_source(watch),
         client_id_taken(watch),
+        connection_unstable(watch),
         disk_full(watch),
         disk_fails(watch),
         database_fails(watch),

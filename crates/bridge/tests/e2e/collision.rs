@@ -126,12 +126,10 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
             println!(
                 "{session}: {connects} connects, {takeovers} takeovers, {suspected} suspected; {busy:?} CPU"
             );
-            // On a mere suspicion, the bridges take turns at the source, for at least half a second each.
-            let takes_turns = manner == Manner::OnlyCloses && session == "plant";
-            let most = if takes_turns {
-                seconds + 4
-            } else {
-                8 * minutes
+            // On a mere suspicion, the bridges take turns, for at least a second each.
+            let most = match manner {
+                Manner::OnlyCloses => seconds + 4,
+                Manner::SaysSo => 8 * minutes,
             };
             assert!((2..=most).contains(&connects), "{session}: {connects}");
             if manner == Manner::OnlyCloses {
@@ -198,7 +196,7 @@ async fn i17_two_bridges_with_one_client_id_at_conda_mosquitto_which_says_so_do_
     collide(Manner::SaysSo, [source.port(), destination.port()]).await;
 }
 
-/// The destinations of [`a_collision_on_a_busy_line_with_latency_is_named_and_damped`]: the
+/// The destinations of [`a_collision_on_a_busy_line_with_latency_is_named_and_slowed`]: the
 /// name, the protocol, and the QoS.
 const BUSY: [(&str, &str, u8); 5] = [
     ("v5", "5", 1),
@@ -246,7 +244,7 @@ routes:
 
 #[tokio::test]
 #[ignore = "long suite: it measures the delays between reconnects"]
-async fn a_collision_on_a_busy_line_with_latency_is_named_and_damped() {
+async fn a_collision_on_a_busy_line_with_latency_is_named_and_slowed() {
     let (plant, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
     let line = Proxy::start(cloud.port()).await;
     line.delay(Duration::from_millis(20));
@@ -263,17 +261,14 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_damped() {
     let mut other = replicas[1].bridge(BRIDGE).spawn();
     other.first_metrics().await;
 
-    // The bridge that notices it first waits so long that the other one may never notice it.
     let began = Instant::now();
     let mut naming = Vec::new();
-    for (session, _, qos) in BUSY {
-        // With QoS 0 no message has passed, so the back-off may already be at its limit.
-        let times = if qos == 0 { 1 } else { 2 };
+    for (session, ..) in BUSY {
         let what = format!("{session} is named");
         let bridge = wait_for(&what, TIMEOUT * 6, async || {
             sleep(PACE * 5).await;
             for bridge in [&one, &other] {
-                if of_session(bridge, SUSPECTED, session).await >= times {
+                if of_session(bridge, SUSPECTED, session).await >= 2 {
                     return Some(bridge);
                 }
             }
@@ -284,7 +279,7 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_damped() {
     println!("all are named after {:?}", began.elapsed());
     feeding.abort();
     for (session, bridge) in naming {
-        let condition = format!("another client may have used the client id of session {session}:");
+        let condition = format!("new connections of session {session} have ended again and again:");
         wait_until(&condition, TIMEOUT, || bridge.output().contains(&condition)).await;
         let log = bridge.output();
         let delays: Vec<u64> = (log.lines())
@@ -295,19 +290,16 @@ async fn a_collision_on_a_busy_line_with_latency_is_named_and_damped() {
             .collect();
         let connects = of_session(bridge, "bridge_session_connects_total", session).await;
         println!("{session}: {connects} connects, delays {delays:?}");
-        if session.starts_with("both") {
-            let is_soon = delays.iter().all(|delay| (500..=1_000).contains(delay));
-            assert!(is_soon, "{session}: {delays:?}");
-            // Sessions that subscribe take turns until the slowest session is named, so only the
-            // rate has a limit: half a second for each connection.
-            let most = 50 + 2 * began.elapsed().as_secs();
-            assert!(connects <= most, "{session}: {connects}");
-            continue;
-        }
-        let is_damped = delays[0] >= 1_600 && delays[1..].iter().all(|delay| *delay >= 3_200);
-        assert!(is_damped, "{delays:?}");
-        // If the line turns every close into a reset, it takes 38.
-        assert!(connects <= 50, "{session}: {connects}");
+        let longest = if session.starts_with("both") {
+            1_000
+        } else {
+            2_000
+        };
+        let is_as_promised = delays.iter().all(|delay| (1_000..=longest).contains(delay));
+        assert!(is_as_promised, "{session}: {delays:?}");
+        // The bridges take turns until the slowest session is named, so only the rate has a limit.
+        let most = 50 + 2 * began.elapsed().as_secs();
+        assert!(connects <= most, "{session}: {connects}");
     }
     for bridge in [&one, &other] {
         let dead_letters = bridge.metrics().await.whole("bridge_dead_letters", &[]);

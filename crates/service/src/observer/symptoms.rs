@@ -66,23 +66,26 @@ pub(crate) fn losses(session: &Name, stats: &SessionStats) -> impl Iterator<Item
     }))
 }
 
-/// Other clients that have used the client id of a connection (I17).
-pub(crate) fn collisions(session: &Name, stats: &SessionStats) -> Option<Symptom> {
-    let (verb, cause) = match (stats.takeovers, stats.suspected_collisions) {
-        (0, 0) => return None,
-        (0, _) => (
-            "may have",
-            "a guess, because new connections end again and again; a line that breaks looks the same",
-        ),
-        _ => ("has", "session_taken_over (0x8e)"),
-    };
-    let summary = format!("another client {verb} used the client id of session {session}");
-    let symptom = Symptom::new(ConditionType::ClientIdTaken, summary).because(cause);
-    Some(
-        symptom
+/// Other clients that have used the client id of a connection, as its broker reports (I17).
+pub(crate) fn takeovers(session: &Name, stats: &SessionStats) -> Option<Symptom> {
+    (stats.takeovers > 0).then(|| {
+        let summary = format!("another client has used the client id of session {session}");
+        Symptom::new(ConditionType::ClientIdTaken, summary)
+            .because("session_taken_over (0x8e)")
             .of_session(session)
-            .counted(stats.takeovers + stats.suspected_collisions),
-    )
+            .counted(stats.takeovers)
+    })
+}
+
+/// Repeated closes without a reason. They are no evidence of another client (I36).
+pub(crate) fn unexplained_closes(session: &Name, stats: &SessionStats) -> Option<Symptom> {
+    (stats.suspected_collisions > 0).then(|| {
+        let summary = format!("new connections of session {session} have ended again and again");
+        Symptom::new(ConditionType::ConnectionUnstable, summary)
+            .because("a guess: the line breaks, or another client uses the same client id")
+            .of_session(session)
+            .counted(stats.suspected_collisions)
+    })
 }
 
 /// Watches the certificates whose expiry no connection reports; `None` if there are none.

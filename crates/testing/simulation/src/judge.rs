@@ -140,6 +140,7 @@ pub async fn judge(
         judge.outages_condemn_nobody();
         judge.what_is_permitted_flows();
         judge.refusals_cost_no_connection();
+        judge.cuts_cause_no_long_pause();
         judge.refusals_cost_one_message();
         judge.nothing_comes_twice();
         judge.the_bridge_is_never_silent();

@@ -12,6 +12,7 @@ use bridge_simulation::broker::{BrokerRefusal, Rule, Which};
 use bridge_simulation::plan::{
     BATCHING, Bottleneck, CHANGING, Fault, Plan, SOURCE, STEPPING, TWO_WAY, Trouble,
 };
+use bridge_testkit::{ProtocolLevel, RawPublish};
 
 /// Enough for one world under load with each bottleneck.
 const WORLDS: u64 = 96;
@@ -159,6 +160,32 @@ fn i13_the_dead_letters_of_a_killed_replica_are_kept_beyond_the_limit() {
     ];
     let outcome = thread::spawn(move || bridge_simulation::world::run(&plan, false));
     assert_eq!(outcome.join().unwrap().unwrap().findings, []);
+}
+
+#[test]
+fn i17_a_line_that_is_cut_every_two_seconds_pauses_no_delivery_for_ten() {
+    const LASTS: u32 = 90;
+    let worlds =
+        [(ProtocolLevel::V5, 1), (ProtocolLevel::V311, 10)].map(|(protocol, per_second)| {
+            let mut plan = Plan::read(&scenario("bases/one_binding.yaml")).unwrap();
+            plan.protocols = [protocol; 2];
+            let message = |number| {
+                let publish = RawPublish::new(format!("t/{}", number % 3), format!("{number} "));
+                (Duration::from_secs(1) * number / per_second, publish)
+            };
+            plan.messages = (0..LASTS * per_second).map(message).collect();
+            let cut = |second: u32| Fault {
+                at: Duration::from_secs(second.into()),
+                lasts: Duration::ZERO,
+                trouble: Trouble::Cut("east"),
+            };
+            plan.faults = (2..=LASTS).step_by(2).map(cut).collect();
+            let file =
+                Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("cuts-{per_second}.yaml"));
+            fs::write(&file, plan.to_scenario()).unwrap();
+            file.display().to_string()
+        });
+    all_pass(worlds.into_iter());
 }
 
 fn halted_beside_a_spare() -> Plan {

@@ -331,15 +331,14 @@ impl SessionLifecycle {
         let refusals = self.refusals;
         let now = self.clock.monotonic();
         let delay = self.reconnect.lost(lost, now, rand::random());
-        let row = self.reconnect.takeovers_in_a_row();
         match cause {
             CloseCause::Takeover => {
                 self.counters.takeovers.add(1);
-                self.log_takeover(broker, row, delay);
+                self.log_takeover(broker, self.reconnect.takeovers_in_a_row(), delay);
             }
             CloseCause::SuspectedCollision => {
                 self.counters.suspected_collisions.add(1);
-                self.log_suspected_takeover(broker, disconnect_reason, row, delay);
+                self.log_suspected_takeover(broker, disconnect_reason, delay);
             }
             _ if refusals > MAX_LOGGED_REFUSALS => debug!(
                 event = "session_connection_lost",
@@ -415,7 +414,6 @@ impl SessionLifecycle {
         &self,
         broker: &Endpoint,
         disconnect_reason: &DisconnectReason,
-        row: u32,
         delay: Duration,
     ) {
         error!(
@@ -426,7 +424,6 @@ impl SessionLifecycle {
             %broker,
             epoch = self.epoch,
             reason = disconnect_reason.to_string(),
-            in_a_row = row,
             reconnect_in_ms = millis(delay),
             "new connections end without a reason, again and again. The bridge can only guess why: \
              the line breaks, or another client uses this client id. The broker's log shows which. \

@@ -5,7 +5,7 @@
 //! | the line broke | a moment for the first two closes, then the back-off |
 //! | a refusal | a moment; the back-off if the broker accepts nothing on three connections |
 //! | a takeover | none for the first in a row, then 1 s, doubling up to 64 s |
-//! | a suspected collision | 2 s, doubling up to the longest back-off |
+//! | a suspected collision | 1 to 1.5 s, however often it repeats |
 //!
 //! A connection that was open for [`STABLE_AFTER`] ends a row. A source drops messages while it waits.
 //! So a session that subscribes waits at most a second, unless the broker has stated a reason (I36).
@@ -30,6 +30,9 @@ const REFUSALS: u32 = 3;
 const SHORT_LIVED: (u32, Duration) = (1_000, Duration::from_millis(30));
 /// The delay before each further connection.
 const SHORT_LIVED_DELAY: Duration = Duration::from_millis(250);
+/// The shortest delay after a suspected collision. A random part of up to one half is added, so
+/// that the session is connected again within two seconds.
+const SUSPECTED_COLLISION_DELAY: Duration = Duration::from_secs(1);
 /// The delay after the second takeover in a row.
 const MIN_TAKEOVER_DELAY: Duration = Duration::from_secs(1);
 const MAX_TAKEOVER_DELAY: Duration = Duration::from_secs(64);
@@ -67,8 +70,8 @@ pub(crate) struct ReconnectPolicy {
     losses: u32,
     /// How many of the latest lost connections in a row were short.
     short_lived: u32,
+    /// The takeovers that the broker has reported since the last stable connection.
     taken_over: u32,
-    suspected: u32,
     latest_takeover: Option<Duration>,
 }
 
@@ -83,7 +86,6 @@ impl ReconnectPolicy {
             losses: 0,
             short_lived: 0,
             taken_over: 0,
-            suspected: 0,
             latest_takeover: None,
         }
     }
@@ -97,7 +99,7 @@ impl ReconnectPolicy {
     /// Records a failed attempt and returns the delay before the next one. Only a complete round of
     /// `all` brokers counts as a failure.
     pub(crate) fn failed(&mut self, all: bool, random: u32) -> Duration {
-        if std::mem::take(&mut self.breaks).max(std::mem::take(&mut self.suspected)) > 0 {
+        if std::mem::take(&mut self.breaks) > 0 {
             // The broker is not available, which explains why it closed the connections: these were
             // no failures.
             self.failures = 0;
@@ -135,7 +137,7 @@ impl ReconnectPolicy {
             (self.failures, self.refused) = (0, 0);
         }
         if uptime.as_millis() >= STABLE_AFTER.as_millis() {
-            (self.losses, self.taken_over, self.suspected, self.breaks) = (0, 0, 0, 0);
+            (self.losses, self.taken_over, self.breaks) = (0, 0, 0);
         }
     }
 
@@ -145,10 +147,9 @@ impl ReconnectPolicy {
         if lost.made_progress {
             (self.failures, self.refused) = (0, 0);
         }
-        // A refusal lengthens no back-off (I06).
-        self.failures = self
-            .failures
-            .saturating_add((!lost.cause.is_refusal()).into());
+        // Neither a refusal (I06) nor a guess (I36) lengthens the back-off.
+        let is_failure = !lost.cause.is_refusal() && lost.cause != CloseCause::SuspectedCollision;
+        self.failures = self.failures.saturating_add(is_failure.into());
         self.losses = self.losses.saturating_add(1);
         let (many, short) = SHORT_LIVED;
         self.short_lived = if lost.uptime < short {
@@ -165,22 +166,20 @@ impl ReconnectPolicy {
         let delay = match lost.cause {
             CloseCause::Takeover => return self.taken_over(backoff, now, random),
             CloseCause::Stated => {
-                (self.suspected, self.breaks) = (0, 0);
+                self.breaks = 0;
                 return backoff;
             }
             CloseCause::LineBroke => {
                 self.breaks = self.breaks.saturating_add(1).min(SUSPICIOUS_CLOSES);
-                if self.breaks < SUSPICIOUS_CLOSES && self.takeovers_in_a_row() == 0 {
+                if self.breaks < SUSPICIOUS_CLOSES && self.taken_over == 0 {
                     short_delay(random)
                 } else {
                     backoff
                 }
             }
             CloseCause::SuspectedCollision => {
-                let first = SUSPICIOUS_CLOSES.saturating_sub(self.taken_over);
-                self.suspected = self.suspected.saturating_add(1).max(first);
-                let delay = takeover_delay(self.takeovers_in_a_row(), random);
-                delay.min(self.backoff.max_delay()).max(backoff)
+                self.breaks = SUSPICIOUS_CLOSES;
+                return self.suspected_collision_delay(random);
             }
             CloseCause::RefusedMessage | CloseCause::RefusedRequest | CloseCause::RefusedFilter => {
                 (self.refused, self.breaks) = (self.refused.saturating_add(1), 0);
@@ -194,26 +193,34 @@ impl ReconnectPolicy {
         self.cap_for_source(delay, random)
     }
 
-    fn taken_over(&mut self, backoff: Duration, now: Duration, random: u32) -> Duration {
-        if self.taken_over == 0 && self.subscribes {
-            self.suspected = 0;
+    /// This delay never grows, because a line that breaks again and again looks the same (I17). A
+    /// session that subscribes gets the shortest one (I36). The `reconnect` setting is the limit.
+    fn suspected_collision_delay(&self, random: u32) -> Duration {
+        let mut delay = SUSPECTED_COLLISION_DELAY;
+        if !self.subscribes {
+            delay += (delay / 2).mul_f64(f64::from(random) / f64::from(u32::MAX));
         }
+        delay
+            .min(self.backoff.max_delay())
+            .max(self.backoff.delay(1, random))
+    }
+
+    fn taken_over(&mut self, backoff: Duration, now: Duration, random: u32) -> Duration {
         self.taken_over = self.taken_over.saturating_add(1);
         let before = self.latest_takeover.replace(now);
         let goes_on = before.is_some_and(|before| now.saturating_sub(before) < FORGOTTEN_AFTER);
-        let row = self.takeovers_in_a_row();
-        match row {
+        match self.taken_over {
             // The other client has reconnected after its delay. Leave the session to it for a
             // while.
             1 if goes_on => self.backoff.delay(1, random),
             1 => Duration::ZERO,
-            _ => takeover_delay(row, random).max(backoff),
+            row => takeover_delay(row, random).max(backoff),
         }
     }
 
-    /// The number of takeovers in a row, including suspected ones.
+    /// The number of takeovers in a row that the broker has reported.
     pub(crate) const fn takeovers_in_a_row(&self) -> u32 {
-        self.taken_over.saturating_add(self.suspected)
+        self.taken_over
     }
 }
 

@@ -131,9 +131,12 @@ condition_types! {
     /// Messages were recently lost before the bridge could take them (I29).
     SourceLoss "source_loss", Warning, "BridgeMessagesLostAtSource",
         "only their publishers can send them again; the runbook says how to prevent this";
-    /// Another client has recently used the client id of a session.
+    /// The broker has recently reported that another client has used the client id of a session.
     ClientIdTaken "client_id_taken", Warning, "BridgeClientIdTaken",
         "give each client its own `client_id`, or use `client_id_suffix`";
+    /// New connections of a session have recently ended without a reason, again and again.
+    ConnectionUnstable "connection_unstable", Warning, "BridgeClientIdTaken",
+        "check the line to the broker; if the log of the broker shows another client with this client id, give each client its own `client_id`";
     /// The disk with the data folder has little space left.
     StoreNearlyFull "store_nearly_full", Warning, "BridgeDiskAlmostFull",
         "free some space, or enlarge the disk";

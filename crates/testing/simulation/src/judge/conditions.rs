@@ -182,7 +182,12 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
                         || trouble.host() == Some(SOURCE)
                 })
         }
+        // I17: a line that breaks is no cause. Another client is, or another process of the bridge.
         Type::ClientIdTaken => {
+            plan.has(|trouble| matches!(trouble, Trouble::TakenOver(_)) || restarts(trouble))
+                || plan.pair
+        }
+        Type::ConnectionUnstable => {
             plan.has(|trouble| trouble.host().is_some() || restarts(trouble)) || any_fault
         }
         Type::SourceDown

@@ -11,6 +11,9 @@ use super::{AT_ONCE, FOUND_OUT, Judge, SOON};
 use crate::broker::{BrokerRefusal, NOT_AUTHORIZED, Which, number_of};
 use crate::plan::{Binding, DESTINATIONS, SOURCE, Trouble};
 
+/// The longest time without a delivery on a line that is cut again and again.
+const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+
 impl Judge<'_> {
     /// Whether no fault ends a connection: all refusals have reason codes, and every answer comes
     /// in time.
@@ -99,6 +102,36 @@ impl Judge<'_> {
             self.find(
                 "I02",
                 format_args!("{number} arrived after {delay:?}, although only others were refused"),
+            );
+        }
+    }
+
+    /// I17, I36: closes without a reason are only a suspicion, so they cause no growing delay. If the
+    /// only faults are cuts, the destination gets a message every few seconds while messages wait.
+    pub(super) fn cuts_cause_no_long_pause(&mut self) {
+        let plan = self.plan;
+        let is_narrow = |host| plan.link(host).bandwidth.is_some();
+        if plan.has(|trouble| !matches!(trouble, Trouble::Cut(_)))
+            || plan.bottleneck.is_some()
+            || [SOURCE, self.binding.host].into_iter().any(is_narrow)
+        {
+            return;
+        }
+        let mut deliveries: Vec<_> = (self.histories.iter())
+            .filter_map(|(number, it)| Some((it.accepted()?.at, it.published, *number)))
+            .collect();
+        deliveries.sort_unstable();
+        let mut previous = self.times.begun;
+        let pauses = deliveries.into_iter().map(|(came, published, number)| {
+            let since = std::mem::replace(&mut previous, came).max(published);
+            (came.saturating_duration_since(since), number)
+        });
+        if let Some((pause, number)) = pauses.max()
+            && pause > LONGEST_PAUSE
+        {
+            self.find(
+                "I17",
+                format_args!("nothing arrived for {pause:?} before {number}, although connections were only cut"),
             );
         }
     }

@@ -244,29 +244,44 @@ fn chance_shortens_a_penalty_by_a_fifth_at_most_and_never_under_a_second() {
 }
 
 #[test]
-fn i17_a_suspected_collision_is_damped_like_a_reported_one() {
-    let seen = ends(&mut hasty(), SuspectedCollision, SECOND * 29, 7);
-    assert_eq!(
-        seen,
-        (3..).zip([2, 4, 8, 16, 32, 60, 60]).collect::<Vec<_>>()
-    );
+fn i17_a_suspected_collision_costs_one_to_two_seconds_however_often_it_repeats() {
+    for (subscribes, longest) in [(false, SECOND * 3 / 2), (true, SECOND)] {
+        let mut policy = slow_reconnect().subscribing(subscribes);
+        let mut delay = |random| policy.lost(lost(SuspectedCollision, SECOND), SECOND, random);
+        for _ in 0..100 {
+            assert_eq!((delay(0), delay(u32::MAX)), (SECOND, longest));
+        }
+    }
 }
 
 #[test]
-fn a_suspicion_waits_no_longer_than_the_session_ever_does() {
-    let short = || ReconnectPolicy::new(Backoff::try_new(MILLISECOND, SECOND * 3).unwrap());
-    let seen = ends(&mut short(), SuspectedCollision, SECOND, 9);
-    assert!(seen.iter().all(|(_, delay)| *delay <= 3), "{seen:?}");
-    let seen = ends(&mut short(), Takeover, SECOND, 9);
-    assert_eq!(seen[8].1, 64, "that is certain");
+fn i17_the_reconnect_setting_limits_the_delay_of_a_suspicion_and_not_that_of_a_takeover() {
+    let policy = |min, max| ReconnectPolicy::new(Backoff::try_new(min, max).unwrap());
+    let delay =
+        |min, max| policy(min, max).lost(lost(SuspectedCollision, SECOND), SECOND, u32::MAX);
+    assert_eq!(delay(MILLISECOND, SECOND / 5), SECOND / 5);
+    assert_eq!(delay(SECOND * 5, LONGEST_BACKOFF), SECOND * 5);
+    let seen = ends(&mut policy(MILLISECOND, SECOND / 5), Takeover, SECOND, 9);
+    assert_eq!(seen[8].1, 64);
 }
 
 #[test]
-fn i17_a_takeover_whose_word_was_lost_is_one_more_of_the_row() {
+fn i36_suspected_collisions_lengthen_no_later_delay() {
+    let mut policy = slow_reconnect();
+    for _ in 0..50 {
+        policy.lost(lost(SuspectedCollision, SECOND), SECOND, u32::MAX);
+    }
+    let after = |cause| policy.clone().lost(lost(cause, SECOND), SECOND, u32::MAX);
+    assert_eq!((after(Takeover), after(Stated)), (Duration::ZERO, SECOND));
+    assert_eq!(policy.failed(true, u32::MAX), SECOND);
+}
+
+#[test]
+fn i17_a_close_without_a_reason_neither_extends_nor_ends_a_row_of_takeovers() {
     let mut policy = hasty();
-    ends(&mut policy, Takeover, SECOND, 2);
-    let hidden = ends(&mut policy, SuspectedCollision, SECOND, 2);
-    assert_eq!(hidden, [(3, 2), (4, 4)]);
+    ends(&mut policy, Takeover, SECOND, 4);
+    let bare = ends(&mut policy, SuspectedCollision, SECOND, 2);
+    assert_eq!(bare, [(4, 1), (4, 1)]);
     let again = ends(&mut policy, Takeover, SECOND, 1);
     assert_eq!(again, [(5, 8)]);
 }
@@ -442,22 +457,25 @@ fn collide(seed: u32, start: Duration, until: Duration, manner: Manner) -> [Repl
     }
 }
 
-const MANNERS: [(&str, Manner); 3] = [
-    ("says it", |_| Takeover),
-    ("only closes", |_| LineBroke),
-    ("is heard now and then", |chance| {
-        if chance.next().is_multiple_of(3) {
-            Takeover
-        } else {
-            LineBroke
-        }
-    }),
-];
+const SAYS_IT: Manner = |_| Takeover;
+const ONLY_CLOSES: Manner = |_| LineBroke;
+const IS_HEARD_NOW_AND_THEN: Manner = |chance| {
+    if chance.next().is_multiple_of(3) {
+        Takeover
+    } else {
+        LineBroke
+    }
+};
 
 #[test]
 fn i17_two_replicas_that_collide_for_five_minutes_reconnect_seldom_and_both_go_on() {
     const FIVE_MINUTES: Duration = Duration::from_secs(300);
-    for (what, manner) in MANNERS {
+    // The most connects of one replica in five minutes, and in one minute.
+    for (what, manner, in_all, in_a_minute) in [
+        ("says it", SAYS_IT, 12, 8),
+        ("only closes", ONLY_CLOSES, 150, 30),
+        ("is heard now and then", IS_HEARD_NOW_AND_THEN, 150, 30),
+    ] {
         let (mut most, mut least_held) = (0, FIVE_MINUTES);
         for seed in 0..500 {
             let start = SECOND * (seed % 90);
@@ -466,13 +484,16 @@ fn i17_two_replicas_that_collide_for_five_minutes_reconnect_seldom_and_both_go_o
             let mut held = Duration::ZERO;
             for replica in &replicas {
                 let connects = replica.within(&(start..end));
-                assert!(connects <= 12, "{what}, {seed}: {connects}");
+                assert!(connects <= in_all, "{what}, {seed}: {connects}");
                 most = most.max(connects);
                 least_held = least_held.min(replica.held);
                 held += replica.held;
                 for at in &replica.connects {
                     let minute = replica.within(&(*at..*at + SECOND * 60));
-                    assert!(minute <= 8, "{what}, {seed}: {minute} from {at:?}");
+                    assert!(
+                        minute <= in_a_minute,
+                        "{what}, {seed}: {minute} from {at:?}"
+                    );
                 }
                 assert!(
                     replica.longest_delay <= MAX_TAKEOVER_DELAY,
@@ -511,24 +532,27 @@ fn connects(end: CloseCause, backoff: Backoff, random: fn(u32) -> u32) -> Vec<Du
 }
 
 #[test]
-fn however_soon_the_first_comes_there_are_at_most_8_connects_a_minute() {
+fn i17_takeovers_allow_8_connects_a_minute_and_bare_closes_about_one_a_second() {
     let slow_reconnect = Backoff::try_new(SECOND, LONGEST_BACKOFF).unwrap();
     let hasty = Backoff::try_new(MILLISECOND * 20, MILLISECOND * 200).unwrap();
     let cases = [
-        (Takeover, slow_reconnect),
+        (Takeover, slow_reconnect, 8),
         // This holds for every back-off setting.
-        (Takeover, hasty),
-        (LineBroke, slow_reconnect),
+        (Takeover, hasty, 8),
+        (LineBroke, slow_reconnect, 60),
     ];
     // The shortest random delays, the longest ones, and some in between.
     let chances: [fn(u32) -> u32; 3] = [|_| 0, |_| u32::MAX, |n| n.wrapping_mul(2_654_435_761)];
-    for (end, backoff) in cases {
+    for (end, backoff, most) in cases {
         for random in chances {
             let connects = connects(end, backoff, random);
             for (first, at) in connects.iter().enumerate() {
                 let minute = |other: &&Duration| **other < *at + SECOND * 60;
                 let count = connects[first..].iter().take_while(minute).count();
-                assert!(count <= 8, "{end:?}, {backoff:?}: {count} from {at:?} on");
+                assert!(
+                    count <= most,
+                    "{end:?}, {backoff:?}: {count} from {at:?} on"
+                );
             }
         }
     }
@@ -536,16 +560,21 @@ fn however_soon_the_first_comes_there_are_at_most_8_connects_a_minute() {
 
 #[test]
 fn i17_when_one_replica_stops_the_other_is_there_within_its_penalty() {
-    for (what, manner) in MANNERS {
+    for (what, manner, longest) in [
+        ("says it", SAYS_IT, MAX_TAKEOVER_DELAY),
+        ("only closes", ONLY_CLOSES, SECOND * 2 + SOON),
+        (
+            "is heard now and then",
+            IS_HEARD_NOW_AND_THEN,
+            MAX_TAKEOVER_DELAY,
+        ),
+    ] {
         for seed in 0..200 {
             let until = SECOND * (20 + seed);
             let [a, b] = collide(seed, SECOND * 5, until, manner);
             for replica in [a, b] {
                 let waits = replica.due.map(|due| due.saturating_sub(until));
-                assert!(
-                    waits <= Some(MAX_TAKEOVER_DELAY),
-                    "{what}, {seed}: {waits:?}"
-                );
+                assert!(waits <= Some(longest), "{what}, {seed}: {waits:?}");
             }
         }
     }

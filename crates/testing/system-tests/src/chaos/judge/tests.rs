@@ -179,4 +179,6 @@ fn an_outage_has_to_be_reported_and_a_slow_recovery_announced() {
     assert_eq!(failures(outage, |_| {}), [Anomaly::Unreported]);
     assert_eq!(failures(outage, announce(1)), [Anomaly::Slow]);
     assert_eq!(failures(outage, announce(59)), []);
+    let flapping = "at 1s for 20s flap cloud 2000ms";
+    assert_eq!(failures(flapping, announce(59)), [Anomaly::Slow]);
 }

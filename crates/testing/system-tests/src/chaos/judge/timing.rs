@@ -21,8 +21,9 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(35);
 /// The time to report an outage: 7 s to notice a silent source, and the 5 s of I32.
 const REPORT: Duration = Duration::from_secs(12);
 /// These conditions tell of earlier events, and do not report an outage.
-const PAST_EVENTS: [&str; 6] = [
+const PAST_EVENTS: [&str; 7] = [
     "client_id_taken",
+    "connection_unstable",
     "dead_letters",
     "messages_deferred",
     "messages_dropped",
@@ -112,8 +113,11 @@ fn delays(plan: &ChaosPlan, history: &RunHistory) -> impl Iterator<Item = (Durat
         .filter(move |fault| fault.kind == FaultKind::HalfOpen && is_slow_to_notice);
     let latest = history.end_of_faults() + BACKOFF;
     let until = move |(_, until): (Duration, Duration)| until.min(latest);
+    // I17: a line that only flaps lets each attempt connect, so it is no reason for a long back-off.
+    let only_flaps = history.faults.iter().all(|it| it.kind == FaultKind::Flap);
     (history
         .waits("destination_down")
+        .filter(move |_| !only_flaps)
         .map(move |wait| (until(wait), Exception::DelayBackoff)))
     .chain(silent.map(|fault| {
         (
