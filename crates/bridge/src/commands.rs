@@ -49,11 +49,16 @@ use crate::registry::registry;
 const NAME: &str = "mqtt-bridge";
 
 /// The commands of earlier builds, each with its successor.
-const REMOVED: [([&str; 2], &str); 4] = [
-    (["bindings", "list"], "status"),
-    (["jobs", "list"], "jobs show"),
-    (["journal", "inspect"], "journal verify"),
-    (["queue", "status"], "status"),
+const REMOVED: [([&str; 2], &str); 5] = [
+    (["bindings", "list"], "use `mqtt-bridge status`"),
+    (["jobs", "list"], "use `mqtt-bridge jobs show`"),
+    (["journal", "inspect"], "use `mqtt-bridge journal verify`"),
+    (
+        ["queue", "move"],
+        "let the bridge deliver what waits in the old store, and take the dead letters along with \
+         `mqtt-bridge dead-letters export` and `import`; docs/src/upgrade.md has the steps",
+    ),
+    (["queue", "status"], "use `mqtt-bridge status`"),
 ];
 
 /// A durable MQTT bridge that can answer, for every message, where it is and why.
@@ -110,8 +115,7 @@ enum Command {
     /// Check the journal of a data folder, also while a bridge uses the folder
     #[command(subcommand)]
     Journal(journal::JournalCommand),
-    /// Show, try or give up a waiting message; move all of them between the
-    /// journal and PostgreSQL
+    /// Show, try or give up a waiting message; reassign or purge an orphaned queue
     #[command(subcommand)]
     Queue(Box<queue::QueueCommand>),
     /// List, show, redrive, delete, export or import the dead letters of a bridge or a data folder
@@ -157,7 +161,7 @@ enum Command {
 pub(crate) fn main() -> ExitCode {
     let given: Vec<_> = std::env::args_os().skip(1).take(2).collect();
     if let Some((old, new)) = REMOVED.iter().find(|(old, _)| given == old) {
-        let message = format!("`{}` no longer exists: use `{NAME} {new}`\n", old.join(" "));
+        let message = format!("`{}` no longer exists: {new}\n", old.join(" "));
         clap::Error::raw(clap::error::ErrorKind::InvalidSubcommand, message).exit();
     }
     let matches = help::with_groups(Cli::command()).get_matches();

@@ -1,7 +1,6 @@
 //! `mqtt-bridge queue`: shows, tries or gives up a waiting message. It also
-//! moves all of them to another store, and reassigns or purges the queue of a removed binding.
+//! reassigns or purges the queue of a removed binding.
 
-mod migrate;
 mod unbound;
 
 use std::process::ExitCode;
@@ -37,10 +36,6 @@ pub(crate) enum QueueCommand {
     /// Delete the waiting messages and the dead letters of an orphaned queue for good
     #[command(after_help = exit::HELP)]
     Purge(unbound::PurgeArgs),
-    /// Move everything that waits, and the dead letters, from the journal to PostgreSQL or back,
-    /// while no bridge uses the old place
-    #[command(after_help = migrate::EXIT_HELP)]
-    Move(migrate::MoveArgs),
 }
 
 /// The arguments that choose a message.
@@ -91,7 +86,6 @@ pub(super) fn run(command: &QueueCommand) -> anyhow::Result<ExitCode> {
         }),
         QueueCommand::Reassign(args) => unbound::reassign(args),
         QueueCommand::Purge(args) => unbound::purge(args),
-        QueueCommand::Move(args) => migrate::run(args),
     }
 }
 

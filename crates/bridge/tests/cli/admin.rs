@@ -78,6 +78,7 @@ fn errors_say_what_to_do() {
         "jobs list",
         "bindings list --json",
         "journal inspect",
+        "queue move --to postgres",
         "queue status --data-dir .",
         "status --config plant.yaml --token-file empty",
         "inject route topic/# x",

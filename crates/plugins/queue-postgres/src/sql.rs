@@ -136,45 +136,6 @@ impl PostgresDatabase {
         Ok(())
     }
 
-    /// For `mqtt-bridge queue move`, whose copy belongs to a bridge that does not exist, so that no replica
-    /// sees it before it is complete. Gives the queues of `owner`, and the dead letters of the bridge
-    /// `from`, to the bridge `to`, in one transaction. Without `to`, deletes them; the blocks have to
-    /// be dropped before. This can be repeated.
-    ///
-    /// # Errors
-    ///
-    /// - [`StoreError::Unanswered`] if the database does not answer in time.
-    /// - [`StoreError::Full`] if its disk is full.
-    /// - [`StoreError::Io`] if it is unreachable or the statement fails.
-    pub async fn hand_over(
-        &self,
-        owner: &str,
-        from: &str,
-        to: Option<&str>,
-    ) -> Result<(), StoreError> {
-        let (change, set) = match to {
-            Some(_) => ("UPDATE", "SET bridge = $3"),
-            None => ("DELETE FROM", ""),
-        };
-        let statement = format!(
-            "WITH kept AS ({change} bridge_kept {set} \
-                            WHERE bridge = $2 AND (owner = $1 OR owner NOT IN \
-                                   (SELECT name FROM bridge_owner))) \
-             {change} bridge_owner {set} WHERE name = $1"
-        );
-        self.query(async |connection: Arc<Connection>| {
-            let mut parameters: Vec<SqlParameter<'_>> =
-                vec![(&owner, Type::TEXT), (&from, Type::TEXT)];
-            parameters.extend(
-                to.as_ref()
-                    .map(|to| (to as &(dyn ToSql + Sync), Type::TEXT)),
-            );
-            connection.query_typed(&statement, &parameters).await
-        })
-        .await?;
-        Ok(())
-    }
-
     /// Keeps a connection for later requests. Beside the readers, two stores write.
     fn return_to_pool(&self, connection: Connection) {
         let mut idle = self.idle.lock();

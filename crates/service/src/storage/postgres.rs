@@ -236,8 +236,8 @@ fn warn_of_journal(data_dir: PathBuf) {
                 event = "journal_left",
                 messages = left,
                 data_dir = %data_dir.display(),
-                "messages were left in the journal and are not sent: stop the bridge, and move them \
-                 with `mqtt-bridge queue move --to postgres`"
+                "messages were left in the journal and are not sent: run the bridge without `store` \
+                 until they are delivered, and export the dead letters"
             );
         }
     });
