@@ -87,12 +87,9 @@ drain_timeout: 30s
 
 # How a changed configuration file is applied.
 reload:
-  # Whether the bridge applies a changed file by itself. If not, it reads the file only on SIGHUP and
-  # `mqtt-bridge reload`.
+  # Whether the bridge by itself applies a file that was replaced by a rename or a swapped link. A file that was written
+  # in place always needs SIGHUP or `mqtt-bridge reload`, because half a file can be valid.
   watch: true
-  # How long a file that is written in place has to stay the same before the bridge applies it, because half a file can
-  # be valid. A file that is replaced by a rename or a swapped link, SIGHUP and `mqtt-bridge reload` never wait.
-  debounce: 60s
 
 # Ids of bindings and sessions. The edit that adds an id here may remove it, or drop its waiting messages. A client id in
 # this list ends its condition `session_left_behind`. See docs/src/changes.md.

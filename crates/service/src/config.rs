@@ -86,18 +86,14 @@ pub struct Config {
 /// How a changed configuration file is applied.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[schemars(extend("x-removed" = {
-    "removal_grace": "use `debounce`",
+    "debounce": "remove it: apply a file that was written in place with `mqtt-bridge reload` or SIGHUP, or replace the file by a rename",
     "abandon_sessions": "list the client ids in `removed`, at the top level of the file"
 }))]
 pub struct ReloadSettings {
-    /// Whether the bridge applies a changed file by itself; if not, it reads the file only on SIGHUP
-    /// and `mqtt-bridge reload`.
+    /// Whether the bridge by itself applies a file that was replaced by a rename or a swapped link; a
+    /// file that was written in place always needs SIGHUP or `mqtt-bridge reload`.
     #[schemars(extend("default" = true))]
     pub watch: bool,
-    /// How long a file that was written in place has to stay the same before the bridge applies it by
-    /// itself, because half a file can be valid; on Linux, a renamed file or a swapped link never waits.
-    #[schemars(transform = duration("0s", "1h"), extend("default" = "60s"))]
-    pub debounce: Duration,
 }
 
 /// How much is logged.

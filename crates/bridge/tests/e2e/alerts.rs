@@ -625,7 +625,11 @@ async fn by_hand(views: &Views) {
     let renamed = String::from_utf8_lossy(&good).replace("bridge-cloud", "other");
     std::fs::write(&file, renamed).unwrap();
     views
-        .show(&line.bridge, Type::ReloadWaiting, "it is applied at")
+        .show(
+            &line.bridge,
+            Type::ReloadWaiting,
+            "only a reload applies it",
+        )
         .await;
     line.bridge.sighup();
     views.end(&line.bridge, Type::ReloadWaiting).await;

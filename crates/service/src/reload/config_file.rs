@@ -5,7 +5,7 @@
 //! file is applied as a whole or not at all: a file with an error, or with a change that needs a
 //! restart, changes nothing.
 //!
-//! A file that is written in place may be incomplete, so the watcher lets it wait for `reload.debounce`.
+//! A file that is written in place may be incomplete, so the watcher only reports it.
 
 #[cfg(target_os = "linux")]
 mod creation;
@@ -25,7 +25,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
-use crate::config::{Config, ReloadSettings};
+use crate::config::Config;
 use crate::registry::Registry;
 use crate::telemetry::metrics::Samples;
 
@@ -50,6 +50,8 @@ pub(crate) struct FileContent {
     text: Result<SourceFile, ConfigErrors>,
     /// The number of the inode, and when it was created: file systems use a number again.
     inode: Option<(u64, Option<SystemTime>)>,
+    /// The path without links.
+    target: Option<PathBuf>,
 }
 
 impl FileContent {
@@ -60,6 +62,7 @@ impl FileContent {
         Self {
             text: SourceFile::read_regular(path),
             inode,
+            target: path.canonicalize().ok(),
         }
     }
 }
@@ -102,10 +105,10 @@ struct ConfigStatus {
     problems: Vec<String>,
     /// When to try again, if the file was refused for a reason that is not in the file.
     retry_at: Option<Instant>,
-    /// The settings of the configuration that is in use.
-    settings: Option<ReloadSettings>,
-    /// When a file that was written in place is applied.
-    waits_until: Option<Timestamp>,
+    /// `reload.watch` of the configuration that is in use.
+    is_watched: bool,
+    /// The file was written in place, and waits for a reload.
+    is_waiting: bool,
 }
 
 impl ConfigFile {
@@ -116,8 +119,8 @@ impl ConfigFile {
             since: SystemClock::new().wall(),
             problems: Vec::new(),
             retry_at: None,
-            settings: None,
-            waits_until: None,
+            is_watched: false,
+            is_waiting: false,
         };
         Self {
             path,
@@ -163,7 +166,7 @@ impl ConfigFile {
 
     /// The content that was last read is in use, as `config`.
     pub(crate) fn set_in_use(&self, config: &Config) {
-        self.lock().settings = Some(config.reload.clone());
+        self.lock().is_watched = config.reload.watch;
     }
 
     /// A retry was refused too, after a check that `took` so long.
@@ -176,7 +179,7 @@ impl ConfigFile {
     /// Logs and remembers the result of a reload.
     pub(crate) fn record(&self, reloaded: Reloaded) -> Reloaded {
         let mut status = self.lock();
-        status.waits_until = None;
+        status.is_waiting = false;
         status.retry_at = matches!(reloaded, Err(ReloadError::Refused(_))).then(Instant::now);
         match &reloaded {
             Ok(changes) => {
@@ -217,9 +220,9 @@ impl ConfigFile {
         let status = self.lock();
         samples.gauge(
             "bridge_config_last_reload_successful",
-            "1 while the current configuration file is in use; 0 when it has an error, is refused or needs a restart.",
+            "1 while the current configuration file is in use; 0 when it has an error, is refused, or needs a reload or a restart.",
             &[],
-            status.problems.is_empty().into(),
+            (status.problems.is_empty() && !status.is_waiting).into(),
         );
         samples.gauge(
             "bridge_config_last_reload_success_timestamp_seconds",
@@ -241,9 +244,9 @@ impl ConfigFile {
     /// Why the file is not in use.
     pub(crate) fn symptom(&self) -> Option<Symptom> {
         let status = self.lock();
-        if let Some(until) = status.waits_until {
+        if status.is_waiting {
             let summary = "the configuration file was written in place, and may be incomplete";
-            let cause = format!("it is applied at {until} if it stays the same");
+            let cause = "only a reload applies it";
             return Some(Symptom::new(ConditionType::ReloadWaiting, summary).because(cause));
         }
         let summary = "the changed configuration file is not in use";
@@ -294,45 +297,45 @@ impl ConfigFile {
         self.read.lock()
     }
 
-    /// Asks for a reload whenever a watched file has changed. Never ends. The file must be the same
-    /// in two checks in a row, so that a file that is still being written is not read.
+    /// Asks for a reload whenever a watched file was replaced by a rename or a swapped link. Never
+    /// ends. The file must be the same in two checks in a row.
     pub(crate) async fn watch(self) {
         #[cfg(target_os = "linux")]
         let mut creations = creation::CreationWatch::new(&self.path);
-        let (mut before, mut due) = (self.content().clone(), Instant::now());
+        let (mut before, mut is_in_place) = (self.content().clone(), false);
         loop {
             sleep(POLL_INTERVAL).await;
-            let (watched, retries) = {
+            let (is_watched, retries) = {
                 let status = self.lock();
-                (
-                    status.settings.clone().filter(|it| it.watch),
-                    status.retry_at.is_some(),
-                )
+                (status.is_watched, status.retry_at.is_some())
             };
-            if watched.is_none() && !retries {
+            if !is_watched && !retries {
                 continue;
             }
-            let (path, last_read) = (self.path.clone(), self.content().clone());
+            let path = self.path.clone();
             let now = tokio::task::spawn_blocking(move || FileContent::read(&path));
             let Ok(now) = now.await else { return };
-            let is_changed = last_read.is_none_or(|it| it.text != now.text);
+            let is_changed = self.content().as_ref().is_none_or(|it| it.text != now.text);
             let before = before.replace(now.clone());
             let has_new_inode =
                 now.inode.is_some() && before.as_ref().is_none_or(|it| it.inode != now.inode);
-            // Without a watch, every new file may still be incomplete.
-            let may_be_created = true;
+            // Without a watch, only a swapped link shows that a new file is complete.
+            let may_be_created = before
+                .as_ref()
+                .is_none_or(|it| it.target.is_none() || it.target == now.target);
             #[cfg(target_os = "linux")]
             let may_be_created =
                 (creations.as_mut()).map_or(may_be_created, |it| it.poll(has_new_inode));
-            if before.as_ref() != Some(&now) {
-                let is_in_place =
-                    is_changed && now.inode.is_some() && (may_be_created || !has_new_inode);
-                let wait = watched.filter(|_| is_in_place).map(|it| it.debounce);
-                due = Instant::now() + wait.unwrap_or_default();
-                self.lock().waits_until = wait.map(|it| SystemClock::new().wall().after(it));
-            } else if !is_changed {
-                let mut status = self.lock();
-                status.waits_until = None;
+            let is_stable = before.as_ref() == Some(&now);
+            if !is_stable {
+                is_in_place = now.inode.is_some() && (may_be_created || !has_new_inode);
+            }
+            let mut status = self.lock();
+            status.is_waiting = is_watched && is_changed && is_in_place;
+            if !is_stable {
+                continue;
+            }
+            if !is_changed {
                 if status
                     .retry_at
                     .take_if(|at| *at <= Instant::now())
@@ -340,7 +343,7 @@ impl ConfigFile {
                 {
                     self.request(ReloadCause::Retry(now));
                 }
-            } else if watched.is_some() && due <= Instant::now() {
+            } else if is_watched && !is_in_place {
                 self.request(ReloadCause::ChangedFile(now));
             }
         }

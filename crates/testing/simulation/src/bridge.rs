@@ -523,10 +523,7 @@ impl Bridge {
             admin: None,
             monitor: None,
             drain_timeout: DRAIN,
-            reload: bridge_service::ReloadSettings {
-                watch: false,
-                debounce: Duration::ZERO,
-            },
+            reload: bridge_service::ReloadSettings { watch: false },
             threads: 1,
             log_level: LogLevel::Info,
             tests: 0,

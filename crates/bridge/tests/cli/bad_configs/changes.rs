@@ -27,10 +27,7 @@ fn a_removed_setting_names_its_successor() {
             "abandon_sessions",
             format!("{GOOD}reload: {{ abandon_sessions: [old] }}\n"),
         ),
-        (
-            "removal_grace",
-            format!("{GOOD}reload: {{ removal_grace: 1s }}\n"),
-        ),
+        ("debounce", format!("{GOOD}reload: {{ debounce: 60s }}\n")),
         (
             "journal",
             format!("{GOOD}journal: {{ segment_size: 1 MiB }}\n"),

@@ -29,7 +29,6 @@ const CHANGES: &[(&str, &str)] = &[
     ("\n  max_bytes: 1 GiB", "\n  max_bytes: 2 GiB"),
     ("drain_timeout: 30s", "drain_timeout: 20s"),
     ("watch: true", "watch: false"),
-    ("debounce: 60s", "debounce: 2m"),
     ("removed: []", "removed: [old]"),
     ("threads: 1", "threads: 2"),
     ("log_level: info", "log_level: debug"),

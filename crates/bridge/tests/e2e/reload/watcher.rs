@@ -1,11 +1,11 @@
 //! Changes that the bridge notices by itself.
 
 use std::fs;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use bridge_testkit::{MessageCollector, numbered, wait_until};
 
-use super::{Site, route};
+use super::{RUNS, Site, route};
 use crate::setup::{TIMEOUT, publish};
 
 impl Site {
@@ -51,7 +51,7 @@ async fn an_editor_that_stalls_in_the_middle_of_the_file_costs_no_message() {
     publish_until("reload_waiting").await;
     let told = site.readiness().await;
     assert!(
-        told.starts_with("ready\n") && told.contains("it is applied at 2"),
+        told.starts_with("ready\n") && told.contains("only a reload applies it"),
         "{told}"
     );
 
@@ -70,26 +70,32 @@ async fn an_editor_that_stalls_in_the_middle_of_the_file_costs_no_message() {
 }
 
 #[tokio::test]
-async fn a_file_that_is_written_in_place_is_applied_when_it_has_stayed_the_same() {
-    let debounce = Duration::from_secs(6);
+async fn a_file_that_is_written_in_place_is_applied_only_by_a_reload() {
     let (both, _) = two_routes();
-    let site = Site::start(&format!("{both}reload: {{ debounce: 6s }}\n")).await;
-    let path = site.installation.config_path();
+    let (site, watched) = tokio::join!(Site::start(&both), Site::start(&both));
     let changed = site.yaml().replace("two/#", "2/#");
-    fs::write(&path, &changed).unwrap();
+    fs::write(site.installation.config_path(), changed).unwrap();
     site.logged("reload_waiting", 1).await;
-    // Another content begins another wait.
-    let written = Instant::now();
-    fs::write(&path, changed + "# a comment\n").unwrap();
+    // Another bridge shows how long a watcher takes.
+    for round in 1..=2 {
+        watched.write(&format!(
+            "{}{}",
+            watched.yaml(),
+            route(&format!("r{round}"), "x/#", "{ session: cloud }")
+        ));
+        watched.logged("config_reloaded", round).await;
+    }
+    assert_eq!((site.outcomes(true), site.outcomes(false)), (0, 0));
+    assert_eq!(site.bridge.metrics().await.whole(RUNS, &[]), Some(0));
+    site.bridge.sighup();
     site.logged("config_reloaded", 1).await;
-    assert!(written.elapsed() > debounce, "{:?}", written.elapsed());
-    assert_eq!(site.outcomes(true), 1);
+    assert_eq!(site.bridge.metrics().await.whole(RUNS, &[]), Some(1));
 }
 
 #[tokio::test]
 async fn a_renamed_file_and_a_swapped_link_are_applied_at_once() {
     let (both, _) = two_routes();
-    let site = Site::start(&format!("{both}reload: {{ debounce: 1h }}\n")).await;
+    let site = Site::start(&both).await;
     let (base, path) = (site.yaml(), site.installation.config_path());
     site.write(&base.replace("two/#", "1/#"));
     site.logged("config_reloaded", 1).await;

@@ -158,9 +158,9 @@ condition_types! {
     /// The configuration file is not the one in use.
     ReloadRejected "reload_rejected", Warning, "BridgeConfigurationNotApplied",
         "`mqtt-bridge plan` shows what to correct, to declare or to confirm, and whether the change needs a restart";
-    /// A configuration file that was written in place waits for `reload.debounce`.
+    /// A configuration file that was written in place waits for a reload.
     ReloadWaiting "reload_waiting", Warning, "BridgeConfigurationNotApplied",
-        "if the file is complete, wait, or apply it now with `mqtt-bridge reload` or SIGHUP";
+        "if the file is complete, apply it with `mqtt-bridge reload` or SIGHUP";
     /// A certificate of the bridge expires soon, or has expired.
     CertificateExpiring "certificate_expiring", Warning, "BridgeCertificateEnds",
         "replace the certificate and its key; the bridge reads the new files by itself";
