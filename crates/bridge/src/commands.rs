@@ -48,18 +48,12 @@ use crate::registry::registry;
 /// The name of the executable.
 const NAME: &str = "mqtt-bridge";
 
-/// The commands of earlier builds, each with its successor.
-const REMOVED: [([&str; 2], &str); 5] = [
-    (["bindings", "list"], "use `mqtt-bridge status`"),
-    (["jobs", "list"], "use `mqtt-bridge jobs show`"),
-    (["journal", "inspect"], "use `mqtt-bridge journal verify`"),
-    (
-        ["queue", "move"],
-        "let the bridge deliver what waits in the old store, and take the dead letters along with \
+/// The commands of earlier releases, each with its successor.
+const REMOVED: [([&str; 2], &str); 1] = [(
+    ["queue", "move"],
+    "let the bridge deliver what waits in the old store, and take the dead letters along with \
          `mqtt-bridge dead-letters export` and `import`; docs/src/upgrade.md has the steps",
-    ),
-    (["queue", "status"], "use `mqtt-bridge status`"),
-];
+)];
 
 /// A durable MQTT bridge that can answer, for every message, where it is and why.
 #[derive(Debug, Parser)]

@@ -152,7 +152,7 @@ impl PathLevel {
 
 impl InvalidJsonPath {
     /// The error for a JSON pointer (RFC 6901), for `$.a`, or for names without a dot in front.
-    pub(crate) fn of_other_spelling(text: &str) -> Self {
+    fn of_other_spelling(text: &str) -> Self {
         let level = |name: &str| match PathLevel::word(name) {
             Some((_, "")) => format!(".{name}"),
             _ if name.parse::<usize>().is_ok() => format!("[{name}]"),

@@ -18,9 +18,6 @@ use crate::listener::TlsFiles;
 const ADMIN: &str = "admin";
 /// The admin API. Anyone with the role `admin` can read every message and change where messages go.
 #[derive(Debug, Deserialize, JsonSchema)]
-#[schemars(extend("x-removed" = {
-    "read_only_token_file": "write `tokens: { read-only: { role: reader, token_file: FILE } }`"
-}))]
 pub struct AdminSection {
     /// Address and port; the default can be reached only from this machine.
     #[schemars(extend("default" = "127.0.0.1:8080"))]

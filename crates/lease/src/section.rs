@@ -98,10 +98,6 @@ enum LeaseStoreKind {
 
 /// The field from which the times of a lease follow.
 #[derive(Debug, Deserialize, JsonSchema)]
-#[schemars(extend("x-removed" = {
-    "renew_interval": "set only `lease_ttl`: the bridge renews the lease after 4/15 of it",
-    "step_down_grace": "set only `lease_ttl`: the grace is a fifth of it"
-}))]
 pub struct LeaseTimes {
     /// How long the lease lasts without a renewal; after a crash, another replica takes over after
     /// about this time.

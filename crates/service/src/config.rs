@@ -86,8 +86,7 @@ pub struct Config {
 /// How a changed configuration file is applied.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[schemars(extend("x-removed" = {
-    "debounce": "remove it: apply a file that was written in place with `mqtt-bridge reload` or SIGHUP, or replace the file by a rename",
-    "abandon_sessions": "list the client ids in `removed`, at the top level of the file"
+    "debounce": "remove it: apply a file that was written in place with `mqtt-bridge reload` or SIGHUP, or replace the file by a rename"
 }))]
 pub struct ReloadSettings {
     /// Whether the bridge by itself applies a file that was replaced by a rename or a swapped link; a
@@ -114,9 +113,6 @@ pub enum LogLevel {
 
 /// Configuration of the bridge.
 #[derive(Deserialize, JsonSchema)]
-#[schemars(extend("x-removed" = {
-    "journal": "remove it: the size of the files of the journal follows from `limits.disk`"
-}))]
 struct RootSection {
     /// The names of this bridge and of this replica.
     #[schemars(required)]

@@ -138,7 +138,7 @@ mod tests {
                 "$.order",
                 InvalidJsonPath::OtherSpelling(".order".into()).into(),
             ),
-            ("{json[/a]}", InvalidTrailKey::Template),
+            ("{.a}", InvalidTrailKey::Template),
             (&".a".repeat(17), InvalidJsonPath::TooDeep.into()),
         ] {
             assert_eq!(TrailKey::parse(text), Err(error));

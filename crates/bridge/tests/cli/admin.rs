@@ -75,11 +75,7 @@ fn errors_say_what_to_do() {
         "bindings pause nobinding",
         "bindings pause route/",
         "jobs show 1",
-        "jobs list",
-        "bindings list --json",
-        "journal inspect",
         "queue move --to postgres",
-        "queue status --data-dir .",
         "status --config plant.yaml --token-file empty",
         "inject route topic/# x",
     ] {

@@ -42,9 +42,6 @@ pub enum TemplateProblem {
     /// The path of a field of the payload is wrong.
     #[error(transparent)]
     Path(#[from] InvalidJsonPath),
-    /// The former placeholder `{json[/a]}`. This has its path as in jq.
-    #[error("`{{json[…]}}` no longer exists: write `{{{0}}}`")]
-    Pointer(String),
     /// The text between `[` and `]` is not an index or a range.
     #[error("`[{0}]` selects no levels: write [1], [2..], [..2] or [1..3], counted from 0")]
     Range(String),
@@ -176,12 +173,6 @@ fn field(text: &str) -> Result<TemplateField, TemplateProblem> {
         ("time", _) => TemplateField::Time,
         (_, Some(("topic", selector))) => range(selector)?,
         (_, Some(("header", name))) if !name.is_empty() => TemplateField::Header(name.to_owned()),
-        (_, Some(("json", pointer))) => {
-            return Err(match InvalidJsonPath::of_other_spelling(pointer) {
-                InvalidJsonPath::OtherSpelling(path) => TemplateProblem::Pointer(path),
-                error => error.into(),
-            });
-        }
         _ => return Err(TemplateProblem::Unknown(text.to_owned())),
     })
 }

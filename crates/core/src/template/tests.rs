@@ -228,12 +228,6 @@ fn a_template_error_says_where_it_is() {
         ("{topic[2..1]}", 0, 13, EmptyRange("2..1".into())),
         ("{topic[..0]}", 0, 12, EmptyRange("..0".into())),
         ("{header[]}", 0, 10, Unknown("header[]".into())),
-        (
-            "{json[/a/b]}",
-            0,
-            12,
-            TemplateProblem::Pointer(".a.b".into()),
-        ),
         ("{.a-b}", 0, 6, InvalidJsonPath::Syntax.into()),
         ("{topic|upper}", 0, 13, Filter),
         ("{topic|replace(/,.)}", 0, 20, Filter),

@@ -280,9 +280,6 @@ pub fn accept_template<T>(field: &Cursor<'_>, parsed: Result<T, InvalidTemplate>
                 let remedy = format!("{PLACEHOLDERS}; for a literal brace write `{{{{`");
                 part.error("this value contains a `{…}` that is no valid placeholder", &remedy);
             }
-            TemplateProblem::Pointer(_) if !field.shown().contains("json[") => {
-                part.error("`{json[/name]}` no longer exists: write `{.name}`", "");
-            }
             TemplateProblem::Unknown(_) | TemplateProblem::Unclosed | TemplateProblem::Unopened => {
                 part.error(error.problem, PLACEHOLDERS);
             }

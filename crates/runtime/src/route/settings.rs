@@ -25,7 +25,6 @@ const INSTEAD_OF_DIRECT_HOLD: &str = "the successor of `direct_hold` is a small 
 /// Takes messages from one session and publishes them to one or more destinations.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[schemars(extend("x-removed" = {
-    "renamed_from": "give each binding of this route its old `route/binding` as `id`",
     "send_retry_budget": INSTEAD_OF_DIRECT_HOLD
 }))]
 pub struct RouteSection {
@@ -130,10 +129,6 @@ enum SubscribeQos {
 
 /// One destination of a route. Its transport adds further fields.
 #[derive(Debug, Deserialize, JsonSchema)]
-#[schemars(extend("x-removed" = {
-    "renamed_from": "give the binding its old `route/binding` as `id`",
-    "on_removed": "before you remove the binding, let it deliver its queue with `retired: true`"
-}))]
 pub struct BindingSection {
     /// The session to publish to.
     pub session: String,

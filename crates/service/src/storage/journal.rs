@@ -29,9 +29,6 @@ pub(crate) struct JournalProvider;
 
 /// Messages wait in files in `data_dir`. This is the default, and has no settings.
 #[derive(Deserialize, JsonSchema)]
-#[schemars(extend("x-removed" = {
-    "segment_size": "remove it: the size of the files of the journal follows from `limits.disk`"
-}))]
 struct JournalSection {}
 
 #[derive(Debug)]

@@ -13,38 +13,21 @@ fn moved_from(old: &str) -> String {
 
 #[test]
 fn a_removed_setting_names_its_successor() {
-    let cases = [
-        (
-            "renamed_from at a route",
-            after("  telemetry:", "    renamed_from: readings"),
-        ),
-        (
-            "renamed_from at a binding",
-            after(BINDING, "        renamed_from: uplink"),
-        ),
-        ("on_removed", after(BINDING, "        on_removed: drain")),
-        (
-            "abandon_sessions",
-            format!("{GOOD}reload: {{ abandon_sessions: [old] }}\n"),
-        ),
-        ("debounce", format!("{GOOD}reload: {{ debounce: 60s }}\n")),
-        (
-            "journal",
-            format!("{GOOD}journal: {{ segment_size: 1 MiB }}\n"),
-        ),
-        (
-            "read_only_token_file",
-            format!("{GOOD}admin: {{ token: 0123456789abcdefgh, read_only_token_file: a }}\n"),
-        ),
-        (
-            "the old spellings of a field",
-            after(
-                "        topic: \"plants/7/{topic}\"",
-                "        headers: { site: '{json[/meta/site]}' }\n        steps: [on_change: { ignore: [/time] }]\n    trail_key: /order/id",
-            ),
-        ),
-    ];
+    let cases = [("debounce", format!("{GOOD}reload: {{ debounce: 60s }}\n"))];
     insta::assert_snapshot!("removed_settings", refused(cases));
+}
+
+#[test]
+fn a_json_pointer_is_shown_as_a_path_of_jq() {
+    let file = after(
+        "        topic: \"plants/7/{topic}\"",
+        "        steps: [on_change: { ignore: [/time] }]\n    trail_key: /order/id",
+    );
+    let report = refused([("JSON pointers", file)]);
+    for path in [".time", ".order.id"] {
+        let error = format!("a field of the payload is written as in jq: `{path}`");
+        assert!(report.contains(&error), "{report}");
+    }
 }
 
 #[test]

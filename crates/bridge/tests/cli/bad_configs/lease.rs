@@ -81,10 +81,6 @@ fn what_makes_no_lease_is_refused() {
             ),
             ("a name that is none", file("  name: plant 7")),
             ("a lease that is too short", file("  lease_ttl: 100ms")),
-            (
-                "times that follow from the ttl",
-                file("  renew_interval: 5s\n  step_down_grace: 1s")
-            ),
             ("a replica without a name", instance("\"\"")),
             (
                 "a replica with white space around its name",
@@ -106,10 +102,6 @@ fn what_makes_no_shared_queue_is_refused() {
             (
                 "a database without its URL",
                 store("store: { postgres: { lease_ttl: 10s } }"),
-            ),
-            (
-                "a time that follows from the ttl",
-                store(&postgres.replace("url:", "renew_interval: 1s, url:")),
             ),
             (
                 "a lease beside the database",

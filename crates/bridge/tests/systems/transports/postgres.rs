@@ -335,7 +335,7 @@ routes:
     bindings:
       a: { session: db, table: "plant.", columns: { v: "{payload}" }, id_column: id }
       b: { session: db, table: t, columns: { v: "{route}" }, id_column: v, headers: { a: b } }
-      c: { session: open, table: t, columns: { v: "{json[v]}" } }
+      c: { session: open, table: t, columns: { v: "{value}" } }
   in:
     from: { session: db, topics: [t] }
     bindings: { a: { session: m, topic: "t/{topic}" } }
@@ -350,7 +350,7 @@ routes:
         "`columns` does not have this column",
         "the same value for all messages",
         "`headers` has no effect",
-        "`{json[…]}` no longer exists: write `{.v}`",
+        "unknown placeholder `{value}`",
         "PostgreSQL is only a destination",
     ] {
         assert!(report.contains(words), "{words}: {report}");
