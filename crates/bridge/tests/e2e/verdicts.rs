@@ -5,7 +5,7 @@ use bridge_testkit::{
 };
 
 use crate::judged::Judged;
-use crate::setup::{TIMEOUT, of_session, publish, until, until_drained, until_queued};
+use crate::setup::{TIMEOUT, ledger, of_session, publish, until_drained, until_queued};
 
 #[tokio::test]
 #[ignore = "long suite: it waits 4 s for an answer"]
@@ -87,7 +87,10 @@ async fn a_small_queue_leaves_with_the_source_what_it_has_no_room_for() {
     until_drained(&judged.bridge, 1).await;
     judged.publish_to_the_queue(&["queued"]).await;
     judged.publish(&["held"]).await;
-    until(&judged.bridge, "it is held", |ledger| ledger.received == 3).await;
+    wait_for("it is held", TIMEOUT, async || {
+        (ledger(&judged.bridge).await.received == 3).then_some(())
+    })
+    .await;
     judged.bridge.sigterm();
     assert!(judged.bridge.wait().await.success());
     judged.line.accept().await;

@@ -126,7 +126,7 @@ async fn i19_a_message_that_waits_in_the_bridge_is_not_delivered_again() {
     site.subscribed().await;
     site.pause(true).await;
     nats.feed(0..4).await;
-    site.until(|ledger| ledger.queued == 1).await;
+    has_counts(&site, |ledger| ledger.queued == 1).await;
     // Three times `ack_wait` have to pass without an event.
     let end = tokio::time::Instant::now() + Duration::from_secs(3);
     let consumer = wait_for("the time passes", TIMEOUT, async || {
