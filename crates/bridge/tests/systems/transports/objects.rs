@@ -64,7 +64,8 @@ async fn the_recipe_for_a_folder_gives_the_answer_of_its_page() {
 
     recipe.settled("telemetry", "to-disk", 2, 0).await;
     let python = bridge_testkit::systems::clients_folder().join("bin/python");
-    let script = "import duckdb, sys; print(duckdb.sql(sys.argv[1]).fetchall()[0][1:])";
+    let script = "import duckdb, sys; duckdb.sql('SET enable_progress_bar = false'); \
+        print(duckdb.sql(sys.argv[1]).fetchall()[0][1:])";
     let mut query = tokio::process::Command::new(python);
     query.args(["-c", script, &recipes::block(PAGE, "sql")]);
     let output = query.current_dir(folder).output().await.unwrap();

@@ -14,6 +14,8 @@ def read(pattern):
     if not glob.glob(pattern, recursive=True):
         return
     # No columns are declared, as in a first query of a user.
+    # After two seconds, DuckDB would print a progress bar among the rows.
+    duckdb.execute("SET enable_progress_bar = false")
     rows = duckdb.execute("SELECT * FROM read_json(?, filename = true)", [sorted(glob.glob(pattern, recursive=True))])
     names = [column[0] for column in rows.description]
     for row in (dict(zip(names, values)) for values in rows.fetchall()):
