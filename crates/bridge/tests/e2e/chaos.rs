@@ -1,11 +1,13 @@
 //! The scenarios in `crates/testing/system-tests/scenarios`, and one short random plan for each profile.
-//! `cargo xtask chaos` searches with new seeds.
+//! `cargo xtask chaos` searches with new seeds, and `cargo xtask chaos FILE` runs one scenario.
 
-use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{fs, thread};
 
-use bridge_system_tests::chaos::{self, Anomaly, ChaosPlan, FaultKind, Judgement, Profile};
+use bridge_system_tests::chaos::{self, ChaosPlan, Judgement, Profile};
+use clap::ValueEnum as _;
+use parking_lot::Mutex;
 
 use crate::setup::BRIDGE;
 
@@ -13,95 +15,148 @@ const SCENARIOS: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
     "/../testing/system-tests/scenarios"
 );
+const KNOWN_FAILURES: &str = "known-failures";
+/// How many plans of one test run at a time. They mostly wait for their faults to end.
+const JOBS: usize = 6;
+/// The gate adds this to each time limit of the judge. The long suite runs the same files without it.
+const GATE_SLACK: Duration = Duration::from_secs(60);
+/// A run with real servers cannot be repeated exactly, so a known failure may need several runs.
+const KNOWN_FAILURE_ATTEMPTS: usize = 3;
 
-async fn passes(name: &str, plan: &ChaosPlan) -> Judgement {
-    let evidence = Path::new(env!("CARGO_TARGET_TMPDIR"))
+fn scenario(path: &Path) -> ChaosPlan {
+    let plan = fs::read_to_string(path).unwrap().parse();
+    plan.unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+/// The name and the plan of each scenario in this folder below [`SCENARIOS`].
+fn scenarios(folder: &str) -> Vec<(String, ChaosPlan)> {
+    // Git keeps no empty folder.
+    let files = fs::read_dir(Path::new(SCENARIOS).join(folder)).into_iter();
+    let files = files.flatten().map(|entry| entry.unwrap().path());
+    let mut files: Vec<_> = files.filter(|path| path.is_file()).collect();
+    files.sort();
+    let name = |path: &Path| path.file_stem().unwrap().display().to_string();
+    files.iter().map(|it| (name(it), scenario(it))).collect()
+}
+
+fn evidence(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_TARGET_TMPDIR"))
         .join("chaos")
-        .join(name);
-    let judgement = chaos::run(Path::new(BRIDGE), plan, &evidence).await;
-    println!("{judgement}\n{}", judgement.exceptions);
-    assert!(
-        judgement.passed(),
-        "{plan}history and log are in {}",
-        evidence.display()
-    );
+        .join(name)
+}
+
+fn run(name: &str, plan: &ChaosPlan) -> Judgement {
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    let runtime = runtime.enable_all().build().unwrap();
+    let judgement = runtime.block_on(chaos::run(Path::new(BRIDGE), plan, &evidence(name)));
+    println!("{name}: {judgement}\n{}", judgement.exceptions);
     judgement
 }
 
-/// `within` has the seconds for the recovery, and allows no lost message, whatever its excuse.
-macro_rules! scenarios {
-    ($($(#[$condition:meta])* $name:ident $(within $seconds:literal)?,)*) => {
-        $($(#[$condition])* #[tokio::test]
-        async fn $name() {
-            let text = fs::read_to_string(format!("{SCENARIOS}/{}.txt", stringify!($name)));
-            let judgement = passes(stringify!($name), &text.unwrap().parse().unwrap()).await;
-            for limit in Option::<u64>::None.into_iter()$(.chain([$seconds]))? {
-                assert_eq!(judgement.count(Anomaly::Lost), 0);
-                assert!(judgement.recovery.unwrap() <= Duration::from_secs(limit));
-            }
-        })*
+/// Runs `plan`. If the run fails, returns a text that says where its evidence is.
+fn failure(name: &str, plan: &ChaosPlan) -> Option<String> {
+    let judgement = run(name, plan);
+    let evidence = evidence(name).display().to_string();
+    (!judgement.passed()).then(|| format!("{judgement}\nplan, history and log are in {evidence}"))
+}
 
-        #[test]
-        fn each_scenario_is_a_test() {
-            let files = fs::read_dir(SCENARIOS).unwrap().filter(|it| it.as_ref().unwrap().path().is_file());
-            assert_eq!(files.count(), [$(stringify!($name)),*].len());
+/// Fails with all texts that `check` returns for the plans whose transport is built.
+fn check_each(mut plans: Vec<(String, ChaosPlan)>, check: fn(&str, &ChaosPlan) -> Option<String>) {
+    let transports = [
+        (Profile::Amqp, cfg!(feature = "amqp")),
+        (Profile::Kafka, cfg!(feature = "kafka")),
+        (Profile::Nats, cfg!(feature = "nats")),
+        (Profile::S3, cfg!(feature = "objects")),
+    ];
+    plans.retain(|(_, plan)| !transports.contains(&(plan.profile, false)));
+    let (plans, problems) = (Mutex::new(plans.into_iter()), Mutex::new(Vec::new()));
+    let next = || plans.lock().next();
+    thread::scope(|scope| {
+        for _ in 0..JOBS {
+            scope.spawn(|| {
+                while let Some((name, plan)) = next() {
+                    let problem = check(&name, &plan);
+                    problems.lock().extend(problem);
+                }
+            });
         }
-    };
+    });
+    let problems = problems.into_inner();
+    assert!(problems.is_empty(), "{}", problems.join("\n\n"));
 }
 
-scenarios! {
-    i07_kills_of_the_bridge_lose_no_message,
-    i07_kills_of_a_bridge_with_an_outbox_lose_no_message,
-    i08_restarts_of_brokers_and_bridge_under_load_keep_the_order,
-    i11_a_queue_is_sent_after_a_silent_connection,
-    i14_a_full_disk_makes_the_source_wait_and_loses_nothing,
-    i24_the_ledger_balances_through_refusals_cuts_restarts_and_kills,
-    i31_a_halted_destination_costs_no_message_and_delays_no_other,
-    i31_a_slow_destination_costs_no_message_with_mqtt_3_1_1,
-    i31_a_slow_http_server_costs_no_message,
-    i18_replicas_keep_the_order_through_a_halt_and_a_lost_database,
-    a_source_line_that_flaps within 10,
-    a_source_that_is_away_for_a_minute within 10,
-    both_lines_flap_every_2_seconds within 10,
-    both_lines_flap_every_5_seconds within 10,
-    both_lines_flap_every_30_seconds within 10,
-    bundles_on_a_long_line_that_flaps,
-    a_large_message_on_a_narrow_line_that_flaps,
-    #[cfg(feature = "amqp")]
-    i07_an_amqp_server_that_is_slow_refusing_halted_and_killed_loses_nothing,
-    #[cfg(feature = "nats")]
-    i07_a_jetstream_server_that_is_slow_refusing_halted_and_killed_loses_nothing,
-    #[cfg(feature = "objects")]
-    i07_an_s3_server_that_is_slow_refusing_halted_and_killed_loses_nothing,
-}
-
-macro_rules! random_plans {
-    ($($(#[$condition:meta])* $name:ident: $profile:ident)*) => {$(
-        $(#[$condition])*
-        #[tokio::test]
-        async fn $name() {
-            // Not every machine can mount a small volume, and a silent line takes long.
-            let without = [FaultKind::DiskFull, FaultKind::HalfOpen];
-            let profile = Profile::$profile;
-            let plan = ChaosPlan::random(profile, profile as u64, Duration::from_secs(10), &without);
-            passes(stringify!($name), &plan).await;
+macro_rules! scenarios_of_the_gate {
+    ($($name:ident,)*) => {$(
+        #[test]
+        fn $name() {
+            let mut plan = scenario(&Path::new(SCENARIOS).join(concat!(stringify!($name), ".txt")));
+            plan.slack = GATE_SLACK;
+            if let Some(failure) = failure(concat!("gate-", stringify!($name)), &plan) {
+                panic!("{failure}");
+            }
         }
     )*};
 }
 
-random_plans! {
-    random_faults_with_mqtt_5: Plain
-    random_faults_with_mqtt_3_1_1: Mqtt311
-    random_faults_with_qos_2: Qos2
-    random_faults_with_an_outbox: Outbox
-    random_faults_with_fan_out: FanOut
-    random_faults_with_both_directions: TwoWay
-    random_faults_with_steps: Steps
-    random_faults_with_bundles: Bundles
-    random_faults_with_replicas: Replicas
-    random_faults_with_http: Http
-    #[cfg(feature = "kafka")]
-    random_faults_with_kafka: Kafka
-    random_faults_with_redis: Redis
-    random_faults_with_postgresql: Postgres
+scenarios_of_the_gate! {
+    i07_kills_of_the_bridge_lose_no_message,
+    i11_a_queue_is_sent_after_a_silent_connection,
+    i14_a_full_disk_makes_the_source_wait_and_loses_nothing,
+    i24_the_ledger_balances_through_refusals_cuts_restarts_and_kills,
+    i31_a_halted_destination_costs_no_message_and_delays_no_other,
+}
+
+#[test]
+fn each_scenario_can_be_read_and_each_known_failure_is_in_the_book() {
+    for (name, plan) in scenarios("") {
+        let is_expected_to_pass = plan.known_failure.is_none();
+        assert!(is_expected_to_pass, "remove `fails with` from {name}.txt");
+    }
+    let page = include_str!("../../../../docs/src/guarantees.md");
+    let (_, known) = page.split_once("## Known failures").unwrap();
+    for (name, plan) in scenarios(KNOWN_FAILURES) {
+        let has_anomaly = plan.known_failure.is_some();
+        assert!(
+            has_anomaly,
+            "{name}.txt needs a line like `fails with lost`"
+        );
+        assert!(
+            known.contains(&format!("`{name}.txt`")),
+            "name `{name}.txt` under \"Known failures\" in docs/src/guarantees.md"
+        );
+    }
+}
+
+#[test]
+#[ignore = "long suite: it takes minutes, and judges times on the wall clock"]
+fn each_scenario_passes() {
+    check_each(scenarios(""), failure);
+}
+
+#[test]
+#[ignore = "long suite: it takes minutes, and judges times on the wall clock"]
+fn each_known_failure_still_fails() {
+    check_each(scenarios(KNOWN_FAILURES), |name, plan| {
+        let anomaly = plan.known_failure.expect("a line `fails with`");
+        let fails = (0..KNOWN_FAILURE_ATTEMPTS).any(|_| run(name, plan).fails_with(anomaly));
+        (!fails).then(|| {
+            format!(
+                "{name}.txt no longer fails as it says. If the defect is corrected, move the file out \
+                 of {KNOWN_FAILURES}, and remove its line `fails with` and its entry in docs/src/guarantees.md"
+            )
+        })
+    });
+}
+
+#[test]
+#[ignore = "long suite: it takes minutes, and judges times on the wall clock"]
+fn a_short_random_plan_passes_with_each_profile() {
+    let plan = |profile: &Profile| {
+        let plan = ChaosPlan::random(*profile, *profile as u64, Duration::from_secs(10), &[]);
+        (format!("random-{profile}"), plan)
+    };
+    check_each(
+        Profile::value_variants().iter().map(plan).collect(),
+        failure,
+    );
 }

@@ -43,7 +43,7 @@ pub(crate) struct ChaosArgs {
     /// How many runs go on at a time. The default is four for each core
     #[arg(long, short)]
     jobs: Option<NonZeroUsize>,
-    /// Let the known failures of the book fail too
+    /// Changes nothing: the known failures of the book always fail a run
     #[arg(long)]
     strict: bool,
     /// Test this executable instead of building one
@@ -125,12 +125,7 @@ fn run_all(
             });
         }
         for (name, folder, judgement) in results {
-            let known: Vec<_> = judgement
-                .iter()
-                .flat_map(|it| it.exceptions.known_failures())
-                .collect();
-            let has_passed = judgement.as_ref().is_ok_and(Judgement::passed)
-                && (known.is_empty() || !args.strict);
+            let has_passed = judgement.as_ref().is_ok_and(Judgement::passed);
             let (word, count) = if has_passed {
                 ("passed ", &mut passed)
             } else {
@@ -144,10 +139,7 @@ fn run_all(
                 }
                 Err(error) => println!("{word} {name}: {error:#}"),
             }
-            for failure in &known {
-                println!("  a known failure: docs/src/guarantees.md#{failure}");
-            }
-            if has_passed && known.is_empty() {
+            if has_passed {
                 // A folder that stays costs only space.
                 let _ = fs::remove_dir_all(folder);
             } else {

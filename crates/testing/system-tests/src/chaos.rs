@@ -2,9 +2,10 @@
 //!
 //! A [`ChaosPlan`] names a [`Profile`] and its faults. [`run`] starts real servers and the executable,
 //! publishes numbered messages, causes the faults, and records a history. The judge reads only this
-//! history: what publishers had acknowledged, what receivers got, the final retained values, and
-//! what the bridge has told its operator.
+//! history: what publishers had acknowledged, what has passed the line from the source, what receivers
+//! got, the final retained values, and what the bridge has told its operator.
 
+mod anomaly;
 mod history;
 mod judge;
 mod plan;
@@ -13,7 +14,8 @@ mod world;
 
 use std::path::Path;
 
-pub use judge::{Anomaly, Judgement};
+pub use anomaly::Anomaly;
+pub use judge::Judgement;
 pub use plan::{ChaosPlan, FaultKind, ScenarioError};
 pub use profile::Profile;
 

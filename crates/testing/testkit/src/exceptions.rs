@@ -64,7 +64,6 @@ pub enum Exception {
     TrailOnFullDisk,
     ConditionLate,
 
-    KnownSilentDatabase,
     KnownUnrecorded,
 }
 
@@ -77,11 +76,6 @@ impl Exception {
     pub fn first_of<const N: usize>(candidates: [(bool, Self); N]) -> Option<Self> {
         let mut candidates = candidates.into_iter();
         candidates.find_map(|(holds, exception)| holds.then_some(exception))
-    }
-
-    /// Whether this is a defect of the bridge that is still to be corrected.
-    pub fn is_known_failure(self) -> bool {
-        self.to_string().starts_with("known-")
     }
 }
 
@@ -104,12 +98,6 @@ impl ExceptionCounts {
         for (exception, uses) in &other.0 {
             self.add(*exception, *uses);
         }
-    }
-
-    /// The used exceptions that are defects of the bridge.
-    pub fn known_failures(&self) -> impl Iterator<Item = Exception> {
-        let used = self.0.keys().copied();
-        used.filter(|exception| exception.is_known_failure())
     }
 
     /// Adds a line of the text that another process has printed. Returns whether it is such a line.

@@ -107,7 +107,7 @@ pub use port::PortLease;
 pub use postgres::{PgBouncer, Postgres};
 pub use process::{BridgeProcess, BridgeProcessBuilder, MetricSample, ScrapedMetrics};
 pub use prometheus::{Prometheus, promtool};
-pub use proxy::{CutMode, Proxy};
+pub use proxy::{CutMode, ForwardedPacket, Proxy};
 pub use rabbitmq::Rabbitmq;
 pub use rng::SeededRng;
 pub use scripted::{

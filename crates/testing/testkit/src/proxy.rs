@@ -1,10 +1,11 @@
 //! A TCP proxy that can break a connection in the ways in which networks do.
 
-use std::io;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+use std::{fmt, io};
 
+use bytes::BytesMut;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -13,6 +14,7 @@ use tokio::sync::{broadcast, mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout};
 
+use crate::codec::{ProtocolLevel, RawFrame, RawPacket};
 use crate::port::{self, PortLease};
 
 /// The maximum number of pieces of data in the proxy in each direction. With a long delay, the
@@ -35,6 +37,28 @@ pub enum CutMode {
     HalfOpen,
 }
 
+/// An MQTT packet that has passed the proxy.
+#[derive(Debug)]
+pub struct ForwardedPacket {
+    /// The number of its connection. The first one is 0.
+    pub connection: usize,
+    /// Whether the client has sent the packet, and not the server.
+    pub is_from_client: bool,
+    /// The decoded packet.
+    pub packet: RawPacket,
+}
+
+struct PacketObserver {
+    protocol: ProtocolLevel,
+    observe: Box<dyn Fn(ForwardedPacket) + Send + Sync>,
+}
+
+impl fmt::Debug for PacketObserver {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PacketObserver").finish_non_exhaustive()
+    }
+}
+
 /// What the proxy does with bytes.
 #[derive(Debug, Clone, Copy, Default)]
 struct LinkConditions {
@@ -47,14 +71,16 @@ struct LinkConditions {
 /// One direction of the line. All connections share its bandwidth.
 #[derive(Debug)]
 struct ProxyDirection {
+    is_from_client: bool,
     stalled: fn(&LinkConditions) -> bool,
     busy_until: Mutex<Instant>,
     bytes: AtomicUsize,
 }
 
 impl ProxyDirection {
-    fn new(stalled: fn(&LinkConditions) -> bool) -> Self {
+    fn new(is_from_client: bool, stalled: fn(&LinkConditions) -> bool) -> Self {
         Self {
+            is_from_client,
             stalled,
             busy_until: Mutex::new(Instant::now()),
             bytes: AtomicUsize::new(0),
@@ -81,6 +107,7 @@ struct ProxyShared {
     until_cut: Mutex<Option<usize>>,
     accepted: AtomicUsize,
     connections: Mutex<JoinSet<()>>,
+    observer: OnceLock<PacketObserver>,
 }
 
 /// A proxy in front of a port of 127.0.0.1. On drop, all its connections are closed.
@@ -102,12 +129,13 @@ impl Proxy {
             shared: Arc::new(ProxyShared {
                 upstream,
                 line: watch::Sender::default(),
-                to_server: ProxyDirection::new(|line| line.to_server_stalled),
-                to_client: ProxyDirection::new(|line| line.to_client_stalled),
+                to_server: ProxyDirection::new(true, |line| line.to_server_stalled),
+                to_client: ProxyDirection::new(false, |line| line.to_client_stalled),
                 cut: broadcast::Sender::new(16),
                 until_cut: Mutex::default(),
                 accepted: AtomicUsize::new(0),
                 connections: Mutex::default(),
+                observer: OnceLock::new(),
             }),
             acceptor: None,
         };
@@ -133,6 +161,20 @@ impl Proxy {
     /// How many bytes have come from the clients, and how many from the server.
     pub fn bytes(&self) -> [usize; 2] {
         [&self.shared.to_server, &self.shared.to_client].map(|it| it.bytes.load(Ordering::SeqCst))
+    }
+
+    /// Calls `observe` with each MQTT packet that has passed. Call this before the first connection.
+    ///
+    /// # Panics
+    /// If the proxy already has an observer.
+    pub fn observe_packets(
+        &self,
+        protocol: ProtocolLevel,
+        observe: impl Fn(ForwardedPacket) + Send + Sync + 'static,
+    ) {
+        let observe = Box::new(observe);
+        let observer = PacketObserver { protocol, observe };
+        self.shared.observer.set(observer).expect("one observer");
     }
 
     /// Ends all open connections. New ones are accepted as before.
@@ -209,11 +251,11 @@ impl Proxy {
         let shared = Arc::clone(&self.shared);
         self.acceptor = Some(tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
-                shared.accepted.fetch_add(1, Ordering::SeqCst);
+                let number = shared.accepted.fetch_add(1, Ordering::SeqCst);
                 let mut connections = shared.connections.lock();
                 while connections.try_join_next().is_some() {}
                 let cut = shared.cut.subscribe();
-                connections.spawn(carry(client, Arc::clone(&shared), cut));
+                connections.spawn(carry(client, number, Arc::clone(&shared), cut));
             }
         }));
     }
@@ -231,6 +273,7 @@ impl Drop for Proxy {
 /// Forwards one connection until it ends or is cut.
 async fn carry(
     mut client: TcpStream,
+    connection: usize,
     shared: Arc<ProxyShared>,
     mut cut: broadcast::Receiver<CutMode>,
 ) {
@@ -250,8 +293,8 @@ async fn carry(
             how = cut.recv() => how.unwrap_or(CutMode::Reset),
             ended = async {
                 tokio::try_join!(
-                    pump(client_read, server_write, &shared, &shared.to_server),
-                    pump(server_read, client_write, &shared, &shared.to_client),
+                    pump(client_read, server_write, connection, &shared, &shared.to_server),
+                    pump(server_read, client_write, connection, &shared, &shared.to_client),
                 )
             } => match ended {
                 Ok(_) => return,
@@ -285,6 +328,7 @@ async fn drain(stream: &mut TcpStream) {
 async fn pump(
     mut from: ReadHalf<'_>,
     mut to: WriteHalf<'_>,
+    connection: usize,
     shared: &ProxyShared,
     direction: &ProxyDirection,
 ) -> io::Result<()> {
@@ -315,6 +359,7 @@ async fn pump(
         }
     };
     let write = async move {
+        let mut undecoded = BytesMut::new();
         while let Some((due, bytes)) = receiver.recv().await {
             sleep_until(due).await;
             flowing(&mut writing, stalled).await;
@@ -327,6 +372,17 @@ async fn pump(
             to.write_all(&bytes[..last.unwrap_or(bytes.len())]).await?;
             if last.is_some() {
                 return Err(io::ErrorKind::ConnectionReset.into());
+            }
+            if let Some(observer) = shared.observer.get() {
+                undecoded.extend_from_slice(&bytes);
+                while let Some(frame) = RawFrame::take(&mut undecoded).expect("an MQTT frame") {
+                    let packet = RawPacket::decode_as(frame, observer.protocol);
+                    (observer.observe)(ForwardedPacket {
+                        connection,
+                        is_from_client: direction.is_from_client,
+                        packet: packet.expect("an MQTT packet"),
+                    });
+                }
             }
         }
         to.shutdown().await

@@ -37,6 +37,8 @@ pub(crate) struct ServerHistory {
     pub(crate) receipts: Vec<ObservedMessage>,
     /// The numbers that the plain subscriber got, if there is one.
     pub(crate) reference: Option<BTreeSet<usize>>,
+    /// What has passed the line between an MQTT source and the bridge, by the number of the message.
+    pub(crate) transfers: BTreeMap<usize, SourceTransfer>,
     /// The retained payload of each topic at the end.
     pub(crate) retained: BTreeMap<String, String>,
 }
@@ -50,6 +52,15 @@ pub(crate) struct PublishRecord {
     pub(crate) retain: bool,
     /// A message without an acknowledgement may arrive or not.
     pub(crate) acknowledged: bool,
+}
+
+/// A message with QoS 1 or 2 on the line from its source to the bridge.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct SourceTransfer {
+    /// Each time at which the message has passed the line.
+    pub(crate) sent: Vec<Duration>,
+    /// When the first acknowledgement of the bridge has passed the line.
+    pub(crate) acknowledged: Option<Duration>,
 }
 
 /// A message that a receiver got.
@@ -137,6 +148,12 @@ impl fmt::Display for RunHistory {
                     sent.at,
                     format!("{node} publishes {} {number}{remark}", sent.topic),
                 ));
+            }
+            for (number, transfer) in &server.transfers {
+                let sent = |at: &Duration| (*at, format!("{node} sends {number} to the bridge"));
+                lines.extend(transfer.sent.iter().map(sent));
+                let acknowledged = |at| (at, format!("the bridge acknowledges {number} to {node}"));
+                lines.extend(transfer.acknowledged.map(acknowledged));
             }
             for ObservedMessage { at, topic, payload } in &server.receipts {
                 lines.push((

@@ -12,76 +12,42 @@ use std::time::Duration;
 use bridge_testkit::{Exception, ExceptionCounts};
 
 pub(crate) use self::timing::recovery_deadline;
+use crate::chaos::anomaly::Anomaly;
 use crate::chaos::history::RunHistory;
 use crate::chaos::plan::ChaosPlan;
+use crate::chaos::profile::name;
 
 /// How many examples of each anomaly are shown.
 const EXAMPLES: usize = 3;
-
-/// Something that should not happen.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Anomaly {
-    /// The source has acknowledged a message, and a receiver never got it.
-    Lost,
-    /// A receiver got a message that is not for it, or with a wrong topic or payload.
-    Misdelivered,
-    /// A receiver got a message again.
-    Doubled,
-    /// A message arrived after a later one.
-    Reordered,
-    /// A message became a dead letter, and nobody had refused it.
-    DeadLettered,
-    /// At the end, a destination retains another value than its source.
-    WrongRetainedValue,
-    /// A delivered message is not in the trail (I30).
-    NotInTrail,
-    /// Messages were late after the faults, or on a way without any fault.
-    Slow,
-    /// The bridge had no condition during an outage (I32).
-    Unreported,
-    /// The bridge has crashed, hung, or ended with a ledger that does not balance (I24).
-    Malfunction,
-}
 
 /// The result of a run.
 #[derive(Debug, Default)]
 pub struct Judgement {
     /// How many messages the sources have acknowledged.
     pub published: usize,
-    /// How many of them the plain subscriber has missed.
+    /// How many of them the plain subscriber has missed. Like a lost message, each counts once for
+    /// each receiver that should get it.
     pub missed_by_plain_subscriber: usize,
     /// The time from the end of the last fault until all receivers had caught up, if they did.
     pub recovery: Option<Duration>,
     /// The exceptions that have excused an anomaly.
     pub exceptions: ExceptionCounts,
+    /// For each fault, the losses that it explains beyond those of the plain subscriber.
+    explanations: Vec<String>,
     counts: BTreeMap<Anomaly, u64>,
     failures: BTreeMap<Anomaly, Vec<String>>,
 }
 
 pub(crate) fn judge(plan: &ChaosPlan, history: &RunHistory) -> Judgement {
-    let mut judgement = Judgement::default();
-    for server in history.servers.values() {
-        for (number, _) in server
-            .published
-            .iter()
-            .enumerate()
-            .filter(|(_, sent)| sent.acknowledged)
-        {
-            let missed = server
-                .reference
-                .as_ref()
-                .is_some_and(|got| !got.contains(&number));
-            judgement.published += 1;
-            judgement.missed_by_plain_subscriber += usize::from(missed);
-        }
-    }
+    let published = history.servers.values().flat_map(|it| &it.published);
+    let mut judgement = Judgement {
+        published: published.filter(|sent| sent.acknowledged).count(),
+        ..Judgement::default()
+    };
     messages::check(plan, history, &mut judgement);
     timing::check(plan, history, &mut judgement);
     for incident in &history.incidents {
-        let is_known = incident.ends_with("has stopped with exit status: 1")
-            && timing::store_hangs_since(history).is_some();
-        let excuse = is_known.then_some(Exception::KnownSilentDatabase);
-        judgement.record(Anomaly::Malfunction, excuse, incident);
+        judgement.record(Anomaly::Malfunction, None, incident);
     }
     judgement
 }
@@ -90,6 +56,11 @@ impl Judgement {
     /// Whether an exception excuses each anomaly.
     pub fn passed(&self) -> bool {
         self.failures.is_empty()
+    }
+
+    /// Whether `anomaly` has happened without an excuse.
+    pub fn fails_with(&self, anomaly: Anomaly) -> bool {
+        self.failures.contains_key(&anomaly)
     }
 
     /// How often `anomaly` has happened, with or without an excuse.
@@ -110,7 +81,7 @@ impl Judgement {
     }
 }
 
-/// One line with the counts, and then the anomalies that have no excuse.
+/// One line with the counts, the faults that explain losses, and then the anomalies that have no excuse.
 impl fmt::Display for Judgement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
@@ -128,8 +99,12 @@ impl fmt::Display for Judgement {
             Some(time) => write!(f, "recovered in {:.1} s", time.as_secs_f64())?,
             None => write!(f, "not recovered")?,
         }
+        for explanation in &self.explanations {
+            write!(f, "\n  {explanation}")?;
+        }
         for (anomaly, examples) in &self.failures {
-            write!(f, "\n  {anomaly:?}: {} without an excuse", examples.len())?;
+            let anomaly = name(anomaly);
+            write!(f, "\n  {anomaly}: {} without an excuse", examples.len())?;
             for example in examples.iter().take(EXAMPLES) {
                 write!(f, "\n    {example}")?;
             }

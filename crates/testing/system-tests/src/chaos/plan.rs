@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 
+use crate::chaos::anomaly::Anomaly;
 use crate::chaos::profile::{Node, Profile, name};
 
 /// A profile, its traffic and its faults. `docs/src/testing.md` describes the text form.
@@ -22,6 +23,14 @@ pub struct ChaosPlan {
     /// The round trip to the cloud.
     pub(crate) latency: Duration,
     pub(crate) faults: Vec<TimedFault>,
+    /// A limit for the recovery that no exception extends.
+    pub(crate) max_recovery: Option<Duration>,
+    /// Whether an exception can excuse a lost message.
+    pub(crate) may_lose: bool,
+    /// The anomaly of a scenario that shows a known failure. The judge does not excuse it.
+    pub known_failure: Option<Anomaly>,
+    /// The judge adds this to its time limits. A scenario cannot set it.
+    pub slack: Duration,
 }
 
 /// A fault of one node. Times count from the first message.
@@ -147,6 +156,10 @@ impl ChaosPlan {
             rate: 100,
             latency: Duration::ZERO,
             faults: Vec::new(),
+            max_recovery: None,
+            may_lose: true,
+            known_failure: None,
+            slack: Duration::ZERO,
         }
     }
 
@@ -163,6 +176,9 @@ impl ChaosPlan {
             ["source", "prepared"] => self.stock_source = false,
             ["rate", rate] => self.rate = quantity(rate, "/s")?,
             ["latency", time] => self.latency = Duration::from_millis(quantity(time, "ms")?.into()),
+            ["expect", "recovery", "within", time] => self.max_recovery = Some(seconds(time)?),
+            ["expect", "no", "loss"] => self.may_lose = false,
+            ["fails", "with", anomaly] => self.known_failure = Some(choice(anomaly)?),
             ["at", start, "for", length, kind, node, ref rest @ ..] => {
                 let (start, length) = (seconds(start)?, seconds(length)?);
                 let mut fault = TimedFault {
@@ -187,9 +203,12 @@ impl ChaosPlan {
                 self.faults.push(fault);
             }
             _ => {
-                return Err("expected `profile plain`, `source stock`, `source prepared`, \
-                    `rate 100/s`, `latency 20ms`, and then faults such as `at 2s for 5s kill bridge`"
-                    .to_owned());
+                return Err(
+                    "expected `profile plain`, `source stock`, `source prepared`, \
+                    `rate 100/s`, `latency 20ms`, `expect recovery within 10s`, `expect no loss`, \
+                    `fails with lost`, and then faults such as `at 2s for 5s kill bridge`"
+                        .to_owned(),
+                );
             }
         }
         Ok(())
@@ -226,6 +245,15 @@ impl fmt::Display for ChaosPlan {
         )?;
         if !self.latency.is_zero() {
             writeln!(f, "latency {}ms", self.latency.as_millis())?;
+        }
+        if let Some(limit) = self.max_recovery {
+            writeln!(f, "expect recovery within {}s", limit.as_secs_f64())?;
+        }
+        if !self.may_lose {
+            writeln!(f, "expect no loss")?;
+        }
+        if let Some(anomaly) = self.known_failure {
+            writeln!(f, "fails with {}", name(&anomaly))?;
         }
         self.faults
             .iter()
@@ -281,6 +309,28 @@ mod tests {
             assert!(!plan.faults.is_empty(), "seed {seed}");
             assert_eq!(plan.to_string().parse::<ChaosPlan>().unwrap(), plan);
         }
+    }
+
+    #[test]
+    fn random_plans_have_each_kind_of_fault() {
+        let plans = (0..200).zip(Profile::value_variants().iter().cycle());
+        let plan =
+            |(seed, it): (_, &Profile)| ChaosPlan::random(*it, seed, Duration::from_secs(60), &[]);
+        let kinds: Vec<_> = plans
+            .map(plan)
+            .flat_map(|it| it.faults)
+            .map(|it| it.kind)
+            .collect();
+        for kind in FaultKind::value_variants() {
+            assert!(kinds.contains(kind), "no plan has {kind:?}");
+        }
+    }
+
+    #[test]
+    fn a_saved_scenario_keeps_its_expectations() {
+        let text = "profile plain\nsource stock\nrate 100/s\n\
+            expect recovery within 10s\nexpect no loss\nfails with not-in-trail\n";
+        assert_eq!(text.parse::<ChaosPlan>().unwrap().to_string(), text);
     }
 
     #[test]

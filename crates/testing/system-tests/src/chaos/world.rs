@@ -17,8 +17,9 @@ use tokio::time::sleep;
 use self::bridge::BridgeNode;
 use self::clients::HistoryWriter;
 use self::server::ServerNode;
+use crate::chaos::anomaly::Anomaly;
 use crate::chaos::history::{RunHistory, number_in};
-use crate::chaos::judge::recovery_deadline;
+use crate::chaos::judge::{judge, recovery_deadline};
 use crate::chaos::plan::{ChaosPlan, FaultKind, TimedFault};
 use crate::chaos::profile::{MessageFlow, Node, Profile, name};
 
@@ -61,8 +62,9 @@ impl<'a> ChaosWorld<'a> {
     async fn start(program: &Path, plan: &'a ChaosPlan) -> Self {
         let (nodes, http_source) = (plan.profile.nodes(), PortLease::take());
         let (mut servers, mut bridges) = (BTreeMap::new(), BTreeMap::new());
+        let (history, mut watchers) = (HistoryWriter::default(), JoinSet::new());
         for node in nodes.iter().filter(|node| !node.is_bridge()) {
-            servers.insert(*node, ServerNode::start(*node, plan).await);
+            servers.insert(*node, ServerNode::start(*node, plan, &history).await);
         }
         for node in nodes.iter().filter(|node| node.is_bridge()) {
             let port = |node| {
@@ -81,7 +83,7 @@ impl<'a> ChaosWorld<'a> {
             .await;
             bridges.insert(*node, bridge);
         }
-        let (history, mut watchers) = (HistoryWriter::new(), JoinSet::new());
+        history.start_clock();
         for (node, bridge) in &bridges {
             watchers.spawn(bridge.api().watch(*node, history.clone()));
         }
@@ -175,6 +177,8 @@ impl<'a> ChaosWorld<'a> {
         let (now, history) = (self.history.now(), self.history.lock());
         for (source, server) in &self.servers {
             let delay = |fault: &TimedFault| match fault.node {
+                // New connections work, so the replicas have no reason to stay away.
+                Node::Database if fault.kind == FaultKind::HalfOpen => None,
                 Node::Database => Some(TAKEOVER_DELAY),
                 _ if !fault.kind.is_outage() && fault.kind != FaultKind::DiskFull => None,
                 Node::Bridge | Node::Peer if replicas => Some(TAKEOVER_DELAY),
@@ -266,12 +270,26 @@ impl<'a> ChaosWorld<'a> {
         for server in self.servers.values() {
             server.read(&self.history).await;
         }
+        while self.awaits_retained_values() {
+            sleep(FRESH).await;
+            for server in self.servers.values() {
+                server.read(&self.history).await;
+            }
+        }
         for bridge in self.bridges.values() {
             match bridge.api().trail().await {
                 Ok(trail) => self.history.lock().trail.extend(trail),
                 Err(error) => bridge.report(&self.history, &format!("shows no trail: {error}")),
             }
         }
+    }
+
+    /// Whether a retained value is wrong, and the time for the recovery is not over. No condition
+    /// says that the bridge has yet to restore values.
+    fn awaits_retained_values(&self) -> bool {
+        let (now, history) = (self.history.now(), self.history.lock());
+        now < recovery_deadline(self.plan, &history)
+            && judge(self.plan, &history).fails_with(Anomaly::WrongRetainedValue)
     }
 
     /// Sends on what was refused. If the bridges are idle, returns how much the subscribers have got.

@@ -1,14 +1,18 @@
 //! Judges what became of each message at each receiver.
 
+mod duplicates;
+mod losses;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bridge_testkit::Exception;
 
-use super::timing::store_hangs_since;
+use super::timing::PAST_EVENTS;
 use super::{Anomaly, Judgement};
 use crate::chaos::history::{
-    DENIED_TOPIC, ExportedLetter, ObservedMessage, PublishRecord, RunHistory, digest, number_in,
+    DENIED_TOPIC, ExportedLetter, ObservedMessage, PublishRecord, RunHistory, SourceTransfer,
+    digest, number_in,
 };
 use crate::chaos::plan::{ChaosPlan, FaultKind, TimedFault};
 use crate::chaos::profile::{MessageFlow, Node, Profile, name};
@@ -21,6 +25,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(25);
 const HEALTHY_LATENCY: Duration = Duration::from_secs(5);
 /// The default of `receive_maximum`.
 const SOURCE_WINDOW: u64 = 256;
+/// The time to restore the retained values of a destination, while no fault disturbs it.
+const RESTORE: Duration = Duration::from_secs(15);
 /// Only the fault `large` makes a payload above this many bytes.
 const LARGE: usize = 1_000;
 
@@ -134,137 +140,6 @@ impl<'a> FlowJudge<'a> {
         number.is_some()
     }
 
-    fn check_losses(&self, judgement: &mut Judgement) {
-        let acknowledged = || {
-            self.published
-                .iter()
-                .enumerate()
-                .filter(|(_, sent)| sent.acknowledged)
-        };
-        let reference = self.history.servers[&self.flow.from].reference.as_ref();
-        let missed =
-            acknowledged().filter(|(number, _)| reference.is_some_and(|got| !got.contains(number)));
-        let missed: BTreeSet<_> = missed.map(|(_, sent)| sent.at).collect();
-        let can_overflow = self.plan.stock_source && self.flow.from == Node::Plant;
-        // At a high rate, the whole queue of the source would fit into the usual margin.
-        let margin = MARGIN.min(Duration::from_secs(SOURCE_WINDOW) / self.plan.rate);
-        let margin = if self.has(FaultKind::Kill, self.flow.from) {
-            MARGIN
-        } else {
-            margin
-        };
-        let store_hangs = store_hangs_since(self.history).filter(|_| can_overflow);
-        for (number, sent) in acknowledged() {
-            if self.first.contains_key(&number) || self.expected(number).is_none() {
-                continue;
-            }
-            let was_killed = self.has(FaultKind::Kill, self.flow.from);
-            let is_unavoidable = missed
-                .range(sent.at.saturating_sub(margin)..sent.at + margin)
-                .next()
-                .is_some();
-            // The plain subscriber may just have got what the killed source had not yet sent to the bridge.
-            let was_on_its_way = self.faults.iter().any(|fault| {
-                (fault.kind, fault.node) == (FaultKind::Kill, self.flow.from)
-                    && (fault.start.saturating_sub(MARGIN / 4)..fault.start + MARGIN / 4)
-                        .contains(&sent.at)
-            });
-            let excuse = match () {
-                () if !(can_overflow || was_killed) || reference.is_none() => None,
-                () if is_unavoidable && was_killed || was_on_its_way => {
-                    Some(Exception::SourceLostData)
-                }
-                () if is_unavoidable => Some(Exception::SourceQueueOverflow),
-                () if store_hangs.is_some_and(|since| since <= sent.at) => {
-                    Some(Exception::KnownSilentDatabase)
-                }
-                () => None,
-            };
-            judgement.record(Anomaly::Lost, excuse, self.describe(number));
-        }
-    }
-
-    /// A fault explains copies only of the messages that were on their way during it, and a lost
-    /// connection only one window of them.
-    fn check_duplicates(&self, judgement: &mut Judgement) {
-        let mut budgets: Vec<_> = self
-            .faults
-            .iter()
-            .map(|fault| self.repeats(fault))
-            .collect();
-        let mut previous = BTreeMap::new();
-        let mut explained = BTreeMap::<(usize, usize), u64>::new();
-        for (number, receipt) in &self.arrivals {
-            let sent = &self.published[*number];
-            let Some(before) = previous.insert(number, receipt.at) else {
-                continue;
-            };
-            let mut excuse = self
-                .may_replay(sent, receipt)
-                .then_some(Exception::DuplicateRetainedReplay);
-            for (index, fault) in self.faults.iter().enumerate() {
-                let (exception, left) = &mut budgets[index];
-                let copies = explained.entry((*number, index)).or_default();
-                let was_on_its_way = sent.at <= fault.end + lingers(fault)
-                    && before.is_none_or(|at| self.unrecorded_since(fault) <= at + MARGIN)
-                    && receipt.at.is_none_or(|at| fault.start <= at);
-                if excuse.is_none()
-                    && was_on_its_way
-                    && *left > 0
-                    && *copies < 2 * interruptions(fault)
-                {
-                    (excuse, *left, *copies) = (Some(*exception), *left - 1, *copies + 1);
-                }
-            }
-            let example = format_args!(
-                "{}, and again at {:.1?}",
-                self.describe(*number),
-                receipt.at
-            );
-            judgement.record(Anomaly::Doubled, excuse, example);
-        }
-    }
-
-    /// Why `fault` can make duplicates, and how many.
-    fn repeats(&self, fault: &TimedFault) -> (Exception, u64) {
-        let window = self
-            .plan
-            .profile
-            .window(self.flow.to)
-            .max(self.plan.profile.window(Node::Cloud));
-        let moves_lease = self.plan.profile == Profile::Replicas
-            && (fault.node.is_bridge() || fault.node == Node::Database);
-        match fault.kind {
-            FaultKind::Stop if fault.node.is_bridge() => (Exception::DuplicateAfterStop, u64::MAX),
-            FaultKind::Reload => (Exception::DuplicateAfterStop, window + SOURCE_WINDOW),
-            kind if moves_lease || kind == FaultKind::Kill && fault.node.is_bridge() => {
-                (Exception::DuplicateAfterKill, u64::MAX)
-            }
-            _ if fault.node == self.flow.from => (
-                Exception::DuplicateFromSource,
-                window.max(SOURCE_WINDOW) * interruptions(fault),
-            ),
-            _ => (
-                Exception::DuplicateAfterLostConnection,
-                window * interruptions(fault),
-            ),
-        }
-    }
-
-    /// Since when deliveries may be unknown to the bridge, its store or the source when `fault`
-    /// begins: an earlier fault may have held up the answers, the writes or the acknowledgements.
-    fn unrecorded_since(&self, fault: &TimedFault) -> Duration {
-        let holds_up = |other: &&TimedFault| {
-            let is_open = fault.start <= other.end + lingers(other) + MARGIN;
-            is_open && !matches!(other.kind, FaultKind::Deny | FaultKind::Large)
-        };
-        self.faults
-            .iter()
-            .filter(holds_up)
-            .map(|other| other.start)
-            .fold(fault.start, Duration::min)
-    }
-
     fn check_order(&self, judgement: &mut Judgement) {
         let (mut highest, mut highest_by_topic, mut seen) = (0, BTreeMap::new(), BTreeSet::new());
         let redriven: BTreeSet<_> = self
@@ -294,7 +169,7 @@ impl<'a> FlowJudge<'a> {
             let excuse = match () {
                 () if !is_late && !is_late_in_topic => continue,
                 () if redriven.contains(number) => Some(Exception::OrderRedriven),
-                () if self.is_denied(*number) => Some(Exception::OrderDeferred),
+                () if self.is_denied(*number, receipt.at) => Some(Exception::OrderDeferred),
                 () if may_be_replay => Some(Exception::OrderRetainedReplay),
                 () if !self.plan.profile.is_mqtt(self.flow.to) => {
                     (!is_late_in_topic).then_some(Exception::OrderByKey)
@@ -343,21 +218,27 @@ impl<'a> FlowJudge<'a> {
         }
     }
 
-    /// Whether the destination was killed with this value, and the bridge or its new connection ended afterwards.
+    /// Whether the destination was killed with this value, and the bridge or its new connection
+    /// ended before the bridge had had the time to restore it.
     fn was_restore_interrupted(&self, number: usize) -> bool {
         let arrived = self.first[&number].at.unwrap_or_default();
-        let kills = self
-            .faults
+        let mut faults = self.faults.clone();
+        faults.sort_by_key(|fault| fault.start);
+        let kills = faults
             .iter()
             .filter(|fault| (fault.kind, fault.node) == (FaultKind::Kill, self.flow.to));
         kills.filter(|kill| arrived <= kill.end).any(|kill| {
-            let later = self
-                .faults
-                .iter()
-                .filter(|fault| kill.end < fault.end && interruptions(fault) > 0);
-            later.into_iter().any(|fault| {
-                fault.node.is_bridge()
-                    || fault.node == self.flow.to && fault.kind != FaultKind::Kill
+            let mut arrivals = self.arrivals.iter().filter_map(|(_, receipt)| receipt.at);
+            let mut busy_until = arrivals.find(|at| kill.end < *at).unwrap_or(kill.end);
+            let later = faults.iter().filter(|fault| kill.end < fault.end);
+            let mut during_restore = later.take_while(|fault| {
+                let is_during = fault.start <= busy_until + RESTORE + self.plan.slack;
+                busy_until = busy_until.max(fault.end + lingers(fault));
+                is_during
+            });
+            during_restore.any(|fault| {
+                let is_line = fault.node == self.flow.to && fault.kind != FaultKind::Kill;
+                interruptions(fault) > 0 && (fault.node.is_bridge() || is_line)
             })
         })
     }
@@ -367,8 +248,8 @@ impl<'a> FlowJudge<'a> {
         let (route, binding) = self.flow.binding;
         for (number, receipt) in &self.first {
             let sent = &self.published[*number];
-            if self.faults.is_empty() && receipt.at.is_some_and(|at| at > sent.at + HEALTHY_LATENCY)
-            {
+            let due = sent.at + HEALTHY_LATENCY + self.plan.slack;
+            if self.faults.is_empty() && receipt.at.is_some_and(|at| at > due) {
                 judgement.record(Anomaly::Slow, None, self.describe(*number));
             }
             let is_recorded = |payload: &str| {
@@ -381,10 +262,10 @@ impl<'a> FlowJudge<'a> {
             }
             let excuse = self.faults.iter().find_map(|fault| match fault.kind {
                 FaultKind::Kill | FaultKind::Stop if fault.node.is_bridge() => {
-                    let since = self.unrecorded_since(fault);
-                    let is_recent = receipt
-                        .at
-                        .is_none_or(|at| since <= at + MARGIN + Duration::from_secs(1));
+                    let since = self.unwritten_since(fault);
+                    let margin = MARGIN + Duration::from_secs(1) + self.plan.slack;
+                    let arrived = self.arrived_by(*number, receipt);
+                    let is_recent = arrived.is_none_or(|at| since <= at + margin);
                     let is_abrupt = fault.kind == FaultKind::Kill || since < fault.start;
                     (sent.at <= fault.end && is_recent && is_abrupt)
                         .then_some(Exception::TrailAfterKill)
@@ -401,16 +282,66 @@ impl<'a> FlowJudge<'a> {
     fn was_refused(&self, letter: &ExportedLetter) -> bool {
         (&*letter.route, &*letter.binding) == self.flow.binding
             && letter.reason == "not_authorized"
-            && letter.number.is_some_and(|number| self.is_denied(number))
+            && letter
+                .number
+                .is_some_and(|number| self.is_denied(number, None))
     }
 
-    /// Whether the ACL of the destination may have denied this message, or an older one of its topic.
-    fn is_denied(&self, number: usize) -> bool {
-        self.has(FaultKind::Deny, self.flow.to)
-            && self
-                .published
-                .get(number)
-                .is_some_and(|sent| sent.topic == DENIED_TOPIC)
+    /// Whether the ACL of the destination may have denied this message, or an older one of its
+    /// topic, before it `arrived`.
+    fn is_denied(&self, number: usize, arrived: Option<Duration>) -> bool {
+        let denies = |fault: &TimedFault| {
+            (fault.kind, fault.node) == (FaultKind::Deny, self.flow.to)
+                && arrived.is_none_or(|at| fault.start <= at)
+        };
+        let sent = self.published.get(number);
+        sent.is_some_and(|sent| sent.topic == DENIED_TOPIC) && self.faults.iter().any(denies)
+    }
+
+    /// Since when the bridge may have been unable to write to its store when `fault` begins.
+    fn unwritten_since(&self, fault: &TimedFault) -> Duration {
+        self.held_up_since(fault, |other| {
+            other.node == Node::Database
+                || other.node.is_bridge()
+                    && matches!(other.kind, FaultKind::DiskFull | FaultKind::Halt)
+        })
+    }
+
+    /// The start of `fault`, or of the earliest fault that `holds_up` the bridge until then.
+    fn held_up_since(
+        &self,
+        fault: &TimedFault,
+        holds_up: impl Fn(&TimedFault) -> bool,
+    ) -> Duration {
+        let is_open = |other: &TimedFault| {
+            fault.start <= other.end + lingers(other) + MARGIN + self.plan.slack
+        };
+        let earlier = self.faults.iter().filter(|it| is_open(it) && holds_up(it));
+        earlier.map(|it| it.start).fold(fault.start, Duration::min)
+    }
+
+    /// The latest time at which `receipt` can have arrived, if the judge knows one. A server that
+    /// is read afterwards had the message when the bridge next had no fault and no condition.
+    fn arrived_by(&self, number: usize, receipt: &ObservedMessage) -> Option<Duration> {
+        receipt.at.or_else(|| {
+            let taken = *self.transfer(number)?.sent.last()?;
+            let is_disturbed = |at: Duration| {
+                let mut faults = self.faults.iter();
+                faults.any(|it| it.start <= at && at <= it.end + lingers(it) + HEALTHY_LATENCY)
+            };
+            let calm = self.history.statuses.iter().find(|status| {
+                let mut conditions = status.conditions.iter();
+                taken + HEALTHY_LATENCY <= status.at
+                    && conditions.all(|(kind, _)| PAST_EVENTS.contains(&kind.as_str()))
+                    && !is_disturbed(status.at)
+            });
+            calm.map(|status| status.at)
+        })
+    }
+
+    /// What has passed the line from an MQTT source for this message.
+    fn transfer(&self, number: usize) -> Option<&SourceTransfer> {
+        self.history.servers[&self.flow.from].transfers.get(&number)
     }
 
     /// Whether the bridge may have asked for the retained values before `receipt`: a broker had lost
@@ -431,10 +362,13 @@ impl<'a> FlowJudge<'a> {
         faults.filter(move |fault| is_destination(fault.node) && interruptions(fault) > 0)
     }
 
+    fn faults_of(&self, kind: FaultKind, node: Node) -> impl Iterator<Item = &TimedFault> {
+        let faults = self.faults.iter();
+        faults.filter(move |fault| (fault.kind, fault.node) == (kind, node))
+    }
+
     fn has(&self, kind: FaultKind, node: Node) -> bool {
-        self.faults
-            .iter()
-            .any(|fault| (fault.kind, fault.node) == (kind, node))
+        self.faults_of(kind, node).next().is_some()
     }
 
     fn expected(&self, number: usize) -> Option<String> {

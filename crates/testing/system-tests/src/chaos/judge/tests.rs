@@ -1,28 +1,33 @@
 //! The judge on histories that are written by hand.
 
+use std::ops::Range;
+
 use super::*;
 use crate::chaos::history::{
-    ExportedLetter, ObservedMessage, PublishRecord, StatusSample, digest, payload,
+    DENIED_TOPIC, ExportedLetter, ObservedMessage, PublishRecord, SourceTransfer, StatusSample,
+    digest, payload,
 };
 use crate::chaos::profile::Node;
 
-const MESSAGES: usize = 60;
+const SECONDS: usize = 60;
 
 fn second(number: usize) -> Duration {
     Duration::from_secs(number as u64)
 }
 
-/// Judges a minute with one message a second, each delivered at once, after `change`.
+/// Judges a minute in which each message is delivered at once, after `change`. One message is
+/// published each second, unless the scenario has another rate.
 fn judged(scenario: &str, change: impl FnOnce(&mut RunHistory)) -> Judgement {
-    let plan: ChaosPlan = scenario.parse().unwrap();
+    let plan: ChaosPlan = format!("rate 1/s\n{scenario}").parse().unwrap();
+    let messages = SECONDS * plan.rate as usize;
     let mut history = RunHistory {
         faults: plan.faults.clone(),
         ..RunHistory::default()
     };
     history.recovered = Some(history.end_of_faults());
-    history.server(Node::Plant).reference = Some((0..MESSAGES).collect());
-    for number in 0..MESSAGES {
-        let (at, payload) = (second(number), payload(number, 0));
+    history.server(Node::Plant).reference = Some((0..messages).collect());
+    for number in 0..messages {
+        let (at, payload) = (second(number) / plan.rate, payload(number, 0));
         history
             .trail
             .insert(("up/cloud".to_owned(), digest(&payload)));
@@ -53,6 +58,44 @@ fn receipts(history: &mut RunHistory) -> &mut Vec<ObservedMessage> {
     &mut history.server(Node::Cloud).receipts
 }
 
+/// The bridge never delivers the messages `lost`, and the plain subscriber never gets `missed`.
+fn lose(lost: Range<usize>, missed: Range<usize>) -> impl Fn(&mut RunHistory) {
+    move |history| {
+        receipts(history).drain(lost.clone());
+        let reference = history.server(Node::Plant).reference.as_mut().unwrap();
+        reference.retain(|number| !missed.contains(number));
+    }
+}
+
+/// These messages arrive again at the end. Each has passed the line from the source like `transfer`.
+fn repeat_all(numbers: Range<usize>, transfer: SourceTransfer) -> impl Fn(&mut RunHistory) {
+    move |history| {
+        for number in numbers.clone() {
+            let mut copy = receipts(history)[number].clone();
+            copy.at = Some(second(SECONDS));
+            receipts(history).push(copy);
+            let transfers = &mut history.server(Node::Plant).transfers;
+            transfers.insert(number, transfer.clone());
+        }
+    }
+}
+
+fn transfer(sent: &[usize], acknowledged: usize) -> SourceTransfer {
+    SourceTransfer {
+        sent: sent.iter().copied().map(second).collect(),
+        acknowledged: Some(second(acknowledged)),
+    }
+}
+
+fn status(at: usize, conditions: &[&str]) -> StatusSample {
+    let condition = |kind: &&str| ((*kind).to_owned(), Duration::ZERO);
+    StatusSample {
+        at: second(at),
+        bridge: Node::Bridge,
+        conditions: conditions.iter().map(condition).collect(),
+    }
+}
+
 #[test]
 fn a_perfect_history_needs_no_exception() {
     let judgement = judged("", |_| {});
@@ -62,25 +105,163 @@ fn a_perfect_history_needs_no_exception() {
 
 #[test]
 fn a_loss_is_excused_only_if_the_plain_subscriber_of_a_stock_source_had_one_at_that_time() {
-    let lose = |missed| {
+    let exceptions = judged("", lose(30..31, 30..31)).exceptions;
+    assert_eq!(exceptions.uses(Exception::SourceQueueOverflow), 1);
+    assert_eq!(failures("", lose(30..31, 40..41)), [Anomaly::Lost]);
+    for scenario in ["source prepared", "expect no loss"] {
+        assert_eq!(failures(scenario, lose(30..31, 30..31)), [Anomaly::Lost]);
+    }
+}
+
+#[test]
+fn the_bridge_may_lose_other_messages_than_the_plain_subscriber_but_not_more() {
+    let rate = "rate 100/s";
+    assert_eq!(failures(rate, lose(3_000..3_100, 3_050..3_150)), []);
+    assert_eq!(
+        failures(rate, lose(3_000..3_101, 3_050..3_150)),
+        [Anomaly::Lost]
+    );
+}
+
+#[test]
+fn the_report_names_the_fault_that_explains_more_losses_than_the_plain_subscriber_had() {
+    let silence = "source prepared\nat 30s for 0s half-open plant";
+    let scenario = format!("{silence}\nat 36s for 1s kill plant");
+    let judgement = judged(&scenario, lose(30..38, 36..38));
+    assert!(judgement.passed(), "{judgement}");
+    let explanation = "up/cloud: `at 30.0s for 0.0s half-open plant` explains 6 losses";
+    assert!(judgement.to_string().contains(explanation), "{judgement}");
+
+    assert_eq!(failures(&scenario, lose(29..38, 36..38)), [Anomaly::Lost]);
+    let late_kill = format!("{silence}\nat 50s for 1s kill plant");
+    assert_eq!(failures(&late_kill, lose(30..31, 50..52)), [Anomaly::Lost]);
+}
+
+#[test]
+fn nothing_excuses_the_loss_of_a_message_that_the_bridge_has_acknowledged() {
+    let found = failures("at 30s for 1s kill plant", |history| {
+        lose(30..31, 30..31)(history);
+        let transfers = &mut history.server(Node::Plant).transfers;
+        transfers.insert(30, transfer(&[30], 30));
+    });
+    assert_eq!(found, [Anomaly::Lost]);
+}
+
+#[test]
+fn a_store_that_hangs_excuses_no_loss_no_delay_and_no_failed_stop() {
+    let scenario = "profile replicas\nat 1s for 0s half-open database";
+    let found = failures(scenario, |history| {
+        lose(30..31, 0..0)(history);
+        history.statuses.push(status(50, &["store_failing"]));
+        history.recovered = None;
+        let incident = "the bridge has stopped with exit status: 1";
+        history.incidents.push(incident.to_owned());
+    });
+    assert_eq!(found, [Anomaly::Lost, Anomaly::Slow, Anomaly::Malfunction]);
+}
+
+#[test]
+fn the_end_of_a_bridge_explains_one_window_of_copies_and_what_the_source_has_sent_again() {
+    for fault in [
+        "at 30s for 1s kill bridge",
+        "at 30s for 1s stop bridge",
+        "profile replicas\nat 30s for 1s halt bridge",
+        "profile replicas\nat 30s for 1s cut database",
+    ] {
+        let scenario = format!("rate 100/s\n{fault}");
+        let found = |numbers, transfer| failures(&scenario, repeat_all(numbers, transfer));
+        assert_eq!(found(2_870..2_890, transfer(&[28], 29)), [], "{fault}");
+        let one_more = found(2_869..2_890, transfer(&[28], 29));
+        assert_eq!(one_more, [Anomaly::Doubled], "{fault}");
+        assert_eq!(found(2_850..3_000, transfer(&[28, 31], 31)), [], "{fault}");
+    }
+}
+
+#[test]
+fn only_a_kill_explains_copies_of_acknowledged_messages_and_only_of_the_last_second() {
+    let found = |kind, numbers| {
+        let scenario = format!("rate 100/s\nat 30s for 1s {kind} bridge");
+        failures(&scenario, repeat_all(numbers, transfer(&[10], 10)))
+    };
+    assert_eq!(found("kill", 2_900..3_000), []);
+    assert_eq!(found("kill", 2_850..3_000), [Anomaly::Doubled]);
+    assert_eq!(found("stop", 2_900..3_000), [Anomaly::Doubled]);
+}
+
+#[test]
+fn a_broker_that_has_lost_its_data_explains_few_replays() {
+    let replay = |copies| {
         move |history: &mut RunHistory| {
-            receipts(history).remove(30);
-            history
-                .server(Node::Plant)
-                .reference
-                .as_mut()
-                .unwrap()
-                .remove(&missed);
+            history.server(Node::Plant).published[4].retain = true;
+            let retained = &mut history.server(Node::Cloud).retained;
+            retained.insert("site/a".to_owned(), payload(4, 0));
+            (0..copies).for_each(|_| repeat_all(4..5, transfer(&[4], 4))(history));
         }
     };
+    let kill = "at 30s for 1s kill cloud";
+    assert_eq!(failures(kill, replay(2)), []);
+    // The lost connection explains two more copies.
+    assert_eq!(failures(kill, replay(5)), [Anomaly::Doubled]);
+}
+
+#[test]
+fn only_a_fault_soon_after_the_kill_of_a_destination_interrupts_its_restore() {
+    let unrestored = |history: &mut RunHistory| {
+        let source = history.server(Node::Plant);
+        source.published[4].retain = true;
+        source.retained.insert("a".to_owned(), payload(4, 0));
+    };
+    let cut_at = |second| format!("at 10s for 1s kill cloud\nat {second}s for 1s cut cloud");
+    assert_eq!(failures(&cut_at(12), unrestored), []);
     assert_eq!(
-        judged("", lose(30))
-            .exceptions
-            .uses(Exception::SourceQueueOverflow),
-        1
+        failures(&cut_at(40), unrestored),
+        [Anomaly::WrongRetainedValue]
     );
-    assert_eq!(failures("", lose(40)), [Anomaly::Lost]);
-    assert_eq!(failures("source prepared", lose(30)), [Anomaly::Lost]);
+}
+
+#[test]
+fn a_kill_explains_only_the_last_seconds_of_the_trail() {
+    let forget = |number, has_times: bool| {
+        move |history: &mut RunHistory| {
+            let record = ("up/cloud".to_owned(), digest(&payload(number, 0)));
+            history.trail.remove(&record);
+            receipts(history)[number].at.take_if(|_| !has_times);
+            let transfers = &mut history.server(Node::Plant).transfers;
+            transfers.insert(number, transfer(&[number], number));
+            history.statuses = (0..SECONDS).map(|at| status(at, &[])).collect();
+        }
+    };
+    let kill = "at 30s for 1s kill bridge";
+    for has_times in [true, false] {
+        assert_eq!(failures(kill, forget(29, has_times)), []);
+        assert_eq!(failures(kill, forget(10, has_times)), [Anomaly::NotInTrail]);
+    }
+    let narrow = format!("at 5s for 25s narrow cloud 64kbit/s\n{kill}");
+    assert_eq!(failures(&narrow, forget(10, true)), [Anomaly::NotInTrail]);
+}
+
+#[test]
+fn an_acl_explains_no_other_order_before_it_denies() {
+    let swap = |history: &mut RunHistory| {
+        history.server(Node::Plant).published[30].topic = DENIED_TOPIC.to_owned();
+        receipts(history)[30].topic = format!("site/{DENIED_TOPIC}");
+        receipts(history).swap(30, 31);
+    };
+    assert_eq!(failures("at 25s for 9s deny cloud", swap), []);
+    assert_eq!(
+        failures("at 40s for 9s deny cloud", swap),
+        [Anomaly::Reordered]
+    );
+}
+
+#[test]
+fn a_scenario_can_demand_a_quicker_recovery() {
+    let late = |history: &mut RunHistory| history.recovered = Some(second(11));
+    assert_eq!(failures("", late), []);
+    assert_eq!(
+        failures("expect recovery within 10s", late),
+        [Anomaly::Slow]
+    );
 }
 
 #[test]

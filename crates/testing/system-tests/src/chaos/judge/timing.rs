@@ -16,12 +16,10 @@ const RECOVERY: Duration = Duration::from_secs(45);
 const BACKOFF: Duration = Duration::from_secs(75);
 /// How long a large message or a fetch from Kafka may keep a silent connection open.
 const SILENT_CONNECTION: Duration = Duration::from_secs(180);
-/// How long the store waits for the database, and a margin.
-const STORE_TIMEOUT: Duration = Duration::from_secs(35);
 /// The time to report an outage: 7 s to notice a silent source, and the 5 s of I32.
 const REPORT: Duration = Duration::from_secs(12);
 /// These conditions tell of earlier events, and do not report an outage.
-const PAST_EVENTS: [&str; 7] = [
+pub(super) const PAST_EVENTS: [&str; 7] = [
     "client_id_taken",
     "connection_unstable",
     "dead_letters",
@@ -34,36 +32,27 @@ const PAST_EVENTS: [&str; 7] = [
 /// The latest time at which any exception allows the bridge to recover.
 pub(crate) fn recovery_deadline(plan: &ChaosPlan, history: &RunHistory) -> Duration {
     let delays = delays(plan, history).map(|(until, _)| until);
-    delays.fold(history.end_of_faults(), Duration::max) + RECOVERY
-}
-
-/// When a connection to the database fell silent, if the store still failed long after its last fault.
-pub(super) fn store_hangs_since(history: &RunHistory) -> Option<Duration> {
-    let faults = history.faults.iter().filter(|it| it.node == Node::Database);
-    let late = faults.clone().map(|fault| fault.end).max()? + STORE_TIMEOUT;
-    history.waits("store_failing").find(|(at, _)| *at > late)?;
-    let silent = faults.filter(|fault| fault.kind == FaultKind::HalfOpen);
-    silent.map(|fault| fault.start).min()
+    delays.fold(history.end_of_faults(), Duration::max) + RECOVERY + plan.slack
 }
 
 pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judgement) {
-    let store_hangs = store_hangs_since(history).map(|_| Exception::KnownSilentDatabase);
     if let Some(recovered) = history.recovered {
         let took = recovered.saturating_sub(history.end_of_faults());
         judgement.recovery = Some(took);
-        if took > RECOVERY {
-            let excuse = delays(plan, history).find(|(until, _)| recovered <= *until + RECOVERY);
-            let excuse = excuse.map(|(_, exception)| exception).or(store_hangs);
+        let limit = plan.max_recovery.unwrap_or(RECOVERY) + plan.slack;
+        if took > limit {
+            let excuse = delays(plan, history)
+                .find(|(until, _)| plan.max_recovery.is_none() && recovered <= *until + limit);
             judgement.record(
                 Anomaly::Slow,
-                excuse,
+                excuse.map(|(_, exception)| exception),
                 format_args!("the recovery took {took:.1?}"),
             );
         }
     } else {
         judgement.record(
             Anomaly::Slow,
-            store_hangs,
+            None,
             "the receivers have not caught up after the faults",
         );
     }
@@ -74,10 +63,8 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
         .filter(|fault| fault.kind.is_outage() && !fault.node.is_bridge());
     for outage in outages {
         // With two bridges, one report is enough. So each of them has to be running.
-        let (from, until) = (
-            outage.start + REPORT,
-            outage.start + REPORT + Duration::from_secs(3),
-        );
+        let from = outage.start + REPORT + plan.slack;
+        let until = from + Duration::from_secs(3);
         let away = |fault: &TimedFault| {
             (fault.node.is_bridge() || fault.node == Node::Database && fault != outage)
                 && fault.start < until

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
-use bridge_testkit::{ClientOptions, RawClient, RawProperty, RawPublish, http};
+use bridge_testkit::{
+    ClientOptions, ForwardedPacket, RawAckKind, RawClient, RawPacket, RawProperty, RawPublish, http,
+};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
 use tokio::process::Child;
@@ -28,9 +30,9 @@ const SILENCE: Duration = Duration::from_secs(9);
 const RETRY: Duration = Duration::from_secs(2);
 
 /// The history while it is written, and its clock.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct HistoryWriter {
-    began: Instant,
+    began: Arc<OnceLock<Instant>>,
     history: Arc<Mutex<RunHistory>>,
 }
 
@@ -44,15 +46,13 @@ pub(super) enum SourceClient {
 }
 
 impl HistoryWriter {
-    pub(super) fn new() -> Self {
-        Self {
-            began: Instant::now(),
-            history: Arc::default(),
-        }
+    pub(super) fn start_clock(&self) {
+        self.began.set(Instant::now()).unwrap();
     }
 
+    /// Zero until the clock starts.
     pub(super) fn now(&self) -> Duration {
-        self.began.elapsed()
+        self.began.get().map_or(Duration::ZERO, Instant::elapsed)
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, RunHistory> {
@@ -161,7 +161,8 @@ pub(super) async fn receiver(
     history: HistoryWriter,
 ) -> impl Future<Output = ()> {
     // With QoS 0 the broker never repeats a message, so each duplicate is one that it has received.
-    let mut client = RawClient::connect(port, "receiver").await.unwrap();
+    let options = ClientOptions::new("receiver").user("receiver", "unchecked");
+    let mut client = options.connect(port).await.unwrap();
     client
         .subscribe(&[("#", NO_RETAINED_VALUES)])
         .await
@@ -175,6 +176,36 @@ pub(super) async fn receiver(
                 topic: message.topic,
             });
             history.lock().server(node).receipts.extend(receipts);
+        }
+    }
+}
+
+/// Records which messages of the publisher at `node` pass the line to the bridge, and which of
+/// them the bridge acknowledges.
+pub(super) fn transfer_recorder(node: Node, history: HistoryWriter) -> impl Fn(ForwardedPacket) {
+    let (prefix, in_flight) = (
+        format!("data/{}/", name(&node)),
+        Mutex::new(BTreeMap::new()),
+    );
+    move |forwarded| {
+        let (now, mut history) = (history.now(), history.lock());
+        let transfers = &mut history.server(node).transfers;
+        let mut in_flight = in_flight.lock().unwrap();
+        match (forwarded.is_from_client, forwarded.packet) {
+            (false, RawPacket::Publish(it)) if it.qos > 0 && it.topic.starts_with(&prefix) => {
+                let number = number_in(it.text()).expect("a numbered message");
+                in_flight.insert((forwarded.connection, it.id), number);
+                transfers.entry(number).or_default().sent.push(now);
+            }
+            (true, RawPacket::Ack(ack))
+                if matches!(ack.kind, RawAckKind::PubAck | RawAckKind::PubRec) =>
+            {
+                if let Some(number) = in_flight.remove(&(forwarded.connection, ack.id)) {
+                    let transfer = transfers.entry(number).or_default();
+                    transfer.acknowledged.get_or_insert(now);
+                }
+            }
+            _ => {}
         }
     }
 }

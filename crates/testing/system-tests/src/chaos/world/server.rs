@@ -3,7 +3,7 @@
 use bridge_testkit::systems::{
     JetStream, Nginx, RabbitmqServer, RedisServer, SeaweedFs, SystemUnderTest as _, Tansu,
 };
-use bridge_testkit::{CutMode, Mosquitto, Postgres, Proxy, RawClient};
+use bridge_testkit::{CutMode, Mosquitto, Postgres, ProtocolLevel, Proxy, RawClient};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
@@ -12,7 +12,9 @@ use crate::chaos::history::{DENIED_TOPIC, ObservedMessage};
 use crate::chaos::plan::{ChaosPlan, FaultKind, TimedFault};
 use crate::chaos::profile::{Node, Profile};
 
-const ALLOW_ALL: &str = "topic readwrite #\ntopic read $SYS/#\n";
+/// The receiver has rules of its own. Otherwise a new ACL would hide a message of QoS 2 from it that
+/// the broker has accepted before, because Mosquitto passes the message on only after PUBREL.
+const ALLOW_ALL: &str = "topic readwrite #\ntopic read $SYS/#\nuser receiver\ntopic read #\n";
 
 /// A server with its clients. Publisher and receiver are beside it, and meet no fault of a line.
 pub(super) struct ServerNode {
@@ -40,11 +42,16 @@ enum ServerProgram {
 }
 
 impl ServerNode {
-    pub(super) async fn start(node: Node, plan: &ChaosPlan) -> Self {
+    pub(super) async fn start(node: Node, plan: &ChaosPlan, history: &HistoryWriter) -> Self {
         let (program, line) = ServerProgram::start(node, plan).await;
         let mut lines = vec![line];
         if let ServerProgram::Mosquitto(broker) = &program {
             lines.push(Proxy::start(broker.port()).await);
+            let protocol = match plan.profile {
+                Profile::Mqtt311 => ProtocolLevel::V311,
+                _ => ProtocolLevel::V5,
+            };
+            lines[0].observe_packets(protocol, clients::transfer_recorder(node, history.clone()));
         }
         for line in lines.iter().filter(|_| node == Node::Cloud) {
             line.delay(plan.latency / 2);

@@ -1,0 +1,108 @@
+//! Judges the messages that never arrived.
+//!
+//! Only the source may lose a message, and only before the bridge has acknowledged it. The bridge
+//! may miss as many messages as the plain subscriber. Each further one needs a fault that explains it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use bridge_testkit::Exception;
+
+use super::{FlowJudge, MARGIN, SOURCE_WINDOW};
+use crate::chaos::anomaly::Anomaly;
+use crate::chaos::history::PublishRecord;
+use crate::chaos::judge::Judgement;
+use crate::chaos::plan::{FaultKind, TimedFault};
+use crate::chaos::profile::Node;
+
+/// How long a message may need from its publisher to the bridge on a healthy line.
+const TRANSIT: Duration = Duration::from_millis(500);
+/// How long a silent line may keep the bridge from its source: the default of `connect_timeout`,
+/// and two seconds until the next attempt.
+const SILENT_SOURCE: Duration = Duration::from_secs(12);
+
+impl FlowJudge<'_> {
+    pub(super) fn check_losses(&self, judgement: &mut Judgement) {
+        let reference = self.history.servers[&self.flow.from].reference.as_ref();
+        let due = self.published.iter().enumerate();
+        let due =
+            due.filter(|(number, sent)| sent.acknowledged && self.expected(*number).is_some());
+        let is_missed = |number: usize| reference.is_some_and(|got| !got.contains(&number));
+        let missed = due.clone().filter(|(number, _)| is_missed(*number));
+        judgement.missed_by_plain_subscriber += missed.clone().count();
+        let missed_at: BTreeSet<_> = missed.clone().map(|(_, sent)| sent.at).collect();
+        // A full queue drops other messages for each subscriber. So the bridge may lose one message
+        // for each one that only the plain subscriber has missed.
+        let mut spare = missed.filter(|(number, _)| self.first.contains_key(number));
+        let (margin, mut explained) = (self.loss_margin(), BTreeMap::<String, usize>::new());
+        for (number, sent) in due.filter(|(number, _)| !self.first.contains_key(number)) {
+            if let Some(at) = self.transfer(number).and_then(|it| it.acknowledged) {
+                let message = self.describe(number);
+                let example = format_args!("{message}, acknowledged by the bridge at {at:.1?}");
+                judgement.record(Anomaly::Lost, None, example);
+                continue;
+            }
+            let mut missed_nearby =
+                missed_at.range(sent.at.saturating_sub(margin)..sent.at + margin);
+            let excuse = self.source_loss().filter(|_| {
+                if is_missed(number) || missed_nearby.next().is_some() && spare.next().is_some() {
+                    return true;
+                }
+                let cause = self.cause_of_loss(sent);
+                cause.is_some_and(|fault| {
+                    *explained.entry(fault.to_string()).or_default() += 1;
+                    true
+                })
+            });
+            judgement.record(Anomaly::Lost, excuse, self.describe(number));
+        }
+        let (route, binding) = self.flow.binding;
+        let explanations = explained.iter().map(|(fault, count)| {
+            format!("{route}/{binding}: `{fault}` explains {count} losses that the plain subscriber did not have")
+        });
+        judgement.explanations.extend(explanations);
+    }
+
+    /// How the source can lose messages in this run, if it can.
+    fn source_loss(&self) -> Option<Exception> {
+        let was_killed = self.has(FaultKind::Kill, self.flow.from);
+        let exception = Exception::first_of([
+            (was_killed, Exception::SourceLostData),
+            (self.can_overflow(), Exception::SourceQueueOverflow),
+        ]);
+        exception.filter(|_| self.plan.may_lose && self.plan.profile.is_mqtt(self.flow.from))
+    }
+
+    fn can_overflow(&self) -> bool {
+        self.plan.stock_source && self.flow.from == Node::Plant
+    }
+
+    /// How far apart the bridge and the plain subscriber may lose messages for the same reason.
+    fn loss_margin(&self) -> Duration {
+        if self.has(FaultKind::Kill, self.flow.from) {
+            return MARGIN;
+        }
+        // At a high rate, the whole queue of the source would fit into the usual margin.
+        MARGIN.min(Duration::from_secs(SOURCE_WINDOW) / self.plan.rate)
+    }
+
+    /// The fault that can have kept this message from the bridge, but not from the plain subscriber.
+    fn cause_of_loss(&self, sent: &PublishRecord) -> Option<&TimedFault> {
+        let is_within = |fault: &TimedFault, length: Duration| {
+            (fault.start.saturating_sub(TRANSIT)..fault.start + length).contains(&sent.at)
+        };
+        let kills = || self.faults_of(FaultKind::Kill, self.flow.from);
+        // The killed source had sent the message to only one of its subscribers.
+        let kill = kills().find(|kill| is_within(kill, TRANSIT));
+        // Only open connections fall silent, and the plain subscriber may have had none just then.
+        let mut silences = self.faults_of(FaultKind::HalfOpen, self.flow.from);
+        kill.or_else(|| {
+            silences.find(|silence| {
+                let is_fatal = |kill: &TimedFault| {
+                    sent.at <= kill.end && kill.start < silence.start + SILENT_SOURCE
+                };
+                is_within(silence, SILENT_SOURCE) && (self.can_overflow() || kills().any(is_fatal))
+            })
+        })
+    }
+}
