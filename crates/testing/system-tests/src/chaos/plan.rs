@@ -29,7 +29,8 @@ pub struct ChaosPlan {
     pub(crate) may_lose: bool,
     /// The anomaly of a scenario that shows a known failure. The judge does not excuse it.
     pub known_failure: Option<Anomaly>,
-    /// The judge adds this to its time limits. A scenario cannot set it.
+    /// The judge adds this to its time limits. With any slack, the publishers also stop after the last
+    /// fault, so that the run demands no rate. A scenario cannot set it.
     pub slack: Duration,
 }
 

@@ -10,7 +10,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use bridge_testkit::{CutMode, PortLease, wait_for};
+use bridge_testkit::{CutMode, PortLease, wait_for, wait_until};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
@@ -194,6 +194,11 @@ impl<'a> ChaosWorld<'a> {
     /// Waits, while the publishers go on, until every flow has caught up or its time is over.
     async fn recover(&mut self) {
         let mut behind = self.plan.profile.flows();
+        let after_faults = self.history.lock().end_of_faults() + POLL;
+        let has_slack = !self.plan.slack.is_zero();
+        if has_slack {
+            self.stop_publishers_after(after_faults).await;
+        }
         loop {
             self.supervise().await;
             let now = self.history.now();
@@ -206,9 +211,11 @@ impl<'a> ChaosWorld<'a> {
             {
                 let mut history = self.history.lock();
                 // A message that was on its way at the end of the last fault shows nothing.
-                let since = now
-                    .saturating_sub(FRESH)
-                    .max(history.end_of_faults() + POLL);
+                let since = if has_slack {
+                    after_faults
+                } else {
+                    now.saturating_sub(FRESH).max(after_faults)
+                };
                 behind.retain(|flow| !has_arrived_since(&history, flow, since));
                 if behind.is_empty() {
                     history.recovered = Some(now);
@@ -220,6 +227,22 @@ impl<'a> ChaosWorld<'a> {
             }
             // Reading a whole table or topic is expensive.
             sleep(POLL + 2 * self.history.now().saturating_sub(now)).await;
+        }
+    }
+
+    /// Stops the publishers when each has sent some messages after `since`. On a busy machine, the
+    /// bridge may be too slow to catch up while they go on.
+    async fn stop_publishers_after(&mut self, since: Duration) {
+        for flow in self.plan.profile.flows() {
+            wait_until("messages after the faults", TIMEOUT, || {
+                let history = self.history.lock();
+                let tenth_last = history.servers[&flow.from].published.iter().nth_back(9);
+                tenth_last.is_some_and(|sent| sent.at > since)
+            })
+            .await;
+        }
+        for server in self.servers.values_mut() {
+            server.stop_publisher().await;
         }
     }
 
