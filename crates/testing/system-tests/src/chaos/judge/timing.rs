@@ -31,6 +31,9 @@ pub(super) const PAST_EVENTS: [&str; 7] = [
 
 /// The latest time at which any exception allows the bridge to recover.
 pub(crate) fn recovery_deadline(plan: &ChaosPlan, history: &RunHistory) -> Duration {
+    if let Some(limit) = plan.max_recovery {
+        return history.end_of_faults() + limit + plan.slack;
+    }
     let delays = delays(plan, history).map(|(until, _)| until);
     delays.fold(history.end_of_faults(), Duration::max) + RECOVERY + plan.slack
 }
