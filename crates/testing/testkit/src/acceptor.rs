@@ -6,6 +6,8 @@ use std::io;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{JoinHandle, JoinSet};
 
+use crate::network::{Listener, Stream};
+
 /// Accepts connections until it is dropped. Dropping it also ends the open connections.
 #[derive(Debug)]
 pub struct Acceptor(JoinHandle<()>);
@@ -17,13 +19,24 @@ impl Acceptor {
         S: Fn(TcpStream) -> F + Send + 'static,
         F: Future<Output = io::Result<()>> + Send + 'static,
     {
+        Self::serving(Listener::Tcp(listener), move |stream| match stream {
+            Stream::Tcp(stream) => serve(stream),
+            Stream::Memory(_) => unreachable!("a TCP listener accepts only TCP"),
+        })
+    }
+
+    /// Like [`Acceptor::start`], also for a listener in memory.
+    pub(crate) fn serving<S, F>(mut listener: Listener, serve: S) -> Self
+    where
+        S: Fn(Stream) -> F + Send + 'static,
+        F: Future<Output = io::Result<()>> + Send + 'static,
+    {
         Self(tokio::spawn(async move {
             let mut connections = JoinSet::new();
             loop {
                 tokio::select! {
                     accepted = listener.accept() => {
-                        if let Ok((stream, _)) = accepted {
-                            let _ = stream.set_nodelay(true);
+                        if let Ok(stream) = accepted {
                             connections.spawn(serve(stream));
                         }
                     }

@@ -6,10 +6,10 @@ mod report;
 
 use std::collections::{HashSet, VecDeque};
 use std::io;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 pub use options::ClientOptions;
 pub use report::PublishReport;
@@ -61,7 +61,7 @@ struct PublishTracker {
 }
 
 impl RawClient {
-    /// Connects to this port of 127.0.0.1 with a clean start.
+    /// Connects to this port, in memory or of 127.0.0.1, with a clean start.
     ///
     /// # Errors
     ///

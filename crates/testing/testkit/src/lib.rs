@@ -17,6 +17,21 @@
 //!   store contract has to pass. [`MemoryStore`] is a simple store; [`FailingStore`] and
 //!   [`SteadySink`] are for tests of the runtime.
 //!
+//! # Which fake broker is for what
+//!
+//! | broker | use it to | why it is not one of the others |
+//! |---|---|---|
+//! | [`ScriptedBroker`] | test one session, or the executable, against exact packets. With [`ScriptedBroker::in_memory`] the test runs in simulated time | it forwards nothing and keeps no session, so it can break every rule |
+//! | [`MemoryBroker`](memory_broker::MemoryBroker) | test the runtime with a source that counts attempts and has its own dead letters (I19) | it speaks no MQTT: it implements `Source` and `Sink` |
+//! | that of `bridge-simulation` | run the whole bridge under faults | it forwards, keeps sessions and retained values, and records each message for the judges |
+//! | that of `bridge-demo` | show the bridge | it is shipped, and this crate is not |
+//! | those of `bridge-harness`, in `bench/minimal.rs` | measure the bridge | they make and check messages in threads of their own, at nearly no cost |
+//!
+//! [`Behaviour`], [`LimitedBroker`] and the random brokers in `crates/transport/tests/schedules` are
+//! scripts for the [`ScriptedBroker`]. Write another script before you write another broker.
+//!
+//! # Rules
+//!
 //! Apart from the stores and sinks, this crate shares no code with the bridge and uses no MQTT
 //! library. If something goes wrong here, the test fails with a message that says what and where:
 //! the helpers panic, and the client returns [`std::io::Error`]. Everything stops on drop.
@@ -44,6 +59,7 @@ mod aedes;
 mod api_server;
 mod certificates;
 mod client;
+mod clock;
 mod collector;
 mod ejabberd;
 mod exceptions;
@@ -58,6 +74,7 @@ mod memory;
 mod memory_store;
 mod mosquitto;
 mod nats;
+mod network;
 mod numbered;
 mod permit;
 mod port;
@@ -84,6 +101,7 @@ pub use api_server::{ApiServer, helm};
 pub use bridge_test_programs::{NPM_PACKAGES, find_program, npm_folder};
 pub use certificates::{CertificateAuthority, CertifiedKeyFiles};
 pub use client::{ClientOptions, PublishReport, RawClient};
+pub use clock::TokioClock;
 pub use codec::{
     ProtocolLevel, RawAck, RawAckKind, RawConnAck, RawConnect, RawDisconnect, RawPacket,
     RawProperty, RawPublish, RawSubAck, RawSubscribe, RawUnsubscribe,
@@ -101,6 +119,7 @@ pub use memory::resident_kib;
 pub use memory_store::MemoryStore;
 pub use mosquitto::{Mosquitto, MosquittoBuilder, require_mosquitto};
 pub use nats::Nats;
+pub use network::MemoryStream;
 pub use numbered::{ArrivalCounts, number_of, numbered, trickle};
 pub use permit::ScriptedPermit;
 pub use port::PortLease;

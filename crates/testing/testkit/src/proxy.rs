@@ -8,14 +8,12 @@ use std::{fmt, io};
 use bytes::BytesMut;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
-use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::codec::{ProtocolLevel, RawFrame, RawPacket};
-use crate::port::{self, PortLease};
+use crate::network::{ServerPort, Stream, Upstream};
 
 /// The maximum number of pieces of data in the proxy in each direction. With a long delay, the
 /// proxy has to hold everything that arrives during the delay. Otherwise it would slow down the
@@ -98,7 +96,7 @@ impl ProxyDirection {
 
 #[derive(Debug)]
 struct ProxyShared {
-    upstream: u16,
+    upstream: Upstream,
     line: watch::Sender<LinkConditions>,
     to_server: ProxyDirection,
     to_client: ProxyDirection,
@@ -110,10 +108,10 @@ struct ProxyShared {
     observer: OnceLock<PacketObserver>,
 }
 
-/// A proxy in front of a port of 127.0.0.1. On drop, all its connections are closed.
+/// A proxy in front of a port in memory or of 127.0.0.1. On drop, all its connections are closed.
 #[derive(Debug)]
 pub struct Proxy {
-    lease: PortLease,
+    port: ServerPort,
     shared: Arc<ProxyShared>,
     acceptor: Option<JoinHandle<()>>,
 }
@@ -124,8 +122,9 @@ impl Proxy {
     /// # Panics
     /// If its own port cannot be bound.
     pub async fn start(upstream: u16) -> Self {
+        let upstream = Upstream::find(upstream);
         let mut proxy = Self {
-            lease: PortLease::take(),
+            port: ServerPort::in_front_of(upstream),
             shared: Arc::new(ProxyShared {
                 upstream,
                 line: watch::Sender::default(),
@@ -145,7 +144,7 @@ impl Proxy {
 
     /// The port to connect to.
     pub const fn port(&self) -> u16 {
-        self.lease.port()
+        self.port.number()
     }
 
     /// `mqtt://127.0.0.1:<port>`
@@ -247,10 +246,10 @@ impl Proxy {
         if self.acceptor.is_some() {
             return;
         }
-        let listener = port::listen(&self.lease).await;
+        let mut listener = self.port.listen().await;
         let shared = Arc::clone(&self.shared);
         self.acceptor = Some(tokio::spawn(async move {
-            while let Ok((client, _)) = listener.accept().await {
+            while let Ok(client) = listener.accept().await {
                 let number = shared.accepted.fetch_add(1, Ordering::SeqCst);
                 let mut connections = shared.connections.lock();
                 while connections.try_join_next().is_some() {}
@@ -272,62 +271,53 @@ impl Drop for Proxy {
 
 /// Forwards one connection until it ends or is cut.
 async fn carry(
-    mut client: TcpStream,
+    client: Stream,
     connection: usize,
     shared: Arc<ProxyShared>,
     mut cut: broadcast::Receiver<CutMode>,
 ) {
-    let Ok(mut server) = TcpStream::connect(("127.0.0.1", shared.upstream)).await else {
-        let _ = client.set_zero_linger();
-        return;
+    let Ok(server) = shared.upstream.connect().await else {
+        return client.close_with_reset();
     };
-    let _ = client.set_nodelay(true);
-    let _ = server.set_nodelay(true);
-    let how = {
-        let (client_read, client_write) = client.split();
-        let (server_read, server_write) = server.split();
-        tokio::select! {
-            // If the connection is cut while data is held, this data must not arrive, even if
-            // `resume` is called at once.
-            biased;
-            how = cut.recv() => how.unwrap_or(CutMode::Reset),
-            ended = async {
-                tokio::try_join!(
-                    pump(client_read, server_write, connection, &shared, &shared.to_server),
-                    pump(server_read, client_write, connection, &shared, &shared.to_client),
-                )
-            } => match ended {
-                Ok(_) => return,
-                Err(_) => CutMode::Reset,
-            },
-        }
+    let how = tokio::select! {
+        // If the connection is cut while data is held, this data must not arrive, even if `resume`
+        // is called at once.
+        biased;
+        how = cut.recv() => how.unwrap_or(CutMode::Reset),
+        ended = async {
+            tokio::try_join!(
+                pump(&client, &server, connection, &shared, &shared.to_server),
+                pump(&server, &client, connection, &shared, &shared.to_client),
+            )
+        } => match ended {
+            Ok(_) => return,
+            Err(_) => CutMode::Reset,
+        },
     };
-    for mut stream in [client, server] {
+    for stream in [client, server] {
         match how {
             // Both sockets stay open until the proxy is dropped.
             CutMode::HalfOpen => std::future::pending().await,
-            CutMode::Reset => {
-                let _ = stream.set_zero_linger();
-            }
+            CutMode::Reset => stream.close_with_reset(),
             CutMode::Finish => {
-                let _ = stream.shutdown().await;
+                stream.finish();
                 // Closing a socket with unread bytes would send a RST, so first read what the other
                 // side has sent.
-                let _ = timeout(Duration::from_millis(200), drain(&mut stream)).await;
+                let _ = timeout(Duration::from_millis(200), drain(&stream)).await;
             }
         }
     }
 }
 
-async fn drain(stream: &mut TcpStream) {
+async fn drain(mut stream: &Stream) {
     let mut buffer = [0; 4096];
     while matches!(stream.read(&mut buffer).await, Ok(read) if read > 0) {}
 }
 
 /// Forwards bytes in one direction. Also forwards the end of the stream.
 async fn pump(
-    mut from: ReadHalf<'_>,
-    mut to: WriteHalf<'_>,
+    mut from: &Stream,
+    mut to: &Stream,
     connection: usize,
     shared: &ProxyShared,
     direction: &ProxyDirection,

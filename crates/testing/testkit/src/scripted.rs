@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
-use tokio::net::TcpListener;
 use tokio::task::{JoinHandle, JoinSet};
 
 pub use behaviour::{Behaviour, PublishReply, ReceivedPublish};
@@ -17,10 +16,11 @@ pub use connection::BrokerConnection;
 pub use limited::{EnforcedLimits, LimitedBroker};
 
 use crate::codec::{ProtocolLevel, RawConnect, RawDisconnect, RawPacket};
-use crate::port::{self, PortLease};
+use crate::network::{Listener, MemoryPort, ServerPort};
+use crate::port::PortLease;
 use crate::socket::SharedSocket;
 
-/// A scripted broker on 127.0.0.1. On drop, all its connections are closed.
+/// A scripted broker on 127.0.0.1 or in memory. On drop, all its connections are closed.
 ///
 /// The broker uses the MQTT version in the client's CONNECT. For MQTT 3.1.1 it leaves out what this
 /// version does not have: properties, reason codes, and a DISCONNECT from the broker.
@@ -29,7 +29,7 @@ use crate::socket::SharedSocket;
 /// the test fail.
 #[derive(Debug)]
 pub struct ScriptedBroker {
-    lease: PortLease,
+    port: ServerPort,
     shared: Arc<ScriptedBrokerShared>,
     acceptor: JoinHandle<()>,
 }
@@ -81,12 +81,35 @@ impl ScriptedBroker {
         S: Fn(BrokerConnection) -> F + Send + Sync + 'static,
         F: Future<Output = ()> + Send + 'static,
     {
-        let lease = PortLease::take();
-        let listener = port::listen(&lease).await;
+        let port = ServerPort::Tcp(PortLease::take());
+        let listener = port.listen().await;
+        Self::serving(port, listener, script)
+    }
+
+    /// Like [`ScriptedBroker::start`], but on a port in the memory of this process, for a test with
+    /// a paused clock. [`MemoryStream::connect`](crate::MemoryStream::connect) and the
+    /// [`RawClient`](crate::RawClient) reach it. A [`Proxy`](crate::Proxy), a
+    /// [`TlsFront`](crate::TlsFront) or a [`WebSocketFront`](crate::WebSocketFront) in front of it
+    /// is in memory too.
+    pub fn in_memory<S, F>(script: S) -> Self
+    where
+        S: Fn(BrokerConnection) -> F + Send + Sync + 'static,
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let port = MemoryPort::take();
+        let listener = Listener::Memory(port.listen());
+        Self::serving(ServerPort::Memory(port), listener, script)
+    }
+
+    fn serving<S, F>(port: ServerPort, listener: Listener, script: S) -> Self
+    where
+        S: Fn(BrokerConnection) -> F + Send + Sync + 'static,
+        F: Future<Output = ()> + Send + 'static,
+    {
         let shared = Arc::new(ScriptedBrokerShared::default());
         let acceptor = tokio::spawn(serve(listener, Arc::clone(&shared), script));
         Self {
-            lease,
+            port,
             shared,
             acceptor,
         }
@@ -101,6 +124,14 @@ impl ScriptedBroker {
         .await
     }
 
+    /// Like [`ScriptedBroker::behaving`], but [in memory](ScriptedBroker::in_memory).
+    pub fn behaving_in_memory(behaviour: Behaviour) -> Self {
+        Self::in_memory(move |mut connection| {
+            let behaviour = behaviour.clone();
+            async move { connection.behave(&behaviour).await }
+        })
+    }
+
     /// A broker that accepts everything.
     pub async fn accepting() -> Self {
         Self::behaving(Behaviour::new()).await
@@ -108,7 +139,7 @@ impl ScriptedBroker {
 
     /// The port to connect to.
     pub const fn port(&self) -> u16 {
-        self.lease.port()
+        self.port.number()
     }
 
     /// `mqtt://127.0.0.1:<port>`
@@ -189,7 +220,7 @@ impl Drop for ScriptedBroker {
 }
 
 /// Accepts connections and runs their scripts. The scripts end with this task.
-async fn serve<S, F>(listener: TcpListener, shared: Arc<ScriptedBrokerShared>, script: S)
+async fn serve<S, F>(mut listener: Listener, shared: Arc<ScriptedBrokerShared>, script: S)
 where
     S: Fn(BrokerConnection) -> F,
     F: Future<Output = ()> + Send + 'static,
@@ -198,9 +229,7 @@ where
     loop {
         tokio::select! {
             accepted = listener.accept() => {
-                let Ok((stream, _)) = accepted else { continue };
-                // The client may have closed the connection already.
-                let Ok(socket) = SharedSocket::new(stream) else { continue };
+                let Ok(socket) = accepted.map(SharedSocket::new) else { continue };
                 let number = shared.accepted.fetch_add(1, Ordering::SeqCst);
                 scripts.spawn(script(BrokerConnection::new(socket, number, Arc::clone(&shared))));
             }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::io::copy_bidirectional;
-use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
@@ -17,7 +16,7 @@ use tokio_rustls::rustls::{RootCertStore, ServerConfig, ServerConnection};
 
 use crate::acceptor::Acceptor;
 use crate::certificates::CertifiedKeyFiles;
-use crate::port::{self, PortLease};
+use crate::network::{ServerPort, Stream, Upstream};
 
 /// What a client has shown to a [`TlsFront`] in its handshake.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -63,25 +62,26 @@ impl TlsFrontBuilder {
         self
     }
 
-    /// Starts in front of this port of 127.0.0.1. Nothing has to listen there yet.
+    /// Starts in front of this port, in memory or of 127.0.0.1. Nothing has to listen there yet.
     ///
     /// # Panics
     /// If the port cannot be bound or a certificate cannot be read.
     pub async fn start(self, upstream: u16) -> TlsFront {
-        let lease = PortLease::take();
-        let listener = port::listen(&lease).await;
+        let upstream = Upstream::find(upstream);
+        let port = ServerPort::in_front_of(upstream);
+        let listener = port.listen().await;
         let shared = Arc::new(TlsFrontShared {
             config: Mutex::new(self.config()),
             handshakes: Mutex::default(),
             failures: Mutex::default(),
         });
         let of_task = Arc::clone(&shared);
-        let acceptor = Acceptor::start(listener, move |client| {
+        let acceptor = Acceptor::serving(listener, move |client| {
             let shared = Arc::clone(&of_task);
-            async move { shared.carry(client, upstream).await }
+            async move { shared.carry(&client, upstream).await }
         });
         TlsFront {
-            lease,
+            port,
             builder: self,
             shared,
             _acceptor: acceptor,
@@ -124,7 +124,7 @@ impl TlsFrontBuilder {
 /// Decrypts TLS and forwards the data. On drop, all its connections are closed.
 #[derive(Debug)]
 pub struct TlsFront {
-    lease: PortLease,
+    port: ServerPort,
     builder: TlsFrontBuilder,
     shared: Arc<TlsFrontShared>,
     _acceptor: Acceptor,
@@ -148,14 +148,14 @@ impl TlsFront {
         }
     }
 
-    /// Starts with this certificate in front of this port of 127.0.0.1.
+    /// Starts with this certificate in front of this port.
     pub async fn start(server: CertifiedKeyFiles, upstream: u16) -> Self {
         Self::builder(server).start(upstream).await
     }
 
     /// The port to connect to.
     pub const fn port(&self) -> u16 {
-        self.lease.port()
+        self.port.number()
     }
 
     /// Uses this certificate for new connections.
@@ -176,7 +176,7 @@ impl TlsFront {
 }
 
 impl TlsFrontShared {
-    async fn carry(&self, client: TcpStream, upstream: u16) -> io::Result<()> {
+    async fn carry(&self, client: &Stream, upstream: Upstream) -> io::Result<()> {
         let config = Arc::clone(&self.config.lock());
         let mut client = match TlsAcceptor::from(config).accept(client).await {
             Ok(client) => client,
@@ -188,9 +188,8 @@ impl TlsFrontShared {
         self.handshakes
             .lock()
             .push(Handshake::of(client.get_ref().1));
-        let mut server = TcpStream::connect(("127.0.0.1", upstream)).await?;
-        server.set_nodelay(true)?;
-        copy_bidirectional(&mut client, &mut server).await?;
+        let server = upstream.connect().await?;
+        copy_bidirectional(&mut client, &mut &server).await?;
         Ok(())
     }
 }

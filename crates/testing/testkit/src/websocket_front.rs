@@ -9,13 +9,12 @@ use std::time::Duration;
 use parking_lot::{Mutex, MutexGuard};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::sleep;
 
 use crate::acceptor::Acceptor;
 use crate::http_head::RequestHead;
-use crate::port::{self, PortLease};
+use crate::network::{ServerPort, Stream, Upstream};
 
 /// §1.3: this text is appended to the client's key.
 const KEY_SUFFIX: &str = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -82,24 +81,25 @@ impl WebSocketFrontBuilder {
         self
     }
 
-    /// Starts in front of this port of 127.0.0.1. Nothing has to listen there yet.
+    /// Starts in front of this port, in memory or of 127.0.0.1. Nothing has to listen there yet.
     ///
     /// # Panics
     /// If the port cannot be bound.
     pub async fn start(self, upstream: u16) -> WebSocketFront {
-        let lease = PortLease::take();
-        let listener = port::listen(&lease).await;
+        let upstream = Upstream::find(upstream);
+        let port = ServerPort::in_front_of(upstream);
+        let listener = port.listen().await;
         let shared = Arc::new(WebSocketFrontShared {
             settings: self,
             seen: Mutex::default(),
         });
         let of_task = Arc::clone(&shared);
-        let acceptor = Acceptor::start(listener, move |client| {
+        let acceptor = Acceptor::serving(listener, move |client| {
             let shared = Arc::clone(&of_task);
-            async move { shared.serve(client, upstream).await }
+            async move { shared.serve(&client, upstream).await }
         });
         WebSocketFront {
-            lease,
+            port,
             shared,
             _acceptor: acceptor,
         }
@@ -110,7 +110,7 @@ impl WebSocketFrontBuilder {
 /// secure WebSocket, put a [`TlsFront`](crate::TlsFront) in front of it.
 #[derive(Debug)]
 pub struct WebSocketFront {
-    lease: PortLease,
+    port: ServerPort,
     shared: Arc<WebSocketFrontShared>,
     _acceptor: Acceptor,
 }
@@ -137,7 +137,7 @@ impl WebSocketFront {
 
     /// The port to connect to.
     pub const fn port(&self) -> u16 {
-        self.lease.port()
+        self.port.number()
     }
 
     /// The upgrade requests so far.
@@ -166,7 +166,7 @@ impl WebSocketFrontShared {
         self.seen.lock()
     }
 
-    async fn serve(&self, mut client: TcpStream, upstream: u16) -> io::Result<()> {
+    async fn serve(&self, mut client: &Stream, upstream: Upstream) -> io::Result<()> {
         let Some(request) = RequestHead::read(&mut client).await? else {
             return Ok(());
         };
@@ -177,15 +177,12 @@ impl WebSocketFrontShared {
         if !upgraded || self.settings.answer.is_some() {
             return client.shutdown().await;
         }
-        let mut server = TcpStream::connect(("127.0.0.1", upstream)).await?;
-        server.set_nodelay(true)?;
-        let (server_read, server_write) = server.split();
-        let (client_read, client_write) = client.split();
+        let server = upstream.connect().await?;
         // Pongs are sent between the frames from the server.
-        let to_client = AsyncMutex::new(client_write);
+        let to_client = AsyncMutex::new(client);
         tokio::select! {
-            ended = self.carry_to_server(client_read, server_write, &to_client) => ended,
-            ended = self.carry_to_client(server_read, &to_client) => ended,
+            ended = self.carry_to_server(client, &server, &to_client) => ended,
+            ended = self.carry_to_client(&server, &to_client) => ended,
         }
     }
 

@@ -10,6 +10,7 @@ use bridge_core::{
     AdmissionError, Answer, Delivery, LocalRefusal, ManualClock, Message, Name, QoS, ReasonCode,
     Sink, Source, SourceState, Subscription, Timestamp, Topic, TopicFilter,
 };
+use bridge_testkit::TokioClock;
 use bridge_testkit::memory_broker::{
     MemoryBroker, MemoryBrokerOptions, MemoryLimits, MemoryPublishResult, MemorySource,
 };
@@ -150,25 +151,6 @@ async fn without_an_owner_a_failing_message_becomes_a_native_dead_letter() {
     assert_eq!((dead.len(), dead[0].failures), (1, 3));
     let stats = broker.stats(&name("reader"), &filter("#")).unwrap();
     assert_eq!((stats.held.entries, stats.owned), (0, false));
-}
-
-/// The time of the tokio runtime, which is paused: it only advances when all tasks wait.
-#[derive(Debug)]
-struct TokioClock(tokio::time::Instant);
-
-impl TokioClock {
-    fn new() -> Self {
-        Self(tokio::time::Instant::now())
-    }
-}
-
-impl bridge_core::Clock for TokioClock {
-    fn wall(&self) -> Timestamp {
-        Timestamp::from_millis(1_000_000).after(self.0.elapsed())
-    }
-    fn monotonic(&self) -> Duration {
-        self.0.elapsed()
-    }
 }
 
 #[tokio::test]

@@ -3,13 +3,12 @@
 use std::io;
 use std::time::Duration;
 
-use tokio::net::TcpStream;
-
 use super::{
     Bytes, FrameReader, HashSet, PublishTracker, RawClient, RawPacket, RawProperty, SharedSocket,
     VecDeque, with_timeout,
 };
 use crate::codec::{ProtocolLevel, RawConnect, RawWill};
+use crate::network::Upstream;
 
 /// How long to wait for CONNACK.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -88,7 +87,7 @@ impl ClientOptions {
         self
     }
 
-    /// Connects to this port of 127.0.0.1.
+    /// Connects to this port, in memory or of 127.0.0.1.
     ///
     /// # Errors
     ///
@@ -97,8 +96,7 @@ impl ClientOptions {
     pub async fn connect(self, port: u16) -> io::Result<RawClient> {
         let protocol = self.connect.protocol;
         let work = async {
-            let stream = TcpStream::connect(("127.0.0.1", port)).await?;
-            let socket = SharedSocket::new(stream)?;
+            let socket = SharedSocket::new(Upstream::find(port).connect().await?);
             let mut reader = FrameReader::new(socket.clone());
             let mut connect = RawPacket::Connect(self.connect).encode();
             // The level follows the name of the protocol.

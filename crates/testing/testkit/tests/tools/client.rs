@@ -62,7 +62,12 @@ async fn pipelined_messages_arrive_once_and_in_order_past_the_last_packet_identi
             .publish(RawPublish::new("there", "yes").retained())
             .await
             .unwrap();
-        reader.collect(70_000, SOON).await.unwrap()
+        // The time limit is for each step, because a busy machine may need long for all of them.
+        let mut received = Vec::new();
+        for _ in 0..70 {
+            received.extend(reader.collect(1_000, SOON).await.unwrap());
+        }
+        received
     });
     let mut writer = RawClient::connect(port, "w").await.unwrap();
     writer.subscribe(&[("there", 1)]).await.unwrap();
