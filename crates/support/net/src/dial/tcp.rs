@@ -123,13 +123,9 @@ mod tests {
     }
 
     #[tokio::test]
-    #[ignore = "needs IPv6: `cargo xtask test` runs it"]
-    async fn an_ipv6_address_has_no_brackets() {
-        let listener = TcpListener::bind("[::1]:0").await.unwrap();
-        let port = listener.local_addr().unwrap().port();
-        connect(&address("::1", port), &Resolver::default(), &deadline())
-            .await
-            .unwrap();
+    async fn an_address_of_version_6_has_no_brackets() {
+        let found = Resolver::default().resolve(&address("::1", 1883)).await;
+        assert_eq!(found.unwrap(), ["[::1]:1883".parse().unwrap()]);
     }
 
     #[tokio::test]
@@ -162,9 +158,8 @@ mod tests {
     async fn the_next_address_is_tried_if_one_refuses() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let here = listener.local_addr().unwrap();
-        let gone = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let nobody = gone.local_addr().unwrap();
-        drop(gone);
+        let unused = bridge_testkit::PortLease::take();
+        let nobody = SocketAddr::from(([127, 0, 0, 1], unused.port()));
         let to = async |addresses| {
             connect(
                 &address("broker", 1),

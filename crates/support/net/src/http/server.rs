@@ -11,6 +11,7 @@ mod slots;
 mod stall;
 
 use std::error::Error;
+use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,6 +22,7 @@ use hyper::service::service_fn;
 use hyper::{Request, Response};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use socket2::SockRef;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{sleep, timeout};
 use tokio_util::either::Either;
@@ -86,17 +88,56 @@ pub async fn serve<H, F, B, E>(
     E: Into<Box<dyn Error + Send + Sync>> + 'static,
 {
     let local = listener.local_addr().ok();
-    let address = local.map(tracing::field::display);
     // A second `listen` only changes the backlog.
     if let Err(error) = SockRef::from(&listener).listen(BACKLOG) {
+        let address = local.map(tracing::field::display);
         debug!(event = "backlog_not_set", address, %error);
     }
+    serve_clients(listener, local, certificate, limits, stop, handler).await;
+}
+
+/// Where clients come from. Tests in simulated time connect in memory.
+trait Listener: Send {
+    type Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static;
+
+    /// The next connection, with the address of its client.
+    fn next_client(
+        &mut self,
+    ) -> impl Future<Output = io::Result<(Self::Stream, SocketAddr)>> + Send;
+}
+
+impl Listener for TcpListener {
+    type Stream = TcpStream;
+
+    async fn next_client(&mut self) -> io::Result<(TcpStream, SocketAddr)> {
+        let (stream, peer) = self.accept().await?;
+        // An answer is written at once, so nothing is gained by waiting for more data.
+        let _ = stream.set_nodelay(true);
+        Ok((stream, peer))
+    }
+}
+
+/// Like [`serve`], for any listener. `local` is its address.
+async fn serve_clients<H, F, B, E>(
+    mut listener: impl Listener,
+    local: Option<SocketAddr>,
+    certificate: Option<Arc<ServerCertificate>>,
+    limits: ServerLimits,
+    stop: CancellationToken,
+    handler: H,
+) where
+    H: Fn(Request<RequestBody>, SocketAddr) -> F + Clone + Send + 'static,
+    F: Future<Output = Result<Response<B>, E>> + Send + 'static,
+    B: Body<Data: Send, Error: Into<Box<dyn Error + Send + Sync>>> + Send + Unpin + 'static,
+    E: Into<Box<dyn Error + Send + Sync>> + 'static,
+{
+    let address = local.map(tracing::field::display);
     let mut slots = Slots::new(local, limits.connections, limits.evict_after);
     loop {
         let accepted = tokio::select! {
             () = stop.cancelled() => break,
             true = slots.join_next() => continue,
-            accepted = listener.accept() => accepted,
+            accepted = listener.next_client() => accepted,
         };
         match accepted {
             Ok((stream, peer)) => {
@@ -137,7 +178,7 @@ pub async fn serve<H, F, B, E>(
 
 /// Exchanges requests and answers until one side closes the connection.
 async fn exchange<H, F, B, E>(
-    stream: TcpStream,
+    stream: impl AsyncRead + AsyncWrite + Unpin,
     peer: SocketAddr,
     slot: ConnectionSlot,
     certificate: Option<Arc<ServerCertificate>>,
@@ -150,8 +191,6 @@ async fn exchange<H, F, B, E>(
     B: Body<Error: Into<Box<dyn Error + Send + Sync>>> + Unpin + 'static,
     E: Into<Box<dyn Error + Send + Sync>>,
 {
-    // An answer is written at once, so nothing is gained by waiting for more data.
-    let _ = stream.set_nodelay(true);
     let stream = match certificate.map(|certificate| certificate.current()) {
         None => Either::Left(stream),
         Some(acceptor) => match timeout(limits.head, acceptor.accept(stream)).await {

@@ -2,37 +2,57 @@ use axum::Router;
 use axum::routing::{get, post};
 use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
+use tokio::sync::mpsc;
+use tokio::time::Instant;
 
 use super::*;
 
 const SHORT: Duration = Duration::from_millis(100);
 const NEVER: Duration = Duration::from_secs(3_600);
 
+type Client = (DuplexStream, SocketAddr);
+
+/// A listener in memory.
 struct Serving {
-    address: SocketAddr,
+    clients: mpsc::Sender<Client>,
     stop: CancellationToken,
     task: tokio::task::JoinHandle<()>,
 }
 
+impl Listener for mpsc::Receiver<Client> {
+    type Stream = DuplexStream;
+
+    async fn next_client(&mut self) -> io::Result<Client> {
+        self.recv().await.ok_or(io::ErrorKind::NotConnected.into())
+    }
+}
+
+impl Serving {
+    fn connect(&self) -> DuplexStream {
+        self.connect_from([10, 0, 0, 1])
+    }
+
+    fn connect_from(&self, address: [u8; 4]) -> DuplexStream {
+        let (client, server) = duplex(64 << 10);
+        let accepted = (server, (address, 50_000).into());
+        self.clients.try_send(accepted).unwrap();
+        client
+    }
+}
+
 /// A listener that closes connections only by its timeouts.
-async fn serving(connections: usize, routes: Router) -> Serving {
-    serving_with(connections, (SHORT, NEVER), routes).await
+fn serving(connections: usize, routes: Router) -> Serving {
+    serving_with(connections, (SHORT, NEVER), routes)
 }
 
 /// A listener that closes connections only to make room.
-async fn evicting(connections: usize, routes: Router) -> Serving {
-    serving_with(connections, (NEVER, SHORT), routes).await
+fn evicting(connections: usize, routes: Router) -> Serving {
+    serving_with(connections, (NEVER, SHORT), routes)
 }
 
-async fn serving_with(
-    connections: usize,
-    (timeouts, evict_after): (Duration, Duration),
-    routes: Router,
-) -> Serving {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap();
-    let limits = ServerLimits {
+fn limits(connections: usize, (timeouts, evict_after): (Duration, Duration)) -> ServerLimits {
+    ServerLimits {
         connections,
         evict_after,
         head: timeouts,
@@ -42,14 +62,23 @@ async fn serving_with(
         grace: Duration::from_secs(20),
         head_size: 32 << 10,
         half_close: false,
-    };
-    let stop = CancellationToken::new();
+    }
+}
+
+fn serving_with(connections: usize, times: (Duration, Duration), routes: Router) -> Serving {
+    let (clients, listener) = mpsc::channel(100);
+    let (limits, stop) = (limits(connections, times), CancellationToken::new());
     let routes = TowerToHyperService::new(routes);
-    let serving = serve(listener, None, limits, stop.clone(), move |request, _| {
-        routes.call(request)
-    });
+    let serving = serve_clients(
+        listener,
+        None,
+        None,
+        limits,
+        stop.clone(),
+        move |request, _| routes.call(request),
+    );
     Serving {
-        address,
+        clients,
         stop,
         task: tokio::spawn(serving),
     }
@@ -58,7 +87,7 @@ async fn serving_with(
 fn routes() -> Router {
     Router::new()
         .route("/", get(|| async { "ok" }))
-        .route("/much", get(|| async { vec![b'x'; 64 << 20] }))
+        .route("/much", get(|| async { vec![b'x'; 1 << 20] }))
         .route("/refused", post(|| async { "not now" }))
         .route("/body", post(|_: bytes::Bytes| async { "read" }))
         .route("/protected", get(protected))
@@ -67,10 +96,10 @@ fn routes() -> Router {
 async fn protected(request: axum::extract::Request) -> Vec<u8> {
     let slot = request.extensions().get::<ConnectionSlot>();
     slot.unwrap().protect();
-    vec![b'x'; 32 << 20]
+    vec![b'x'; 1 << 20]
 }
 
-async fn answer(mut stream: TcpStream, request: &str) -> String {
+async fn answer(mut stream: impl AsyncRead + AsyncWrite + Unpin, request: &str) -> String {
     stream.write_all(request.as_bytes()).await.unwrap();
     let mut answer = String::new();
     stream.read_to_string(&mut answer).await.unwrap();
@@ -79,18 +108,18 @@ async fn answer(mut stream: TcpStream, request: &str) -> String {
 
 const ASK: &str = "GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn connections_that_say_nothing_or_say_it_slowly_make_room_for_the_next() {
-    let serving = serving(2, routes()).await;
+    let serving = serving(2, routes());
     let mut slow = Vec::new();
     for number in 0..6 {
-        let mut stream = TcpStream::connect(serving.address).await.unwrap();
+        let mut stream = serving.connect();
         if number % 2 == 0 {
             stream.write_all(b"GET / HTT").await.unwrap();
         }
         slow.push(stream);
     }
-    let stream = TcpStream::connect(serving.address).await.unwrap();
+    let stream = serving.connect();
     let answer = answer(stream, ASK).await;
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
     for mut stream in slow {
@@ -100,53 +129,62 @@ async fn connections_that_say_nothing_or_say_it_slowly_make_room_for_the_next() 
     serving.task.abort();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_idle_connection_ends_after_its_request() {
-    let serving = serving(2, routes()).await;
-    let stream = TcpStream::connect(serving.address).await.unwrap();
+    let serving = serving(2, routes());
+    let stream = serving.connect();
     let answer = answer(stream, "GET / HTTP/1.1\r\nhost: x\r\n\r\n").await;
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
     serving.task.abort();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_client_that_does_not_read_its_answer_loses_it() {
-    let serving = serving(1, routes()).await;
-    let mut unread = TcpStream::connect(serving.address).await.unwrap();
+    let serving = serving(1, routes());
+    let mut unread = serving.connect();
     let ask = "GET /much HTTP/1.1\r\nhost: x\r\n\r\n";
     unread.write_all(ask.as_bytes()).await.unwrap();
     // The only place is free again.
-    let stream = TcpStream::connect(serving.address).await.unwrap();
+    let stream = serving.connect();
     let answer = answer(stream, ASK).await;
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
     drop(unread);
     serving.task.abort();
 }
 
+/// This needs a real socket: one that is closed with unread data resets the connection.
 #[tokio::test]
 async fn a_client_that_is_answered_before_its_body_has_arrived_sees_the_answer() {
-    let serving = serving(1, routes()).await;
-    let mut stream = TcpStream::connect(serving.address).await.unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    let routes = TowerToHyperService::new(routes());
+    let (limits, stop) = (limits(1, (NEVER, NEVER)), CancellationToken::new());
+    let serving = tokio::spawn(serve(
+        listener,
+        None,
+        limits,
+        stop.clone(),
+        move |request, _| routes.call(request),
+    ));
     let length = 32 << 20;
     let head = format!("POST /refused HTTP/1.1\r\nhost: x\r\ncontent-length: {length}\r\n\r\n");
-    stream.write_all(head.as_bytes()).await.unwrap();
-    // All of it, before anything is read.
-    stream.write_all(&vec![b'x'; length]).await.unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.unwrap();
+    // All of it is sent before anything is read.
+    let request = head + &"x".repeat(length);
+    let answer = answer(TcpStream::connect(address).await.unwrap(), &request).await;
     assert!(answer.ends_with("not now"), "{answer}");
-    serving.task.abort();
+    stop.cancel();
+    serving.await.unwrap();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_client_that_sends_its_body_after_the_answer_sees_the_answer() {
-    let serving = serving(1, routes()).await;
-    let mut stream = TcpStream::connect(serving.address).await.unwrap();
+    let serving = serving(1, routes());
+    let mut stream = serving.connect();
     let length = 1 << 20;
     let head = format!("POST /refused HTTP/1.1\r\nhost: x\r\ncontent-length: {length}\r\n\r\n");
     stream.write_all(head.as_bytes()).await.unwrap();
     // The answer has arrived, but the client sends everything before it reads the answer.
-    stream.readable().await.unwrap();
+    sleep(SHORT).await;
     for part in vec![b'x'; length].chunks(64 << 10) {
         stream.write_all(part).await.unwrap();
         tokio::task::yield_now().await;
@@ -157,22 +195,25 @@ async fn a_client_that_sends_its_body_after_the_answer_sees_the_answer() {
     drop(stream);
     // The listener does not wait for a client that leaves without sending the rest, and waits only
     // for a short time if the client stays.
-    let began = std::time::Instant::now();
+    let began = Instant::now();
     for stays in [false, true] {
-        let mut stream = TcpStream::connect(serving.address).await.unwrap();
+        let mut stream = serving.connect();
         stream.write_all(head.as_bytes()).await.unwrap();
         let mut answer = String::new();
         stream.read_to_string(&mut answer).await.unwrap();
         assert!(answer.ends_with("not now"), "{answer}");
         let _stays = stays.then_some(stream);
-        let next = TcpStream::connect(serving.address).await.unwrap();
+        let next = serving.connect();
         assert!(self::answer(next, ASK).await.starts_with("HTTP/1.1 200"));
-        assert_eq!(began.elapsed() >= LINGER, stays);
+        assert_eq!(
+            began.elapsed().as_secs(),
+            if stays { LINGER.as_secs() } else { 0 }
+        );
     }
     serving.task.abort();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_stop_lets_the_request_under_way_end() {
     let (begun, begins) = tokio::sync::oneshot::channel();
     let (go, goes) = tokio::sync::oneshot::channel::<()>();
@@ -188,31 +229,31 @@ async fn a_stop_lets_the_request_under_way_end() {
             }
         }),
     );
-    let serving = serving(2, routes).await;
-    let stream = TcpStream::connect(serving.address).await.unwrap();
+    let serving = serving(2, routes);
+    let stream = serving.connect();
     let asking = tokio::spawn(answer(stream, "GET / HTTP/1.1\r\nhost: x\r\n\r\n"));
     begins.await.unwrap();
     serving.stop.cancel();
     go.send(()).unwrap();
     assert!(asking.await.unwrap().ends_with("ended well"));
     serving.task.await.unwrap();
-    assert!(TcpStream::connect(serving.address).await.is_err());
+    assert!(serving.clients.is_closed(), "nobody listens any more");
 }
 
-async fn sending(address: SocketAddr, request: &str) -> TcpStream {
-    let mut stream = TcpStream::connect(address).await.unwrap();
+async fn sending(serving: &Serving, request: &str) -> DuplexStream {
+    let mut stream = serving.connect();
     stream.write_all(request.as_bytes()).await.unwrap();
     stream
 }
 
 /// Asserts that a new client is served, sooner than a connection ends its lingering.
-async fn is_served(address: SocketAddr, beside: &str) {
-    let asking = answer(TcpStream::connect(address).await.unwrap(), ASK);
+async fn is_served(serving: &Serving, beside: &str) {
+    let asking = answer(serving.connect(), ASK);
     let answer = timeout(LINGER * 4 / 5, asking).await.expect(beside);
     assert!(answer.starts_with("HTTP/1.1 200"), "{beside}: {answer}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_stranger_loses_its_slot_wherever_it_stops() {
     for request in [
         "",
@@ -222,69 +263,66 @@ async fn a_stranger_loses_its_slot_wherever_it_stops() {
         "POST /body HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\n\r\nx",
         "POST /refused HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\n\r\nx",
     ] {
-        let serving = evicting(1, routes()).await;
-        let _stranger = sending(serving.address, request).await;
-        is_served(serving.address, request).await;
+        let serving = evicting(1, routes());
+        let _stranger = sending(&serving, request).await;
+        is_served(&serving, request).await;
         serving.task.abort();
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn only_the_first_request_of_a_stranger_keeps_its_slot() {
     let slow = get(|| async {
         sleep(SHORT * 3).await;
         "slow"
     });
-    let serving = evicting(1, routes().route("/slow", slow)).await;
+    let serving = evicting(1, routes().route("/slow", slow));
     let requests = "GET /slow HTTP/1.1\r\nhost: x\r\n\r\n".repeat(100);
-    let mut stranger = sending(serving.address, &requests).await;
-    is_served(serving.address, "one request after the other").await;
+    let mut stranger = sending(&serving, &requests).await;
+    is_served(&serving, "one request after the other").await;
     let mut status = [0; 12];
     stranger.read_exact(&mut status).await.unwrap();
     assert_eq!(&status, b"HTTP/1.1 200");
     serving.task.abort();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_protected_response_keeps_its_slot_until_its_last_byte_is_sent() {
-    let serving = evicting(2, routes()).await;
+    let serving = evicting(2, routes());
     let ask = "GET /protected HTTP/1.1\r\nhost: x\r\n\r\n";
-    let mut operator = sending(serving.address, ask).await;
-    operator.readable().await.unwrap();
-    let _stranger = sending(serving.address, "").await;
-    is_served(serving.address, "a stranger").await;
-    operator.read_exact(&mut vec![0; 32 << 20]).await.unwrap();
+    let mut operator = sending(&serving, ask).await;
+    operator.read_u8().await.unwrap();
+    let _stranger = sending(&serving, "").await;
+    is_served(&serving, "a stranger").await;
+    operator.read_exact(&mut vec![0; 1 << 20]).await.unwrap();
 
     // Now the connection is idle like any other.
-    let second = sending(serving.address, ask).await;
-    second.readable().await.unwrap();
-    is_served(serving.address, "an idle operator").await;
+    let mut second = sending(&serving, ask).await;
+    second.read_u8().await.unwrap();
+    is_served(&serving, "an idle operator").await;
     serving.task.abort();
 }
 
-#[cfg(target_os = "linux")]
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_crowd_from_one_address_does_not_cost_a_slow_client_elsewhere_its_slot() {
-    let serving = evicting(8, routes()).await;
-    let socket = tokio::net::TcpSocket::new_v4().unwrap();
-    socket.bind("127.0.0.2:0".parse().unwrap()).unwrap();
-    let slow = socket.connect(serving.address).await.unwrap();
+    let serving = evicting(8, routes());
+    let slow = serving.connect_from([10, 0, 0, 2]);
     let mut crowd = Vec::new();
     for _ in 0..20 {
-        crowd.push(sending(serving.address, "").await);
+        crowd.push(sending(&serving, "").await);
     }
-    is_served(serving.address, "a crowd").await;
+    is_served(&serving, "a crowd").await;
     assert!(answer(slow, ASK).await.starts_with("HTTP/1.1 200"));
     serving.task.abort();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn strangers_cannot_fill_the_listener_with_requests_that_the_handler_delays() {
     let delayed = routes().route("/delayed", get(std::future::pending::<()>));
-    let serving = evicting(2, delayed).await;
+    let serving = evicting(2, delayed);
     let ask = "GET /delayed HTTP/1.1\r\nhost: x\r\n\r\n";
-    let _one = sending(serving.address, ask).await;
-    let _two = sending(serving.address, ask).await;
-    is_served(serving.address, "delayed requests").await;
+    let _one = sending(&serving, ask).await;
+    let _two = sending(&serving, ask).await;
+    is_served(&serving, "delayed requests").await;
     serving.task.abort();
 }
