@@ -6,18 +6,16 @@
 #[path = "../../crates/transport/tests/sessions/hostile/conversation.rs"]
 mod conversation;
 
-use std::sync::LazyLock;
+use std::sync::Arc;
 
-use tempfile::TempDir;
+use bridge_core::SystemClock;
 use tokio::runtime::Builder;
-
-static FOLDER: LazyLock<TempDir> = LazyLock::new(|| tempfile::tempdir().expect("a folder"));
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     // One for each input: with it ends every task of the session.
     let runtime = Builder::new_current_thread().enable_all().build();
-    let socket = FOLDER.path().join("broker");
+    let clock = Arc::new(SystemClock::new());
     runtime
         .expect("a runtime")
-        .block_on(conversation::converse(input, &socket));
+        .block_on(conversation::converse(input, clock));
 });

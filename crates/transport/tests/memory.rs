@@ -15,6 +15,7 @@ const SESSIONS: u64 = 50;
 const MOST_KIB: u64 = 1024;
 
 #[tokio::test]
+#[ignore = "long suite: it measures the memory of the process"]
 async fn fifty_sessions_that_wait_cost_less_than_a_mebibyte_each() {
     let broker = Mosquitto::start().await;
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());

@@ -279,7 +279,7 @@ mod tests {
         (gate, permit, clock)
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn i18_a_pass_lasts_as_long_as_its_permission_is_renewed() {
         let (gate, permit, clock) = gate();
         let pass = gate.admitted(|| {}).await;
@@ -296,7 +296,7 @@ mod tests {
         assert_eq!(pass.time_left(), Duration::ZERO);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn i18_who_steps_down_goes_on_doing_so_when_the_permission_is_renewed_meanwhile() {
         let (gate, permit, clock) = gate();
         let pass = gate.admitted(|| {}).await;
@@ -310,7 +310,7 @@ mod tests {
         assert!(next.follows(&pass), "of the same term");
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn i18_a_pass_of_an_earlier_token_is_good_for_nothing() {
         let (gate, permit, _) = gate();
         let pass = gate.admitted(|| {}).await;
@@ -328,7 +328,7 @@ mod tests {
         assert!(next.await.may_write());
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn i18_a_permission_that_is_doubted_is_good_again_when_it_has_been_renewed() {
         for renewed in [granted(1, 20), granted(2, 10)] {
             let (mut gate, permit, _) = gate();
@@ -367,7 +367,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_takeover_raises_no_doubt_about_a_session_that_is_not_exclusive() {
         let clock = Arc::new(ManualClock::new(Timestamp::from_millis(0)));
         let session = Name::parse("s").unwrap();
@@ -398,7 +398,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_permit_that_nobody_renews_is_not_polled_without_a_pause() {
         let permit = Arc::new(NeverRenewed::default());
         let clock = Arc::new(ManualClock::new(Timestamp::from_millis(0)));
@@ -416,7 +416,7 @@ mod tests {
         assert_eq!(asked, 1);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_session_without_a_permit_is_let_through() {
         let pass = ConnectionPermit::default();
         assert!(pass.may_write() && !pass.is_revoked());

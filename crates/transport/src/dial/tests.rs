@@ -1,12 +1,11 @@
 //! Every kind of connection to a broker, and the errors if it fails.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Name, SystemClock};
 use bridge_testkit::{
-    CertificateAuthority, CertifiedKeyFiles, Mosquitto, ScriptedBroker, ScriptedPermit, TlsFront,
+    CertificateAuthority, CertifiedKeyFiles, PortLease, ScriptedBroker, ScriptedPermit, TlsFront,
     TunnelProxy, WebSocketFront, wait_until,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -177,12 +176,12 @@ async fn i18_the_fence_is_below_tls_and_websocket() {
 // === TLS ===
 
 #[tokio::test]
-#[ignore = "needs Mosquitto: `cargo xtask test` runs it"]
 async fn a_broker_is_trusted_if_its_certificate_comes_from_a_trusted_authority() {
     let authority = CertificateAuthority::new();
-    let broker = Mosquitto::builder().tls(&authority.server()).start().await;
+    let broker = ScriptedBroker::accepting().await;
+    let front = TlsFront::start(authority.server(), broker.port()).await;
     for host in ["127.0.0.1", "localhost"] {
-        welcome(&tls(host, broker.tls_port(), trusting(&authority))).await;
+        welcome(&tls(host, front.port(), trusting(&authority))).await;
     }
 }
 
@@ -279,29 +278,8 @@ async fn a_client_certificate_is_shown_where_it_is_asked_for() {
 }
 
 #[tokio::test]
-#[ignore = "needs Mosquitto: `cargo xtask test` runs it"]
-async fn mosquitto_says_whether_it_wants_another_client_certificate() {
-    let authority = CertificateAuthority::new();
-    let builder = Mosquitto::builder().mutual_tls(&authority.server(), authority.certificate());
-    let broker = builder.start().await;
-    let here = |tls_of| tls("127.0.0.1", broker.mutual_tls_port(), tls_of);
-    let client = authority.client("plant-7");
-    welcome(&here(proving(&authority, &client))).await;
-    let said = no_way(&here(trusting(&authority))).await;
-    assert_says(&said, "tls.certificate_file");
-    let strangers = CertificateAuthority::new();
-    let stranger = strangers.client("plant-7");
-    let said = no_way(&here(proving(&authority, &stranger))).await;
-    assert_says(&said, "does not accept our client certificate");
-}
-
-#[tokio::test]
-#[ignore = "needs Mosquitto: `cargo xtask test` runs it"]
 async fn a_port_that_speaks_something_else_is_told() {
     let authority = CertificateAuthority::new();
-    let broker = Mosquitto::builder().tls(&authority.server()).start().await;
-    let said = no_way(&tls("127.0.0.1", broker.port(), trusting(&authority))).await;
-    assert_says(&said, "use mqtt://");
     let behind = ScriptedBroker::accepting().await;
     let front = TlsFront::start(authority.server(), behind.port()).await;
     assert_says(
@@ -340,20 +318,6 @@ async fn a_port_that_speaks_something_else_is_told() {
 }
 
 // === WebSocket ===
-
-#[tokio::test]
-#[ignore = "needs Mosquitto: `cargo xtask test` runs it"]
-async fn a_broker_is_reached_by_websocket_plain_and_in_tls() {
-    let authority = CertificateAuthority::new();
-    let builder = Mosquitto::builder().websocket();
-    let broker = builder.secure_websocket(&authority.server()).start().await;
-    welcome(&websocket(broker.websocket_port(), "/mqtt")).await;
-    let secure = Endpoint {
-        tls: Some(trusting(&authority)),
-        ..websocket(broker.secure_websocket_port(), "/mqtt")
-    };
-    welcome(&secure).await;
-}
 
 #[tokio::test]
 async fn a_websocket_is_asked_for_by_path_and_headers() {
@@ -448,9 +412,8 @@ async fn a_proxy_leads_to_names_that_only_it_knows_and_everything_else_is_inside
 
 #[tokio::test]
 async fn a_proxy_that_is_not_there_is_told_as_the_proxy() {
-    let nobody = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let port = nobody.local_addr().unwrap().port();
-    drop(nobody);
+    let nobody = PortLease::take();
+    let port = nobody.port();
     let mut endpoint = at("broker.plant.example", 8883);
     endpoint.proxy = Some(crate::HttpProxy {
         address: Address {
@@ -474,17 +437,12 @@ fn a_unix_socket_belongs_to_this_machine() {
 }
 
 #[tokio::test]
-#[ignore = "needs Mosquitto and IPv6: `cargo xtask test` runs it"]
-async fn a_broker_is_reached_by_ipv6_and_by_unix_socket() {
-    let broker = Mosquitto::builder().ipv6().unix_socket().start().await;
-    welcome(&at("::1", broker.ipv6_port())).await;
-    let local = |path: PathBuf| Endpoint {
-        place: BrokerAddress::Unix(path),
+async fn a_unix_socket_that_is_not_there_is_told() {
+    let nowhere = Endpoint {
+        place: BrokerAddress::Unix("/nowhere/at/all".into()),
         ..at("", 0)
     };
-    welcome(&local(broker.unix_socket().to_owned())).await;
-    let said = no_way(&local("/nowhere/at/all".into())).await;
-    assert_says(&said, "is the broker running");
+    assert_says(&no_way(&nowhere).await, "is the broker running");
 }
 
 #[tokio::test]

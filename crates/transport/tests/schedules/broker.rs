@@ -131,9 +131,9 @@ impl Mood {
     }
 }
 
-pub(crate) async fn start(mood: &Arc<Mood>) -> ScriptedBroker {
+pub(crate) fn start(mood: &Arc<Mood>) -> ScriptedBroker {
     let mood = Arc::clone(mood);
-    ScriptedBroker::start(move |connection| serve(connection, Arc::clone(&mood))).await
+    ScriptedBroker::in_memory(move |connection| serve(connection, Arc::clone(&mood)))
 }
 
 pub(crate) fn attempt_of(publish: &RawPublish) -> Attempt {

@@ -6,8 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    AdmissionError, Answer, Backoff, Message, Name, QoS, ReasonCode, Sink, SystemClock, Topic,
-    Unanswered,
+    AdmissionError, Answer, Backoff, Message, Name, QoS, ReasonCode, Sink, Topic, Unanswered,
 };
 use bridge_testkit::{CutMode, Proxy, ScriptedBroker, wait_until};
 use bridge_transport::{
@@ -18,6 +17,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::broker::{self, Attempt, Mood};
 use crate::rng::ScheduleRng;
+use crate::world::{clock, network};
 
 /// The time limit for each step. After it, a schedule fails.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
@@ -121,6 +121,7 @@ pub(crate) fn session(port: u16, client_id: &str) -> SessionConfig {
     };
     let ms = Duration::from_millis;
     SessionConfig {
+        network: network(),
         connect_timeout: ms(200),
         write_timeout: ms(100),
         backoff: Backoff::try_new(ms(1), ms(5)).unwrap(),
@@ -137,7 +138,7 @@ pub(crate) async fn play(seed: u64) -> Tally {
     let mut chance = ScheduleRng::new(seed);
     let plan = Plan::draw(&mut chance);
     let mood = Mood::new(chance.branch(1), plan.exact, plan.mischief);
-    let broker = broker::start(&mood).await;
+    let broker = broker::start(&mood);
     let proxy = if plan.exact {
         None
     } else {
@@ -147,7 +148,7 @@ pub(crate) async fn play(seed: u64) -> Tally {
     let writer = Arc::new(MqttWriter::start(
         plan.config(port),
         WriterIdentity::ClientId,
-        Arc::new(SystemClock::new()),
+        clock(),
     ));
     let disturbing = async {
         if let Some(mut proxy) = proxy {
@@ -341,7 +342,7 @@ fn reckon(
         }
     }
     // A client may have ended the connection in the middle of a message because of a timeout: the
-    // broker had stopped reading, or this machine was too busy.
+    // broker had stopped reading or had ignored a message.
     let by_the_client = connections_lost.saturating_sub(mood.leaves() as u64);
     let cut_short = mood.stalls() + usize::try_from(by_the_client).unwrap();
     assert!(

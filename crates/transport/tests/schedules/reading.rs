@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bridge_core::{QoS, Source, Subscription, SystemClock, TopicFilter};
+use bridge_core::{QoS, Source, Subscription, TopicFilter};
 use bridge_testkit::{
     BrokerConnection, RawAckKind, RawConnAck, RawPacket, RawProperty, RawPublish, ScriptedBroker,
     wait_until,
@@ -16,6 +16,7 @@ use tokio::time::timeout;
 
 use crate::play::{DEADLINE, session};
 use crate::rng::ScheduleRng;
+use crate::world::clock;
 
 /// The records of the broker, and the messages that the test has settled.
 #[derive(Debug)]
@@ -75,11 +76,10 @@ pub(crate) async fn play(seed: u64) {
         done: BTreeSet::new(),
         settled: BTreeSet::new(),
     }));
-    let broker = ScriptedBroker::start({
+    let broker = ScriptedBroker::in_memory({
         let session = Arc::clone(&session);
         move |connection| serve(connection, Arc::clone(&session))
-    })
-    .await;
+    });
     let config = SessionConfig {
         receive_maximum: u16::try_from(chance.between(1, 20))
             .unwrap()
@@ -96,8 +96,7 @@ pub(crate) async fn play(seed: u64) {
         leave_pacing: Duration::from_millis(5),
         ..ReaderTuning::default()
     };
-    let clock = Arc::new(SystemClock::new());
-    let reader = MqttReader::start_tuned(config, vec![subscription], clock, tuning);
+    let reader = MqttReader::start_tuned(config, vec![subscription], clock(), tuning);
     let taken = timeout(DEADLINE, take_all(&reader, &session, &mut chance)).await;
     assert!(taken.is_ok(), "not all is acknowledged: {session:?}");
     if chance.percent(60) {

@@ -1,18 +1,14 @@
 //! Acknowledgements are sent in order, and only on the connection that they belong to.
 
-use std::time::Duration;
-
-use bridge_core::{QoS, Source};
+use bridge_core::Source;
 use bridge_testkit::{
-    Behaviour, CutMode, Mosquitto, Proxy, RawAckKind, RawClient, RawConnAck, RawPacket, RawPublish,
-    ScriptedBroker, wait_until,
+    Behaviour, CutMode, Proxy, RawAckKind, RawConnAck, RawPacket, RawPublish, ScriptedBroker,
+    wait_until,
 };
-use bridge_transport::{MqttReader, ReaderTuning, SessionConfig};
+use bridge_transport::ReaderTuning;
 
-use crate::common::{
-    DEADLINE, clock, config, gone, kept_for, message, next, publish, reader, receive, subscribed,
-    subscription, take, within, writer,
-};
+use crate::common::{DEADLINE, config, next, reader, receive, take};
+use crate::world::behaving;
 
 /// A broker that resumes the session, and sends these packets after each SUBACK.
 fn sending(messages: impl Into<Vec<RawPublish>>) -> Behaviour {
@@ -39,9 +35,9 @@ fn numbered(count: u16, qos: u8) -> Vec<RawPublish> {
         .collect()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn settled_out_of_order_they_leave_in_order() {
-    let broker = ScriptedBroker::behaving(sending(numbered(20, 1))).await;
+    let broker = behaving(sending(numbered(20, 1)));
     let reader = reader(config(broker.port(), "r"), "t");
     let mut deliveries = receive(&reader, 20).await;
     // The last message is settled first, and the first one at the end.
@@ -56,9 +52,9 @@ async fn settled_out_of_order_they_leave_in_order() {
     assert_eq!(ids, (1..=20).collect::<Vec<u16>>());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn one_that_comes_after_a_reconnect_harms_neither_connection_nor_message() {
-    let broker = ScriptedBroker::behaving(sending(numbered(3, 1))).await;
+    let broker = behaving(sending(numbered(3, 1)));
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(config(proxy.port(), "r"), "t");
     let old = receive(&reader, 3).await;
@@ -85,9 +81,9 @@ async fn one_that_comes_after_a_reconnect_harms_neither_connection_nor_message()
     assert_eq!((stats.late_acknowledgements, stats.connects), (3, 2));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_qos_2_message_is_released_on_the_next_connection() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.expect_connect().await;
         let connack = RawConnAck::with_session(connection.number() > 0);
         connection.send_packet(&RawPacket::ConnAck(connack)).await;
@@ -118,8 +114,7 @@ async fn a_qos_2_message_is_released_on_the_next_connection() {
             assert_eq!(connection.expect_ack(RawAckKind::PubRec).await.id, 2);
             connection.until_closed().await;
         }
-    })
-    .await;
+    });
     let reader = reader(config(broker.port(), "r"), "t");
     for expected in ["1", "2", "3"] {
         assert_eq!(take(&reader).await.payload, expected, "each once");
@@ -128,75 +123,11 @@ async fn a_qos_2_message_is_released_on_the_next_connection() {
     reader.close().await;
 }
 
-#[tokio::test]
-async fn what_is_left_with_the_broker_comes_again_and_the_rest_does_not() {
-    let broker = Mosquitto::start().await;
-    let tuning = ReaderTuning {
-        leave_pacing: Duration::from_millis(300),
-        ..ReaderTuning::default()
-    };
-    let reader = MqttReader::start_tuned(
-        config(broker.port(), "r"),
-        vec![subscription("t", QoS::AtLeastOnce)],
-        clock(),
-        tuning,
-    );
-    subscribed(&reader).await;
-    let writer = writer(config(broker.port(), "w"));
-    for n in 0..4_u8 {
-        publish(&writer, message("t", vec![n], QoS::AtLeastOnce)).await;
-    }
-    let mut deliveries = receive(&reader, 4).await.into_iter();
-    deliveries.next().unwrap().acknowledge.settled();
-    deliveries.next().unwrap().acknowledge.leave();
-    deliveries.next().unwrap().acknowledge.settled();
-    drop(deliveries.next().unwrap());
-    let mut again = receive(&reader, 2).await;
-    again.sort_by_key(|delivery| delivery.message.payload.clone());
-    for (delivery, expected) in again.into_iter().zip([1_u8, 3]) {
-        assert_eq!(delivery.message.payload, vec![expected]);
-        assert!(delivery.redelivered);
-        delivery.acknowledge.settled();
-    }
-    assert_eq!(reader.stats().connects, 2);
-    assert_eq!(reader.stats().connection_losses, 0);
-    reader.close().await;
-
-    gone(&broker, "r", 2).await;
-    assert_eq!(kept_for(&broker, "r").await, [], "all were acknowledged");
-}
-
-#[tokio::test]
-async fn i08_nothing_overtakes_what_is_left_with_the_broker() {
-    let broker = Mosquitto::start().await;
-    let tuning = ReaderTuning {
-        leave_pacing: Duration::from_secs(1),
-        ..ReaderTuning::default()
-    };
-    let topics = vec![subscription("t", QoS::ExactlyOnce)];
-    let reader = MqttReader::start_tuned(config(broker.port(), "r"), topics, clock(), tuning);
-    subscribed(&reader).await;
-    let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    for (text, qos) in [("left", 1), ("behind it", 2)] {
-        source
-            .publish(RawPublish::new("t", text).qos(qos))
-            .await
-            .unwrap();
-        if text == "left" {
-            next(&reader).await.acknowledge.leave();
-            wait_until("it is left", DEADLINE, || reader.stats().left == 1).await;
-        }
-    }
-    assert_eq!(take(&reader).await.payload, "left");
-    assert_eq!(take(&reader).await.payload, "behind it");
-    assert_eq!(reader.stats().connects, 2);
-}
-
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_message_sent_twice_on_one_connection_is_acknowledged_once() {
     let mut twice = numbered(1, 1);
     twice.extend(numbered(2, 1));
-    let broker = ScriptedBroker::behaving(sending(twice)).await;
+    let broker = behaving(sending(twice));
     let reader = reader(config(broker.port(), "r"), "t");
     for delivery in receive(&reader, 2).await {
         delivery.acknowledge.settled();
@@ -208,95 +139,24 @@ async fn a_message_sent_twice_on_one_connection_is_acknowledged_once() {
     assert_eq!(broker.connections(), 1);
 }
 
-#[tokio::test]
-async fn what_the_bridge_does_not_acknowledge_holds_the_broker_back() {
-    let broker = Mosquitto::start().await;
-    let mut settings = config(broker.port(), "r");
-    settings.receive_maximum = 5.try_into().unwrap();
-    let reader = reader(settings, "t");
-    subscribed(&reader).await;
-    let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    for n in 0..50_u8 {
-        source
-            .publish(RawPublish::new("t", vec![n]).qos(1))
-            .await
-            .unwrap();
-    }
-    let held = receive(&reader, 5).await;
-    let more = tokio::time::timeout(Duration::from_millis(200), reader.next()).await;
-    assert!(more.is_err(), "more than the Receive Maximum");
-    for delivery in held {
-        delivery.acknowledge.settled();
-    }
-    for n in 5..50_u8 {
-        assert_eq!(within("next", take(&reader)).await.payload, vec![n]);
-    }
-}
-
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_was_left_on_a_connection_that_is_lost_ends_no_other() {
-    let broker = ScriptedBroker::behaving(sending(numbered(2, 1))).await;
+    let broker = behaving(sending(numbered(2, 1)));
     let proxy = Proxy::start(broker.port()).await;
-    let tuning = ReaderTuning {
-        leave_pacing: Duration::from_millis(150),
-        ..ReaderTuning::default()
-    };
-    let reader = MqttReader::start_tuned(
-        config(proxy.port(), "r"),
-        vec![subscription("t", QoS::AtLeastOnce)],
-        clock(),
-        tuning,
-    );
+    let reader = reader(config(proxy.port(), "r"), "t");
     drop(receive(&reader, 2).await);
     proxy.cut(CutMode::Reset);
     for delivery in receive(&reader, 2).await {
         delivery.acknowledge.settled();
     }
-    tokio::time::sleep(Duration::from_millis(400)).await;
+    tokio::time::sleep(ReaderTuning::default().leave_pacing * 3).await;
     assert_eq!(reader.stats().connects, 2);
 }
 
-#[tokio::test]
-async fn i07_a_restarted_process_gets_what_it_did_not_acknowledge_and_what_came_meanwhile() {
-    comes_to_the_restarted_process(config).await;
-}
-
-/// Runs the test with the configuration that `session` creates.
-pub(crate) async fn comes_to_the_restarted_process(session: fn(u16, &str) -> SessionConfig) {
-    for qos_of_taken in [1, 2] {
-        let broker = Mosquitto::start().await;
-        let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-        let first = reader(session(broker.port(), "r"), "t");
-        subscribed(&first).await;
-        for (n, qos) in [("settled", 1), ("taken", qos_of_taken), ("waiting", 1)] {
-            source
-                .publish(RawPublish::new("t", n).qos(qos))
-                .await
-                .unwrap();
-        }
-        assert_eq!(take(&first).await.payload, "settled");
-        let taken = next(&first).await;
-        first.close().await;
-        gone(&broker, "r", 1).await;
-        taken.acknowledge.settled();
-        drop(first);
-        source
-            .publish(RawPublish::new("t", "meanwhile").qos(2))
-            .await
-            .unwrap();
-
-        let second = reader(session(broker.port(), "r"), "t");
-        for expected in ["taken", "waiting", "meanwhile"] {
-            assert_eq!(take(&second).await.payload, expected);
-        }
-        assert_eq!(second.stats().sessions_lost, 0);
-    }
-}
-
 /// The broker remembers QoS 2 messages that this process has never received.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_new_process_ends_the_exchanges_of_qos_2_that_the_old_one_began() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.expect_connect().await;
         let connack = RawConnAck::with_session(true);
         connection.send_packet(&RawPacket::ConnAck(connack)).await;
@@ -313,8 +173,7 @@ async fn a_new_process_ends_the_exchanges_of_qos_2_that_the_old_one_began() {
         connection.ack(RawAckKind::PubRel, 8, 0).await;
         assert_eq!(connection.expect_ack(RawAckKind::PubComp).await.id, 8);
         connection.until_closed().await;
-    })
-    .await;
+    });
     let reader = reader(config(broker.port(), "r"), "t");
     let delivery = next(&reader).await;
     assert!(delivery.redelivered);

@@ -10,16 +10,16 @@ use bridge_testkit::{
 use bridge_transport::{MqttReader, QosUnavailable, RetainUnavailable};
 
 use crate::common::{
-    DEADLINE, admit, clock, code, config, message, publish, reader, subscribed, subscription, up,
-    within, writer,
+    DEADLINE, admit, code, config, message, publish, reader, subscribed, subscription, up, within,
+    writer,
 };
-use crate::logs::Lines;
+use crate::lines::Lines;
+use crate::world::{accepting, behaving, clock};
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_retained_message_loses_its_flag_by_policy_and_is_counted() {
     let lines = Lines::listen();
-    let broker =
-        ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::RetainAvailable(0)])).await;
+    let broker = behaving(Behaviour::new().connack([RawProperty::RetainAvailable(0)]));
     let mut settings = config(broker.port(), "w");
     settings.retain_unavailable = RetainUnavailable::Strip;
     let writer = writer(settings);
@@ -38,10 +38,9 @@ async fn a_retained_message_loses_its_flag_by_policy_and_is_counted() {
     assert_eq!(broker.connections(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn by_default_it_is_refused_here_and_never_a_reconnect_loop() {
-    let broker =
-        ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::RetainAvailable(0)])).await;
+    let broker = behaving(Behaviour::new().connack([RawProperty::RetainAvailable(0)]));
     let writer = writer(config(broker.port(), "w"));
     up(&writer, 0).await;
     for _ in 0..20 {
@@ -57,12 +56,10 @@ async fn by_default_it_is_refused_here_and_never_a_reconnect_loop() {
     assert_eq!((broker.connections(), broker.publish_count()), (1, 20));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_qos_that_the_broker_does_not_take_is_lowered_by_policy_and_counted() {
     for maximum in [0, 1] {
-        let broker =
-            ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::MaximumQos(maximum)]))
-                .await;
+        let broker = behaving(Behaviour::new().connack([RawProperty::MaximumQos(maximum)]));
         let mut settings = config(broker.port(), "w");
         settings.qos_unavailable = QosUnavailable::Downgrade;
         let writer = writer(settings);
@@ -78,16 +75,15 @@ async fn a_qos_that_the_broker_does_not_take_is_lowered_by_policy_and_counted() 
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_large_message_that_waited_is_refused_by_the_smaller_maximum_of_the_next_connection() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|connection| RawConnAck {
+    let broker = behaving(Behaviour::new().connacks(|connection| RawConnAck {
         properties: vec![
             RawProperty::MaximumPacketSize(if connection == 0 { 10_000 } else { 500 }),
             RawProperty::ReceiveMaximum(1),
         ],
         ..RawConnAck::default()
-    }))
-    .await;
+    }));
     let proxy = Proxy::start(broker.port()).await;
     let writer = writer(config(proxy.port(), "w"));
     let large = || message("t", vec![0; 5_000], QoS::AtLeastOnce);
@@ -114,11 +110,10 @@ async fn a_large_message_that_waited_is_refused_by_the_smaller_maximum_of_the_ne
     assert_eq!(broker.connections(), 2);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_keep_alive_that_the_broker_wants_counts_and_is_told() {
     let lines = Lines::listen();
-    let broker =
-        ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::ServerKeepAlive(1)])).await;
+    let broker = behaving(Behaviour::new().connack([RawProperty::ServerKeepAlive(1)]));
     let mut settings = config(broker.port(), "w");
     settings.keep_alive = Duration::from_secs(600);
     let writer = writer(settings);
@@ -133,9 +128,9 @@ async fn the_keep_alive_that_the_broker_wants_counts_and_is_told() {
     assert_eq!(lines.names(), ["session_connected", "session_terms"]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_client_id_of_the_brokers_making_is_known_and_asked_for_again() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|connection| {
+    let broker = behaving(Behaviour::new().connacks(|connection| {
         RawConnAck {
             properties: (connection == 0)
                 .then(|| RawProperty::AssignedClientId("auto-17".to_owned()))
@@ -143,8 +138,7 @@ async fn a_client_id_of_the_brokers_making_is_known_and_asked_for_again() {
                 .collect(),
             ..RawConnAck::default()
         }
-    }))
-    .await;
+    }));
     let proxy = Proxy::start(broker.port()).await;
     let writer = writer(config(proxy.port(), ""));
     up(&writer, 0).await;
@@ -158,15 +152,14 @@ async fn a_client_id_of_the_brokers_making_is_known_and_asked_for_again() {
     assert_eq!(ids.collect::<Vec<_>>(), ["", "auto-17"]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_client_id_that_nobody_asked_for_is_told_once_and_ours_stays() {
     let lines = Lines::listen();
     // The broker assigns another client id to each connection.
-    let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|connection| RawConnAck {
+    let broker = behaving(Behaviour::new().connacks(|connection| RawConnAck {
         properties: vec![RawProperty::AssignedClientId(format!("auto-{connection}"))],
         ..RawConnAck::default()
-    }))
-    .await;
+    }));
     let proxy = Proxy::start(broker.port()).await;
     let writer = writer(config(proxy.port(), "ours"));
     for epoch in 0..3 {
@@ -182,12 +175,12 @@ async fn a_client_id_that_nobody_asked_for_is_told_once_and_ours_stays() {
     assert_eq!(lines.levels("session_terms").len(), 1, "{}", lines.text());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_server_that_is_pointed_to_is_told_and_not_followed() {
     let lines = Lines::listen();
-    let other = ScriptedBroker::accepting().await;
+    let other = accepting();
     let reference = format!("127.0.0.1:{}", other.port());
-    let broker = ScriptedBroker::start({
+    let broker = ScriptedBroker::in_memory({
         let reference = reference.clone();
         move |mut connection| {
             let properties = vec![
@@ -222,8 +215,7 @@ async fn a_server_that_is_pointed_to_is_told_and_not_followed() {
                 }
             }
         }
-    })
-    .await;
+    });
     let writer = writer(config(broker.port(), "w"));
     up(&writer, 1).await;
     assert_eq!(other.connections(), 0);
@@ -246,13 +238,12 @@ async fn a_server_that_is_pointed_to_is_told_and_not_followed() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_filter_that_the_broker_does_not_serve_is_refused_and_not_sent() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().connack([
+    let broker = behaving(Behaviour::new().connack([
         RawProperty::WildcardAvailable(0),
         RawProperty::SharedAvailable(0),
-    ]))
-    .await;
+    ]));
     let filters = ["a/#", "$share/g/b", "c"].map(|f| subscription(f, QoS::AtLeastOnce));
     let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     wait_until("it is known", DEADLINE, || {
@@ -272,13 +263,12 @@ async fn a_filter_that_the_broker_does_not_serve_is_refused_and_not_sent() {
     assert_eq!(asked_for(&broker), [("c".to_owned(), 0b01_1001)]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_filter_that_is_granted_at_a_lower_qos_is_told_and_counted() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().suback(|filter| match filter {
+    let broker = behaving(Behaviour::new().suback(|filter| match filter {
         "low" => 0,
         _ => 2,
-    }))
-    .await;
+    }));
     let filters = ["low", "high"].map(|f| subscription(f, QoS::ExactlyOnce));
     let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     subscribed(&reader).await;
@@ -290,9 +280,9 @@ async fn a_filter_that_is_granted_at_a_lower_qos_is_told_and_counted() {
     assert_eq!(reader.stats().downgraded_subscriptions, 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn no_local_is_asked_for_where_it_may_be() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let filters = ["a", "$share/g/a"].map(|filter| {
         let mut subscription = subscription(filter, QoS::AtLeastOnce);
         subscription.no_local = true;
@@ -310,11 +300,10 @@ async fn no_local_is_asked_for_where_it_may_be() {
     within("close", reader.close()).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_broker_that_keeps_the_session_for_less_is_told() {
     let lines = Lines::listen();
-    let broker =
-        ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::SessionExpiry(60)])).await;
+    let broker = behaving(Behaviour::new().connack([RawProperty::SessionExpiry(60)]));
     let reader = reader(config(broker.port(), "r"), "t");
     subscribed(&reader).await;
     assert_eq!(lines.names(), ["session_connected", "session_terms"]);

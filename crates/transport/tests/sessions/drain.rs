@@ -1,38 +1,15 @@
 //! The orderly end of a session that the broker does not keep.
 
-use std::num::NonZeroU16;
-use std::time::Duration;
-
-use bridge_core::{QoS, Source, UnsettledMessages};
+use bridge_core::{Source, UnsettledMessages};
 use bridge_testkit::{
-    BrokerConnection, Mosquitto, RawClient, RawPacket, RawPublish, RawSubAck, RawUnsubscribe,
-    ScriptedBroker, wait_until,
+    BrokerConnection, RawPacket, RawPublish, RawSubAck, RawUnsubscribe, ScriptedBroker, wait_until,
 };
-use bridge_transport::{MqttReader, Protocol, SessionConfig, SessionKind};
 
 use crate::common::{
-    DEADLINE, clock, config, next, reader, receive, subscribed, subscription, take, within,
+    DEADLINE, config, ephemeral, next, reader, receive, subscribed, take, take_the_rest, within,
 };
 
 const SHARED: &str = "$share/g/t";
-
-/// A session that the broker does not keep.
-fn ephemeral(port: u16) -> SessionConfig {
-    SessionConfig {
-        kind: SessionKind::Ephemeral,
-        ..config(port, "r")
-    }
-}
-
-/// Takes and settles all messages until the source is closed.
-async fn take_the_rest(reader: &MqttReader) -> Vec<String> {
-    let mut texts = Vec::new();
-    while let Some(delivery) = within("it comes to an end", reader.next()).await {
-        texts.push(String::from_utf8(delivery.message.payload.to_vec()).unwrap());
-        delivery.acknowledge.settled();
-    }
-    texts
-}
 
 fn numbered(id: u16) -> RawPublish {
     RawPublish::new("t", id.to_string()).id(id)
@@ -78,11 +55,11 @@ async fn goodbye(broker: &ScriptedBroker) {
     .await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_session_that_is_not_kept_unsubscribes_settles_and_says_goodbye() {
     // The fourth message is in flight during the UNSUBSCRIBE, and two more wait until there is room
     // for them.
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         granted(&mut connection, &[1, 2, 3]).await;
         let mut acknowledged = 0;
         let mut asked = 0;
@@ -106,8 +83,7 @@ async fn a_session_that_is_not_kept_unsubscribes_settles_and_says_goodbye() {
                 _ => {}
             }
         }
-    })
-    .await;
+    });
     let reader = reader(ephemeral(broker.port()), SHARED);
     let held = receive(&reader, 3).await;
     assert_eq!(reader.begin_drain(), UnsettledMessages::Lost);
@@ -131,13 +107,12 @@ async fn a_session_that_is_not_kept_unsubscribes_settles_and_says_goodbye() {
     assert_eq!(broker.connections(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_session_that_the_broker_keeps_is_not_unsubscribed() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         granted(&mut connection, &[1, 2]).await;
         connection.until_closed().await;
-    })
-    .await;
+    });
     let reader = reader(config(broker.port(), "r"), "t");
     let held = receive(&reader, 1).await;
     assert_eq!(reader.begin_drain(), UnsettledMessages::Kept);
@@ -148,16 +123,13 @@ async fn a_session_that_the_broker_keeps_is_not_unsubscribed() {
     assert_eq!(said(&broker), ["goodbye"]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_broker_that_never_answers_the_unsubscribe_is_left_after_its_time() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         granted(&mut connection, &[1, 2, 3]).await;
         connection.until_closed().await;
-    })
-    .await;
-    let mut settings = ephemeral(broker.port());
-    settings.answer_timeout = Duration::from_secs(2);
-    let reader = reader(settings, "t");
+    });
+    let reader = reader(ephemeral(broker.port()), "t");
     subscribed(&reader).await;
     reader.begin_drain();
     assert_eq!(take_the_rest(&reader).await, ["1", "2", "3"]);
@@ -170,9 +142,9 @@ async fn a_broker_that_never_answers_the_unsubscribe_is_left_after_its_time() {
     assert_eq!(said, expected);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_broker_that_goes_on_sending_is_listened_to_until_the_session_is_closed() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         granted(&mut connection, &[1]).await;
         while let Some(packet) = connection.read_packet().await {
             match packet {
@@ -181,8 +153,7 @@ async fn a_broker_that_goes_on_sending_is_listened_to_until_the_session_is_close
                 _ => {}
             }
         }
-    })
-    .await;
+    });
     let reader = reader(ephemeral(broker.port()), "t");
     subscribed(&reader).await;
     reader.begin_drain();
@@ -199,17 +170,16 @@ async fn a_broker_that_goes_on_sending_is_listened_to_until_the_session_is_close
     goodbye(&broker).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_session_that_drains_does_not_reconnect() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         granted(&mut connection, &[1, 2]).await;
         while let Some(packet) = connection.read_packet().await {
             if matches!(packet, RawPacket::Unsubscribe(_)) {
                 return;
             }
         }
-    })
-    .await;
+    });
     let lost = reader(ephemeral(broker.port()), "t");
     let held = receive(&lost, 1).await;
     lost.begin_drain();
@@ -222,17 +192,16 @@ async fn a_session_that_drains_does_not_reconnect() {
     assert!(take_the_rest(&nowhere).await.is_empty(), "nor begins to");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_is_left_with_the_broker_is_not_waited_for() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         granted(&mut connection, &[1, 2]).await;
         while let Some(packet) = connection.read_packet().await {
             if let RawPacket::Unsubscribe(asked) = packet {
                 unsuback(&connection, &asked, 0).await;
             }
         }
-    })
-    .await;
+    });
     let reader = reader(ephemeral(broker.port()), "t");
     let mut held = receive(&reader, 2).await;
     reader.begin_drain();
@@ -242,53 +211,4 @@ async fn what_is_left_with_the_broker_is_not_waited_for() {
     within("it closes", reader.close()).await;
     goodbye(&broker).await;
     assert!(!said(&broker).iter().any(|said| said.starts_with("PubAck")));
-}
-
-/// Checks what a real broker does with queued messages after an UNSUBSCRIBE: it sends them when
-/// there is room.
-async fn all_that_was_queued_comes(filter: &str, qos: u8, adjust: impl FnOnce(&mut SessionConfig)) {
-    const COUNT: usize = 300;
-    let broker = Mosquitto::start().await;
-    let mut settings = ephemeral(broker.port());
-    settings.receive_maximum = NonZeroU16::new(5).unwrap();
-    adjust(&mut settings);
-    let wanted = vec![subscription(filter, QoS::from_u8(qos).unwrap())];
-    let reader = MqttReader::start(settings, wanted, clock());
-    subscribed(&reader).await;
-    let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    let message = |number: usize| RawPublish::new("t", number.to_string()).qos(qos);
-    let report = source.publish_all((0..COUNT).map(message), 50).await;
-    report.expect_all_accepted();
-    let first = next(&reader).await;
-    reader.begin_drain();
-    wait_until("it has unsubscribed", DEADLINE, || {
-        crate::common::has_unsubscribed(&broker)
-    })
-    .await;
-    let late = source.publish_all([message(COUNT)], 1).await;
-    late.expect_all_accepted();
-    first.acknowledge.settled();
-    let expected: Vec<_> = (1..COUNT).map(|number| number.to_string()).collect();
-    assert_eq!(take_the_rest(&reader).await, expected);
-    within("it closes", reader.close()).await;
-}
-
-#[tokio::test]
-async fn queued_messages_arrive_before_the_end() {
-    all_that_was_queued_comes("t", 1, |_| {}).await;
-}
-
-#[tokio::test]
-async fn queued_messages_of_a_shared_subscription_arrive_before_the_end() {
-    all_that_was_queued_comes(SHARED, 1, |_| {}).await;
-}
-
-#[tokio::test]
-async fn queued_qos_2_messages_arrive_before_the_end() {
-    all_that_was_queued_comes(SHARED, 2, |_| {}).await;
-}
-
-#[tokio::test]
-async fn queued_messages_arrive_before_the_end_on_mqtt_311() {
-    all_that_was_queued_comes("t", 1, |settings| settings.protocol = Protocol::V311).await;
 }

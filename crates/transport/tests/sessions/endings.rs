@@ -1,7 +1,7 @@
 //! A broker ends the connection, idle or under load: because of a takeover, for another reason, or
 //! without a reason.
 
-use bridge_core::{Answer, QoS, ReasonCode, Sink, Unanswered};
+use bridge_core::{Answer, QoS, ReasonCode, Unanswered};
 use bridge_testkit::{
     Behaviour, ClientOptions, ProtocolLevel, PublishReply, RawAck, RawAckKind, RawPacket,
     ScriptedBroker, wait_until,
@@ -9,20 +9,20 @@ use bridge_testkit::{
 use futures_util::future::join_all;
 
 use crate::common::{DEADLINE, admit, code, config, message, publish, up, within, writer};
+use crate::world::behaving;
 
 const MAY_HAVE_BEEN_SENT: Answer = Answer::Unanswered(Unanswered::MayHaveBeenSent);
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_idle_connection_that_is_taken_over_is_counted_and_made_anew() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         if connection.number() == 0 {
             connection.disconnect(0x8E).await;
         } else {
             connection.behave(&Behaviour::new()).await;
         }
-    })
-    .await;
+    });
     let writer = writer(config(broker.port(), "w"));
     up(&writer, 1).await;
     let stats = writer.stats();
@@ -31,76 +31,58 @@ async fn an_idle_connection_that_is_taken_over_is_counted_and_made_anew() {
     assert_eq!(code(&answer), ReasonCode::SUCCESS);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_takeover_in_the_middle_of_a_burst_is_seen_though_our_writes_fail() {
-    const ROUNDS: usize = 10;
-    let mut takeovers = 0;
-    for _ in 0..ROUNDS {
-        let broker = ScriptedBroker::start(|mut connection| async move {
-            connection.accept(&[]).await;
-            if connection.number() == 0 {
-                connection.expect_publish().await;
-                connection.disconnect(0x8E).await;
-                // The broker closes the socket with unread bytes, so the client's writes fail.
-            } else {
-                connection.behave(&Behaviour::new()).await;
-            }
-        })
-        .await;
-        // Each round uses a new session, because a second takeover in a row causes a delay.
-        let writer = writer(config(broker.port(), "w"));
-        up(&writer, 0).await;
-        let mut answers = Vec::new();
-        while let Ok(admitted) = writer
-            .publish(message("t", vec![7; 4096], QoS::AtLeastOnce).into())
-            .await
-        {
-            answers.push(tokio::spawn(admitted));
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
+        connection.accept(&[]).await;
+        if connection.number() == 0 {
+            connection.expect_publish().await;
+            connection.disconnect(0x8E).await;
+            // The broker closes the socket with unread bytes, so the client's writes fail.
+        } else {
+            connection.behave(&Behaviour::new()).await;
         }
-        for answer in within("all are told", join_all(answers)).await {
-            assert!(matches!(answer.unwrap(), Answer::Unanswered(_)));
-        }
-        up(&writer, 1).await;
-        let stats = writer.stats();
-        assert_eq!(stats.connection_losses, 1);
-        takeovers += stats.takeovers;
+    });
+    let writer = writer(config(broker.port(), "w"));
+    up(&writer, 0).await;
+    let mut answers = Vec::new();
+    for _ in 0..20 {
+        answers.push(admit(&writer, message("t", vec![7; 64 << 10], QoS::AtLeastOnce)).await);
     }
-    // The kernel may drop the last bytes when the connection is reset, so most takeovers are seen,
-    // but not all.
-    assert!(
-        takeovers >= ROUNDS as u64 / 2,
-        "{takeovers} of {ROUNDS} seen"
-    );
+    for answer in within("all are told", join_all(answers)).await {
+        assert!(matches!(answer, Answer::Unanswered(_)));
+    }
+    up(&writer, 1).await;
+    let stats = writer.stats();
+    assert_eq!((stats.connection_losses, stats.takeovers), (1, 1));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_disconnect_with_an_unknown_code_is_an_end_like_any_other() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         if connection.number() == 0 {
             connection.disconnect(0xE5).await;
         } else {
             connection.behave(&Behaviour::new()).await;
         }
-    })
-    .await;
+    });
     let writer = writer(config(broker.port(), "w"));
     up(&writer, 1).await;
     assert_eq!(writer.stats().takeovers, 0);
     assert_eq!(writer.stats().connection_losses, 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_answer_in_one_segment_with_a_disconnect_counts() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         let first = connection.expect_publish().await;
         connection.expect_publish().await;
         let mut bytes = RawPacket::Ack(RawAck::new(RawAckKind::PubAck, first.id, 0x87)).encode();
         bytes.extend([0xE0, 1, 0x8E]);
         connection.send(&bytes).await;
-    })
-    .await;
+    });
     let writer = writer(config(broker.port(), "w"));
     let refused = admit(&writer, message("t", "1", QoS::AtLeastOnce)).await;
     let unanswered = admit(&writer, message("t", "2", QoS::AtLeastOnce)).await;
@@ -117,10 +99,10 @@ async fn an_answer_in_one_segment_with_a_disconnect_counts() {
 
 /// MQTT 3.1.1 cannot report a takeover: the connection just ends, again and again for as long as
 /// both clients reconnect.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_takeover_on_mqtt_3_1_1_is_a_lost_connection_and_every_message_on_it_is_told() {
     let behaviour = Behaviour::new().takeover().reply(|_| PublishReply::Silence);
-    let broker = ScriptedBroker::behaving(behaviour).await;
+    let broker = behaving(behaviour);
     let mut settings = config(broker.port(), "w");
     settings.protocol = bridge_transport::Protocol::V311;
     let writer = writer(settings);

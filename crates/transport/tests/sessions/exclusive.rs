@@ -1,26 +1,24 @@
 //! An exclusive session is only connected while it is permitted, and writes nothing after the fence
 //! (I18).
 
-use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
     AdmissionError, Answer, Backoff, Clock, LinkState, ManualClock, Permit, QoS, Sink, Source,
-    SourceState, SystemClock, Timestamp, Unanswered,
+    SourceState, Timestamp, Unanswered,
 };
 use bridge_testkit::{
     Behaviour, PublishReply, RawAckKind, RawConnAck, RawPacket, RawPublish, ScriptedBroker,
     ScriptedPermit, wait_until,
 };
 use bridge_transport::{MqttReader, MqttWriter, SessionConfig, WriterIdentity};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
 
 use crate::common::{
     DEADLINE, admit, code, config, message, next, publish, subscription, up, within,
 };
-use crate::logs::Lines;
+use crate::lines::Lines;
+use crate::world::{behaving, clock};
 
 const LONG: Duration = Duration::from_secs(3600);
 const GRACE: Duration = Duration::from_secs(20);
@@ -32,11 +30,11 @@ struct Stage {
 }
 
 impl Stage {
-    async fn new(behaviour: Behaviour) -> Self {
+    fn new(behaviour: Behaviour) -> Self {
         Self {
-            broker: ScriptedBroker::behaving(behaviour).await,
+            broker: behaving(behaviour),
             permit: Arc::default(),
-            clock: Arc::new(SystemClock::new()),
+            clock: clock(),
         }
     }
 
@@ -123,10 +121,10 @@ async fn state(reader: &MqttReader, wanted: SourceState) {
     .await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i18_it_connects_when_it_is_permitted_and_not_before() {
     let lines = Lines::listen();
-    let stage = Stage::new(Behaviour::new()).await;
+    let stage = Stage::new(Behaviour::new());
     let (reader, writer) = (stage.reader(), stage.writer());
     wait_until("both wait", DEADLINE, || {
         let told = lines.names();
@@ -136,8 +134,7 @@ async fn i18_it_connects_when_it_is_permitted_and_not_before() {
             == 2
     })
     .await;
-    // Nothing must happen, so half a second is a long enough wait.
-    tokio::time::sleep(Duration::from_millis(500)).await;
+    tokio::time::sleep(LONG / 2).await;
     assert_eq!(stage.broker.connections(), 0);
     assert!(matches!(
         writer
@@ -153,10 +150,10 @@ async fn i18_it_connects_when_it_is_permitted_and_not_before() {
     writer.close().await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i18_it_steps_down_with_last_answers_and_a_goodbye_and_comes_back_in_the_same_process() {
     let lines = Lines::listen();
-    let stage = Stage::new(Behaviour::new()).await;
+    let stage = Stage::new(Behaviour::new());
     stage.grant(1);
     let (reader, writer) = (stage.reader(), stage.writer());
     let epoch = up(&writer, 0).await;
@@ -197,9 +194,9 @@ async fn i18_it_steps_down_with_last_answers_and_a_goodbye_and_comes_back_in_the
     writer.close().await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i18_what_is_not_answered_when_it_steps_down_is_no_fault_of_the_message() {
-    let stage = Stage::new(Behaviour::new().reply(|_| PublishReply::Silence)).await;
+    let stage = Stage::new(Behaviour::new().reply(|_| PublishReply::Silence));
     stage.grant(1);
     let writer = stage.writer();
     up(&writer, 0).await;
@@ -212,9 +209,9 @@ async fn i18_what_is_not_answered_when_it_steps_down_is_no_fault_of_the_message(
     writer.close().await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i18_without_time_for_a_goodbye_the_connection_is_cut() {
-    let stage = Stage::new(Behaviour::new()).await;
+    let stage = Stage::new(Behaviour::new());
     stage.grant(1);
     let (reader, writer) = (stage.reader(), stage.writer());
     up(&writer, 0).await;
@@ -228,83 +225,9 @@ async fn i18_without_time_for_a_goodbye_the_connection_is_cut() {
     writer.close().await;
 }
 
-/// A broker that accepts one connection and does not close it.
-async fn one_peer(stage: &Stage, listener: TcpListener) -> (MqttWriter, TcpStream) {
-    let writer = MqttWriter::start_with_permit(
-        config(listener.local_addr().unwrap().port(), "w"),
-        WriterIdentity::ClientId,
-        stage.clock.clone(),
-        stage.permit.clone(),
-    );
-    let (mut peer, _) = within("it connects", listener.accept()).await.unwrap();
-    let mut connect = vec![0; 1024];
-    let length = within("CONNECT comes", peer.read(&mut connect)).await;
-    connect.truncate(length.unwrap());
-    assert_eq!(connect.first(), Some(&0x10));
-    (writer, peer)
-}
-
-/// The unsent data in the buffer of the operating system is dropped. Otherwise a CONNECT could
-/// arrive after that of the next holder.
-#[tokio::test]
-async fn i18_an_attempt_that_is_given_up_is_cut() {
-    let stage = Stage::new(Behaviour::new()).await;
-    for stop in [false, true] {
-        stage.grant(1);
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let (writer, mut peer) = one_peer(&stage, listener).await;
-        if stop {
-            within("it stops", writer.close()).await;
-        } else {
-            stage.let_lapse(1);
-        }
-        let end = within("it is closed", peer.read(&mut [0; 1024])).await;
-        assert_eq!(
-            end.unwrap_err().kind(),
-            ErrorKind::ConnectionReset,
-            "{stop}"
-        );
-        writer.close().await;
-    }
-}
-
-/// The DISCONNECT was sent, but the broker does not confirm that it has read it.
-#[tokio::test]
-async fn i18_a_goodbye_that_is_not_heard_out_ends_in_a_cut() {
-    let stage = Stage::new(Behaviour::new()).await;
-    for stop in [false, true] {
-        stage.grant(1);
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let (writer, mut peer) = one_peer(&stage, listener).await;
-        peer.write_all(&[0x20, 3, 0, 0, 0]).await.unwrap();
-        up(&writer, 0).await;
-        let closing = async {
-            if stop {
-                writer.close().await;
-            } else {
-                stage.let_lapse(1);
-            }
-        };
-        let reading = async {
-            let mut read = Vec::new();
-            let end = peer.read_to_end(&mut read).await;
-            (read, end)
-        };
-        let ((), (read, end)) =
-            within("it is closed", async { tokio::join!(closing, reading) }).await;
-        assert_eq!(read.first(), Some(&0xE0), "a goodbye: {read:?}");
-        assert_eq!(
-            end.unwrap_err().kind(),
-            ErrorKind::ConnectionReset,
-            "{stop}"
-        );
-        writer.close().await;
-    }
-}
-
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i18_a_connection_belongs_to_one_token() {
-    let stage = Stage::new(Behaviour::new()).await;
+    let stage = Stage::new(Behaviour::new());
     stage.grant(1);
     let writer = stage.writer();
     let epoch = up(&writer, 0).await;
@@ -316,9 +239,9 @@ async fn i18_a_connection_belongs_to_one_token() {
 
 /// The permit expires while the process is halted, and the process has not noticed this when it
 /// continues.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i18_behind_the_fence_nothing_is_published() {
-    let mut stage = Stage::new(Behaviour::new()).await;
+    let mut stage = Stage::new(Behaviour::new());
     let clock = stopped(&mut stage);
     stage.grant(1);
     let writer = stage.writer();
@@ -336,10 +259,10 @@ async fn i18_behind_the_fence_nothing_is_published() {
     assert_eq!(stage.broker.connections(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i18_behind_the_fence_nothing_is_acknowledged() {
     let messages = [1, 2].map(|id| RawPublish::new("t", id.to_string()).id(id));
-    let mut stage = Stage::new(Behaviour::new().after_subscribe(messages)).await;
+    let mut stage = Stage::new(Behaviour::new().after_subscribe(messages));
     let clock = stopped(&mut stage);
     stage.grant(1);
     let reader = stage.reader();
@@ -359,9 +282,9 @@ async fn i18_behind_the_fence_nothing_is_acknowledged() {
 }
 
 /// Even an orderly stop must not write after the fence.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i18_behind_the_fence_there_is_no_goodbye_either() {
-    let mut stage = Stage::new(Behaviour::new()).await;
+    let mut stage = Stage::new(Behaviour::new());
     let clock = stopped(&mut stage);
     stage.grant(1);
     let (reader, writer) = (stage.reader(), stage.writer());
@@ -379,8 +302,8 @@ async fn i18_behind_the_fence_there_is_no_goodbye_either() {
 
 /// A broker that sends a QoS 2 message on each connection, always with the same packet id and
 /// marked as sent before.
-async fn reusing_a_packet_id() -> Stage {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+fn reusing_a_packet_id() -> Stage {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         let number = connection.number();
         connection.expect_connect().await;
         let connack = RawConnAck::with_session(number > 0);
@@ -392,12 +315,11 @@ async fn reusing_a_packet_id() -> Stage {
         connection.publish(message).await;
         assert_eq!(connection.expect_ack(RawAckKind::PubRec).await.id, 5);
         connection.behave(&Behaviour::new()).await;
-    })
-    .await;
+    });
     Stage {
         broker,
         permit: Arc::default(),
-        clock: Arc::new(SystemClock::new()),
+        clock: clock(),
     }
 }
 
@@ -414,25 +336,24 @@ async fn settle(stage: &Stage, reader: &MqttReader, connection: usize) {
 
 /// Another replica had the session in between, and the broker used the packet id for another
 /// message.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn packet_ids_are_forgotten_after_stepping_down() {
-    let stage = reusing_a_packet_id().await;
-    stage.grant(1);
+    let stage = reusing_a_packet_id();
     let reader = stage.reader();
-    for connection in 0..2 {
+    for (connection, token) in [(0, 1), (1, 2)] {
+        stage.grant(token);
         settle(&stage, &reader, connection).await;
-        stage.let_lapse(1);
+        stage.let_lapse(token);
         state(&reader, SourceState::Down).await;
         stage.no_connection_is_open().await;
-        stage.grant(2);
     }
     reader.close().await;
 }
 
 /// The same if another replica had the lease between two connections, and gave it back.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn packet_ids_are_forgotten_if_another_replica_had_the_lease() {
-    let stage = reusing_a_packet_id().await;
+    let stage = reusing_a_packet_id();
     stage.grant(1);
     let second = Duration::from_secs(1);
     let slow_reconnect = SessionConfig {

@@ -4,16 +4,20 @@ use std::time::Duration;
 
 use bridge_core::{QoS, Source, SourceState};
 use bridge_testkit::{
-    Behaviour, CutMode, Mosquitto, Proxy, RawClient, RawPublish, ScriptedBroker, wait_until,
+    Behaviour, CutMode, Proxy, RawConnAck, RawPacket, RawPublish, ScriptedBroker, wait_until,
 };
 use bridge_transport::{MqttReader, SessionConfig};
+use tokio::time::timeout;
 
 use crate::common::{DEADLINE, config, message, reader, subscribed, take, up, within, writer};
+use crate::world::{accepting, behaving, flood};
 
-/// A session with the shortest possible keep-alive.
+const KEEP_ALIVE: Duration = Duration::from_secs(10);
+
+/// A session that notices a silent broker within [`DEADLINE`].
 fn watchful(port: u16, client_id: &str) -> SessionConfig {
     SessionConfig {
-        keep_alive: Duration::from_secs(1),
+        keep_alive: KEEP_ALIVE,
         ..config(port, client_id)
     }
 }
@@ -25,9 +29,9 @@ async fn notices(reader: &MqttReader) {
     .await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_reader_that_hears_nothing_any_more_notices_and_comes_back() {
-    let broker = Mosquitto::start().await;
+    let broker = accepting();
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(watchful(proxy.port(), "r"), "t");
     subscribed(&reader).await;
@@ -35,25 +39,23 @@ async fn a_reader_that_hears_nothing_any_more_notices_and_comes_back() {
     notices(&reader).await;
     proxy.resume();
     subscribed(&reader).await;
-    let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    source
-        .publish(RawPublish::new("t", "x").qos(1))
-        .await
-        .unwrap();
+    flood(&broker, [RawPublish::new("t", "x")]).await;
     assert_eq!(take(&reader).await.payload, "x");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_reader_whose_acknowledgements_arrive_nowhere_gets_the_messages_again() {
-    let broker = Mosquitto::start().await;
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
+        let mut message = RawPublish::new("t", "x").id(1);
+        message.dup = connection.number() > 0;
+        let behaviour = Behaviour::new()
+            .connacks(|number| RawConnAck::with_session(number > 0))
+            .after_subscribe([message]);
+        connection.behave(&behaviour).await;
+    });
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(watchful(proxy.port(), "r"), "t");
     subscribed(&reader).await;
-    let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    source
-        .publish(RawPublish::new("t", "x").qos(1))
-        .await
-        .unwrap();
     let delivery = crate::common::next(&reader).await;
     proxy.stall();
     delivery.acknowledge.settled();
@@ -69,9 +71,9 @@ async fn a_reader_whose_acknowledgements_arrive_nowhere_gets_the_messages_again(
 
 /// A client that is sending needs no ping, and QoS 0 has no answers. So the client must send a
 /// PINGREQ to find out whether the broker is still there.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_writer_of_qos_0_alone_notices_that_nobody_listens() {
-    let broker = Mosquitto::start().await;
+    let broker = accepting();
     let proxy = Proxy::start(broker.port()).await;
     let writer = writer(watchful(proxy.port(), "w"));
     up(&writer, 0).await;
@@ -91,10 +93,10 @@ async fn a_writer_of_qos_0_alone_notices_that_nobody_listens() {
     up(&writer, 1).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_keep_alive_that_the_broker_switched_off_does_not_blind_us() {
     let behaviour = Behaviour::new().connack([bridge_testkit::RawProperty::ServerKeepAlive(0)]);
-    let broker = ScriptedBroker::behaving(behaviour).await;
+    let broker = behaving(behaviour);
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(watchful(proxy.port(), "r"), "t");
     subscribed(&reader).await;
@@ -102,19 +104,24 @@ async fn a_keep_alive_that_the_broker_switched_off_does_not_blind_us() {
     notices(&reader).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_connection_on_which_nothing_happens_is_asked_and_stays() {
-    let broker = Mosquitto::start().await;
-    // Without a PINGREQ, the broker would close both connections after 1.5 times the keep-alive.
-    let quiet = |client_id| SessionConfig {
-        keep_alive: Duration::from_secs(6),
-        ..config(broker.port(), client_id)
-    };
-    let reader = reader(quiet("r"), "t");
-    subscribed(&reader).await;
-    let writer = writer(quiet("w"));
-    up(&writer, 0).await;
-    tokio::time::sleep(Duration::from_secs(12)).await;
-    assert_eq!(reader.stats().connection_losses, 0);
-    assert_eq!(writer.stats().connection_losses, 0);
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
+        let keep_alive = Duration::from_secs(connection.accept(&[]).await.keep_alive.into());
+        // This is strict: a real broker waits half as long again (MQTT 5 §3.1.2.10).
+        let limit = keep_alive + Duration::from_millis(10);
+        while let Ok(Some(packet)) = timeout(limit, connection.read_packet()).await {
+            match packet {
+                RawPacket::Subscribe(request) => connection.suback(request.id, &[2]).await,
+                RawPacket::PingReq => connection.send_packet(&RawPacket::PingResp).await,
+                other => panic!("an idle session has sent {other:?}"),
+            }
+        }
+    });
+    let reader = reader(config(broker.port(), "r"), "t");
+    let writer = writer(config(broker.port(), "w"));
+    tokio::time::sleep(Duration::from_secs(3_600)).await;
+    for stats in [reader.stats(), writer.stats()] {
+        assert_eq!((stats.connects, stats.connection_losses), (1, 0));
+    }
 }

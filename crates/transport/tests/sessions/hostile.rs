@@ -1,7 +1,7 @@
 //! Whatever a broker sends, nothing panics, the memory use stays in proportion, and the session
 //! recovers.
 //!
-//! `fuzz/fuzz_targets/guard.rs` runs the same conversation with the inputs of a fuzzer.
+//! `fuzz/fuzz_targets/session.rs` runs the same conversation with the inputs of a fuzzer.
 
 mod conversation;
 
@@ -13,7 +13,8 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use crate::common::{DEADLINE, code, config, message, publish, up, within, writer};
-use crate::logs::Lines;
+use crate::lines::Lines;
+use crate::world::clock;
 
 /// Scripts with most of the packets that a broker sends, well-formed and in the right order.
 fn seeds() -> Vec<Vec<u8>> {
@@ -41,13 +42,12 @@ fn seeds() -> Vec<Vec<u8>> {
 /// Runs a script and checks the log, because only the log shows that a task has panicked.
 async fn converse(input: &[u8]) {
     let lines = Lines::listen();
-    let folder = tempfile::tempdir().unwrap();
-    conversation::converse(input, &folder.path().join("broker")).await;
+    conversation::converse(input, clock()).await;
     assert!(lines.names().contains(&"session_connected".to_owned()));
     assert!(!lines.text().contains("task failed"), "{}", lines.text());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i25_conversations_that_are_in_order_up_to_a_point_end_well() {
     for seed in seeds() {
         for end in (1..=seed.len()).step_by(5) {
@@ -56,7 +56,7 @@ async fn i25_conversations_that_are_in_order_up_to_a_point_end_well() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i25_mutated_conversations_end_well() {
     let mut random = StdRng::seed_from_u64(7);
     let seeds = seeds();
@@ -78,7 +78,7 @@ async fn i25_mutated_conversations_end_well() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i25_random_bytes_end_well() {
     let mut random = StdRng::seed_from_u64(8);
     for _ in 0..40 {
@@ -88,7 +88,7 @@ async fn i25_random_bytes_end_well() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i25_no_bytes_of_a_broker_end_a_session_for_good() {
     const ROUNDS: usize = 40;
     // Any generator is fine that always gives the same bytes.
@@ -100,7 +100,7 @@ async fn i25_no_bytes_of_a_broker_end_a_session_for_good() {
             state.to_be_bytes()[1]
         })
     };
-    let broker = ScriptedBroker::start(move |mut connection| async move {
+    let broker = ScriptedBroker::in_memory(move |mut connection| async move {
         let number = connection.number();
         // The bytes arrive instead of a CONNACK, after it, or while messages are in flight.
         if number < ROUNDS / 4 {
@@ -119,8 +119,7 @@ async fn i25_no_bytes_of_a_broker_end_a_session_for_good() {
             return;
         }
         connection.behave(&Behaviour::new()).await;
-    })
-    .await;
+    });
     let mut settings = config(broker.port(), "w");
     settings.backoff =
         bridge_core::Backoff::try_new(Duration::from_millis(1), Duration::from_millis(5)).unwrap();
@@ -137,7 +136,7 @@ async fn i25_no_bytes_of_a_broker_end_a_session_for_good() {
     .await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_breaks_the_protocol_ends_the_connection_with_the_code_and_the_line_that_say_so() {
     // In turn: whether the bytes follow a CONNACK, the bytes, the reason code of the bridge's
     // DISCONNECT, and a part of the log line.
@@ -175,7 +174,7 @@ async fn what_breaks_the_protocol_ends_the_connection_with_the_code_and_the_line
         ),
     ];
     let lines = Lines::listen();
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         let Some((welcomed, bytes, code, _)) = CASES.get(connection.number()) else {
             return connection.behave(&Behaviour::new()).await;
         };
@@ -188,8 +187,7 @@ async fn what_breaks_the_protocol_ends_the_connection_with_the_code_and_the_line
             RawPacket::Disconnect(said) => assert_eq!(said.code, *code, "after {bytes:02x?}"),
             other => panic!("no DISCONNECT after {bytes:02x?} but {other:?}"),
         }
-    })
-    .await;
+    });
     let mut settings = config(broker.port(), "w");
     settings.backoff =
         bridge_core::Backoff::try_new(Duration::from_millis(1), Duration::from_millis(5)).unwrap();
@@ -208,9 +206,9 @@ async fn what_breaks_the_protocol_ends_the_connection_with_the_code_and_the_line
     drop(writer);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn unexpected_but_valid_packets_are_ignored() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         // These packets are unexpected, but the standard does not forbid them.
         connection.send(&[0xD0, 0]).await;
@@ -225,8 +223,7 @@ async fn unexpected_but_valid_packets_are_ignored() {
             assert_eq!(answer, RawAck::new(RawAckKind::PubComp, 7, 0x92));
         }
         connection.behave(&Behaviour::new()).await;
-    })
-    .await;
+    });
     let writer = writer(config(broker.port(), "w"));
     wait_until("the releases are answered", DEADLINE, || {
         let packets = broker.packets();

@@ -13,6 +13,7 @@ use bridge_transport::MqttWriter;
 use futures_util::future::join_all;
 
 use crate::common::{DEADLINE, admit, code, config, message, publish, up, within, writer};
+use crate::world::{accepting, behaving};
 
 /// A broker that uses the next of these Receive Maximums for each connection.
 fn receive_maxima(maxima: &'static [u16]) -> Behaviour {
@@ -26,10 +27,10 @@ fn receive_maxima(maxima: &'static [u16]) -> Behaviour {
     })
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn no_more_is_open_than_the_receive_maximum_allows_in_the_first_burst_too() {
     let (most, connects) = (Arc::new(AtomicUsize::new(0)), [5_u16, 2, 9]);
-    let broker = ScriptedBroker::start({
+    let broker = ScriptedBroker::in_memory({
         let most = Arc::clone(&most);
         move |mut connection| {
             let most = Arc::clone(&most);
@@ -56,8 +57,7 @@ async fn no_more_is_open_than_the_receive_maximum_allows_in_the_first_burst_too(
                 connection.behave(&Behaviour::new()).await;
             }
         }
-    })
-    .await;
+    });
     let writer = Arc::new(writer(config(broker.port(), "w")));
     // A backlog of 50 messages, sent again as often as necessary.
     let delivering = (0..50_u8).map(|n| {
@@ -77,9 +77,9 @@ async fn no_more_is_open_than_the_receive_maximum_allows_in_the_first_burst_too(
     assert_eq!(broker.connections(), 3);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_window_follows_the_receive_maximum_down_and_up_and_to_its_absence() {
-    let broker = ScriptedBroker::behaving(receive_maxima(&[20, 3, 300])).await;
+    let broker = behaving(receive_maxima(&[20, 3, 300]));
     let proxy = Proxy::start(broker.port()).await;
     let mut settings = config(proxy.port(), "w");
     settings.max_in_flight = 100.try_into().unwrap();
@@ -107,14 +107,13 @@ async fn refusal(writer: &MqttWriter, message: Message) -> LocalRefusal {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i05_what_the_broker_cannot_take_is_refused_here_and_costs_nothing() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().connack([
+    let broker = behaving(Behaviour::new().connack([
         RawProperty::MaximumPacketSize(200),
         RawProperty::RetainAvailable(0),
         RawProperty::MaximumQos(1),
-    ]))
-    .await;
+    ]));
     let mut settings = config(broker.port(), "w");
     settings.qos_unavailable = bridge_transport::QosUnavailable::Refuse;
     let writer = writer(settings);
@@ -154,13 +153,10 @@ async fn i05_what_the_broker_cannot_take_is_refused_here_and_costs_nothing() {
     assert_eq!((broker.connections(), broker.publish_count()), (1, 1));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_packet_of_exactly_the_maximum_size_goes_and_one_byte_more_does_not() {
     const MAXIMUM: u32 = 1000;
-    let broker = ScriptedBroker::behaving(
-        Behaviour::new().connack([RawProperty::MaximumPacketSize(MAXIMUM)]),
-    )
-    .await;
+    let broker = behaving(Behaviour::new().connack([RawProperty::MaximumPacketSize(MAXIMUM)]));
     let writer = writer(config(broker.port(), "w"));
     let of_size = |payload: usize| {
         let mut message = message("topic", vec![1; payload], QoS::AtLeastOnce);
@@ -185,9 +181,9 @@ async fn a_packet_of_exactly_the_maximum_size_goes_and_one_byte_more_does_not() 
     assert_eq!(sent, Some(1000));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_we_take_is_declared_in_the_connect() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let mut settings = config(broker.port(), "r");
     settings.receive_maximum = 17.try_into().unwrap();
     settings.max_packet_size = 70_000;
@@ -216,9 +212,9 @@ async fn what_we_take_is_declared_in_the_connect() {
     assert!(!connect.clean_start);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i05_a_large_message_that_waited_is_refused_here_when_the_maximum_has_shrunk() {
-    let broker = ScriptedBroker::behaving(
+    let broker = behaving(
         Behaviour::new()
             .connacks(|connection| RawConnAck {
                 properties: vec![RawProperty::MaximumPacketSize(if connection == 0 {
@@ -232,8 +228,7 @@ async fn i05_a_large_message_that_waited_is_refused_here_when_the_maximum_has_sh
                 0 => PublishReply::Silence,
                 _ => PublishReply::Accept,
             }),
-    )
-    .await;
+    );
     let proxy = Proxy::start(broker.port()).await;
     let mut settings = config(proxy.port(), "w");
     settings.max_in_flight = 1.try_into().unwrap();

@@ -1,114 +1,19 @@
 //! The log has one line for each change of state, and not one for each attempt.
 
-use std::cell::RefCell;
-use std::fmt::Debug;
-use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 
 use bridge_core::{QoS, Sink, Source};
 use bridge_testkit::{Behaviour, CutMode, Proxy, RawConnAck, ScriptedBroker, wait_until};
 use bridge_transport::{Credentials, Password, Secret, Tls, Trust};
-use tokio::net::TcpListener;
-use tracing::field::{Field, Visit};
-use tracing::span::{Attributes, Id, Record};
-use tracing::{Event, Level, Metadata, Subscriber, subscriber};
 
 use crate::common::{DEADLINE, config, message, publish, subscribed, up, writer};
+use crate::lines::Lines;
+use crate::world::{accepting, behaving, clock};
 
-/// The log lines of this thread.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Lines(Arc<Mutex<Vec<Line>>>);
-
-thread_local! {
-    static LISTENING: RefCell<Option<Lines>> = const { RefCell::new(None) };
-}
-
-impl Lines {
-    /// Records the log lines of this thread from now on. Each test has its own thread.
-    ///
-    /// The whole process has only one subscriber. With one for each thread, `tracing` could ask a
-    /// thread without a subscriber whether an event is of interest, and remember the answer.
-    pub(crate) fn listen() -> Self {
-        static EARS: Once = Once::new();
-        EARS.call_once(|| subscriber::set_global_default(LogCapture).unwrap());
-        let lines = Self::default();
-        LISTENING.set(Some(lines.clone()));
-        lines
-    }
-
-    pub(crate) fn names(&self) -> Vec<String> {
-        let lines = self.0.lock().unwrap();
-        lines.iter().map(|line| line.name.clone()).collect()
-    }
-
-    /// The levels of all lines with this event name.
-    pub(crate) fn levels(&self, name: &str) -> Vec<Level> {
-        let lines = self.0.lock().unwrap();
-        let named = lines.iter().filter(|line| line.name == name);
-        named.map(|line| line.level).collect()
-    }
-
-    pub(crate) fn text(&self) -> String {
-        let lines = self.0.lock().unwrap();
-        lines.iter().map(|line| line.text.as_str()).collect()
-    }
-}
-
-struct LogCapture;
-
-impl Subscriber for LogCapture {
-    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        metadata.target().starts_with("bridge_transport")
-    }
-
-    fn event(&self, event: &Event<'_>) {
-        LISTENING.with_borrow(|listening| {
-            if let Some(Lines(lines)) = listening {
-                let mut line = Line {
-                    level: *event.metadata().level(),
-                    name: String::new(),
-                    text: String::new(),
-                };
-                event.record(&mut line);
-                lines.lock().unwrap().push(line);
-            }
-        });
-    }
-
-    fn new_span(&self, _: &Attributes<'_>) -> Id {
-        Id::from_u64(1)
-    }
-
-    fn record(&self, _: &Id, _: &Record<'_>) {}
-    fn record_follows_from(&self, _: &Id, _: &Id) {}
-    fn enter(&self, _: &Id) {}
-    fn exit(&self, _: &Id) {}
-}
-
-#[derive(Debug)]
-struct Line {
-    level: Level,
-    /// The event name.
-    name: String,
-    /// All fields.
-    text: String,
-}
-
-impl Visit for Line {
-    fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
-        let value = format!("{value:?}");
-        if field.name() == "event" {
-            value.trim_matches('"').clone_into(&mut self.name);
-        }
-        self.text.push_str(&value);
-        self.text.push(' ');
-    }
-}
-
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_outage_is_one_line_however_many_attempts_it_takes() {
     let lines = Lines::listen();
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let mut proxy = Proxy::start(broker.port()).await;
     let writer = writer(config(proxy.port(), "w"));
     up(&writer, 0).await;
@@ -133,10 +38,10 @@ async fn an_outage_is_one_line_however_many_attempts_it_takes() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_outage_of_two_brokers_is_one_line_for_each_and_the_log_says_which_one_is_used() {
     let lines = Lines::listen();
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let mut first = Proxy::start(broker.port()).await;
     let mut second = Proxy::start(broker.port()).await;
     first.refuse().await;
@@ -167,7 +72,7 @@ async fn an_outage_of_two_brokers_is_one_line_for_each_and_the_log_says_which_on
     assert!(before.contains(&away) && !after.contains(&away), "{text}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_broker_that_is_not_verified_is_warned_of_at_each_start() {
     let lines = Lines::listen();
     let mut settings = config(1, "w");
@@ -188,18 +93,17 @@ async fn a_broker_that_is_not_verified_is_warned_of_at_each_start() {
     assert!(lines.text().contains("tls.insecure_skip_verify"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn another_reason_is_another_line_and_no_line_holds_a_password() {
     let lines = Lines::listen();
-    let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|connection| RawConnAck {
+    let broker = behaving(Behaviour::new().connacks(|connection| RawConnAck {
         code: match connection {
             0..4 => 0x86,
             4..8 => 0x89,
             _ => 0x00,
         },
         ..RawConnAck::default()
-    }))
-    .await;
+    }));
     let mut settings = config(broker.port(), "w");
     settings.credentials = Some(Credentials {
         username: "plant-7".to_owned(),
@@ -224,13 +128,10 @@ async fn another_reason_is_another_line_and_no_line_holds_a_password() {
     assert_eq!(connect.password.as_deref(), Some(&b"correct horse"[..]));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i26_a_thousand_refusals_are_no_line_of_the_session() {
     let lines = Lines::listen();
-    let broker = ScriptedBroker::behaving(
-        Behaviour::new().reply(|_| bridge_testkit::PublishReply::Code(0x87)),
-    )
-    .await;
+    let broker = behaving(Behaviour::new().reply(|_| bridge_testkit::PublishReply::Code(0x87)));
     let writer = writer(config(broker.port(), "w"));
     for _ in 0..1000 {
         publish(&writer, message("t", "x", QoS::AtLeastOnce)).await;
@@ -238,17 +139,16 @@ async fn i26_a_thousand_refusals_are_no_line_of_the_session() {
     assert_eq!(lines.names(), ["session_connected"]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_refused_subscription_is_one_line_however_often_it_is_asked_for() {
     let lines = Lines::listen();
-    let broker = ScriptedBroker::behaving(Behaviour::new().suback({
+    let broker = behaving(Behaviour::new().suback({
         let asked = std::sync::atomic::AtomicUsize::new(0);
         move |_| match asked.fetch_add(1, std::sync::atomic::Ordering::SeqCst) {
             0..5 => 0x87,
             _ => 1,
         }
-    }))
-    .await;
+    }));
     let short = Duration::from_millis(10);
     let tuning = bridge_transport::ReaderTuning {
         resubscribe: bridge_core::Backoff::try_new(short, short).unwrap(),
@@ -257,7 +157,7 @@ async fn a_refused_subscription_is_one_line_however_often_it_is_asked_for() {
     let reader = bridge_transport::MqttReader::start_tuned(
         config(broker.port(), "r"),
         vec![crate::common::subscription("t", QoS::AtLeastOnce)],
-        crate::common::clock(),
+        clock(),
         tuning,
     );
     subscribed(&reader).await;
@@ -273,10 +173,10 @@ async fn a_refused_subscription_is_one_line_however_often_it_is_asked_for() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_the_protocol_cannot_say_is_said_once_at_start() {
     let lines = Lines::listen();
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let mut settings = config(broker.port(), "a-client-id-of-24-bytes-");
     settings.protocol = bridge_transport::Protocol::V311;
     let writer = writer(settings.clone());
@@ -297,22 +197,16 @@ async fn what_the_protocol_cannot_say_is_said_once_at_start() {
     assert!(lines.text().contains("retain_as_published"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_broker_that_closes_before_it_answers_and_one_that_refuses_are_told_with_a_remedy() {
     let lines = Lines::listen();
-    let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let port = silent.local_addr().unwrap().port();
-    let closing = tokio::spawn(async move {
-        loop {
-            drop(silent.accept().await.unwrap());
-        }
-    });
+    let closing = ScriptedBroker::in_memory(|connection| async move { connection.close() });
     let refusing = Behaviour::new().connacks(|_| RawConnAck {
         code: 0x87,
         ..RawConnAck::default()
     });
-    let refusing = ScriptedBroker::behaving(refusing).await;
-    for port in [port, refusing.port()] {
+    let refusing = behaving(refusing);
+    for port in [closing.port(), refusing.port()] {
         let writer = writer(config(port, "w"));
         wait_until("an attempt fails", DEADLINE, || {
             writer.stats().connect_failures > 0
@@ -320,7 +214,6 @@ async fn a_broker_that_closes_before_it_answers_and_one_that_refuses_are_told_wi
         .await;
         writer.close().await;
     }
-    closing.abort();
     let text = lines.text();
     assert!(
         text.contains("before the broker had answered; is this a port for TLS"),

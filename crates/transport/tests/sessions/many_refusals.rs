@@ -3,14 +3,14 @@
 use std::num::NonZeroU16;
 
 use bridge_core::{QoS, ReasonCode};
-use bridge_testkit::ScriptedBroker;
 
 use crate::common::{admit, code, config, publish, within, writer};
 use crate::reason_codes::{as_asked, asking_for};
+use crate::world::behaving;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i02_more_refused_qos_2_messages_than_the_window_hold_up_nothing() {
-    let broker = ScriptedBroker::behaving(as_asked()).await;
+    let broker = behaving(as_asked());
     let mut config = config(broker.port(), "w");
     config.max_in_flight = NonZeroU16::new(4).unwrap();
     let writer = writer(config);
@@ -24,9 +24,9 @@ async fn i02_more_refused_qos_2_messages_than_the_window_hold_up_nothing() {
     assert_eq!(broker.connections(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i02_refusals_of_qos_2_that_come_all_at_once_let_those_between_them_pass() {
-    let broker = ScriptedBroker::behaving(as_asked()).await;
+    let broker = behaving(as_asked());
     let mut config = config(broker.port(), "w");
     config.max_in_flight = NonZeroU16::new(4).unwrap();
     let writer = writer(config);

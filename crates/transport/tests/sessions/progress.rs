@@ -1,24 +1,25 @@
 //! Deadlines measure progress: a narrow line is kept, and a silent one is replaced soon.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bridge_core::{Answer, QoS, Sink, Unanswered};
 use bridge_testkit::{Behaviour, CutMode, Proxy, RawPublish, ScriptedBroker, wait_until};
 use futures_util::future::join_all;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use crate::common::{
     DEADLINE, admit, code, config, message, publish, reader, subscribed, take, up, within, writer,
 };
 use crate::tls_and_websocket::{Path, Way};
+use crate::world::accepting;
 
 const SECOND: Duration = Duration::from_secs(1);
 const WAYS: [Way; 4] = [Way::Plain, Way::Tls, Way::WebSocket, Way::SecureWebSocket];
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_message_may_take_longer_than_all_timeouts_to_reach_the_broker() {
     join_all(WAYS.map(async |way| {
-        let broker = ScriptedBroker::accepting().await;
+        let broker = accepting();
         let path = Path::to(broker.port(), way).await;
         let mut settings = path.session("w");
         [
@@ -35,10 +36,10 @@ async fn a_message_may_take_longer_than_all_timeouts_to_reach_the_broker() {
 }
 
 /// The message is a single TLS record or WebSocket message, and the SUBACK waits behind it.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_message_may_take_longer_than_all_timeouts_to_come_from_the_broker() {
     join_all(WAYS.map(async |way| {
-        let broker = ScriptedBroker::start(|mut connection| async move {
+        let broker = ScriptedBroker::in_memory(|mut connection| async move {
             connection.accept(&[]).await;
             let subscribe = connection.expect_subscribe().await;
             connection
@@ -46,8 +47,7 @@ async fn a_message_may_take_longer_than_all_timeouts_to_come_from_the_broker() {
                 .await;
             connection.suback(subscribe.id, &[2]).await;
             connection.behave(&Behaviour::new()).await;
-        })
-        .await;
+        });
         let path = Path::to(broker.port(), way).await;
         path.proxy.bandwidth(Some(32_000));
         let mut settings = path.session("r");
@@ -60,9 +60,9 @@ async fn a_message_may_take_longer_than_all_timeouts_to_come_from_the_broker() {
     .await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn qos_0_waits_for_a_narrow_line_and_is_confirmed_before_a_close() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let proxy = Proxy::start(broker.port()).await;
     proxy.bandwidth(Some(800_000));
     let writer = writer(config(proxy.port(), "w"));
@@ -75,9 +75,9 @@ async fn qos_0_waits_for_a_narrow_line_and_is_confirmed_before_a_close() {
     assert_eq!(writer.stats().unconfirmed_qos0, 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_half_open_line_of_a_busy_source_is_replaced_long_before_the_keep_alive() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(config(proxy.port(), "r"), "t");
     subscribed(&reader).await;
@@ -89,13 +89,12 @@ async fn the_half_open_line_of_a_busy_source_is_replaced_long_before_the_keep_al
     proxy.cut(CutMode::HalfOpen);
     let began = Instant::now();
     wait_until("it reconnects", DEADLINE, || reader.stats().connects == 2).await;
-    // This allows for a busy machine. The tests of `bridge-mqtt` check the exact seven seconds.
-    assert!(began.elapsed() < SECOND * 20, "{:?}", began.elapsed());
+    assert_eq!(began.elapsed().as_secs(), 7);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn qos_0_that_is_lost_on_a_half_open_line_is_counted() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let proxy = Proxy::start(broker.port()).await;
     let writer = writer(config(proxy.port(), "w"));
     for qos in [QoS::AtMostOnce, QoS::AtLeastOnce] {
@@ -118,13 +117,11 @@ async fn qos_0_that_is_lost_on_a_half_open_line_is_counted() {
     assert_eq!(stats.unconfirmed_qos0, lost);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_half_open_destination_is_an_outage_and_no_fault_of_the_message() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let proxy = Proxy::start(broker.port()).await;
-    let mut settings = config(proxy.port(), "w");
-    settings.answer_timeout = SECOND / 2;
-    let writer = writer(settings);
+    let writer = writer(config(proxy.port(), "w"));
     up(&writer, 0).await;
     proxy.cut(CutMode::HalfOpen);
     let answer = admit(&writer, message("t", "x", QoS::AtLeastOnce)).await;

@@ -11,8 +11,9 @@ use bridge_transport::MqttReader;
 use futures_util::future::join_all;
 
 use crate::common::{
-    DEADLINE, admit, clock, code, config, message, publish, subscription, take, within, writer,
+    DEADLINE, admit, code, config, message, publish, subscription, take, within, writer,
 };
+use crate::world::{behaving, clock};
 
 /// A message whose topic contains the reason code for its answer.
 pub(crate) fn asking_for(code: u8, qos: QoS) -> Message {
@@ -30,7 +31,7 @@ pub(crate) fn as_asked() -> Behaviour {
 /// Sends every reason code once, each between two successes. All messages are in flight at the same
 /// time.
 async fn every_code_reaches_its_own_message(qos: QoS) {
-    let broker = ScriptedBroker::behaving(as_asked()).await;
+    let broker = behaving(as_asked());
     let writer = writer(config(broker.port(), "w"));
     let mut asked = Vec::new();
     let mut answers = Vec::new();
@@ -56,22 +57,22 @@ async fn every_code_reaches_its_own_message(qos: QoS) {
     writer.close().await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i01_every_code_of_a_puback_reaches_its_own_message() {
     every_code_reaches_its_own_message(QoS::AtLeastOnce).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i01_every_code_of_a_pubrec_reaches_its_own_message() {
     every_code_reaches_its_own_message(QoS::ExactlyOnce).await;
 }
 
 /// The broker answers nothing before the window is full. Then it answers everything, the last
 /// message first.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i01_every_code_finds_its_message_in_a_full_window_whatever_the_order() {
     const WINDOW: usize = 64;
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         loop {
             let mut waiting = Vec::new();
@@ -88,8 +89,7 @@ async fn i01_every_code_finds_its_message_in_a_full_window_whatever_the_order() 
                 connection.puback(publish.id, code).await;
             }
         }
-    })
-    .await;
+    });
     let mut settings = config(broker.port(), "w");
     settings.max_in_flight = NonZeroU16::new(WINDOW.try_into().unwrap()).unwrap();
     let writer = writer(settings);
@@ -106,9 +106,9 @@ async fn i01_every_code_finds_its_message_in_a_full_window_whatever_the_order() 
     assert_eq!(broker.connections(), 1, "no answer may cost the connection");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn every_code_of_a_pubcomp_reaches_its_own_message() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         while let Some(packet) = connection.read_packet().await {
             match packet {
@@ -121,8 +121,7 @@ async fn every_code_of_a_pubcomp_reaches_its_own_message() {
                 _ => {}
             }
         }
-    })
-    .await;
+    });
     let mut config = config(broker.port(), "w");
     config.max_in_flight = NonZeroU16::new(256).unwrap();
     let writer = writer(config);
@@ -138,10 +137,10 @@ async fn every_code_of_a_pubcomp_reaches_its_own_message() {
     assert_eq!(broker.connections(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_brokers_own_words_come_along_also_with_an_unknown_code() {
     for answered in [0x87, 0xE5] {
-        let broker = ScriptedBroker::behaving(Behaviour::new().reply(move |received| {
+        let broker = behaving(Behaviour::new().reply(move |received| {
             let ack = RawPacket::Ack(RawAck {
                 kind: RawAckKind::PubAck,
                 id: received.publish.id,
@@ -152,8 +151,7 @@ async fn the_brokers_own_words_come_along_also_with_an_unknown_code() {
                 ],
             });
             PublishReply::Bytes(ack.encode())
-        }))
-        .await;
+        }));
         let writer = writer(config(broker.port(), "w"));
         let answer = publish(&writer, message("t", "x", QoS::AtLeastOnce)).await;
         let expected = Answer::Answered {
@@ -187,7 +185,7 @@ async fn refused_with(properties: Vec<RawProperty>, qos: QoS) -> Vec<String> {
         QoS::ExactlyOnce => RawAckKind::PubRec,
         _ => RawAckKind::PubAck,
     };
-    let broker = ScriptedBroker::behaving(Behaviour::new().reply(move |received| {
+    let broker = behaving(Behaviour::new().reply(move |received| {
         if received.publish.payload != "bad" {
             return PublishReply::Accept;
         }
@@ -197,8 +195,7 @@ async fn refused_with(properties: Vec<RawProperty>, qos: QoS) -> Vec<String> {
             code: 0x87,
             properties: properties.clone(),
         })))
-    }))
-    .await;
+    }));
     let writer = writer(config(broker.port(), "w"));
     let mut answers = Vec::new();
     for payload in ["good", "bad", "good"].repeat(20) {
@@ -224,7 +221,7 @@ async fn refused_with(properties: Vec<RawProperty>, qos: QoS) -> Vec<String> {
     reasons
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_refusal_whose_reason_ends_in_half_a_character_costs_one_message() {
     for qos in [QoS::AtLeastOnce, QoS::ExactlyOnce] {
         let reason = RawProperty::ReasonString(BROKEN.to_owned());
@@ -233,7 +230,7 @@ async fn a_refusal_whose_reason_ends_in_half_a_character_costs_one_message() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_refusal_with_200_user_properties_and_a_reason_of_60_kb_costs_one_message() {
     for qos in [QoS::AtLeastOnce, QoS::ExactlyOnce] {
         let mut properties = vec![RawProperty::user("detail", "x"); 200];
@@ -244,9 +241,9 @@ async fn a_refusal_with_200_user_properties_and_a_reason_of_60_kb_costs_one_mess
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn half_a_character_in_a_connack_or_suback_costs_nothing() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         let reason = || vec![RawProperty::ReasonString(BROKEN.to_owned())];
         connection.expect_connect().await;
         let params = RawPacket::ConnAck(RawConnAck {
@@ -267,8 +264,7 @@ async fn half_a_character_in_a_connack_or_suback_costs_nothing() {
         connection.send(&encoded(&answer)).await;
         connection.publish(RawPublish::new("open", "x").id(1)).await;
         connection.behave(&Behaviour::new()).await;
-    })
-    .await;
+    });
     let filters = ["open", "closed"].map(|filter| subscription(filter, QoS::AtLeastOnce));
     let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     assert_eq!(take(&reader).await.payload, "x");

@@ -1,19 +1,17 @@
 //! How a session handles a broker that comes and goes, or that grants only some subscriptions.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bridge_core::{Backoff, LinkState, QoS, Sink, Source, SourceState};
-use bridge_testkit::{
-    Behaviour, Mosquitto, RawClient, RawDisconnect, RawPublish, ScriptedBroker, wait_until,
-};
+use bridge_testkit::{Behaviour, Proxy, RawDisconnect, RawPublish, ScriptedBroker, wait_until};
 use bridge_transport::{MqttReader, SessionConfig};
+use tokio::time::Instant;
 
 use crate::common::{
-    DEADLINE, clock, code, config, message, publish, subscribed, subscription, take, up, within,
-    writer,
+    DEADLINE, code, config, message, publish, subscribed, subscription, take, up, within, writer,
 };
-use crate::logs::Lines;
+use crate::world::{accepting, behaving, clock};
 
 /// A session with the default delays of the configuration.
 fn with_long_backoff(mut config: SessionConfig) -> SessionConfig {
@@ -22,11 +20,12 @@ fn with_long_backoff(mut config: SessionConfig) -> SessionConfig {
     config
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn reconnect_now_connects_without_waiting_for_the_next_attempt() {
-    let mut broker = Mosquitto::start().await;
-    broker.stop().await;
-    let mut config = config(broker.port(), "w");
+    let broker = accepting();
+    let mut proxy = Proxy::start(broker.port()).await;
+    proxy.refuse().await;
+    let mut config = config(proxy.port(), "w");
     let hour = Duration::from_secs(3_600);
     config.backoff = Backoff::try_new(hour, hour).unwrap();
     let writer = writer(config);
@@ -36,17 +35,16 @@ async fn reconnect_now_connects_without_waiting_for_the_next_attempt() {
             .is_some_and(|outage| outage.next_attempt.is_some())
     })
     .await;
-    broker.restart().await;
-    wait_until("it is connected", DEADLINE, || {
-        writer.reconnect_now();
-        writer.link().is_up()
-    })
-    .await;
+    proxy.accept().await;
+    let began = Instant::now();
+    writer.reconnect_now();
+    up(&writer, 0).await;
+    assert_eq!(began.elapsed(), Duration::ZERO);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_connection_is_counted_by_the_time_at_which_it_can_be_used_and_as_long_as_it_can() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let writer = Arc::new(writer(config(broker.port(), "w")));
     let waiting = Arc::clone(&writer);
     // Another task is the first to learn of the connection.
@@ -61,42 +59,9 @@ async fn a_connection_is_counted_by_the_time_at_which_it_can_be_used_and_as_long
     wait_until("that it has ended", DEADLINE, || !writer.stats().connected).await;
 }
 
-#[tokio::test]
-async fn a_source_without_memory_is_subscribed_to_again_and_ready_only_then() {
-    let lines = Lines::listen();
-    let mut broker = Mosquitto::builder().persistence(false).start().await;
-    let reader = crate::common::reader(config(broker.port(), "r"), "t");
-    subscribed(&reader).await;
-    broker.kill().await;
-    wait_until("the reader notices", DEADLINE, || {
-        reader.state() == SourceState::Down
-    })
-    .await;
-    broker.restart().await;
-    subscribed(&reader).await;
-    // Ready means that the broker has granted the subscription, so a message that is published now
-    // arrives.
-    let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    source
-        .publish(RawPublish::new("t", "x").qos(1))
-        .await
-        .unwrap();
-    assert_eq!(take(&reader).await.payload, "x");
-    let stats = reader.stats();
-    assert_eq!(
-        (stats.sessions_lost, stats.connection_losses, stats.connects),
-        (1, 1, 2)
-    );
-    let lost = lines
-        .names()
-        .into_iter()
-        .filter(|name| name == "session_lost");
-    assert_eq!(lost.count(), 1);
-}
-
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_reader_is_not_ready_before_the_suback_has_come() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         let subscribe = connection.expect_subscribe().await;
         // Another packet arrives first, and only then the SUBACK.
@@ -107,8 +72,7 @@ async fn a_reader_is_not_ready_before_the_suback_has_come() {
             .await;
         connection.suback(subscribe.id, &[1]).await;
         connection.behave(&Behaviour::new()).await;
-    })
-    .await;
+    });
     let reader = crate::common::reader(config(broker.port(), "r"), "t");
     let early = crate::common::next(&reader).await;
     assert_eq!(reader.state(), SourceState::Connected);
@@ -116,12 +80,12 @@ async fn a_reader_is_not_ready_before_the_suback_has_come() {
     subscribed(&reader).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_refused_filter_is_named_while_the_other_runs() {
     let behaviour = Behaviour::new()
         .suback(|filter| if filter == "closed/#" { 0x87 } else { 1 })
         .after_subscribe([RawPublish::new("open/1", "x").qos(1).id(7)]);
-    let broker = ScriptedBroker::behaving(behaviour).await;
+    let broker = behaving(behaviour);
     let filters = ["open/#", "closed/#"].map(|f| subscription(f, QoS::AtLeastOnce));
     let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     assert_eq!(take(&reader).await.payload, "x");
@@ -136,15 +100,15 @@ async fn a_refused_filter_is_named_while_the_other_runs() {
     within("close", reader.close()).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_broker_that_throws_out_at_once_is_not_hammered_and_other_sessions_go_on() {
     let taken_over = RawDisconnect {
         code: 0x8E,
         ..RawDisconnect::default()
     };
     let rude = Behaviour::new().leave_after(Duration::from_millis(50), taken_over);
-    let rude = ScriptedBroker::behaving(rude).await;
-    let kind = ScriptedBroker::accepting().await;
+    let rude = behaving(rude);
+    let kind = accepting();
     let thrown_out = writer(with_long_backoff(config(rude.port(), "w")));
     let other = writer(with_long_backoff(config(kind.port(), "o")));
     up(&other, 0).await;
@@ -161,27 +125,4 @@ async fn a_broker_that_throws_out_at_once_is_not_hammered_and_other_sessions_go_
     let stats = other.stats();
     assert_eq!((stats.connects, stats.connection_losses), (1, 0));
     assert_eq!(kind.connections(), 1);
-}
-
-#[tokio::test]
-async fn a_broker_that_refuses_tcp_is_one_line_and_found_when_it_is_there() {
-    let lines = Lines::listen();
-    let mut broker = Mosquitto::start().await;
-    broker.kill().await;
-    let writer = writer(config(broker.port(), "w"));
-    wait_until("many attempts fail", DEADLINE, || {
-        writer.stats().connect_failures >= 10
-    })
-    .await;
-    broker.restart().await;
-    up(&writer, 0).await;
-    within("close", writer.close()).await;
-    assert_eq!(
-        lines.names(),
-        [
-            "session_connect_failed",
-            "session_connected",
-            "session_closed"
-        ]
-    );
 }

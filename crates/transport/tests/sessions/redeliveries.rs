@@ -1,34 +1,29 @@
 //! Messages that a broker repeats in a resumed session, while the reader still has them or has
 //! settled them in the meantime (MQTT 5 §4.4).
 
-use std::collections::HashMap;
-use std::time::Duration;
-
-use bridge_core::{Delivery, QoS, Source, SourceState};
+use bridge_core::{Delivery, Source, SourceState};
 use bridge_testkit::{
-    Behaviour, CutMode, Mosquitto, Proxy, RawAckKind, RawClient, RawConnAck, RawPacket, RawPublish,
-    ScriptedBroker, wait_until,
+    Behaviour, CutMode, Proxy, RawAckKind, RawConnAck, RawPacket, RawPublish, ScriptedBroker,
+    wait_until,
 };
 use bridge_transport::MqttReader;
 
-use crate::common::{
-    DEADLINE, clock, config, next, reader, receive, subscribed, subscription, take,
-};
+use crate::common::{DEADLINE, config, next, reader, receive, subscribed, take};
+use crate::world::behaving;
 
 /// Whether the broker still has the session when it accepts the connection with this number.
 type Resumes = fn(usize) -> bool;
 
 /// A broker that sends the nth list after the SUBACK of the nth connection, and resumes its session
 /// on those connections.
-async fn sending(lists: Vec<Vec<RawPublish>>, resumes: Resumes) -> ScriptedBroker {
-    ScriptedBroker::start(move |mut connection| {
+fn sending(lists: Vec<Vec<RawPublish>>, resumes: Resumes) -> ScriptedBroker {
+    ScriptedBroker::in_memory(move |mut connection| {
         let messages = lists.get(connection.number()).cloned();
         let behaviour = Behaviour::new()
             .connacks(move |number| RawConnAck::with_session(number > 0 && resumes(number)))
             .after_subscribe(messages.unwrap_or_default());
         async move { connection.behave(&behaviour).await }
     })
-    .await
 }
 
 fn publish(id: u16, content: &str, qos: u8) -> RawPublish {
@@ -84,12 +79,12 @@ fn payload(delivery: &Delivery) -> &[u8] {
     &delivery.message.payload
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_is_held_is_not_handed_out_again_and_acknowledged_on_the_new_connection() {
     for qos in [1, 2] {
         let first = vec![publish(1, "a", qos), publish(2, "b", qos)];
         let second = vec![again(1, "a", qos), again(2, "b", qos), publish(3, "c", qos)];
-        let broker = sending(vec![first, second], |_| true).await;
+        let broker = sending(vec![first, second], |_| true);
         let proxy = Proxy::start(broker.port()).await;
         let reader = reader(config(proxy.port(), "r"), "t");
         let mut held = receive(&reader, 2).await;
@@ -108,11 +103,11 @@ async fn what_is_held_is_not_handed_out_again_and_acknowledged_on_the_new_connec
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_waits_in_line_keeps_its_place_and_is_handed_out_once() {
     let first = vec![publish(1, "a", 1), publish(2, "b", 1)];
     let second = vec![again(1, "a", 1), again(2, "b", 1), publish(3, "c", 1)];
-    let broker = sending(vec![first, second], |_| true).await;
+    let broker = sending(vec![first, second], |_| true);
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(config(proxy.port(), "r"), "t");
     wait_until("both have come", DEADLINE, || reader.stats().received == 2).await;
@@ -124,13 +119,13 @@ async fn what_waits_in_line_keeps_its_place_and_is_handed_out_once() {
     acknowledged(&broker, &[(1, 1), (1, 2), (1, 3)]).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_settles_between_two_connections_is_acknowledged_when_it_comes_again() {
     for qos in [1, 2] {
         let first = vec![publish(1, "a", qos), publish(2, "b", qos)];
         // The broker only repeats the first message. This connection does not know the second one.
         let second = vec![again(1, "a", qos)];
-        let broker = sending(vec![first, second], |_| true).await;
+        let broker = sending(vec![first, second], |_| true);
         let mut proxy = Proxy::start(broker.port()).await;
         let reader = reader(config(proxy.port(), "r"), "t");
         let held = receive(&reader, 2).await;
@@ -152,12 +147,12 @@ async fn what_settles_between_two_connections_is_acknowledged_when_it_comes_agai
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_was_left_comes_again_in_order_with_what_waits_behind_it() {
     let messages = |make: fn(u16, &str, u8) -> RawPublish| {
         vec![make(1, "a", 1), make(2, "b", 1), make(3, "c", 1)]
     };
-    let broker = sending(vec![messages(publish), messages(again)], |_| true).await;
+    let broker = sending(vec![messages(publish), messages(again)], |_| true);
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(config(proxy.port(), "r"), "t");
     let left = next(&reader).await;
@@ -178,7 +173,7 @@ async fn what_was_left_comes_again_in_order_with_what_waits_behind_it() {
     assert_eq!(reader.stats().redeliveries_recognised, 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn another_message_under_the_same_packet_id_is_handed_out() {
     // In turn: other content; no DUP flag; another session than before.
     let cases: [(RawPublish, Resumes); 3] = [
@@ -188,7 +183,7 @@ async fn another_message_under_the_same_packet_id_is_handed_out() {
     ];
     for (second, resumes) in cases {
         let lists = vec![vec![publish(1, "a", 1)], vec![second.clone()]];
-        let broker = sending(lists, resumes).await;
+        let broker = sending(lists, resumes);
         let proxy = Proxy::start(broker.port()).await;
         let reader = reader(config(proxy.port(), "r"), "t");
         let old = next(&reader).await;
@@ -206,9 +201,9 @@ async fn another_message_under_the_same_packet_id_is_handed_out() {
 
 /// Another client had the session in between. It released the packet id, and then received another
 /// message with this id.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_message_of_qos_2_under_an_id_that_another_client_seems_to_have_had_is_handed_out() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         let number = connection.number();
         connection.expect_connect().await;
         let connack = RawConnAck::with_session(number > 0);
@@ -227,8 +222,7 @@ async fn a_message_of_qos_2_under_an_id_that_another_client_seems_to_have_had_is
             }
             _ => connection.behave(&Behaviour::new()).await,
         }
-    })
-    .await;
+    });
     let reader = reader(config(broker.port(), "r"), "t");
     for _ in 0..2 {
         subscribed(&reader).await;
@@ -246,9 +240,9 @@ async fn a_message_of_qos_2_under_an_id_that_another_client_seems_to_have_had_is
 
 /// A received QoS 2 message that is not released is only known by its packet id (MQTT 5 §4.3.3). At
 /// another broker, this id belongs to another message.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_message_of_qos_2_under_an_id_that_another_broker_has_not_released_is_handed_out() {
-    let first = ScriptedBroker::start(|mut connection| async move {
+    let first = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         let subscribe = connection.expect_subscribe().await;
         connection.suback(subscribe.id, &[2]).await;
@@ -256,15 +250,14 @@ async fn a_message_of_qos_2_under_an_id_that_another_broker_has_not_released_is_
         // The broker shuts down before the PUBREL.
         connection.expect_ack(RawAckKind::PubRec).await;
         connection.disconnect(0x8B).await;
-    })
-    .await;
+    });
     // The other broker also has an old session of this client.
     let resuming = Behaviour::new().connacks(|_| RawConnAck {
         session_present: true,
         ..RawConnAck::default()
     });
     let second = resuming.after_subscribe(vec![again(1, "b", 2)]);
-    let second = ScriptedBroker::behaving(second).await;
+    let second = behaving(second);
     let mut settings = config(first.port(), "r");
     settings.brokers.rest = vec![config(second.port(), "r").brokers.first];
     let reader = reader(settings, "t");
@@ -277,12 +270,12 @@ async fn a_message_of_qos_2_under_an_id_that_another_broker_has_not_released_is_
     assert_eq!(reader.stats().redeliveries_recognised, 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn two_connections_lost_in_a_row_double_nothing() {
     let first = vec![publish(1, "a", 1), publish(2, "b", 1), publish(3, "c", 1)];
     let second = vec![again(1, "a", 1)];
     let third = vec![again(1, "a", 1), again(2, "b", 1), again(3, "c", 1)];
-    let broker = sending(vec![first, second, third], |_| true).await;
+    let broker = sending(vec![first, second, third], |_| true);
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(config(proxy.port(), "r"), "t");
     let held = receive(&reader, 3).await;
@@ -296,79 +289,9 @@ async fn two_connections_lost_in_a_row_double_nothing() {
     acknowledged(&broker, &[(2, 1), (2, 2), (2, 3)]).await;
 }
 
-/// Under a flood, Mosquitto sends far more messages than our Receive Maximum allows, and repeats
-/// all of them.
-#[tokio::test]
-async fn a_source_that_restarts_under_load_loses_nothing_and_doubles_next_to_nothing() {
-    const COUNT: u32 = 20_000;
-    let mut broker = Mosquitto::builder().persistence(true).start().await;
-    let reader = MqttReader::start(
-        config(broker.port(), "r"),
-        vec![subscription("t/#", QoS::AtLeastOnce)],
-        clock(),
-    );
-    subscribed(&reader).await;
-    let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    let flood = (0..COUNT).map(|n| RawPublish::new(format!("t/{}", n % 16), n.to_string()).qos(1));
-    assert!(source.publish_all(flood, 1000).await.lost.is_none());
-
-    let mut seen = HashMap::new();
-    let mut held: Vec<Delivery> = Vec::new();
-    let mut restarts = 0;
-    loop {
-        // If nothing arrives for a while, settle all messages that are held. Otherwise the test
-        // could wait for ever: acknowledgements are sent in the order of arrival, and the broker
-        // sends no more until it gets one.
-        let delivery = tokio::select! {
-            biased;
-            delivery = next(&reader) => delivery,
-            () = tokio::time::sleep(Duration::from_millis(100)), if !held.is_empty() => {
-                for delivery in held.drain(..) {
-                    delivery.acknowledge.settled();
-                }
-                continue;
-            }
-        };
-        if payload(&delivery) == b"last" {
-            delivery.acknowledge.settled();
-            break;
-        }
-        let number = std::str::from_utf8(payload(&delivery)).unwrap();
-        let number: u32 = number.parse().unwrap();
-        *seen.entry(number).or_insert(0_u32) += 1;
-        held.push(delivery);
-        // Settle the messages late, so that many are unsettled at each moment.
-        if held.len() == 80 {
-            for delivery in held.drain(..40) {
-                delivery.acknowledge.settled();
-            }
-        }
-        if restarts < 2 && seen.len() >= COUNT as usize / 3 * (restarts + 1) {
-            restarts += 1;
-            broker.restart().await;
-        }
-        if seen.len() == COUNT as usize && !held.is_empty() {
-            for delivery in held.drain(..) {
-                delivery.acknowledge.settled();
-            }
-            subscribed(&reader).await;
-            let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-            let last = RawPublish::new("t/0", "last").qos(1);
-            source.publish(last).await.unwrap();
-        }
-    }
-    let twice: u32 = seen.values().map(|times| times - 1).sum();
-    let stats = reader.stats();
-    println!("{twice} came twice, {stats:?}");
-    assert_eq!((seen.len(), stats.sessions_lost), (COUNT as usize, 0));
-    assert!(stats.connects > 1, "{stats:?}");
-    assert!(stats.redeliveries_recognised >= 40, "{stats:?}");
-    assert!(twice <= COUNT / 100, "{twice} came twice, {stats:?}");
-}
-
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_was_given_late_is_never_acknowledged_before_it_has_come_again() {
-    let broker = sending(vec![vec![publish(1, "a", 1)], Vec::new()], |_| true).await;
+    let broker = sending(vec![vec![publish(1, "a", 1)], Vec::new()], |_| true);
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(config(proxy.port(), "r"), "t");
     let held = next(&reader).await;
@@ -377,6 +300,6 @@ async fn what_was_given_late_is_never_acknowledged_before_it_has_come_again() {
     held.acknowledge.settled();
     let late = || reader.stats().late_acknowledgements == 1;
     assert!(late());
-    tokio::time::sleep(Duration::from_millis(100)).await;
+    tokio::time::sleep(DEADLINE).await;
     assert_eq!(acks(&broker), [], "this connection has not seen it");
 }

@@ -5,18 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{AdmissionError, Answer, QoS, Sink, Source, Unanswered};
-use bridge_testkit::{
-    Behaviour, Mosquitto, Proxy, PublishReply, RawClient, RawPacket, RawPublish, ScriptedBroker,
-    wait_until,
-};
+use bridge_testkit::{Behaviour, Proxy, PublishReply, RawPacket, ScriptedBroker, wait_until};
 
-use crate::common::{
-    DEADLINE, admit, config, gone, kept_for, message, next, reader, subscribed, up, within, writer,
-};
+use crate::common::{DEADLINE, admit, config, message, reader, up, within, writer};
+use crate::world::{accepting, behaving};
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn closing_with_a_full_window_answers_everything_and_says_goodbye() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         let mut ids = Vec::new();
         for _ in 0..10 {
@@ -27,8 +23,7 @@ async fn closing_with_a_full_window_answers_everything_and_says_goodbye() {
             connection.puback(id, 0).await;
         }
         connection.behave(&Behaviour::new()).await;
-    })
-    .await;
+    });
     let mut settings = config(broker.port(), "w");
     settings.max_in_flight = NonZeroU16::new(10).unwrap();
     let writer = Arc::new(writer(settings));
@@ -71,16 +66,13 @@ async fn closing_with_a_full_window_answers_everything_and_says_goodbye() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn closing_does_not_wait_for_ever_and_the_sum_is_right() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|received| match received.nth {
+    let broker = behaving(Behaviour::new().reply(|received| match received.nth {
         0..3 => PublishReply::Accept,
         _ => PublishReply::Silence,
-    }))
-    .await;
-    let mut settings = config(broker.port(), "w");
-    settings.answer_timeout = Duration::from_secs(3);
-    let writer = writer(settings);
+    }));
+    let writer = writer(config(broker.port(), "w"));
     let mut answers = Vec::new();
     for n in 0..10_u8 {
         answers.push(tokio::spawn(
@@ -102,31 +94,9 @@ async fn closing_does_not_wait_for_ever_and_the_sum_is_right() {
     assert_eq!(stats.admitted, stats.answered + stats.unanswered);
 }
 
-#[tokio::test]
-async fn a_reader_sends_the_acknowledgements_given_before_it_goes() {
-    let broker = Mosquitto::start().await;
-    let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    let first = reader(config(broker.port(), "r"), "t");
-    subscribed(&first).await;
-    for n in 0..60_u8 {
-        source
-            .publish(RawPublish::new("t", vec![n]).qos(1))
-            .await
-            .unwrap();
-    }
-    for _ in 0..60 {
-        next(&first).await.acknowledge.settled();
-    }
-    within("it closes", first.close()).await;
-    assert!(first.next().await.is_none());
-
-    gone(&broker, "r", 1).await;
-    assert_eq!(kept_for(&broker, "r").await, []);
-}
-
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn closing_without_a_connection_is_quick_and_may_be_asked_twice() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let writer = writer(config(broker.port(), "w"));
     up(&writer, 0).await;
     drop(broker);
@@ -140,18 +110,15 @@ async fn closing_without_a_connection_is_quick_and_may_be_asked_twice() {
 }
 
 /// The proxy delays most of the bytes, so that all three results occur.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn acknowledged_and_unknown_and_never_sent_add_up_when_a_full_window_is_closed() {
     const COUNT: usize = 60;
-    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|received| match received.nth {
+    let broker = behaving(Behaviour::new().reply(|received| match received.nth {
         0..5 => PublishReply::Accept,
         _ => PublishReply::Silence,
-    }))
-    .await;
+    }));
     let proxy = Proxy::start(broker.port()).await;
-    let mut settings = config(proxy.port(), "w");
-    settings.answer_timeout = Duration::from_secs(5);
-    let writer = writer(settings);
+    let writer = writer(config(proxy.port(), "w"));
     let mut answers = Vec::new();
     for n in 0..COUNT {
         if n == 10 {

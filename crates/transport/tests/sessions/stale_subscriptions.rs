@@ -2,70 +2,23 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
-use bridge_core::{Backoff, BoxFuture, MemoryState, QoS, Source, StateStore, StoreError};
+use bridge_core::{BoxFuture, MemoryState, QoS, Source, StateStore, StoreError};
 use bridge_testkit::{
-    Behaviour, Mosquitto, RawAckKind, RawClient, RawConnAck, RawPacket, RawPublish, RawSubAck,
-    ScriptedBroker, wait_until,
+    Behaviour, RawAckKind, RawConnAck, RawPacket, RawPublish, RawSubAck, ScriptedBroker, wait_until,
 };
-use bridge_transport::{MqttReader, ReaderTuning, SessionConfig, SessionState};
+use bridge_transport::{MqttReader, ReaderTuning, SessionState};
 
-use crate::common::{DEADLINE, clock, config, gone, subscribed, subscription, take, within};
-use crate::logs::Lines;
+use crate::common::{
+    DEADLINE, config, reading, remembering, subscribed, subscription, take, within,
+};
+use crate::lines::Lines;
+use crate::world::{accepting, behaving, clock};
 
-fn remembering(config: SessionConfig) -> (SessionConfig, SessionState) {
-    (config, SessionState::default())
-}
-
-fn reading((config, state): (SessionConfig, SessionState), filters: &[&str]) -> MqttReader {
-    let filters = filters.iter();
-    let subscriptions = filters.map(|filter| subscription(filter, QoS::AtLeastOnce));
-    let short = Duration::from_millis(20);
-    let tuning = ReaderTuning {
-        resubscribe: Backoff::try_new(short, short).unwrap(),
-        ..ReaderTuning::default()
-    };
-    let wanted = subscriptions.collect::<Vec<_>>().into();
-    MqttReader::start_with_state(config, wanted, clock(), tuning, None, state)
-}
-
-#[tokio::test]
-async fn a_filter_that_is_configured_no_more_ends_at_the_broker() {
-    let broker = Mosquitto::start().await;
-    let settings = remembering(config(broker.port(), "r"));
-    let first = reading(settings.clone(), &["kept", "dropped/#"]);
-    subscribed(&first).await;
-    within("close", first.close()).await;
-    gone(&broker, "r", 1).await;
-
-    let second = reading(settings.clone(), &["kept", "new"]);
-    subscribed(&second).await;
-    assert_eq!(second.stats().leftover_subscriptions, 1);
-    let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    for topic in ["dropped/1", "kept", "dropped/2", "new"] {
-        source
-            .publish(RawPublish::new(topic, topic).qos(1))
-            .await
-            .unwrap();
-    }
-    for expected in ["kept", "new"] {
-        assert_eq!(take(&second).await.payload, expected);
-    }
-    within("close", second.close()).await;
-    gone(&broker, "r", 2).await;
-
-    // The subscription has ended for good, and the rest of the session continues.
-    let third = reading(settings, &["kept", "new"]);
-    subscribed(&third).await;
-    assert_eq!(third.stats().leftover_subscriptions, 0);
-    assert_eq!(third.stats().sessions_lost, 0);
-}
-
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i36_an_old_filter_stays_while_its_replacement_only_seems_refused() {
     static UNSUBSCRIBED: AtomicBool = AtomicBool::new(false);
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.read_packet().await;
         let resumed = RawConnAck {
             session_present: true,
@@ -82,8 +35,7 @@ async fn i36_an_old_filter_stays_while_its_replacement_only_seems_refused() {
                 _ => {}
             }
         }
-    })
-    .await;
+    });
     let (config, state) = remembering(config(broker.port(), "r"));
     let first = reading((config.clone(), state.clone()), &["a/x"]);
     subscribed(&first).await;
@@ -104,6 +56,11 @@ async fn i36_an_old_filter_stays_while_its_replacement_only_seems_refused() {
     .await;
     within("close", second.close()).await;
     assert!(!UNSUBSCRIBED.load(Ordering::SeqCst));
+}
+
+/// A broker that has a session for every connection but the first.
+fn resuming() -> ScriptedBroker {
+    behaving(Behaviour::new().connacks(|connection| RawConnAck::with_session(connection > 0)))
 }
 
 /// A store that fails while it is away.
@@ -140,9 +97,9 @@ impl StateStore for FailingState {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i33_a_start_without_the_record_ends_old_filters_when_the_store_returns() {
-    let broker = Mosquitto::start().await;
+    let broker = resuming();
     let store = Arc::new(FailingState::default());
     let (own, other) = (store.clone(), None);
     let settings = (config(broker.port(), "r"), SessionState { own, other });
@@ -166,23 +123,22 @@ async fn i33_a_start_without_the_record_ends_old_filters_when_the_store_returns(
     assert_eq!(third.stats().leftover_subscriptions, 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn without_a_record_a_session_that_is_not_known_is_told() {
     let lines = Lines::listen();
-    let broker = Mosquitto::start().await;
+    let broker = resuming();
     let first = reading(remembering(config(broker.port(), "r")), &["dropped"]);
     subscribed(&first).await;
     within("close", first.close()).await;
-    gone(&broker, "r", 1).await;
     let second = reading(remembering(config(broker.port(), "r")), &["kept"]);
     subscribed(&second).await;
     assert!(lines.names().contains(&"session_unknown".to_owned()));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_the_broker_does_not_end_is_asked_for_again_also_after_a_restart() {
     let grants = Arc::new(AtomicBool::new(false));
-    let broker = ScriptedBroker::start({
+    let broker = ScriptedBroker::in_memory({
         let grants = Arc::clone(&grants);
         move |mut connection| {
             let grants = Arc::clone(&grants);
@@ -216,8 +172,7 @@ async fn what_the_broker_does_not_end_is_asked_for_again_also_after_a_restart() 
                 }
             }
         }
-    })
-    .await;
+    });
     let settings = remembering(config(broker.port(), "r"));
     let asked = |filter: &str| {
         let packets = broker.packets().into_iter();
@@ -256,9 +211,9 @@ async fn what_the_broker_does_not_end_is_asked_for_again_also_after_a_restart() 
     assert_eq!(asked("dropped"), before);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_session_that_the_broker_has_lost_leaves_nothing_over() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let settings = remembering(config(broker.port(), "r"));
     for (lost, filters) in [(0, &["kept", "dropped"][..]), (1, &["kept"])] {
         let reader = reading(settings.clone(), filters);
@@ -272,9 +227,9 @@ async fn a_session_that_the_broker_has_lost_leaves_nothing_over() {
     assert_eq!(unsubscribed.count(), 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_is_still_in_flight_of_an_ended_subscription_is_acknowledged_in_its_turn() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.expect_connect().await;
         let connack = RawConnAck::with_session(connection.number() > 0);
         connection.send_packet(&RawPacket::ConnAck(connack)).await;
@@ -301,8 +256,7 @@ async fn what_is_still_in_flight_of_an_ended_subscription_is_acknowledged_in_its
             assert_eq!(connection.expect_ack(RawAckKind::PubAck).await.id, 1);
         }
         connection.behave(&Behaviour::new()).await;
-    })
-    .await;
+    });
     let settings = remembering(config(broker.port(), "r"));
     let first = reading(settings.clone(), &["kept", "dropped"]);
     subscribed(&first).await;

@@ -2,28 +2,17 @@
 
 use std::time::Duration;
 
-use bridge_core::{QoS, ReasonCode, Sink, Source, Topic};
+use bridge_core::{QoS, ReasonCode, Sink, Source};
 use bridge_testkit::{
-    Behaviour, CutMode, Mosquitto, Proxy, RawClient, RawConnAck, RawPacket, RawProperty,
-    RawPublish, ScriptedBroker, wait_until,
+    Behaviour, RawConnAck, RawPacket, RawProperty, RawPublish, ScriptedBroker, wait_until,
 };
-use bridge_transport::{MqttReader, Protocol, ReaderTuning, SessionConfig, StatusTopic};
+use bridge_transport::{MqttReader, Protocol, ReaderTuning};
 
 use crate::common::{
-    DEADLINE, admit, clock, code, config, message, publish, reader, subscribed, subscription, take,
-    up, within, writer,
+    DEADLINE, admit, code, config, message, publish, reader, subscribed, subscription, take, up,
+    with_status, within, writer,
 };
-
-const TOPIC: &str = "status/plant-7";
-
-fn with_status(mut config: SessionConfig) -> SessionConfig {
-    config.status = Some(StatusTopic {
-        topic: Topic::parse(TOPIC).unwrap(),
-        online: Some("online".to_owned()),
-        offline: "offline".to_owned(),
-    });
-    config
-}
+use crate::world::{accepting, behaving, clock};
 
 /// A short description of the packets that a scripted broker has received.
 fn story(broker: &ScriptedBroker) -> Vec<String> {
@@ -56,30 +45,10 @@ async fn goodbye_has_come(broker: &ScriptedBroker) {
     .await;
 }
 
-/// The retained value of the status topic that a new subscriber gets.
-async fn retained(broker: &Mosquitto) -> String {
-    let mut client = RawClient::connect(broker.port(), "").await.unwrap();
-    client.subscribe(&[(TOPIC, 1)]).await.unwrap();
-    let message = client.recv(Duration::from_secs(5)).await;
-    message.map_or_else(
-        |_| "nothing".to_owned(),
-        |message| String::from_utf8(message.payload.to_vec()).unwrap(),
-    )
-}
-
-async fn becomes(broker: &Mosquitto, expected: &str) {
-    within(expected, async {
-        while retained(broker).await != expected {
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-    })
-    .await;
-}
-
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_birth_goes_before_everything_and_the_offline_message_before_the_disconnect() {
     for window in [1, 100] {
-        let broker = ScriptedBroker::accepting().await;
+        let broker = accepting();
         let mut settings = with_status(config(broker.port(), "w"));
         settings.max_in_flight = window.try_into().unwrap();
         let writer = writer(settings);
@@ -106,9 +75,9 @@ async fn the_birth_goes_before_everything_and_the_offline_message_before_the_dis
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_will_waits_a_moment_and_the_session_with_it() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let mut config = with_status(config(broker.port(), "w"));
     config.kind = bridge_transport::SessionKind::Ephemeral;
     let writer = writer(config);
@@ -125,82 +94,9 @@ async fn the_will_waits_a_moment_and_the_session_with_it() {
     assert!(will.properties.contains(&RawProperty::WillDelay(5)));
 }
 
-#[tokio::test]
-async fn after_quick_reconnects_the_status_is_online() {
-    let broker = Mosquitto::start().await;
-    for protocol in [Protocol::V5, Protocol::V311] {
-        let proxy = Proxy::start(broker.port()).await;
-        let mut settings = with_status(config(proxy.port(), "w"));
-        settings.protocol = protocol;
-        let first = writer(settings.clone());
-        for cut in 0..10 {
-            let epoch = up(&first, cut).await;
-            assert_eq!(epoch, cut + 1);
-            // The connection is lost during the birth message, or after it.
-            if cut % 2 == 0 {
-                publish(&first, message("t", "x", QoS::AtLeastOnce)).await;
-            }
-            proxy.cut(if cut % 3 == 0 {
-                CutMode::Finish
-            } else {
-                CutMode::Reset
-            });
-        }
-        up(&first, 10).await;
-        publish(&first, message("t", "x", QoS::AtLeastOnce)).await;
-        // Longer than the delay of a will.
-        tokio::time::sleep(Duration::from_secs(7)).await;
-        assert_eq!(retained(&broker).await, "online", "{protocol}");
-        within("close", first.close()).await;
-        becomes(&broker, "offline").await;
-
-        // The session is gone without a DISCONNECT, so the broker publishes the will.
-        let second = writer(settings);
-        up(&second, 0).await;
-        publish(&second, message("t", "x", QoS::AtLeastOnce)).await;
-        assert_eq!(retained(&broker).await, "online", "{protocol}");
-        drop(second);
-        proxy.cut(CutMode::Reset);
-        becomes(&broker, "offline").await;
-    }
-}
-
-#[tokio::test]
-async fn a_client_that_takes_over_its_own_half_open_connection_is_online() {
-    let broker = Mosquitto::start().await;
-    let proxy = Proxy::start(broker.port()).await;
-    let first = writer(with_status(config(proxy.port(), "w")));
-    up(&first, 0).await;
-    becomes(&broker, "online").await;
-    // The broker does not notice that the first connection is lost.
-    proxy.stall();
-    drop(first);
-    let second = writer(with_status(config(broker.port(), "w")));
-    up(&second, 0).await;
-    publish(&second, message("t", "x", QoS::AtLeastOnce)).await;
-    assert_eq!(retained(&broker).await, "online");
-    proxy.cut(CutMode::Reset);
-    tokio::time::sleep(Duration::from_secs(7)).await;
-    assert_eq!(retained(&broker).await, "online");
-}
-
-#[tokio::test]
-async fn an_old_will_that_comes_late_does_not_have_the_last_word() {
-    let broker = Mosquitto::start().await;
-    let writer = writer(with_status(config(broker.port(), "w")));
-    up(&writer, 0).await;
-    becomes(&broker, "online").await;
-    // Like a broker that publishes the will of the last connection late.
-    let mut late = RawClient::connect(broker.port(), "late").await.unwrap();
-    let will = RawPublish::new(TOPIC, "offline").qos(1).retained();
-    late.publish(will).await.unwrap();
-    assert_eq!(retained(&broker).await, "offline");
-    becomes(&broker, "online").await;
-}
-
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_session_that_is_only_read_from_says_it_on_its_reading_connection() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let reader = reader(with_status(config(broker.port(), "r")), "t");
     subscribed(&reader).await;
     within("close", reader.close()).await;
@@ -217,7 +113,7 @@ async fn a_session_that_is_only_read_from_says_it_on_its_reading_connection() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_reader_that_only_comes_again_leaves_its_will_with_the_broker() {
     let behaviour = Behaviour::new()
         .connacks(|_| RawConnAck::with_session(true))
@@ -229,7 +125,7 @@ async fn a_reader_that_only_comes_again_leaves_its_will_with_the_broker() {
             &["status/plant-7 offline qos 1 retain true", "disconnect 0"],
         ),
     ] {
-        let broker = ScriptedBroker::behaving(behaviour.clone()).await;
+        let broker = behaving(behaviour.clone());
         let mut settings = with_status(config(broker.port(), "r"));
         settings.protocol = protocol;
         let reader = MqttReader::start_tuned(
@@ -253,9 +149,9 @@ async fn a_reader_that_only_comes_again_leaves_its_will_with_the_broker() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_broker_that_lets_nobody_in_with_such_a_will_gets_another() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         let connect = connection.expect_connect().await;
         let will = connect.will.unwrap();
         let code = if will.retain {
@@ -274,8 +170,7 @@ async fn a_broker_that_lets_nobody_in_with_such_a_will_gets_another() {
         if code == 0 {
             connection.behave(&Behaviour::new()).await;
         }
-    })
-    .await;
+    });
     let writer = writer(with_status(config(broker.port(), "w")));
     let admitted = admit(&writer, message("t", "x", QoS::AtMostOnce)).await;
     within("written", admitted).await;
@@ -295,65 +190,11 @@ async fn a_broker_that_lets_nobody_in_with_such_a_will_gets_another() {
     );
 }
 
-#[tokio::test]
-async fn without_what_is_local_a_session_does_not_take_its_own_status() {
-    let broker = Mosquitto::start().await;
-    for (no_local, expected) in [(false, TOPIC), (true, "other")] {
-        let mut all = subscription("#", QoS::AtLeastOnce);
-        all.no_local = no_local;
-        let settings = with_status(config(broker.port(), "r"));
-        let reader = MqttReader::start(settings, vec![all], clock());
-        subscribed(&reader).await;
-        let mut other = RawClient::connect(broker.port(), "other").await.unwrap();
-        other
-            .publish(RawPublish::new("other", "x").qos(1))
-            .await
-            .unwrap();
-        assert_eq!(
-            take(&reader).await.topic.as_str(),
-            expected,
-            "no_local: {no_local}"
-        );
-        within("close", reader.close()).await;
-    }
-}
-
-/// With `max_queued_messages 0`, Mosquitto closes the connection after each denied publish.
-#[tokio::test]
-async fn i06_a_status_topic_that_the_broker_refuses_by_closing_does_not_cost_the_session() {
-    let broker = Mosquitto::builder()
-        .denying(TOPIC)
-        .max_queued_messages(0)
-        .start()
-        .await;
-    for protocol in [Protocol::V5, Protocol::V311] {
-        let mut settings = with_status(config(broker.port(), &format!("w-{protocol}")));
-        settings.protocol = protocol;
-        let writer = writer(settings);
-        let mut settings = with_status(config(broker.port(), &format!("r-{protocol}")));
-        settings.protocol = protocol;
-        let reader = reader(settings, "a");
-        subscribed(&reader).await;
-        for n in 0..20 {
-            let answer = publish(&writer, message("a", n.to_string(), QoS::AtLeastOnce)).await;
-            assert_eq!(code(&answer), ReasonCode::SUCCESS);
-            assert_eq!(&take(&reader).await.payload[..], n.to_string().as_bytes());
-        }
-        assert!(writer.stats().connects <= 4, "{:?}", writer.stats());
-        assert!(reader.stats().connects <= 4, "{:?}", reader.stats());
-        within("close", async {
-            writer.close().await;
-            reader.close().await;
-        })
-        .await;
-    }
-}
-
 /// Some brokers check the topic of the will when a client connects, and refuse clients that may not
 /// publish there.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_session_whose_will_is_refused_connects_without() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         let connect = connection.expect_connect().await;
         if connect.will.is_some() {
             let refusal = RawConnAck {
@@ -365,8 +206,7 @@ async fn a_session_whose_will_is_refused_connects_without() {
         }
         connection.connack(&[]).await;
         connection.behave(&Behaviour::new()).await;
-    })
-    .await;
+    });
     let writer = writer(with_status(config(broker.port(), "w")));
     let answer = publish(&writer, message("t", "x", QoS::AtLeastOnce)).await;
     assert_eq!(code(&answer), ReasonCode::SUCCESS);
@@ -377,10 +217,9 @@ async fn a_session_whose_will_is_refused_connects_without() {
     assert_eq!((broker.connections(), broker.publish_count()), (4, 1));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_offline_message_of_qos_0_is_confirmed_before_a_clean_stop() {
-    let broker =
-        ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::MaximumQos(0)])).await;
+    let broker = behaving(Behaviour::new().connack([RawProperty::MaximumQos(0)]));
     let settings = with_status(config(broker.port(), "w"));
     let writer = writer(settings);
     publish(&writer, message("t", "x", QoS::AtMostOnce)).await;
@@ -389,32 +228,52 @@ async fn an_offline_message_of_qos_0_is_confirmed_before_a_clean_stop() {
     assert_eq!(writer.stats().unconfirmed_qos0, 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i36_the_status_is_online_after_the_line_has_broken_on_three_birth_messages() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         if connection.number() < 3 {
             connection.expect_publish().await;
             return connection.reset();
         }
         connection.behave(&Behaviour::new()).await;
-    })
-    .await;
+    });
     let writer = writer(with_status(config(broker.port(), "w")));
     wait_until("a fourth birth", DEADLINE, || broker.publish_count() == 4).await;
     assert_eq!(broker.connections(), 4);
     assert_eq!(writer.stats().connection_losses, 3);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i36_a_login_that_was_refused_for_a_moment_costs_neither_the_will_nor_the_status() {
     let behaviour = Behaviour::new().connacks(|number| RawConnAck {
         code: if number == 0 { 0x87 } else { 0 },
         ..RawConnAck::default()
     });
-    let broker = ScriptedBroker::behaving(behaviour).await;
+    let broker = behaving(behaviour);
     let _writer = writer(with_status(config(broker.port(), "w")));
     wait_until("the birth", DEADLINE, || broker.publish_count() == 1).await;
     let wills = broker.connects().into_iter().map(|it| it.will.is_some());
     assert_eq!(wills.collect::<Vec<_>>(), [true, false, true]);
+}
+
+/// A broker may publish the will of the last connection late, and this must not be the last word.
+#[tokio::test(start_paused = true)]
+async fn each_connection_has_a_birth_message_and_repeats_it_once_after_the_delay_of_a_will() {
+    let broker = accepting();
+    let writer = writer(with_status(config(broker.port(), "w")));
+    for epoch in 0..3 {
+        up(&writer, epoch).await;
+        let births = || {
+            let told = story(&broker).into_iter();
+            told.filter(|it| it == "status/plant-7 online qos 1 retain true")
+                .count() as u64
+                - 2 * epoch
+        };
+        for (pause, expected) in [(9_990, 1), (20, 2), (3_600_000, 2)] {
+            tokio::time::sleep(Duration::from_millis(pause)).await;
+            assert_eq!(births(), expected, "connection {epoch}, after {pause} ms");
+        }
+        broker.reset_all();
+    }
 }

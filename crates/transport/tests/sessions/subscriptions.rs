@@ -4,16 +4,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{Backoff, QoS, ReasonCode, Source, SourceState};
+use bridge_core::{Backoff, QoS, ReasonCode, Source, SourceState, Topic};
 use bridge_testkit::{
     Behaviour, RawAckKind, RawPacket, RawProperty, RawPublish, RawSubAck, ScriptedBroker,
     wait_until,
 };
 use bridge_transport::{MqttReader, ReaderTuning};
 
-use crate::common::{DEADLINE, clock, config, reader, subscribed, subscription, take};
+use crate::common::{DEADLINE, config, reader, subscribed, subscription, take, within};
+use crate::world::{accepting, behaving, clock};
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_refused_filter_is_asked_for_again_while_the_other_runs() {
     let allowed = Arc::new(AtomicBool::new(false));
     let behaviour = Behaviour::new()
@@ -27,7 +28,7 @@ async fn a_refused_filter_is_asked_for_again_while_the_other_runs() {
             }
         })
         .after_subscribe([RawPublish::new("open/1", "x").qos(0)]);
-    let broker = ScriptedBroker::behaving(behaviour).await;
+    let broker = behaving(behaviour);
     let short = Duration::from_millis(50);
     let tuning = ReaderTuning {
         resubscribe: Backoff::try_new(short, short).unwrap(),
@@ -58,10 +59,10 @@ async fn a_refused_filter_is_asked_for_again_while_the_other_runs() {
     assert_eq!(broker.connections(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_connection_that_ends_with_its_suback_leaves_no_reader_subscribed() {
     for _ in 0..20 {
-        let broker = ScriptedBroker::start(|mut connection| async move {
+        let broker = ScriptedBroker::in_memory(|mut connection| async move {
             if connection.number() > 0 {
                 // The broker does not answer later connections.
                 return connection.until_closed().await;
@@ -70,17 +71,16 @@ async fn a_connection_that_ends_with_its_suback_leaves_no_reader_subscribed() {
             let subscribe = connection.expect_subscribe().await;
             connection.suback(subscribe.id, &[1]).await;
             connection.close();
-        })
-        .await;
+        });
         let reader = reader(config(broker.port(), "r"), "t");
         wait_until("it comes again", DEADLINE, || broker.connections() == 2).await;
         assert_eq!(reader.state(), SourceState::Down);
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_subscription_asks_for_the_retain_flag_as_published() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let reader = reader(config(broker.port(), "r"), "a/#");
     subscribed(&reader).await;
     let options = broker
@@ -95,9 +95,9 @@ async fn a_subscription_asks_for_the_retain_flag_as_published() {
     assert_eq!(options, Some(("a/#".to_owned(), 0b01_1010)));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn more_filters_than_one_packet_asks_for_are_all_granted() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let filters: Vec<_> = (0..20)
         .map(|n| subscription(&format!("f/{n}"), QoS::AtLeastOnce))
         .collect();
@@ -128,9 +128,9 @@ fn with_topic(topic: &[u8], qos: u8, id: u16) -> Vec<u8> {
     packet
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_invalid_topic_is_acknowledged_in_its_turn_counted_and_set_aside() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         let subscribe = connection.expect_subscribe().await;
         connection.suback(subscribe.id, &[2]).await;
@@ -149,8 +149,7 @@ async fn an_invalid_topic_is_acknowledged_in_its_turn_counted_and_set_aside() {
         assert_eq!(connection.expect_ack(RawAckKind::PubAck).await.id, 5);
         assert_eq!(connection.expect_ack(RawAckKind::PubComp).await.id, 3);
         connection.until_closed().await;
-    })
-    .await;
+    });
     let reader = reader(config(broker.port(), "r"), "t");
     assert_eq!(take(&reader).await.payload, "before");
     assert_eq!(take(&reader).await.payload, "after");
@@ -167,9 +166,9 @@ async fn an_invalid_topic_is_acknowledged_in_its_turn_counted_and_set_aside() {
     reader.close().await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn aliases_are_resolved_and_what_belongs_to_the_connection_stays_there() {
-    let broker = ScriptedBroker::behaving(
+    let broker = behaving(
         Behaviour::new().after_subscribe([
             RawPublish::new("long/topic", "1")
                 .qos(0)
@@ -182,8 +181,7 @@ async fn aliases_are_resolved_and_what_belongs_to_the_connection_stays_there() {
                 .qos(0)
                 .with(RawProperty::TopicAlias(3)),
         ]),
-    )
-    .await;
+    );
     let reader = reader(config(broker.port(), "r"), "long/#");
     let (first, second) = (take(&reader).await, take(&reader).await);
     assert_eq!(first.topic, second.topic);
@@ -201,9 +199,9 @@ async fn aliases_are_resolved_and_what_belongs_to_the_connection_stays_there() {
     assert_eq!(second.properties, bridge_core::Properties::default());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_packet_larger_than_declared_ends_the_connection_and_is_not_read() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         let subscribe = connection.expect_subscribe().await;
         connection.suback(subscribe.id, &[2]).await;
@@ -217,17 +215,16 @@ async fn a_packet_larger_than_declared_ends_the_connection_and_is_not_read() {
                 .await;
             connection.behave(&Behaviour::new()).await;
         }
-    })
-    .await;
+    });
     let reader = reader(config(broker.port(), "r"), "t");
     assert_eq!(take(&reader).await.payload, "x");
     assert_eq!(reader.stats().connection_losses, 1);
 }
 
 /// RabbitMQ 4 looks up the identifiers of a message only when it sends the message.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_copy_for_a_fetch_that_comes_after_its_unsuback_is_not_forwarded() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection
             .accept(&[RawProperty::SubscriptionIdAvailable(1)])
             .await;
@@ -254,8 +251,18 @@ async fn a_copy_for_a_fetch_that_comes_after_its_unsuback_is_not_forwarded() {
                 _ => {}
             }
         }
-    })
-    .await;
+    });
     let reader = reader(config(broker.port(), "r"), "t");
     assert_eq!(take(&reader).await.payload, "live");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_denied_counter_is_no_refused_subscription() {
+    let broker = behaving(Behaviour::new().suback(|filter| if filter == "t" { 1 } else { 0x87 }));
+    let mut settings = config(broker.port(), "r");
+    settings.drop_counter = Some(Topic::parse("sys/dropped").unwrap());
+    let reader = reader(settings, "t");
+    within("the counter is asked for", reader.backlog_settled()).await;
+    subscribed(&reader).await;
+    assert_eq!((reader.refused().len(), reader.stats().connects), (0, 1));
 }

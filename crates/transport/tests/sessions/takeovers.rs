@@ -1,24 +1,24 @@
 //! Another client has the same client id: a session that is disconnected reconnects more and more
 //! slowly, and logs the reason.
 
-use std::num::NonZeroU16;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bridge_core::{Answer, Backoff, QoS, ReasonCode, ReconnectOutcome, Sink, Source};
 use bridge_testkit::{
-    Behaviour, Mosquitto, PublishReply, RawClient, RawPacket, RawPublish, ScriptedBroker,
-    ScriptedPermit, wait_for, wait_until,
+    Behaviour, CutMode, Proxy, PublishReply, RawClient, RawConnAck, RawPacket, RawPublish,
+    ScriptedBroker, ScriptedPermit, wait_until,
 };
 use bridge_transport::{MqttReader, MqttWriter, Protocol, SessionConfig};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tracing::Level;
 
 use crate::common::{
-    DEADLINE, clock, code, config, message, publish, reader, subscribed, subscription, take, up,
-    within, writer,
+    DEADLINE, code, config, message, publish, reader, subscribed, subscription, take, up, within,
+    writer,
 };
-use crate::logs::Lines;
+use crate::lines::Lines;
+use crate::world::{accepting, behaving, clock};
 
 const LOST: &str = "session_connection_lost";
 const TAKEN_OVER: &str = "session_taken_over";
@@ -51,10 +51,10 @@ async fn publish_until(writer: &MqttWriter, end: Instant) -> u32 {
     accepted
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i17_two_sessions_with_one_client_id_both_go_on_and_give_way_more_and_more() {
     let lines = Lines::listen();
-    let broker = ScriptedBroker::behaving(Behaviour::new().takeover()).await;
+    let broker = behaving(Behaviour::new().takeover());
     let [one, other] = [(); 2].map(|()| writer(config(broker.port(), "w")));
     let end = Instant::now() + Duration::from_secs(8);
     let accepted = tokio::join!(publish_until(&one, end), publish_until(&other, end));
@@ -94,9 +94,9 @@ async fn i17_two_sessions_with_one_client_id_both_go_on_and_give_way_more_and_mo
     publish(&other, message("t", "x", QoS::AtLeastOnce)).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i17_reconnect_now_does_not_shorten_the_wait_after_takeovers() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().takeover()).await;
+    let broker = behaving(Behaviour::new().takeover());
     let mut settings = config(broker.port(), "r");
     let hour = Duration::from_secs(3_600);
     settings.backoff = Backoff::try_new(hour, hour).unwrap();
@@ -117,14 +117,14 @@ async fn i17_reconnect_now_does_not_shorten_the_wait_after_takeovers() {
     assert_eq!(reader.stats().connects, 2);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i17_with_a_shared_subscription_the_first_takeover_is_an_error_already() {
     for (filter, level, says) in [
         ("t", Level::WARN, "once is harmless"),
         ("$share/g/t", Level::ERROR, "each needs its own"),
     ] {
         let lines = Lines::listen();
-        let broker = ScriptedBroker::behaving(Behaviour::new().takeover()).await;
+        let broker = behaving(Behaviour::new().takeover());
         let reader = crate::common::reader(config(broker.port(), "r"), filter);
         subscribed(&reader).await;
         let mut other = RawClient::connect(broker.port(), "r").await.unwrap();
@@ -139,14 +139,14 @@ async fn i17_with_a_shared_subscription_the_first_takeover_is_an_error_already()
         let began = Instant::now();
         other.until_closed(DEADLINE).await.unwrap();
         subscribed(&reader).await;
-        assert!(began.elapsed() < Duration::from_secs(5));
+        assert_eq!(began.elapsed(), Duration::ZERO);
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i17_an_exclusive_session_blames_one_without_its_lease_and_waits_until_that_is_renewed() {
     let lines = Lines::listen();
-    let broker = ScriptedBroker::behaving(Behaviour::new().takeover()).await;
+    let broker = behaving(Behaviour::new().takeover());
     let permit = Arc::new(ScriptedPermit::default());
     let mut until = Duration::from_secs(3600);
     permit.grant(1, until, Duration::ZERO);
@@ -163,9 +163,8 @@ async fn i17_an_exclusive_session_blames_one_without_its_lease_and_waits_until_t
             reader.stats().takeovers == takeovers
         })
         .await;
-        // The other client may be the new holder of the lease, so the session must wait. Half a
-        // second is long enough to check this.
-        tokio::time::sleep(Duration::from_millis(500)).await;
+        // The other client may be the new holder of the lease, so the session must wait.
+        sleep(Duration::from_secs(20)).await;
         assert_eq!(broker.connections() as u64, 2 * takeovers);
         until += Duration::from_secs(1);
         permit.grant(1, until, Duration::ZERO);
@@ -177,11 +176,11 @@ async fn i17_an_exclusive_session_blames_one_without_its_lease_and_waits_until_t
     assert!(text.contains("does not ask for its lease"), "{text}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i17_what_a_broker_does_that_only_closes_is_suspected_from_the_third_time_on() {
     for protocol in [Protocol::V5, Protocol::V311] {
         let lines = Lines::listen();
-        let broker = ScriptedBroker::accepting().await;
+        let broker = accepting();
         let writer = writer(version(config(broker.port(), "w"), protocol));
         for epoch in 0..5 {
             up(&writer, epoch).await;
@@ -204,9 +203,9 @@ async fn i17_what_a_broker_does_that_only_closes_is_suspected_from_the_third_tim
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i17_a_reader_that_is_only_closed_suspects_a_collision_too() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let reader = crate::common::reader(config(broker.port(), "r"), "t");
     for _ in 0..3 {
         subscribed(&reader).await;
@@ -219,7 +218,7 @@ async fn i17_a_reader_that_is_only_closed_suspects_a_collision_too() {
     .await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i17_a_burst_that_is_cut_off_again_and_again_is_suspected_too() {
     // Many messages are in flight, so no single message explains the close.
     let behaviour = Behaviour::new().reply(|received| {
@@ -229,7 +228,7 @@ async fn i17_a_burst_that_is_cut_off_again_and_again_is_suspected_too() {
             PublishReply::Silence
         }
     });
-    let broker = ScriptedBroker::behaving(behaviour).await;
+    let broker = behaving(behaviour);
     let writer = writer(config(broker.port(), "w"));
     for epoch in 0..3 {
         up(&writer, epoch).await;
@@ -242,10 +241,10 @@ async fn i17_a_burst_that_is_cut_off_again_and_again_is_suspected_too() {
     assert_eq!(writer.stats().suspected_collisions, 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i06_a_message_that_costs_the_connection_is_no_collision_and_is_not_slowed_down() {
     let lines = Lines::listen();
-    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|_| PublishReply::Close)).await;
+    let broker = behaving(Behaviour::new().reply(|_| PublishReply::Close));
     let writer = writer(version(config(broker.port(), "w"), Protocol::V311));
     let began = Instant::now();
     for epoch in 0..10 {
@@ -254,8 +253,9 @@ async fn i06_a_message_that_costs_the_connection_is_no_collision_and_is_not_slow
         assert!(matches!(answer, Answer::Unanswered(_)));
     }
     up(&writer, 10).await;
-    // Each reconnect takes at most 200 ms with the back-off of these tests.
-    assert!(began.elapsed() < Duration::from_secs(25));
+    // Each reconnect takes at most 200 ms with the back-off of these tests, and one connection is
+    // idle for 2 s to rule out a collision.
+    assert!(began.elapsed() <= Duration::from_secs(4));
     let stats = writer.stats();
     assert_eq!(
         (stats.connection_losses, stats.suspected_collisions),
@@ -264,21 +264,21 @@ async fn i06_a_message_that_costs_the_connection_is_no_collision_and_is_not_slow
     assert_eq!(count(&lines, "session_refuses_by_closing"), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i27_a_subscription_that_is_refused_by_closing_is_found_out_and_is_no_collision() {
     refuses_a_filter_by_closing(None).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i27_a_subscription_that_is_refused_by_a_disconnect_is_found_out_as_well() {
     refuses_a_filter_by_closing(Some(0x87)).await;
 }
 
 /// RabbitMQ 4 refuses the denied filter and all later ones of the packet, and then closes.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i27_a_filter_that_is_refused_with_a_code_and_then_a_close_costs_only_itself() {
     for disconnects in [false, true] {
-        let broker = ScriptedBroker::start(move |mut connection| async move {
+        let broker = ScriptedBroker::in_memory(move |mut connection| async move {
             connection.accept(&[]).await;
             while let Some(packet) = connection.read_packet().await {
                 let RawPacket::Subscribe(subscribe) = packet else {
@@ -295,8 +295,7 @@ async fn i27_a_filter_that_is_refused_with_a_code_and_then_a_close_costs_only_it
                     return;
                 }
             }
-        })
-        .await;
+        });
         let filters = ["a", "denied", "e"].map(|filter| subscription(filter, QoS::AtLeastOnce));
         let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
         wait_until("only this filter is refused", DEADLINE, || {
@@ -313,7 +312,7 @@ async fn i27_a_filter_that_is_refused_with_a_code_and_then_a_close_costs_only_it
 
 /// The broker sends a DISCONNECT with this reason code, if any.
 async fn refuses_a_filter_by_closing(code: Option<u8>) {
-    let broker = ScriptedBroker::start(move |mut connection| async move {
+    let broker = ScriptedBroker::in_memory(move |mut connection| async move {
         connection.accept(&[]).await;
         while let Some(packet) = connection.read_packet().await {
             let RawPacket::Subscribe(subscribe) = packet else {
@@ -332,8 +331,7 @@ async fn refuses_a_filter_by_closing(code: Option<u8>) {
             let codes = vec![1; subscribe.filters.len()];
             connection.suback(subscribe.id, &codes).await;
         }
-    })
-    .await;
+    });
     let filters = ["a", "denied", "b"].map(|filter| subscription(filter, QoS::AtLeastOnce));
     let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     wait_until("it is found out", DEADLINE, || !reader.refused().is_empty()).await;
@@ -351,35 +349,15 @@ async fn refuses_a_filter_by_closing(code: Option<u8>) {
     within("close", reader.close()).await;
 }
 
-#[tokio::test]
-async fn a_broker_that_restarts_again_and_again_is_no_collision() {
-    let mut broker = Mosquitto::start().await;
-    let writer = writer(config(broker.port(), "w"));
-    for epoch in 0..5 {
-        up(&writer, epoch).await;
-        let failures = writer.stats().connect_failures;
-        broker.kill().await;
-        wait_until("an attempt fails", DEADLINE, || {
-            writer.stats().connect_failures > failures
-        })
-        .await;
-        broker.restart().await;
-    }
-    up(&writer, 5).await;
-    let stats = writer.stats();
-    assert_eq!(
-        (stats.connection_losses, stats.suspected_collisions),
-        (5, 0)
-    );
-}
-
 /// Restarts a broker again and again, each time that reader and writer are connected. They have the
 /// default delays.
 async fn restarts(killed: bool, busy: bool) {
-    let mut broker = Mosquitto::builder().persistence(true).start().await;
+    let resuming = Behaviour::new().connacks(|number| RawConnAck::with_session(number > 1));
+    let broker = behaving(resuming);
+    let mut proxy = Proxy::start(broker.port()).await;
     let session = |client_id| SessionConfig {
         backoff: Backoff::try_new(Duration::from_secs(1), Duration::from_secs(60)).unwrap(),
-        ..config(broker.port(), client_id)
+        ..config(proxy.port(), client_id)
     };
     let reader = reader(session("r"), "t");
     let writer = writer(session("w"));
@@ -394,109 +372,51 @@ async fn restarts(killed: bool, busy: bool) {
         })
         .await;
         let waited = began.elapsed();
-        assert!(waited < Duration::from_secs(5), "{restart}: {waited:?}");
+        assert!(waited <= Duration::from_secs(1), "{restart}: {waited:?}");
         if busy {
             let answer = publish(&writer, message("t", "x", QoS::AtLeastOnce)).await;
             assert!(!code(&answer).is_refusal());
+            let forwarded = RawPacket::Publish(RawPublish::new("t", "x").id(1));
+            broker.send_packet_to_all(&forwarded).await;
             take(&reader).await;
         }
-        if killed {
-            broker.kill().await;
+        proxy.refuse().await;
+        proxy.cut(if killed {
+            CutMode::Reset
         } else {
-            broker.stop().await;
-        }
+            CutMode::Finish
+        });
         // A supervisor does not restart a process faster than this.
         sleep(Duration::from_millis(100)).await;
-        broker.restart().await;
+        proxy.accept().await;
     }
     for stats in [reader.stats(), writer.stats()] {
         assert_eq!((stats.takeovers, stats.suspected_collisions), (0, 0));
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_idle_broker_that_is_restarted_again_and_again_is_no_collision() {
     restarts(false, false).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_busy_broker_that_is_restarted_again_and_again_is_no_collision() {
     restarts(false, true).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_idle_broker_that_is_killed_again_and_again_is_no_collision() {
     restarts(true, false).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_busy_broker_that_is_killed_again_and_again_is_no_collision() {
     restarts(true, true).await;
 }
 
-#[tokio::test]
-async fn a_shared_subscription_gives_each_message_to_one_of_those_that_have_an_id_each() {
-    const MESSAGES: usize = 300;
-    let broker = Mosquitto::start().await;
-    let filters = vec![subscription("$share/g/t/#", QoS::AtLeastOnce)];
-    let readers: Vec<_> = ["r-1", "r-2", "r-3"]
-        .map(|client_id| {
-            let mut settings = config(broker.port(), client_id);
-            settings.receive_maximum = NonZeroU16::new(10).unwrap();
-            MqttReader::start(settings, filters.clone(), clock())
-        })
-        .into();
-    for reader in &readers {
-        subscribed(reader).await;
-    }
-    let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    let messages = (0..MESSAGES).map(|n| RawPublish::new("t/x", n.to_string()).qos(1));
-    let published = tokio::spawn(async move {
-        source.publish_all(messages, 50).await.expect_all_accepted();
-    });
-    let mut taken = Vec::new();
-    let mut parts = [0_usize; 3];
-    while taken.len() < MESSAGES {
-        let nexts = readers.iter().map(|reader| Box::pin(reader.next()));
-        let nexts = futures_util::future::select_all(nexts);
-        let (delivery, which, _) = within("a message comes", nexts).await;
-        let delivery = delivery.unwrap();
-        delivery.acknowledge.settled();
-        taken.push(delivery.message.payload);
-        parts[which] += 1;
-    }
-    published.await.unwrap();
-    taken.sort();
-    taken.dedup();
-    assert_eq!(taken.len(), MESSAGES, "each once");
-    assert!(parts.iter().all(|part| *part > 0), "{parts:?}");
-    for reader in &readers {
-        assert_eq!(reader.stats().takeovers, 0);
-    }
-}
-
-#[tokio::test]
-async fn i17_two_sessions_at_a_mosquitto_that_only_closes_suspect_each_other() {
-    let broker = Mosquitto::start().await;
-    let [one, other] = [(); 2].map(|()| writer(config(broker.port(), "w")));
-    let suspected = wait_for("a collision is suspected", DEADLINE, async || {
-        let stats = [one.stats(), other.stats()];
-        let suspected = stats.map(|stats| stats.suspected_collisions);
-        (suspected[0] + suspected[1] >= 2).then_some(suspected)
-    })
-    .await;
-    assert_eq!(
-        (one.stats().takeovers, other.stats().takeovers),
-        (0, 0),
-        "{suspected:?}"
-    );
-    within("one stops", one.close()).await;
-    up(&other, 0).await;
-    publish(&other, message("t", "x", QoS::AtLeastOnce)).await;
-}
-
 /// A QoS 0 message has no answer, so a close that refuses it looks like any other close.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i06_a_denied_message_of_qos_0_is_no_collision() {
     let behaviour = Behaviour::new().reply(|publish| {
         if publish.publish.topic == "bad" {
@@ -505,7 +425,7 @@ async fn i06_a_denied_message_of_qos_0_is_no_collision() {
             PublishReply::Accept
         }
     });
-    let broker = ScriptedBroker::behaving(behaviour).await;
+    let broker = behaving(behaviour);
     let writer = writer(config(broker.port(), "w"));
     for epoch in 0..10 {
         up(&writer, epoch).await;

@@ -1,6 +1,6 @@
 //! Answers, limits and deadlines are the same for every kind of connection.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bridge_core::{Answer, ReasonCode, Sink, Unanswered};
 use bridge_testkit::{
@@ -9,9 +9,11 @@ use bridge_testkit::{
 };
 use bridge_transport::{Brokers, Endpoint, SessionConfig, Tls, Trust};
 use futures_util::future::join_all;
+use tokio::time::Instant;
 
 use crate::common::{DEADLINE, reader, session, take, tcp, up, within, writer};
 use crate::connectivity::{deliver, message, proving, tls, trusting, within_websocket};
+use crate::world::{accepting, behaving};
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Way {
@@ -85,11 +87,11 @@ impl Path {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i01_every_code_reaches_its_own_message_by_every_way() {
     let behaviour =
         Behaviour::new().reply(|received| PublishReply::Code(received.publish.payload[0]));
-    let broker = ScriptedBroker::behaving(behaviour).await;
+    let broker = behaving(behaviour);
     for (n, way) in WAYS.into_iter().enumerate() {
         let path = Path::to(broker.port(), way).await;
         let writer = writer(path.session("w"));
@@ -111,19 +113,22 @@ async fn i01_every_code_reaches_its_own_message_by_every_way() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_last_answer_and_the_goodbye_of_a_broker_are_heard_by_every_way() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
-        connection.accept(&[]).await;
-        let first = connection.expect_publish().await;
-        connection.expect_publish().await;
-        let mut bytes = RawPacket::Ack(RawAck::new(RawAckKind::PubAck, first.id, 0x87)).encode();
-        bytes.extend([0xE0, 1, 0x8E]);
-        connection.send(&bytes).await;
-        connection.finish().await;
-    })
-    .await;
     for way in WAYS {
+        let broker = ScriptedBroker::in_memory(|mut connection| async move {
+            connection.accept(&[]).await;
+            if connection.number() > 0 {
+                return connection.until_closed().await;
+            }
+            let first = connection.expect_publish().await;
+            connection.expect_publish().await;
+            let mut bytes =
+                RawPacket::Ack(RawAck::new(RawAckKind::PubAck, first.id, 0x87)).encode();
+            bytes.extend([0xE0, 1, 0x8E]);
+            connection.send(&bytes).await;
+            connection.finish().await;
+        });
         let path = Path::to(broker.port(), way).await;
         let writer = writer(path.session("w"));
         up(&writer, 0).await;
@@ -143,10 +148,10 @@ async fn the_last_answer_and_the_goodbye_of_a_broker_are_heard_by_every_way() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_packet_larger_than_declared_ends_the_connection_by_every_way() {
     for way in WAYS {
-        let broker = ScriptedBroker::start(|mut connection| async move {
+        let broker = ScriptedBroker::in_memory(|mut connection| async move {
             connection.accept(&[]).await;
             let subscribe = connection.expect_subscribe().await;
             connection.suback(subscribe.id, &[2]).await;
@@ -159,8 +164,7 @@ async fn a_packet_larger_than_declared_ends_the_connection_by_every_way() {
                 connection.publish(message).await;
                 connection.behave(&Behaviour::new()).await;
             }
-        })
-        .await;
+        });
         let path = Path::to(broker.port(), way).await;
         let reader = reader(path.session("r"), "t");
         assert_eq!(take(&reader).await.payload, "x", "{way:?}");
@@ -168,9 +172,9 @@ async fn a_packet_larger_than_declared_ends_the_connection_by_every_way() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_peer_that_stops_reading_is_given_up_at_the_deadline_by_every_way() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     for way in WAYS {
         let path = Path::to(broker.port(), way).await;
         let mut settings = path.session("w");
@@ -205,9 +209,9 @@ async fn a_peer_that_stops_reading_is_given_up_at_the_deadline_by_every_way() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn no_mqtt_is_sent_to_an_untrusted_broker_or_without_the_client_certificate() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let (ours, stranger) = (CertificateAuthority::new(), CertificateAuthority::new());
     let mut all = Vec::new();
     for (what, server, asks, trust) in [
@@ -267,4 +271,39 @@ async fn no_mqtt_is_sent_to_an_untrusted_broker_or_without_the_client_certificat
     let writer = writer(session(Brokers::one(tls(front.port(), blind)), "w"));
     up(&writer, 0).await;
     assert_eq!(broker.connections(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn tls_and_websocket_are_closed_in_their_own_words_after_the_goodbye() {
+    let authority = CertificateAuthority::new();
+    let broker = accepting();
+    let websockets = WebSocketFront::builder().start(broker.port()).await;
+    let front = TlsFront::start(authority.server(), websockets.port()).await;
+    let secure = within_websocket(tls(front.port(), trusting(&authority)));
+    let writer = writer(session(Brokers::one(secure), "w"));
+    up(&writer, 0).await;
+    within("it closes", writer.close()).await;
+    wait_until("the WebSocket is closed", DEADLINE, || {
+        !websockets.closes().is_empty()
+    })
+    .await;
+    assert!(matches!(
+        broker.packets().last(),
+        Some((_, RawPacket::Disconnect(_)))
+    ));
+    assert_eq!(websockets.violations(), Vec::<String>::new());
+}
+
+#[tokio::test(start_paused = true)]
+async fn mqtt_in_text_frames_is_an_error_and_tried_again() {
+    let broker = accepting();
+    let front = WebSocketFront::builder().as_text();
+    let front = front.start(broker.port()).await;
+    let brokers = Brokers::one(within_websocket(tcp(front.port())));
+    let writer = writer(session(brokers, "w"));
+    wait_until("it fails twice", DEADLINE, || {
+        writer.stats().connect_failures >= 2
+    })
+    .await;
+    assert_eq!(writer.stats().connects, 0);
 }

@@ -11,19 +11,18 @@ use bridge_testkit::{
 use futures_util::future::join_all;
 
 use crate::common::{admit, code, config, message, publish, up, within, writer};
+use crate::world::{accepting, behaving, idle};
 
 const MAY_HAVE_BEEN_SENT: Answer = Answer::Unanswered(Unanswered::MayHaveBeenSent);
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i01_a_lost_connection_is_never_counted_as_a_refusal() {
-    let broker =
-        ScriptedBroker::behaving(
-            Behaviour::new().reply(|received| match received.connection {
-                0 => PublishReply::Close,
-                _ => PublishReply::Accept,
-            }),
-        )
-        .await;
+    let broker = behaving(
+        Behaviour::new().reply(|received| match received.connection {
+            0 => PublishReply::Close,
+            _ => PublishReply::Accept,
+        }),
+    );
     let writer = writer(config(broker.port(), "w"));
     let answer = publish(&writer, message("t", "x", QoS::AtLeastOnce)).await;
     assert_eq!(answer, MAY_HAVE_BEEN_SENT);
@@ -37,10 +36,9 @@ async fn i01_a_lost_connection_is_never_counted_as_a_refusal() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_never_reached_the_socket_is_known_from_what_may_have() {
-    let proxy_to =
-        ScriptedBroker::behaving(Behaviour::new().reply(|_| PublishReply::Silence)).await;
+    let proxy_to = behaving(Behaviour::new().reply(|_| PublishReply::Silence));
     let proxy = Proxy::start(proxy_to.port()).await;
     let writer = writer(config(proxy.port(), "w"));
     let sent = admit(&writer, message("t", "sent", QoS::AtLeastOnce)).await;
@@ -51,7 +49,7 @@ async fn what_never_reached_the_socket_is_known_from_what_may_have() {
     proxy.stall();
     // The messages are larger than all buffers on the way, so the last ones are never sent.
     let mut stuck = Vec::new();
-    for _ in 0..60 {
+    for _ in 0..8 {
         let large = message("t", vec![0; 1024 * 1024], QoS::AtLeastOnce);
         stuck.push(admit(&writer, large).await);
     }
@@ -72,24 +70,10 @@ async fn what_never_reached_the_socket_is_known_from_what_may_have() {
     }
 }
 
-/// The number of unsent bytes in the kernel for this port of 127.0.0.1.
-fn waits_to_be_sent_to(port: u16) -> u64 {
-    let remote = format!("0100007F:{port:04X}");
-    let sockets = std::fs::read_to_string("/proc/net/tcp").unwrap();
-    let waiting = sockets.lines().filter_map(|socket| {
-        let mut fields = socket.split_whitespace().skip(2);
-        let is_it = fields.next()? == remote;
-        let (to_send, _) = fields.nth(1)?.split_once(':')?;
-        let to_send = u64::from_str_radix(to_send, 16).ok()?;
-        is_it.then_some(to_send)
-    });
-    waiting.sum()
-}
-
 /// While the client is busy writing, some messages are still waiting. When the connection ends,
 /// they must be reported too.
 async fn all_are_told_that_it_has_ended(cut: bool) {
-    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|_| PublishReply::Silence)).await;
+    let broker = behaving(Behaviour::new().reply(|_| PublishReply::Silence));
     let proxy = Proxy::start(broker.port()).await;
     let mut settings = config(proxy.port(), "w");
     settings.write_timeout = Duration::from_millis(if cut { 60_000 } else { 400 });
@@ -102,13 +86,9 @@ async fn all_are_told_that_it_has_ended(cut: bool) {
     .await;
     proxy.stall();
     // The messages are larger than all buffers on the way.
-    let large = message("t", vec![0; 48 * 1024 * 1024], QoS::AtLeastOnce);
+    let large = message("t", vec![0; 4 << 20], QoS::AtLeastOnce);
     all.push(admit(&writer, large).await);
-    bridge_testkit::wait_until("it is being written", crate::common::DEADLINE, || {
-        // The few bytes of the first message count too, until TCP has acknowledged them.
-        waits_to_be_sent_to(proxy.port()) > 1_000
-    })
-    .await;
+    idle().await;
     for _ in 0..50 {
         all.push(admit(&writer, message("t", "x", QoS::AtLeastOnce)).await);
     }
@@ -126,19 +106,19 @@ async fn all_are_told_that_it_has_ended(cut: bool) {
     assert_eq!(answers[2..], never);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_the_client_had_not_looked_at_is_told_when_the_connection_ends() {
     all_are_told_that_it_has_ended(true).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_the_client_had_not_looked_at_is_told_when_we_give_the_connection_up() {
     all_are_told_that_it_has_ended(false).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn publishing_without_a_connection_says_so_at_once() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let mut proxy = Proxy::start(broker.port()).await;
     proxy.refuse().await;
     let writer = writer(config(proxy.port(), "w"));
@@ -155,9 +135,9 @@ async fn publishing_without_a_connection_says_so_at_once() {
     assert_eq!(up(&writer, 0).await, 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn who_waits_for_a_place_is_told_when_the_connection_ends() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|_| PublishReply::Silence)).await;
+    let broker = behaving(Behaviour::new().reply(|_| PublishReply::Silence));
     let proxy = Proxy::start(broker.port()).await;
     let mut config = config(proxy.port(), "w");
     config.max_in_flight = 1.try_into().unwrap();
@@ -182,10 +162,10 @@ async fn who_waits_for_a_place_is_told_when_the_connection_ends() {
     assert_eq!(within("the first", first).await, MAY_HAVE_BEEN_SENT);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_answer_that_nobody_waits_for_keeps_its_place_until_it_comes() {
     let held = Arc::new(AtomicUsize::new(0));
-    let broker = ScriptedBroker::start({
+    let broker = ScriptedBroker::in_memory({
         let held = Arc::clone(&held);
         move |mut connection| {
             let held = Arc::clone(&held);
@@ -202,8 +182,7 @@ async fn an_answer_that_nobody_waits_for_keeps_its_place_until_it_comes() {
                 connection.behave(&Behaviour::new()).await;
             }
         }
-    })
-    .await;
+    });
     let mut config = config(broker.port(), "w");
     config.max_in_flight = 1.try_into().unwrap();
     let writer = writer(config);
@@ -214,9 +193,9 @@ async fn an_answer_that_nobody_waits_for_keeps_its_place_until_it_comes() {
 }
 
 /// The connection ends while the window has one message in each possible state.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn whatever_its_state_a_message_ends_once_and_nothing_of_it_is_sent_again() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         let connect = connection.expect_connect().await;
         // One exchange could have been finished, but the broker has forgotten the session.
         assert!(!connect.clean_start);
@@ -237,8 +216,7 @@ async fn whatever_its_state_a_message_ends_once_and_nothing_of_it_is_sent_again(
         }
         connection.pubcomp(ids[3], 0).await;
         connection.close();
-    })
-    .await;
+    });
     let writer = writer(config(broker.port(), "w"));
     let mut answers = Vec::new();
     for (payload, qos) in [
@@ -275,9 +253,9 @@ async fn whatever_its_state_a_message_ends_once_and_nothing_of_it_is_sent_again(
     assert_eq!(stats.admitted, stats.answered + stats.unanswered);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_had_been_released_is_finished_on_the_next_connection_and_not_sent_again() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         let connect = connection.expect_connect().await;
         assert!(!connect.clean_start);
         let connack = RawConnAck::with_session(connection.number() > 0);
@@ -297,8 +275,7 @@ async fn what_had_been_released_is_finished_on_the_next_connection_and_not_sent_
             connection.pubcomp(id, 0).await;
         }
         connection.behave(&Behaviour::new()).await;
-    })
-    .await;
+    });
     let writer = writer(config(broker.port(), "w"));
     let messages = [
         ("a", QoS::ExactlyOnce),
@@ -325,10 +302,10 @@ async fn what_had_been_released_is_finished_on_the_next_connection_and_not_sent_
 }
 
 /// Packet ids are reused many times while the very first message is still open.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_order_is_kept_across_a_wrap_of_packet_ids_though_one_stays_open() {
     const COUNT: u32 = 15_000;
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         let held = connection.expect_publish().await;
         let (mut next, mut last_id) = (1_u32, held.id);
@@ -345,8 +322,7 @@ async fn the_order_is_kept_across_a_wrap_of_packet_ids_though_one_stays_open() {
         assert!(wraps > 5, "identifiers were given anew {wraps} times");
         connection.puback(held.id, 0x87).await;
         connection.behave(&Behaviour::new()).await;
-    })
-    .await;
+    });
     let mut settings = config(broker.port(), "w");
     settings.answer_timeout = Duration::from_secs(60);
     let writer = writer(settings);

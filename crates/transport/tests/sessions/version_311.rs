@@ -3,211 +3,44 @@
 use std::num::NonZeroU16;
 use std::time::Duration;
 
-use bridge_core::{
-    LinkState, Message, PayloadFormat, Properties, QoS, ReasonCode, Sink, Source, SourceState,
-};
+use bridge_core::{LinkState, QoS, ReasonCode, Sink, Source, SourceState};
 use bridge_testkit::{
-    Behaviour, Mosquitto, PublishReply, RawAck, RawAckKind, RawClient, RawConnAck, RawPacket,
-    RawProperty, RawPublish, ScriptedBroker, wait_until,
+    Behaviour, PublishReply, RawAck, RawAckKind, RawConnAck, RawPacket, RawPublish, ScriptedBroker,
+    wait_until,
 };
-use bridge_transport::{MqttReader, Protocol, SessionConfig};
+use bridge_transport::MqttReader;
 use futures_util::future::join_all;
 
-use crate::acknowledgements::comes_to_the_restarted_process;
 use crate::common::{
-    DEADLINE, admit, clock, code, config, gone, message, next, publish, reader, subscribed,
-    subscription, take, up, within, writer,
+    DEADLINE, admit, code, config_311, message, next, publish, reader, subscription, take, up,
+    within, writer,
 };
-use crate::resuming::{leaves_nothing_behind, restarts_and_loses_nothing};
+use crate::world::{accepting, behaving, clock};
 
 const ALL: [QoS; 3] = [QoS::AtMostOnce, QoS::AtLeastOnce, QoS::ExactlyOnce];
 
-fn config_311(port: u16, client_id: &str) -> SessionConfig {
-    SessionConfig {
-        protocol: Protocol::V311,
-        ..config(port, client_id)
-    }
-}
-
-fn with_properties(qos: QoS) -> Message {
-    let mut message = message("t", format!("{qos:?}"), qos);
-    message.properties = Properties {
-        payload_format: Some(PayloadFormat::Utf8),
-        message_expiry: Some(60),
-        content_type: Some("text/plain".to_owned()),
-        user_properties: vec![("a".to_owned(), "b".repeat(300))].into(),
-        ..Properties::default()
-    };
-    message
-}
-
-#[tokio::test]
-async fn messages_of_every_qos_reach_mosquitto_without_their_properties() {
-    let broker = Mosquitto::start().await;
-    let mut sink = RawClient::connect(broker.port(), "sink").await.unwrap();
-    sink.subscribe(&[("t", 2)]).await.unwrap();
-    let writer = writer(config_311(broker.port(), "w"));
-    for qos in ALL {
-        let answer = publish(&writer, with_properties(qos)).await;
-        assert_eq!(code(&answer), ReasonCode::SUCCESS);
-        let plain = publish(&writer, message("t", "plain", qos)).await;
-        assert_eq!(code(&plain), ReasonCode::SUCCESS);
-    }
-    for qos in ALL {
-        for payload in [format!("{qos:?}"), "plain".to_owned()] {
-            let received = sink.recv(DEADLINE).await.unwrap();
-            assert_eq!(received.payload, payload.as_bytes());
-            assert_eq!(received.qos, qos as u8);
-            assert_eq!(received.properties, []);
-        }
-    }
-    let stats = writer.stats();
-    assert_eq!((stats.properties_lost, stats.answered), (3, 6));
-    writer.close().await;
-    gone(&broker, "w", 1).await;
-    assert!(broker.log().contains("(p2, c0, k"), "{}", broker.log());
-}
-
-#[tokio::test]
-async fn messages_of_every_qos_come_from_mosquitto() {
-    let broker = Mosquitto::start().await;
-    let reader = reader(config_311(broker.port(), "r"), "#");
-    subscribed(&reader).await;
-    let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    for size in [0, 1, 124, 125, 16_378, 16_379, 100_000] {
-        for qos in ALL {
-            let sent = RawPublish::new("t", vec![7; size])
-                .qos(qos as u8)
-                .with(RawProperty::user("a", "b"));
-            source.publish(sent).await.unwrap();
-            let received = take(&reader).await;
-            assert_eq!(received.payload, vec![7; size]);
-            assert_eq!((received.qos, received.retain), (qos, false));
-            assert_eq!(received.properties, Properties::default());
-        }
-    }
-    assert_eq!(reader.stats().received, 21);
-    reader.close().await;
-    gone(&broker, "r", 1).await;
-    assert!(broker.log().contains("(p2, c0, k"), "{}", broker.log());
-}
-
-#[tokio::test]
-async fn i07_a_restarted_process_gets_what_it_did_not_acknowledge_and_what_came_meanwhile() {
-    comes_to_the_restarted_process(config_311).await;
-}
-
-#[tokio::test]
-async fn a_broker_that_restarts_with_its_memory_loses_nothing() {
-    restarts_and_loses_nothing(config_311).await;
-}
-
-#[tokio::test]
-async fn filters_that_are_configured_no_more_end_at_the_broker() {
-    let state = bridge_transport::SessionState::default();
-    let broker = Mosquitto::start().await;
-    let settings = config_311(broker.port(), "r");
-    let reading = |filters: &[&str]| {
-        let filters = filters.iter().map(|f| subscription(f, QoS::AtLeastOnce));
-        let (wanted, tuning) = (
-            filters.collect::<Vec<_>>().into(),
-            bridge_transport::ReaderTuning::default(),
-        );
-        MqttReader::start_with_state(
-            settings.clone(),
-            wanted,
-            clock(),
-            tuning,
-            None,
-            state.clone(),
-        )
-    };
-    let first = reading(&["kept", "dropped/#", "dropped"]);
-    subscribed(&first).await;
-    first.close().await;
-    gone(&broker, "r", 1).await;
-    let second = reading(&["kept"]);
-    subscribed(&second).await;
-    assert_eq!(second.stats().leftover_subscriptions, 2);
-    let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    for topic in ["dropped/1", "dropped", "kept"] {
-        source.publish(RawPublish::new(topic, topic)).await.unwrap();
-    }
-    assert_eq!(take(&second).await.payload, "kept");
-}
-
-#[tokio::test]
-async fn an_ephemeral_session_leaves_nothing_behind() {
-    leaves_nothing_behind(config_311).await;
-}
-
-#[tokio::test]
-async fn a_message_that_is_not_permitted_is_acknowledged_and_lost() {
-    let broker = Mosquitto::builder()
-        .acl("topic read #\ntopic write open/#\n")
-        .start()
-        .await;
-    let mut sink = RawClient::connect(broker.port(), "sink").await.unwrap();
-    sink.subscribe(&[("#", 2)]).await.unwrap();
-    let writer = writer(config_311(broker.port(), "w"));
-    for qos in [QoS::AtLeastOnce, QoS::ExactlyOnce] {
-        let denied = publish(&writer, message("closed/1", "x", qos)).await;
-        assert_eq!(code(&denied), ReasonCode::SUCCESS, "this is what is lost");
-        publish(&writer, message("open/1", "x", qos)).await;
-        assert_eq!(sink.recv(DEADLINE).await.unwrap().topic, "open/1");
-    }
-}
-
-#[tokio::test]
-async fn only_what_comes_with_a_new_subscription_has_the_retain_flag() {
-    let broker = Mosquitto::start().await;
-    let writer = writer(config_311(broker.port(), "w"));
-    let mut retained = message("t", "kept", QoS::AtLeastOnce);
-    retained.retain = true;
-    publish(&writer, retained.clone()).await;
-    let reader = reader(config_311(broker.port(), "r"), "t");
-    let first = take(&reader).await;
-    assert_eq!((first.retain, &first.payload[..]), (true, &b"kept"[..]));
-    retained.payload = "live".into();
-    publish(&writer, retained).await;
-    let live = take(&reader).await;
-    assert_eq!((live.retain, &live.payload[..]), (false, &b"live"[..]));
-}
-
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_refused_filter_is_asked_for_again_and_the_others_run() {
-    let broker = Mosquitto::builder()
-        .acl("topic read open\ntopic write #\n")
-        .start()
-        .await;
-    // Mosquitto grants filters for which it sends no messages; the scripted broker refuses them.
-    let scripted = ScriptedBroker::behaving(
+    let broker = behaving(
         Behaviour::new()
             .suback(|filter| if filter == "open" { 1 } else { 0x80 })
             .after_subscribe([RawPublish::new("open", "x").id(1)]),
-    )
+    );
+    let filters = ["open", "closed"].map(|f| subscription(f, QoS::AtLeastOnce));
+    let reader = MqttReader::start(config_311(broker.port(), "r"), filters.to_vec(), clock());
+    assert_eq!(take(&reader).await.payload, "x");
+    wait_until("the refusal is known", DEADLINE, || {
+        let refused = reader.refused_subscriptions();
+        refused.len() == 1 && refused[0].code == ReasonCode::new(0x80)
+    })
     .await;
-    for port in [broker.port(), scripted.port()] {
-        let filters = ["open", "closed"].map(|f| subscription(f, QoS::AtLeastOnce));
-        let reader = MqttReader::start(config_311(port, "r"), filters.to_vec(), clock());
-        if port == scripted.port() {
-            assert_eq!(take(&reader).await.payload, "x");
-            wait_until("the refusal is known", DEADLINE, || {
-                let refused = reader.refused_subscriptions();
-                refused.len() == 1 && refused[0].code == ReasonCode::new(0x80)
-            })
-            .await;
-            assert_eq!(reader.state(), SourceState::Connected);
-        } else {
-            subscribed(&reader).await;
-        }
-        reader.close().await;
-    }
+    assert_eq!(reader.state(), SourceState::Connected);
+    reader.close().await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_window_is_the_configured_one_and_order_is_kept_in_it() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let mut settings = config_311(broker.port(), "w");
     settings.max_in_flight = NonZeroU16::new(50).unwrap();
     let writer = writer(settings);
@@ -234,9 +67,9 @@ async fn the_window_is_the_configured_one_and_order_is_kept_in_it() {
     assert_eq!(broker.connections(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_takeover_is_a_close_without_a_word() {
-    let broker = ScriptedBroker::accepting().await;
+    let broker = accepting();
     let writer = writer(config_311(broker.port(), "w"));
     let epoch = up(&writer, 0).await;
     broker.close_all();
@@ -245,16 +78,15 @@ async fn a_takeover_is_a_close_without_a_word() {
     assert_eq!((stats.connection_losses, stats.takeovers), (1, 0));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_was_unanswered_when_the_broker_closed_may_have_been_sent() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|received| {
+    let broker = behaving(Behaviour::new().reply(|received| {
         if received.publish.topic == "bad" {
             PublishReply::Close
         } else {
             PublishReply::Accept
         }
-    }))
-    .await;
+    }));
     let writer = writer(config_311(broker.port(), "w"));
     let answer = publish(&writer, message("bad", "x", QoS::AtLeastOnce)).await;
     assert_eq!(
@@ -266,25 +98,24 @@ async fn what_was_unanswered_when_the_broker_closed_may_have_been_sent() {
     assert_eq!(code(&answer), ReasonCode::SUCCESS);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_refused_connection_says_why_and_is_tried_again() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|number| RawConnAck {
+    let broker = behaving(Behaviour::new().connacks(|number| RawConnAck {
         code: if number < 5 {
             1 + u8::try_from(number).unwrap()
         } else {
             0
         },
         ..RawConnAck::default()
-    }))
-    .await;
+    }));
     let writer = writer(config_311(broker.port(), "w"));
     up(&writer, 0).await;
     assert_eq!(writer.stats().connect_failures, 5);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_is_too_large_is_acknowledged_counted_and_does_not_come_again() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         let subscribe = connection.expect_subscribe().await;
         connection.suback(subscribe.id, &[2]).await;
@@ -314,8 +145,7 @@ async fn what_is_too_large_is_acknowledged_counted_and_does_not_come_again() {
         connection.ack(RawAckKind::PubRel, 3, 0).await;
         assert_eq!(connection.expect_ack(RawAckKind::PubComp).await.id, 3);
         connection.until_closed().await;
-    })
-    .await;
+    });
     let mut settings = config_311(broker.port(), "r");
     settings.max_packet_size = 1000;
     let reader = reader(settings, "t");
@@ -333,14 +163,13 @@ async fn what_is_too_large_is_acknowledged_counted_and_does_not_come_again() {
     reader.close().await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_message_that_is_not_acknowledged_comes_again_after_a_reconnect() {
-    let broker = ScriptedBroker::behaving(
+    let broker = behaving(
         Behaviour::new()
             .connacks(|number| RawConnAck::with_session(number > 0))
             .after_subscribe([RawPublish::new("t", "x").qos(2).id(7)]),
-    )
-    .await;
+    );
     let reader = reader(config_311(broker.port(), "r"), "t");
     let first = next(&reader).await;
     broker.reset_all();
@@ -366,17 +195,16 @@ async fn a_message_that_is_not_acknowledged_comes_again_after_a_reconnect() {
     within("close", reader.close()).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_peer_that_reads_nothing_more_is_left_at_the_deadline() {
-    let broker = ScriptedBroker::start(|mut connection| async move {
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
         connection.accept(&[]).await;
         if connection.number() > 0 {
             return connection.behave(&Behaviour::new()).await;
         }
         // The broker stops reading, and keeps the socket open.
         std::future::pending::<()>().await;
-    })
-    .await;
+    });
     let mut settings = config_311(broker.port(), "w");
     settings.write_timeout = Duration::from_millis(100);
     let writer = writer(settings);
@@ -395,13 +223,12 @@ async fn a_peer_that_reads_nothing_more_is_left_at_the_deadline() {
     up(&writer, 1).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_broker_may_take_qos_2_as_qos_1() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|received| {
+    let broker = behaving(Behaviour::new().reply(|received| {
         let ack = RawAck::new(RawAckKind::PubAck, received.publish.id, 0);
         PublishReply::Packet(Box::new(RawPacket::Ack(ack)))
-    }))
-    .await;
+    }));
     let writer = writer(config_311(broker.port(), "w"));
     for _ in 0..300 {
         let answer = publish(&writer, message("t", "x", QoS::ExactlyOnce)).await;

@@ -13,21 +13,20 @@ use std::cell::Cell;
 use std::collections::VecDeque;
 use std::future::Future;
 use std::io;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Answer, Backoff, LinkState, Message, Name, QoS, Sink, Source, Subscription, SystemClock, Topic,
-    TopicFilter,
+    Answer, Backoff, BoxFuture, Clock, LinkState, Message, Name, QoS, Sink, Source, Subscription,
+    Topic, TopicFilter,
 };
 use bridge_transport::{
-    BrokerAddress, Brokers, Endpoint, MqttReader, MqttWriter, Protocol, SessionConfig,
-    WriterIdentity,
+    Address, BrokerAddress, Brokers, Dialer, Duplex, Endpoint, MqttReader, MqttWriter, Network,
+    Protocol, SessionConfig, WriterIdentity,
 };
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{UnixListener, UnixStream};
-use tokio::time::timeout;
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
 
 /// The time limit for events that must happen.
 const DEADLINE: Duration = Duration::from_secs(20);
@@ -38,11 +37,28 @@ const MAX_PACKET: u32 = 4096;
 /// The limits for the bytes that a script sends and for its length.
 const MOST_BYTES: usize = 1 << 20;
 
+/// The broker's ends of new connections.
+type Listener = mpsc::Receiver<DuplexStream>;
+
+/// Connects in memory, so that a test can pause the clock.
+#[derive(Debug)]
+struct PipeDialer(mpsc::Sender<DuplexStream>);
+
+impl Dialer for PipeDialer {
+    fn dial(&self, _: &BrokerAddress) -> BoxFuture<'_, io::Result<Box<dyn Duplex>>> {
+        Box::pin(async {
+            let (client, broker) = duplex(64 * 1024);
+            self.0.send(broker).await.map_err(io::Error::other)?;
+            Ok(Box::new(client) as Box<dyn Duplex>)
+        })
+    }
+}
+
 /// Runs the script of `input`.
 ///
 /// # Panics
 /// Panics if the session does not recover.
-pub(crate) async fn converse(input: &[u8], socket: &Path) {
+pub(crate) async fn converse(input: &[u8], clock: Arc<dyn Clock>) {
     let mut script = Script(input);
     let flags = script.byte();
     let protocol = if flags & 1 == 0 {
@@ -50,24 +66,28 @@ pub(crate) async fn converse(input: &[u8], socket: &Path) {
     } else {
         Protocol::V311
     };
-    let listener = UnixListener::bind(socket).unwrap();
-    let config = config(protocol, socket);
+    let (dialer, mut listener) = mpsc::channel(16);
+    let config = config(protocol, PipeDialer(dialer));
     if flags & 2 == 0 {
-        read_from(config, &listener, script).await;
+        read_from(config, clock, &mut listener, script).await;
     } else {
-        write_to(config, &listener, script).await;
+        write_to(config, clock, &mut listener, script).await;
     }
-    std::fs::remove_file(socket).unwrap();
 }
 
-async fn read_from(config: SessionConfig, listener: &UnixListener, script: Script<'_>) {
+async fn read_from(
+    config: SessionConfig,
+    clock: Arc<dyn Clock>,
+    listener: &mut Listener,
+    script: Script<'_>,
+) {
     let protocol = config.protocol;
     let subscription = Subscription {
         filter: TopicFilter::parse("t").unwrap(),
         qos: QoS::ExactlyOnce,
         no_local: false,
     };
-    let reader = MqttReader::start(config, vec![subscription], Arc::new(SystemClock::new()));
+    let reader = MqttReader::start(config, vec![subscription], clock);
     let taking = async {
         while let Some(delivery) = reader.next().await {
             delivery.acknowledge.settled();
@@ -93,9 +113,13 @@ async fn read_from(config: SessionConfig, listener: &UnixListener, script: Scrip
     .await;
 }
 
-async fn write_to(config: SessionConfig, listener: &UnixListener, script: Script<'_>) {
+async fn write_to(
+    config: SessionConfig,
+    clock: Arc<dyn Clock>,
+    listener: &mut Listener,
+    script: Script<'_>,
+) {
     let protocol = config.protocol;
-    let clock = Arc::new(SystemClock::new());
     let writer = MqttWriter::start(config, WriterIdentity::ClientId, clock);
     let script_is_over = Cell::new(false);
     let offering = async {
@@ -111,7 +135,7 @@ async fn write_to(config: SessionConfig, listener: &UnixListener, script: Script
             let last = script_is_over.get() && qos != QoS::AtMostOnce;
             let Ok(admitted) = writer.publish(message.into()).await else {
                 // The limits of a hostile CONNACK do not allow the message, or the link is down.
-                tokio::task::yield_now().await;
+                sleep(MOMENT * 2).await;
                 continue;
             };
             // An answer may never arrive while the script runs. The end of the script ends the
@@ -146,16 +170,15 @@ async fn must(what: &str, future: impl Future<Output = ()>) {
     assert!(done.is_ok(), "{what}: not within {DEADLINE:?}");
 }
 
-fn config(protocol: Protocol, socket: &Path) -> SessionConfig {
-    let endpoint = Endpoint {
-        place: BrokerAddress::Unix(socket.to_owned()),
-        tls: None,
-        websocket: None,
-        proxy: None,
-    };
+fn config(protocol: Protocol, dialer: PipeDialer) -> SessionConfig {
+    let endpoint = Endpoint::tcp(Address {
+        host: "broker".to_owned(),
+        port: 1883,
+    });
     let (shortest, longest) = (Duration::from_millis(1), Duration::from_millis(2));
     SessionConfig {
         protocol,
+        network: Network::Embedded(Arc::new(dialer)),
         connect_timeout: Duration::from_secs(5),
         answer_timeout: Duration::from_secs(5),
         write_timeout: Duration::from_secs(5),
@@ -186,7 +209,7 @@ impl<'a> Script<'a> {
 
 /// The broker's end of one connection.
 struct Broker {
-    stream: UnixStream,
+    stream: DuplexStream,
     protocol: Protocol,
     /// Received bytes that have not been examined yet.
     heard: VecDeque<u8>,
@@ -196,8 +219,8 @@ struct Broker {
 }
 
 impl Broker {
-    async fn accept(listener: &UnixListener, protocol: Protocol) -> Self {
-        let (stream, _) = listener.accept().await.unwrap();
+    async fn accept(listener: &mut Listener, protocol: Protocol) -> Self {
+        let stream = listener.recv().await.unwrap();
         Self {
             stream,
             protocol,

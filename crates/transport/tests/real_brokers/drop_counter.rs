@@ -1,10 +1,11 @@
 //! The counter of the messages that a broker has dropped.
 
 use bridge_core::{QoS, Source};
-use bridge_testkit::{Behaviour, Mosquitto, RawClient, RawPublish, ScriptedBroker, wait_until};
+use bridge_testkit::{Mosquitto, RawClient, RawPublish, wait_until};
 use bridge_transport::{MqttReader, ReaderTuning, SessionState};
 
-use crate::common::{DEADLINE, clock, config, gone, kept_for, subscribed, subscription, take};
+use crate::common::{DEADLINE, config, subscription, take};
+use crate::world::{clock, gone, kept_for};
 
 fn counting(port: u16, filter: &str, state: &SessionState) -> MqttReader {
     let mut config = config(port, "r");
@@ -72,14 +73,4 @@ async fn a_route_for_the_topic_of_the_counter_gets_each_value_once() {
             set_counter(&broker, next).await;
         }
     }
-}
-
-#[tokio::test]
-async fn a_denied_counter_is_no_refused_subscription() {
-    let behaviour = Behaviour::new().suback(|filter| if filter == "t" { 1 } else { 0x87 });
-    let broker = ScriptedBroker::behaving(behaviour).await;
-    let reader = counting(broker.port(), "t", &SessionState::default());
-    reader.backlog_settled().await;
-    subscribed(&reader).await;
-    assert_eq!((reader.refused().len(), reader.stats().connects), (0, 1));
 }

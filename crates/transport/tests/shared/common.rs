@@ -1,21 +1,24 @@
-//! Helpers for the tests of this crate.
+//! Helpers for the tests of sessions. Each test program has its own `world`, with the clock and the
+//! network.
 #![allow(
     clippy::async_yields_async,
     reason = "an admitted message is a future of its answer"
 )]
 
 use std::num::NonZeroU16;
-use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    AdmissionError, Answer, AnswerFuture, Backoff, Clock, Delivery, LinkState, Message, Name, QoS,
-    ReasonCode, Sink, Source, SourceState, Subscription, SystemClock, Topic, TopicFilter,
+    AdmissionError, Answer, AnswerFuture, Backoff, Delivery, LinkState, Message, Name, QoS,
+    ReasonCode, Sink, Source, SourceState, Subscription, Topic, TopicFilter,
 };
-use bridge_testkit::{ClientOptions, Mosquitto, RawPublish, wait_until};
+use bridge_testkit::RawPublish;
 use bridge_transport::{
-    Address, Brokers, Endpoint, MqttReader, MqttWriter, SessionConfig, WriterIdentity,
+    Address, Brokers, Endpoint, MqttReader, MqttWriter, Protocol, ReaderTuning, SessionConfig,
+    SessionKind, SessionState, StatusTopic, WriterIdentity,
 };
+
+use crate::world::{clock, network};
 
 /// The time limit for each step. After it, a test fails.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(30);
@@ -28,27 +31,20 @@ pub(crate) fn tcp(port: u16) -> Endpoint {
     })
 }
 
-/// A session with short delays between retries.
+/// A session with the default time limits. Its back-off is short, so that many attempts fit into
+/// [`DEADLINE`].
 pub(crate) fn session(brokers: Brokers, client_id: &str) -> SessionConfig {
     SessionConfig {
-        connect_timeout: Duration::from_secs(5),
+        network: network(),
         backoff: Backoff::try_new(Duration::from_millis(20), Duration::from_millis(200)).unwrap(),
         receive_maximum: NonZeroU16::new(100).unwrap(),
         ..SessionConfig::new(Name::parse("plant").unwrap(), brokers, client_id)
     }
 }
 
-/// A session to a port of this machine, with short delays and time limits.
+/// Such a session to one port.
 pub(crate) fn config(port: u16, client_id: &str) -> SessionConfig {
-    SessionConfig {
-        answer_timeout: Duration::from_secs(10),
-        write_timeout: Duration::from_secs(5),
-        ..session(Brokers::one(tcp(port)), client_id)
-    }
-}
-
-pub(crate) fn clock() -> Arc<dyn Clock> {
-    Arc::new(SystemClock::new())
+    session(Brokers::one(tcp(port)), client_id)
 }
 
 pub(crate) fn writer(config: SessionConfig) -> MqttWriter {
@@ -109,30 +105,6 @@ pub(crate) async fn subscribed(reader: &MqttReader) {
     .await;
 }
 
-/// Waits until a broker has read this many DISCONNECT packets of a client, and so everything that
-/// was sent before. Until then, a new connection of the client would make the broker drop the
-/// unread bytes.
-pub(crate) async fn gone(broker: &Mosquitto, client_id: &str, times: usize) {
-    let line = format!("Client {client_id} disconnected.");
-    wait_until("the client is gone", DEADLINE, || {
-        broker.log().matches(&line).count() >= times
-    })
-    .await;
-}
-
-/// The messages that the broker has kept for a client that is no longer connected.
-pub(crate) async fn kept_for(broker: &Mosquitto, client_id: &str) -> Vec<RawPublish> {
-    let mut after = ClientOptions::new(client_id)
-        .resumed(Duration::from_secs(60))
-        .connect(broker.port())
-        .await
-        .unwrap();
-    after
-        .collect_until_quiet(Duration::from_millis(300))
-        .await
-        .unwrap()
-}
-
 /// Publishes as soon as the link is up.
 pub(crate) async fn admit(writer: &MqttWriter, message: Message) -> AnswerFuture {
     within("the message is admitted", async {
@@ -184,9 +156,82 @@ pub(crate) async fn take(reader: &MqttReader) -> Message {
     delivery.message
 }
 
-/// Whether the client `r` has ended another subscription than those that fetch retained values.
-pub(crate) fn has_unsubscribed(broker: &bridge_testkit::Mosquitto) -> bool {
-    let log = broker.log();
-    let fetches = log.matches("/# (QoS 0)").count();
-    log.matches("Received UNSUBSCRIBE from r").count() > fetches
+/// Such a session with MQTT 3.1.1.
+pub(crate) fn config_311(port: u16, client_id: &str) -> SessionConfig {
+    SessionConfig {
+        protocol: Protocol::V311,
+        ..config(port, client_id)
+    }
+}
+
+/// A session that the broker does not keep.
+pub(crate) fn ephemeral(port: u16) -> SessionConfig {
+    SessionConfig {
+        kind: SessionKind::Ephemeral,
+        ..config(port, "r")
+    }
+}
+
+/// Takes and settles all messages until the source is closed.
+pub(crate) async fn take_the_rest(reader: &MqttReader) -> Vec<String> {
+    let mut texts = Vec::new();
+    while let Some(delivery) = within("it comes to an end", reader.next()).await {
+        texts.push(String::from_utf8(delivery.message.payload.to_vec()).unwrap());
+        delivery.acknowledge.settled();
+    }
+    texts
+}
+
+/// A session with a state that outlives its readers.
+pub(crate) fn remembering(config: SessionConfig) -> (SessionConfig, SessionState) {
+    (config, SessionState::default())
+}
+
+/// A reader with this state, which repeats refused requests soon.
+pub(crate) fn reading(
+    (config, state): (SessionConfig, SessionState),
+    filters: &[&str],
+) -> MqttReader {
+    let filters = filters.iter();
+    let subscriptions = filters.map(|filter| subscription(filter, QoS::AtLeastOnce));
+    let short = Duration::from_millis(20);
+    let tuning = ReaderTuning {
+        resubscribe: Backoff::try_new(short, short).unwrap(),
+        ..ReaderTuning::default()
+    };
+    let wanted = subscriptions.collect::<Vec<_>>().into();
+    MqttReader::start_with_state(config, wanted, clock(), tuning, None, state)
+}
+
+/// The topic of [`with_status`].
+pub(crate) const STATUS_TOPIC: &str = "status/plant-7";
+
+/// Adds a birth message and a will.
+pub(crate) fn with_status(mut config: SessionConfig) -> SessionConfig {
+    config.status = Some(StatusTopic {
+        topic: Topic::parse(STATUS_TOPIC).unwrap(),
+        online: Some("online".to_owned()),
+        offline: "offline".to_owned(),
+    });
+    config
+}
+
+/// A reader of the topic `in` and a writer on one connection, when both are ready.
+pub(crate) async fn both(config: SessionConfig) -> (MqttReader, MqttWriter) {
+    let reader = reader(config, "in");
+    let writer = reader.writer(None);
+    subscribed(&reader).await;
+    up(&writer, 0).await;
+    (reader, writer)
+}
+
+/// Whether the broker accepts a message.
+pub(crate) async fn is_accepted(writer: &MqttWriter) -> bool {
+    let answer = publish(writer, message("out", "x", QoS::AtLeastOnce)).await;
+    !code(&answer).is_refusal()
+}
+
+/// Messages of 1 MiB, more than the inbox takes. Each begins with its number.
+pub(crate) fn too_many_bytes() -> impl Iterator<Item = RawPublish> {
+    (0..40).map(|number| RawPublish::new("in", vec![number; 1 << 20]))
 }

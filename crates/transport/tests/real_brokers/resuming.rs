@@ -1,14 +1,13 @@
 //! Sessions that a broker keeps, and sessions that it has lost.
 
-use std::time::Duration;
-
 use bridge_core::{QoS, Source};
 use bridge_testkit::{Mosquitto, RawClient, RawPublish};
 use bridge_transport::{SessionConfig, SessionKind};
 
 use crate::common::{
-    code, config, gone, message, next, publish, reader, subscribed, take, within, writer,
+    code, config, message, next, publish, reader, subscribed, take, within, writer,
 };
+use crate::world::gone;
 
 #[tokio::test]
 async fn a_broker_that_restarts_with_its_memory_loses_nothing() {
@@ -92,7 +91,8 @@ async fn retained_messages_come_with_a_new_subscription_and_keep_their_flag() {
 
     let second = reader(config(broker.port(), "r"), "t");
     subscribed(&second).await;
-    let again = tokio::time::timeout(Duration::from_millis(200), second.next()).await;
-    assert!(again.is_err(), "the subscription is not new: {again:?}");
+    source.publish(RawPublish::new("t", "next")).await.unwrap();
+    let next = take(&second).await;
+    assert_eq!(next.payload, "next", "the subscription is not new");
     within("close", second.close()).await;
 }

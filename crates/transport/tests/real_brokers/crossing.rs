@@ -1,10 +1,9 @@
 //! Publishing and receiving through a real broker.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use crate::common::{
-    DEADLINE, admit, code, config, message, publish, reader, subscribed, take, up, writer,
+    DEADLINE, admit, code, config, message, publish, reader, subscribed, take, up, within, writer,
 };
 use bridge_core::{Answer, PayloadFormat, Properties, QoS, Sink, Source};
 use bridge_testkit::{CutMode, Mosquitto, Proxy, wait_until};
@@ -34,7 +33,12 @@ async fn every_qos_crosses_with_all_its_properties() {
         };
         let answer = publish(&writer, sent.clone()).await;
         assert!(!code(&answer).is_refusal());
-        assert_eq!(take(&reader).await, sent);
+        let mut received = take(&reader).await;
+        // The broker subtracts the seconds that have begun while it had the message.
+        let expiry = received.properties.message_expiry.replace(60);
+        assert!(matches!(expiry, Some(1..=60)), "{expiry:?}");
+        assert_eq!(received.properties, sent.properties);
+        assert_eq!(received, sent);
     }
     reader.close().await;
     writer.close().await;
@@ -43,8 +47,9 @@ async fn every_qos_crosses_with_all_its_properties() {
 
 #[tokio::test]
 async fn nothing_is_lost_though_both_lines_are_cut_again_and_again() {
-    const COUNT: u32 = 1_500;
     const CUTS: u64 = 10;
+    const BETWEEN_CUTS: u64 = 150;
+    const COUNT: u64 = (CUTS + 1) * BETWEEN_CUTS;
     let broker = Mosquitto::start().await;
     let (inward, outward) = (
         Proxy::start(broker.port()).await,
@@ -52,55 +57,50 @@ async fn nothing_is_lost_though_both_lines_are_cut_again_and_again() {
     );
     let reader = reader(config(inward.port(), "in"), "t");
     let writer = writer(config(outward.port(), "out"));
-    subscribed(&reader).await;
+    let cut = async |round: u64| {
+        let how = if round.is_multiple_of(2) {
+            CutMode::Reset
+        } else {
+            CutMode::Finish
+        };
+        outward.cut(how);
+        inward.cut(how);
+        wait_until("both notice", DEADLINE, || {
+            reader.stats().connection_losses > round && writer.stats().connection_losses > round
+        })
+        .await;
+    };
     // The caller sends unanswered messages again; the writer never does.
     let sending = async {
-        let mut open: Vec<u32> = (0..COUNT).collect();
-        while !open.is_empty() {
-            let mut answers = Vec::new();
-            for n in &open {
-                // Slow enough that the cuts happen in between.
-                tokio::time::sleep(Duration::from_micros(300)).await;
-                let message = message("t", n.to_be_bytes(), QoS::AtLeastOnce);
-                let admitted = admit(&writer, message).await;
-                answers.push(tokio::spawn(admitted));
-            }
-            let answers = join_all(answers).await;
-            open = open
-                .into_iter()
-                .zip(answers)
-                .filter(|(_, answer)| matches!(answer, Ok(Answer::Unanswered(_))))
-                .map(|(n, _)| n)
-                .collect();
-        }
-    };
-    let cutting = async {
-        for round in 0..CUTS {
+        let mut open = Vec::new();
+        for round in 0..=CUTS {
             up(&writer, round).await;
             subscribed(&reader).await;
-            tokio::time::sleep(Duration::from_millis(30)).await;
-            let how = if round % 2 == 0 {
-                CutMode::Reset
-            } else {
-                CutMode::Finish
-            };
-            outward.cut(how);
-            inward.cut(how);
-            wait_until("both notice", DEADLINE, || {
-                reader.stats().connection_losses > round && writer.stats().connection_losses > round
-            })
-            .await;
+            open.extend(round * BETWEEN_CUTS..(round + 1) * BETWEEN_CUTS);
+            let mut answers = Vec::new();
+            for n in &open {
+                let admitted = admit(&writer, message("t", n.to_be_bytes(), QoS::AtLeastOnce));
+                answers.push(tokio::spawn(admitted.await));
+            }
+            // The last messages are still in flight.
+            if round < CUTS {
+                cut(round).await;
+            }
+            let mut answers = within("all are told", join_all(answers)).await.into_iter();
+            open.retain(|_| matches!(answers.next(), Some(Ok(Answer::Unanswered(_)))));
         }
+        assert!(open.is_empty(), "{open:?}");
     };
     let receiving = async {
-        let mut seen = BTreeSet::new();
-        while seen.len() < COUNT as usize {
+        let mut missing: BTreeSet<u64> = (0..COUNT).collect();
+        while !missing.is_empty() {
             let payload = take(&reader).await.payload;
-            seen.insert(u32::from_be_bytes(payload.as_ref().try_into().unwrap()));
+            missing.remove(&u64::from_be_bytes(payload.as_ref().try_into().unwrap()));
         }
     };
-    tokio::join!(sending, cutting, receiving);
+    tokio::join!(sending, receiving);
     let (sent, received) = (writer.stats(), reader.stats());
+    assert!(sent.unanswered > 0, "no cut has met a message");
     assert_eq!(sent.admitted, sent.answered + sent.unanswered);
     assert_eq!(
         (sent.connection_losses, received.connection_losses),

@@ -1,22 +1,19 @@
-//! Passwords and certificates are renewed while messages flow.
+//! Passwords are renewed while messages flow.
 
 use std::fs;
 use std::num::NonZeroU16;
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
 
 use bridge_core::{Sink, Source};
-use bridge_testkit::{CertificateAuthority, CutMode, Mosquitto, Proxy, TlsFront, wait_until};
-use bridge_transport::{
-    Brokers, Credentials, MqttReader, MqttWriter, Password, SessionConfig, SessionKind,
-};
+use bridge_testkit::{Mosquitto, wait_until};
+use bridge_transport::{Brokers, MqttReader, MqttWriter, SessionKind};
 use tempfile::TempDir;
 use tokio::task::JoinHandle;
 
 use crate::common::{DEADLINE, next, reader, session, subscribed, take, tcp, up, within, writer};
-use crate::connectivity::{deliver, message, proving, tls};
+use crate::connectivity::{deliver, message, with_password};
+use crate::world::has_unsubscribed;
 
 /// Sends numbered messages from a writer to a reader until it is stopped.
 struct Traffic {
@@ -69,14 +66,6 @@ impl Traffic {
         numbers.dedup();
         assert_eq!(numbers, (0..count).collect::<Vec<_>>());
     }
-}
-
-fn with_password(mut config: SessionConfig, file: &Path) -> SessionConfig {
-    config.credentials = Some(Credentials {
-        username: "plant".to_owned(),
-        password: Some(Password::File(file.to_owned())),
-    });
-    config
 }
 
 #[tokio::test]
@@ -158,7 +147,7 @@ async fn a_session_that_is_not_kept_is_emptied_before_it_uses_a_new_password() {
     let first = next(&reader).await;
     fs::write(&file, "new").unwrap();
     wait_until("it has unsubscribed", DEADLINE, || {
-        crate::common::has_unsubscribed(&broker)
+        has_unsubscribed(&broker)
     })
     .await;
     first.acknowledge.settled();
@@ -178,39 +167,6 @@ async fn a_session_that_is_not_kept_is_emptied_before_it_uses_a_new_password() {
     .await;
 }
 
-#[tokio::test]
-async fn a_session_that_is_not_kept_does_not_wait_for_a_destination_that_is_away() {
-    let folder = TempDir::new().unwrap();
-    let file = folder.path().join("password");
-    fs::write(&file, "old").unwrap();
-    let broker = Mosquitto::start().await;
-    let brokers = Brokers::one(tcp(broker.port()));
-    let mut settings = with_password(session(brokers.clone(), "r"), &file);
-    settings.kind = SessionKind::Ephemeral;
-    let reader = reader(settings, "t");
-    subscribed(&reader).await;
-    let writer = writer(session(brokers, "w"));
-    deliver(&writer, message("t", "held")).await;
-    let held = next(&reader).await;
-    fs::write(&file, "new").unwrap();
-    wait_until("it has unsubscribed", DEADLINE, || {
-        crate::common::has_unsubscribed(&broker)
-    })
-    .await;
-    let begun = Instant::now();
-    wait_until("it connects anew", DEADLINE, || {
-        reader.stats().connects == 2
-    })
-    .await;
-    let missed = begun.elapsed();
-    assert!(missed < Duration::from_secs(4), "{missed:?}");
-    held.acknowledge.settled();
-    within("they close", async {
-        tokio::join!(writer.close(), reader.close())
-    })
-    .await;
-}
-
 /// Waits until reader and writer have connected this many times.
 async fn connected(writer: &MqttWriter, reader: &MqttReader, times: u64) {
     wait_until("they connect anew", DEADLINE, || {
@@ -220,40 +176,4 @@ async fn connected(writer: &MqttWriter, reader: &MqttReader, times: u64) {
     })
     .await;
     subscribed(reader).await;
-}
-
-#[tokio::test]
-async fn a_renewed_certificate_is_shown_when_its_key_has_come_and_not_before() {
-    let authority = CertificateAuthority::new();
-    let old = authority.client_until("plant-7", 2031, 1, 1);
-    let new = authority.client_until("plant-7", 2041, 1, 1);
-    let (der_of_old, der_of_new) = (old.der(), new.der());
-    let broker = Mosquitto::start().await;
-    let proxy = Proxy::start(broker.port()).await;
-    let front = TlsFront::builder(authority.server()).clients_of(authority.certificate());
-    let front = front.start(proxy.port()).await;
-    let brokers = Brokers::one(tls(front.port(), proving(&authority, &old)));
-    let writer = Arc::new(writer(session(brokers, "w")));
-    up(&writer, 0).await;
-    let expiry = writer.stats().certificate_expiry.unwrap();
-    assert_eq!(expiry.to_string(), "2031-01-01T00:00:00.000Z");
-
-    // Only one of the two files is new, and the connection is cut.
-    old.replace_certificate_with(&new);
-    proxy.cut(CutMode::Reset);
-    up(&writer, 1).await;
-    assert_eq!(writer.stats().certificate_expiry, Some(expiry));
-    // The other file is replaced too.
-    old.replace_key_with(&new);
-    up(&writer, 2).await;
-    let expiry = writer.stats().certificate_expiry.unwrap();
-    assert_eq!(expiry.to_string(), "2041-01-01T00:00:00.000Z");
-    let shown: Vec<_> = front
-        .handshakes()
-        .into_iter()
-        .map(|handshake| handshake.client.unwrap())
-        .collect();
-    assert_eq!(shown, [der_of_old.clone(), der_of_old, der_of_new]);
-    assert_eq!(writer.stats().connection_losses, 1, "the one that was cut");
-    within("it closes", writer.close()).await;
 }

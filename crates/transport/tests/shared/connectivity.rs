@@ -1,13 +1,13 @@
-//! Sessions with every kind of connection: TLS, WebSocket, Unix socket, and several brokers.
+//! Helpers for every kind of connection: TLS, WebSocket, and keys in files.
 
-mod disconnect;
-mod failover;
-mod layers;
-mod rotation;
+use std::path::Path;
 
 use bridge_core::{AdmissionError, Answer, Message, QoS, Sink};
 use bridge_testkit::{CertificateAuthority, CertifiedKeyFiles};
-use bridge_transport::{ClientCertificate, Endpoint, MqttWriter, Tls, Trust, WebSocket};
+use bridge_transport::{
+    ClientCertificate, Credentials, Endpoint, MqttWriter, Password, SessionConfig, Tls, Trust,
+    WebSocket,
+};
 
 use crate::common::{self, tcp, up, within};
 
@@ -69,4 +69,13 @@ pub(crate) async fn deliver(writer: &MqttWriter, message: Message) {
         }
     })
     .await;
+}
+
+/// Adds a password that is read from `file`.
+pub(crate) fn with_password(mut config: SessionConfig, file: &Path) -> SessionConfig {
+    config.credentials = Some(Credentials {
+        username: "plant".to_owned(),
+        password: Some(Password::File(file.to_owned())),
+    });
+    config
 }

@@ -1,16 +1,12 @@
 //! The broker reads the DISCONNECT and everything before it, with every kind of connection.
 
-use bridge_core::{Sink, Source};
-use bridge_testkit::{
-    CertificateAuthority, Mosquitto, RawClient, RawPacket, RawPublish, ScriptedBroker, TlsFront,
-    WebSocketFront, wait_until,
-};
+use bridge_core::Source;
+use bridge_testkit::{CertificateAuthority, Mosquitto, RawClient, RawPublish};
 use bridge_transport::{Brokers, Endpoint};
 
-use crate::common::{
-    DEADLINE, gone, kept_for, reader, session, subscribed, tcp, up, within, writer,
-};
+use crate::common::{config, next, reader, session, subscribed, tcp, within};
 use crate::connectivity::{tls, trusting, within_websocket};
+use crate::world::{gone, kept_for};
 
 /// Acknowledges messages and disconnects immediately. Afterwards the broker must have no messages
 /// left.
@@ -59,22 +55,23 @@ async fn a_goodbye_loses_no_acknowledgement_by_any_way() {
 }
 
 #[tokio::test]
-async fn tls_and_websocket_are_closed_in_their_own_words_after_the_goodbye() {
-    let authority = CertificateAuthority::new();
-    let broker = ScriptedBroker::accepting().await;
-    let websockets = WebSocketFront::builder().start(broker.port()).await;
-    let front = TlsFront::start(authority.server(), websockets.port()).await;
-    let secure = within_websocket(tls(front.port(), trusting(&authority)));
-    let writer = writer(session(Brokers::one(secure), "w"));
-    up(&writer, 0).await;
-    within("it closes", writer.close()).await;
-    wait_until("the WebSocket is closed", DEADLINE, || {
-        !websockets.closes().is_empty()
-    })
-    .await;
-    assert!(matches!(
-        broker.packets().last(),
-        Some((_, RawPacket::Disconnect(_)))
-    ));
-    assert_eq!(websockets.violations(), Vec::<String>::new());
+async fn a_reader_sends_the_acknowledgements_given_before_it_goes() {
+    let broker = Mosquitto::start().await;
+    let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
+    let first = reader(config(broker.port(), "r"), "t");
+    subscribed(&first).await;
+    for n in 0..60_u8 {
+        source
+            .publish(RawPublish::new("t", vec![n]).qos(1))
+            .await
+            .unwrap();
+    }
+    for _ in 0..60 {
+        next(&first).await.acknowledge.settled();
+    }
+    within("it closes", first.close()).await;
+    assert!(first.next().await.is_none());
+
+    gone(&broker, "r", 1).await;
+    assert_eq!(kept_for(&broker, "r").await, []);
 }

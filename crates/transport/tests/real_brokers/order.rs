@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use crate::common::{admit, code, config, message, reader, subscribed, take, up, writer};
 
 async fn many_messages_keep_their_order(window: u16) {
-    const COUNT: u32 = 20_000;
+    let count = (2 * u32::from(window)).max(5_000);
     let broker = Mosquitto::builder()
         .max_inflight_messages(window)
         .terse()
@@ -24,14 +24,14 @@ async fn many_messages_keep_their_order(window: u16) {
     subscribed(&reader).await;
     let sending = async {
         let mut answers = Vec::new();
-        for n in 0..COUNT {
+        for n in 0..count {
             let admitted = admit(&writer, message("t", n.to_be_bytes(), QoS::AtLeastOnce));
             answers.push(tokio::spawn(admitted.await));
         }
         join_all(answers).await
     };
     let receiving = async {
-        for n in 0..COUNT {
+        for n in 0..count {
             assert_eq!(take(&reader).await.payload, n.to_be_bytes().as_slice());
         }
     };

@@ -1,13 +1,12 @@
 //! MQTT works the same over all layers.
 
 use bridge_core::{Sink, Source};
-use bridge_testkit::{
-    CertificateAuthority, Mosquitto, ScriptedBroker, TlsFront, WebSocketFront, wait_until,
-};
-use bridge_transport::{BrokerAddress, Brokers, Endpoint};
+use bridge_testkit::{CertificateAuthority, Mosquitto, TlsFront, WebSocketFront, wait_until};
+use bridge_transport::{Address, BrokerAddress, Brokers, Endpoint};
 
 use crate::common::{DEADLINE, reader, session, subscribed, take, tcp, within, writer};
 use crate::connectivity::{deliver, message, proving, tls, trusting, within_websocket};
+use crate::lines::Lines;
 
 /// Larger than any buffer between the clients.
 const LARGE: usize = 300_000;
@@ -110,15 +109,38 @@ async fn packets_are_joined_from_fragments_of_any_cut_with_pings_in_between() {
 }
 
 #[tokio::test]
-async fn mqtt_in_text_frames_is_an_error_and_tried_again() {
-    let broker = ScriptedBroker::accepting().await;
-    let front = WebSocketFront::builder().as_text();
-    let front = front.start(broker.port()).await;
-    let brokers = Brokers::one(within_websocket(tcp(front.port())));
-    let writer = writer(session(brokers, "w"));
-    wait_until("it fails twice", DEADLINE, || {
-        writer.stats().connect_failures >= 2
+async fn messages_cross_by_ipv6() {
+    let broker = Mosquitto::builder().ipv6().start().await;
+    let (host, port) = ("::1".to_owned(), broker.ipv6_port());
+    crosses(Endpoint::tcp(Address { host, port }), LARGE).await;
+}
+
+/// Asserts that an attempt to connect fails, and that the log has these words.
+async fn fails_with(endpoint: Endpoint, words: &str) {
+    let lines = Lines::listen();
+    let writer = writer(session(Brokers::one(endpoint), "w"));
+    wait_until("an attempt fails", DEADLINE, || {
+        writer.stats().connect_failures > 0
     })
     .await;
-    assert_eq!(writer.stats().connects, 0);
+    within("it closes", writer.close()).await;
+    assert!(lines.text().contains(words), "{}", lines.text());
+}
+
+#[tokio::test]
+async fn mosquitto_says_whether_it_wants_another_client_certificate() {
+    let authority = CertificateAuthority::new();
+    let builder = Mosquitto::builder().mutual_tls(&authority.server(), authority.certificate());
+    let broker = builder.start().await;
+    let here = |tls_of| tls(broker.mutual_tls_port(), tls_of);
+    fails_with(here(trusting(&authority)), "tls.certificate_file").await;
+    let strangers = CertificateAuthority::new();
+    let stranger = here(proving(&authority, &strangers.client("plant-7")));
+    fails_with(stranger, "does not accept our client certificate").await;
+}
+
+#[tokio::test]
+async fn a_port_of_mosquitto_without_tls_is_told() {
+    let (broker, authority) = (Mosquitto::start().await, CertificateAuthority::new());
+    fails_with(tls(broker.port(), trusting(&authority)), "use mqtt://").await;
 }

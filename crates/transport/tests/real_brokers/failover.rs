@@ -1,0 +1,89 @@
+//! Sessions with several brokers, which keep them.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use bridge_core::{Sink, Source};
+use bridge_testkit::{CutMode, Mosquitto, Proxy, wait_until};
+use bridge_transport::{Brokers, SessionStats};
+
+use crate::common::{DEADLINE, reader, session, subscribed, take, tcp, within, writer};
+use crate::connectivity::{deliver, message};
+
+#[tokio::test]
+async fn a_reader_goes_back_to_the_first_and_misses_nothing() {
+    let broker = Mosquitto::start().await;
+    let mut first = Proxy::start(broker.port()).await;
+    first.refuse().await;
+    let second = Proxy::start(broker.port()).await;
+    let brokers = Brokers {
+        first: tcp(first.port()),
+        rest: vec![tcp(second.port())],
+        fail_back: Some(Duration::from_millis(100)),
+    };
+    let reader = reader(session(brokers, "r"), "t");
+    subscribed(&reader).await;
+    assert_eq!((first.connections(), second.connections()), (0, 1));
+    let writer = writer(session(Brokers::one(tcp(broker.port())), "w"));
+    first.accept().await;
+    // Messages that are published during the change wait at the broker.
+    let mut sent = 0_u32;
+    let moved = |stats: SessionStats| stats.connected && stats.connects == 2;
+    while !moved(reader.stats()) || sent < 50 {
+        deliver(&writer, message("t", sent.to_be_bytes())).await;
+        sent += 1;
+    }
+    let mut missing: BTreeSet<u32> = (0..sent).collect();
+    while !missing.is_empty() {
+        let payload = take(&reader).await.payload;
+        missing.remove(&u32::from_be_bytes(payload[..].try_into().unwrap()));
+    }
+    let stats = reader.stats();
+    assert_eq!(stats.connection_losses, 0, "{stats:?}");
+    assert_eq!(second.connections(), 1);
+    within("they close", async {
+        tokio::join!(writer.close(), reader.close())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn another_broker_has_lost_no_session_and_one_that_forgot_ours_has() {
+    let brokers = Mosquitto::builder().persistence(false);
+    let (first, mut second) = (brokers.clone().start().await, brokers.start().await);
+    let mut ways = [
+        Proxy::start(first.port()).await,
+        Proxy::start(second.port()).await,
+    ];
+    let reader = reader(
+        session(
+            Brokers {
+                first: tcp(ways[0].port()),
+                rest: vec![tcp(ways[1].port())],
+                fail_back: None,
+            },
+            "r",
+        ),
+        "t",
+    );
+    subscribed(&reader).await;
+    // The session uses the second broker, then the first one again, and then the second one after
+    // it has forgotten the session.
+    for (connects, (to, lost)) in (2..).zip([(1, 0), (0, 0), (1, 1)]) {
+        if lost > 0 {
+            second.kill().await;
+            second.restart().await;
+        }
+        ways[to].accept().await;
+        ways[1 - to].refuse().await;
+        ways[1 - to].cut(CutMode::Finish);
+        wait_until("it is at the other one", DEADLINE, || {
+            reader.stats().connects == connects
+        })
+        .await;
+        subscribed(&reader).await;
+        let stats = reader.stats();
+        assert_eq!(stats.sessions_lost, lost, "{connects}: {stats:?}");
+    }
+    within("it closes", reader.close()).await;
+}

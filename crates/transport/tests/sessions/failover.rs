@@ -1,0 +1,103 @@
+//! Sessions with several brokers.
+
+use std::time::Duration;
+
+use bridge_core::Sink;
+use bridge_testkit::{Behaviour, Proxy, RawConnAck, RawPacket, wait_until};
+use bridge_transport::Brokers;
+
+use crate::common::{DEADLINE, session, tcp, up, within, writer};
+use crate::connectivity::{deliver, message};
+use crate::world::{accepting, behaving};
+
+#[tokio::test(start_paused = true)]
+async fn the_next_broker_is_used_within_a_step_when_the_first_is_away() {
+    let second = accepting();
+    let mut first = Proxy::start(second.port()).await;
+    first.refuse().await;
+    let brokers = Brokers {
+        first: tcp(first.port()),
+        rest: vec![tcp(second.port())],
+        fail_back: None,
+    };
+    let writer = writer(session(brokers, "w"));
+    up(&writer, 0).await;
+    deliver(&writer, message("t", "1")).await;
+    assert_eq!(
+        writer.stats().connect_failures,
+        1,
+        "one attempt at the first"
+    );
+    within("it closes", writer.close()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_next_broker_is_used_when_the_first_refuses() {
+    let refusing = Behaviour::new().connacks(|_| RawConnAck {
+        code: 0x88,
+        ..RawConnAck::default()
+    });
+    let first = behaving(refusing);
+    let second = accepting();
+    let brokers = Brokers {
+        first: tcp(first.port()),
+        rest: vec![tcp(second.port())],
+        fail_back: None,
+    };
+    let writer = writer(session(brokers, "w"));
+    up(&writer, 0).await;
+    assert_eq!((first.connections(), second.connections()), (1, 1));
+    within("it closes", writer.close()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn i36_a_line_that_breaks_does_not_move_a_working_session_to_the_next_broker() {
+    let (first, second) = (accepting(), accepting());
+    let brokers = Brokers {
+        first: tcp(first.port()),
+        rest: vec![tcp(second.port())],
+        fail_back: None,
+    };
+    let writer = writer(session(brokers, "w"));
+    up(&writer, 0).await;
+    deliver(&writer, message("t", "1")).await;
+    first.close_all();
+    up(&writer, 1).await;
+    assert_eq!((first.connections(), second.connections()), (2, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_first_is_used_again_when_asked_to_and_nothing_is_lost() {
+    let broker = accepting();
+    let mut first = Proxy::start(broker.port()).await;
+    first.refuse().await;
+    let second = Proxy::start(broker.port()).await;
+    let brokers = Brokers {
+        first: tcp(first.port()),
+        rest: vec![tcp(second.port())],
+        fail_back: Some(Duration::from_secs(10)),
+    };
+    let writer = writer(session(brokers, "w"));
+    up(&writer, 0).await;
+    deliver(&writer, message("t", "1")).await;
+    assert_eq!(second.connections(), 1);
+    first.accept().await;
+    up(&writer, 1).await;
+    deliver(&writer, message("t", "2")).await;
+    wait_until("the second is left", DEADLINE, || {
+        let packets = broker.packets();
+        packets
+            .iter()
+            .any(|it| matches!(it, (0, RawPacket::Disconnect(_))))
+    })
+    .await;
+    assert!(first.connections() >= 2, "a look, and the connection");
+    assert_eq!(second.connections(), 1);
+    let stats = writer.stats();
+    assert_eq!(
+        (stats.connects, stats.connection_losses),
+        (2, 0),
+        "{stats:?}"
+    );
+    within("it closes", writer.close()).await;
+}
