@@ -455,16 +455,27 @@ fn play(ways: RedeliveryQuirks, ordered: bool, seeds: std::ops::Range<u64>) -> (
     plays.fold((0, 0), |sum, play| (sum.0 + play.0, sum.1 + play.1))
 }
 
-#[test]
-fn i07_whatever_happens_nothing_is_lost_nor_acknowledged_before_it_settles() {
-    let (doubled, recognised) = play(RedeliveryQuirks::Around, true, 0..500);
+/// Runs four times `quarter` schedules in which the broker repeats messages in their order.
+fn play_in_order(quarter: u64) {
+    let (doubled, recognised) = play(RedeliveryQuirks::Around, true, 0..2 * quarter);
     assert!(
         recognised > 2 * doubled,
         "of the acknowledgements that were not read {recognised} were recognised and {doubled} not"
     );
-    play(RedeliveryQuirks::AroundFew, true, 500..750);
-    let (_, recognised) = play(RedeliveryQuirks::LowestFree, true, 750..1_000);
+    play(RedeliveryQuirks::AroundFew, true, 500..500 + quarter);
+    let (_, recognised) = play(RedeliveryQuirks::LowestFree, true, 750..750 + quarter);
     assert_eq!(recognised, 0, "that may be another message");
+}
+
+#[test]
+fn i07_whatever_happens_nothing_is_lost_nor_acknowledged_before_it_settles() {
+    play_in_order(60);
+}
+
+#[test]
+#[ignore = "long suite: it needs ten seconds of a core without optimisation"]
+fn i07_a_thousand_schedules_lose_nothing_and_acknowledge_nothing_before_it_settles() {
+    play_in_order(250);
 }
 
 #[test]
