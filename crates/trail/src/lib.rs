@@ -37,6 +37,7 @@ mod verify;
 mod writer;
 #[doc(hidden)]
 pub mod testing {
+    pub use crate::recorder::TrailDriver;
     pub use crate::writer::TrailWriter;
 }
 
@@ -138,6 +139,28 @@ impl Trail {
             ..Self::reading(storage, true)
         };
         Ok((trail, thread))
+    }
+
+    /// Like [`Trail::open`] without a thread: the trail is written only in the steps of the driver.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a folder cannot be read.
+    #[doc(hidden)]
+    pub fn open_in_steps(
+        storage: Arc<dyn TrailStorage>,
+        limits: TrailRetention,
+        audit: AuditOptions,
+        clock: Arc<dyn Clock>,
+    ) -> io::Result<(Self, testing::TrailDriver)> {
+        let writer = TrailWriter::open(storage.clone(), limits, audit.clone(), clock.wall())?;
+        let (recorder, driver) = testing::TrailDriver::new(writer, clock);
+        let trail = Self {
+            recorder: Some(recorder),
+            audit: Arc::new(audit),
+            ..Self::reading(storage, true)
+        };
+        Ok((trail, driver))
     }
 
     /// Keeps the records that wait in memory within the share of the trail.

@@ -89,6 +89,40 @@ pub struct TrailThread {
     thread: Option<JoinHandle<()>>,
 }
 
+/// The work of a trail's thread, for a test in simulated time.
+#[doc(hidden)]
+pub struct TrailDriver {
+    recorder: Arc<Recorder>,
+    writer: TrailWriter,
+    clock: Arc<dyn Clock>,
+}
+
+impl TrailDriver {
+    pub(crate) fn new(writer: TrailWriter, clock: Arc<dyn Clock>) -> (Arc<Recorder>, Self) {
+        let recorder = Arc::new(Recorder::default());
+        recorder.lock().begins = writer.begins;
+        let driver = Self {
+            recorder: recorder.clone(),
+            writer,
+            clock,
+        };
+        (recorder, driver)
+    }
+
+    /// Writes the records if somebody waits for them, or if many have been collected.
+    pub fn step(&mut self) {
+        if self.recorder.lock().should_flush() {
+            self.recorder.write(&mut self.writer, &*self.clock);
+        }
+    }
+}
+
+impl std::fmt::Debug for TrailDriver {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("TrailDriver").finish_non_exhaustive()
+    }
+}
+
 impl TrailThread {
     /// `is_shared` says whether other replicas wait for the heartbeats of this one.
     pub(crate) fn start(
@@ -337,30 +371,8 @@ impl Recorder {
     }
 
     fn run(&self, mut writer: TrailWriter, is_shared: bool, clock: &dyn Clock) {
-        loop {
-            let mut flushes = Vec::new();
-            let written = self.cycle(&mut writer, clock, &mut flushes);
+        while !self.write(&mut writer, clock) {
             let mut waiting = self.lock();
-            waiting.problem = written.as_ref().err().map(ToString::to_string);
-            waiting
-                .retention_problem
-                .clone_from(&writer.retention_problem);
-            waiting.head.clone_from(&writer.head);
-            waiting.begins = writer.begins;
-            waiting.retention_limit = writer.retention_limit();
-            if written.is_err() {
-                flushes.append(&mut waiting.flushes);
-            }
-            drop(waiting);
-            for flush in flushes {
-                let result = written.as_ref().map(|_| ());
-                let _ = flush.send(result.map_err(|error| io::Error::other(error.to_string())));
-            }
-            let mut waiting = self.lock();
-            // A stop does not wait for a storage that fails.
-            if written.unwrap_or(waiting.closing) {
-                return;
-            }
             if !is_shared {
                 let idle = |waiting: &mut RecordBuffer| waiting.is_idle();
                 self.changed
@@ -370,6 +382,30 @@ impl Recorder {
             self.changed
                 .wait_while_for(&mut waiting, collects, FLUSH_INTERVAL);
         }
+    }
+
+    /// Runs one cycle and answers the callers that wait for it. Returns whether the run has ended.
+    fn write(&self, writer: &mut TrailWriter, clock: &dyn Clock) -> bool {
+        let mut flushes = Vec::new();
+        let written = self.cycle(writer, clock, &mut flushes);
+        let mut waiting = self.lock();
+        waiting.problem = written.as_ref().err().map(ToString::to_string);
+        waiting
+            .retention_problem
+            .clone_from(&writer.retention_problem);
+        waiting.head.clone_from(&writer.head);
+        waiting.begins = writer.begins;
+        waiting.retention_limit = writer.retention_limit();
+        if written.is_err() {
+            flushes.append(&mut waiting.flushes);
+        }
+        drop(waiting);
+        for flush in flushes {
+            let result = written.as_ref().map(|_| ());
+            let _ = flush.send(result.map_err(|error| io::Error::other(error.to_string())));
+        }
+        // A stop does not wait for a storage that fails.
+        written.unwrap_or_else(|_| self.lock().closing)
     }
 
     /// Writes what has been added up to now. Moves the callers that wait for it to `flushes`.
