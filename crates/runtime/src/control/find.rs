@@ -11,13 +11,13 @@ mod trail;
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bridge_core::{
     BindingKey, MessageId, Name, ReadLimit, StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_trail::{PayloadDigest, TrailGap, TrailQuery};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 pub(super) use self::content::selects_original;
 pub use self::content::{ArchiveSearch, ContentFilter};

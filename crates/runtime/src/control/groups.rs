@@ -2,9 +2,10 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bridge_core::{BindingKey, MessageId, Reason, StoreError, Timestamp, Topic};
+use tokio::time::Instant;
 
 use super::scan::{DeadLetterReader, ReadOrder};
 use super::{Control, ControlError, ControlShared, DeadLetter, DeadLetterFilter};

@@ -2,10 +2,10 @@
 
 use std::fmt;
 use std::str::FromStr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bridge_core::Seq;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::dead_letter::number_of;
 use super::scan::{DeadLetterScan, ReadOrder};
