@@ -1,12 +1,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Clock as _, ManualClock, Message, QoS, SystemClock};
+use bridge_core::{ManualClock, Message, QoS};
 use bridge_runtime::{DeliveryMode, OnDeadLettersFull, OnFull, Qos0Policy};
+use bridge_testkit::TokioClock;
+use tokio::time::sleep;
 
 use crate::fixture::{Setup, SinkReply, wait_until};
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i13_a_full_queue_holds_the_source_back() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .queue(10, OnFull::Backpressure)
@@ -23,7 +25,7 @@ async fn i13_a_full_queue_holds_the_source_back() {
     assert_eq!(fixture.metric("dropped_total", 0, None), 0);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i13_drop_newest_counts_what_it_drops() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .queue(10, OnFull::DropNewest)
@@ -40,13 +42,14 @@ async fn i13_drop_newest_counts_what_it_drops() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn drop_oldest_holds_its_limit_from_the_first_moment() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .queue(10, OnFull::DropOldest)
         .start();
     for _ in 0..50 {
         fixture.source.arrive("t");
+        sleep(Duration::from_millis(1)).await;
         assert!(fixture.depth(0) <= 10, "{}", fixture.depth(0));
     }
     fixture.acknowledges(50).await;
@@ -60,7 +63,7 @@ async fn drop_oldest_holds_its_limit_from_the_first_moment() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_store_that_fails_holds_everything_in_order_and_acknowledges_nothing() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(5, "t");
@@ -80,7 +83,7 @@ async fn a_store_that_fails_holds_everything_in_order_and_acknowledges_nothing()
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i20_a_dead_letter_that_cannot_be_written_is_held_until_it_can() {
     use crate::fixture::SinkReply;
     for queued in [false, true] {
@@ -128,7 +131,7 @@ fn at_most_once(message: &mut Message) {
     message.qos = QoS::AtMostOnce;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn qos_0_is_dropped_and_counted_during_an_outage_unless_it_is_retained() {
     for mode in [DeliveryMode::StoreAndForward, DeliveryMode::Outbox] {
         let fixture = Setup::new(mode)
@@ -154,9 +157,9 @@ async fn qos_0_is_dropped_and_counted_during_an_outage_unless_it_is_retained() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn qos_0_that_is_already_queued_does_not_outlast_an_outage() {
-    let clock = Arc::new(ManualClock::new(SystemClock::new().wall()));
+    let clock = Arc::new(ManualClock::new(TokioClock::START));
     let setup = || Setup::new(DeliveryMode::StoreAndForward).clock(&clock);
     let first = setup().start();
     first.source.arrive_with("relay", at_most_once);
@@ -176,7 +179,7 @@ async fn qos_0_that_is_already_queued_does_not_outlast_an_outage() {
     second.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_refused_message_at_the_head_does_not_keep_the_oldest_from_being_dropped() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(|spec| {

@@ -2,57 +2,49 @@
 //! so.
 
 use std::num::NonZeroU32;
-use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{ManualClock, Timestamp};
 use bridge_runtime::{CatchUpOrder, DeliveryMode};
+use tokio::time::sleep;
 
 use crate::fixture::{Fixture, Setup, wait_until};
 
-const START: Timestamp = Timestamp::from_millis(1_764_486_000_000);
-
 /// A bridge whose destination returns after a minute. `waiting` messages are in the queue.
-async fn after_an_outage(waiting: usize, order: CatchUpOrder) -> (Fixture, Arc<ManualClock>) {
-    let clock = Arc::new(ManualClock::new(START));
+async fn after_an_outage(waiting: usize, order: CatchUpOrder) -> Fixture {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(move |spec| {
             spec.catch_up.rate = NonZeroU32::new(50);
             spec.catch_up.order = order;
         })
-        .clock(&clock)
         .start();
     fixture.source.arrive_many(waiting, "t");
     fixture.acknowledges(waiting).await;
-    clock.advance(Duration::from_secs(60));
+    sleep(Duration::from_secs(60)).await;
     fixture.sink().connect();
-    (fixture, clock)
+    fixture
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_has_waited_goes_at_its_rate_and_in_its_order() {
-    let (fixture, clock) = after_an_outage(100, CatchUpOrder::OldestFirst).await;
+    let fixture = after_an_outage(100, CatchUpOrder::OldestFirst).await;
     let accepted = || fixture.sink().accepted().len();
-    wait_until("the first", || accepted() > 0).await;
+    // The checks are between the messages, which leave every 20 ms.
+    sleep(Duration::from_millis(10)).await;
     let began = accepted();
+    assert!((1..=2).contains(&began), "{began}");
     for step in 1..=50 {
-        clock.advance(Duration::from_millis(20));
-        wait_until("one more", || accepted() >= began + step - 1).await;
-        assert!(accepted() <= 2 + step, "{step}: {}", accepted());
+        sleep(Duration::from_millis(20)).await;
+        assert_eq!(accepted(), began + step);
     }
     // New messages are sent after the waiting ones.
     fixture.source.arrive("t");
-    wait_until("all", || {
-        clock.advance(Duration::from_millis(20));
-        accepted() == 101
-    })
-    .await;
+    wait_until("all", || accepted() == 101).await;
     assert_eq!(fixture.sink().accepted(), (0..=100).collect::<Vec<_>>());
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_arrives_need_not_wait_for_what_has_waited_but_a_retained_value_does() {
-    let (fixture, clock) = after_an_outage(20, CatchUpOrder::LiveFirst).await;
+    let fixture = after_an_outage(20, CatchUpOrder::LiveFirst).await;
     wait_until("the first", || !fixture.sink().accepted().is_empty()).await;
     fixture.source.arrive_many(5, "t");
     wait_until("the live ones", || {
@@ -65,11 +57,7 @@ async fn what_arrives_need_not_wait_for_what_has_waited_but_a_retained_value_doe
         .arrive_with("t", |message| message.retain = true);
     fixture.acknowledges(26).await;
     assert!(!fixture.sink().accepted().contains(&25));
-    wait_until("all", || {
-        clock.advance(Duration::from_millis(20));
-        fixture.sink().accepted().len() == 26
-    })
-    .await;
+    wait_until("all", || fixture.sink().accepted().len() == 26).await;
     assert_eq!(fixture.sink().accepted().last(), Some(&25));
     fixture.ledger_balances(0).await;
 }

@@ -6,9 +6,12 @@ use std::time::Duration;
 
 use bridge_core::{Clock, ManualClock, Reason, ReasonCode, Timestamp, View};
 use bridge_runtime::DeliveryMode;
+use bridge_testkit::TokioClock;
+use tokio::time::sleep;
 
 use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
+const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
 
 fn clock() -> Arc<ManualClock> {
@@ -29,16 +32,7 @@ fn deny(fixture: &Fixture) -> Arc<AtomicBool> {
     denied
 }
 
-/// Makes the worker look at the clock, as its 30-second timer does: a message arrives.
-async fn look(fixture: &Fixture) {
-    let number = fixture.source.arrive("tick");
-    wait_until("the tick has arrived", || {
-        fixture.sink().accepted().contains(&number)
-    })
-    .await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i02_behind_a_refused_head_8404_messages_arrive_in_the_same_pass() {
     for (code, deferred, dead) in [(0x87, 1, 0), (0x90, 0, 1)] {
         let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
@@ -62,12 +56,9 @@ async fn i02_behind_a_refused_head_8404_messages_arrive_in_the_same_pass() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i10_of_an_upgrade_that_is_granted_four_minutes_later_all_283_messages_arrive() {
-    let clock = clock();
-    let fixture = Setup::new(DeliveryMode::StoreAndForward)
-        .clock(&clock)
-        .start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     let denied = deny(&fixture);
     for n in 0..2_830 {
         fixture
@@ -78,17 +69,11 @@ async fn i10_of_an_upgrade_that_is_granted_four_minutes_later_all_283_messages_a
     fixture.go_live().await;
     fixture.waits(0, (0, 283, 0)).await;
     let before = fixture.sink().offered();
-    for _ in 0..4 {
-        clock.advance(MINUTE);
-        look(&fixture).await;
-    }
+    sleep(MINUTE * 4 + SECOND).await;
     // In four minutes there are two attempts, each with one message of the topic.
-    wait_until("two sweeps", || fixture.sink().offered() - before >= 4 + 2).await;
-    wait_until("they are over", || fixture.binding(0).open == 0).await;
-    assert_eq!(fixture.sink().offered() - before, 4 + 2);
+    assert_eq!(fixture.sink().offered() - before, 2);
     denied.store(false, Ordering::SeqCst);
-    clock.advance(MINUTE * 2);
-    look(&fixture).await;
+    sleep(MINUTE * 2).await;
     fixture.waits(0, (0, 0, 0)).await;
     let accepted = fixture.sink().accepted();
     let recovered: Vec<u64> = accepted
@@ -104,7 +89,7 @@ async fn i10_of_an_upgrade_that_is_granted_four_minutes_later_all_283_messages_a
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i10_later_messages_of_a_deferred_topic_line_up_from_the_queue_and_live_ones_never_do() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .stopped_clock()
@@ -140,7 +125,7 @@ async fn i10_later_messages_of_a_deferred_topic_line_up_from_the_queue_and_live_
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i08_a_live_value_that_is_accepted_before_older_deferred_ones_stays_the_retained_one() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .stopped_clock()
@@ -168,7 +153,7 @@ async fn i08_a_live_value_that_is_accepted_before_older_deferred_ones_stays_the_
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i08_deferred_messages_go_before_the_queue_on_a_new_connection() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     let denied = deny(&fixture);
@@ -187,7 +172,7 @@ async fn i08_deferred_messages_go_before_the_queue_on_a_new_connection() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i10_the_window_survives_a_restart_and_an_outage_gives_up_nothing() {
     let clock = clock();
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
@@ -233,9 +218,9 @@ async fn i10_the_window_survives_a_restart_and_an_outage_gives_up_nothing() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i10_a_restart_within_the_window_goes_on_with_it() {
-    let clock = clock();
+    let clock = Arc::new(TokioClock::new());
     let fixture = Setup::new(DeliveryMode::Outbox).clock(&clock).start();
     deny(&fixture);
     fixture.source.arrive("denied");
@@ -245,7 +230,7 @@ async fn i10_a_restart_within_the_window_goes_on_with_it() {
     wait_until("quiet", || fixture.binding(0).open == 0).await;
     let (_, data, _) = fixture.stop().await;
 
-    clock.advance(MINUTE * 10);
+    sleep(MINUTE * 10).await;
     let fixture = Setup::new(DeliveryMode::Outbox)
         .clock(&clock)
         .data(data)
@@ -255,14 +240,16 @@ async fn i10_a_restart_within_the_window_goes_on_with_it() {
     wait_until("offered again", || fixture.sink().offered() == 1).await;
     wait_until("quiet", || fixture.binding(0).open == 0).await;
     assert_eq!(fixture.waiting(0), (0, 1, 0), "ten minutes are within it");
-    clock.advance(MINUTE * 6);
-    look(&fixture).await;
-    fixture.waits(0, (0, 0, 1)).await;
-    assert_eq!(fixture.sink().offers(), [0, 0, 0]);
+    // The attempts after 12 and 14 minutes are within it too, and the one after 16 is not.
+    sleep(MINUTE * 6 - SECOND).await;
+    assert_eq!(fixture.waiting(0), (0, 1, 0));
+    sleep(SECOND * 2).await;
+    assert_eq!(fixture.waiting(0), (0, 0, 1));
+    assert_eq!(fixture.sink().offers(), [0; 4]);
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i08_after_a_recovery_the_retained_value_is_the_newest_payload() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     // The access rules change during the window, so newer messages are accepted first.
@@ -293,7 +280,7 @@ async fn i08_after_a_recovery_the_retained_value_is_the_newest_payload() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i13_what_the_deferred_have_no_room_for_is_a_dead_letter_at_once_and_counted() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .stopped_clock()
@@ -313,7 +300,7 @@ async fn i13_what_the_deferred_have_no_room_for_is_a_dead_letter_at_once_and_cou
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i20_a_deferral_that_cannot_be_stored_is_held_and_nothing_overtakes_it() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     let denied = deny(&fixture);
@@ -345,7 +332,7 @@ async fn i20_a_deferral_that_cannot_be_stored_is_held_and_nothing_overtakes_it()
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i03_every_code_in_the_middle_of_a_full_window_is_its_messages_own() {
     let code = Arc::new(AtomicU8::new(0));
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
@@ -439,7 +426,7 @@ impl Clock for LookedAt {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_sweep_that_is_due_waits_for_room_in_the_window_and_does_not_spin() {
     let clock = Arc::new(LookedAt {
         clock: ManualClock::new(Timestamp::from_millis(1_764_486_000_000)),
@@ -461,7 +448,7 @@ async fn a_sweep_that_is_due_waits_for_room_in_the_window_and_does_not_spin() {
     fixture.acknowledges(52).await;
     let before = clock.looks.load(Ordering::SeqCst);
     // Nothing should happen, so the test can only wait for a while.
-    tokio::time::sleep(Duration::from_millis(100)).await;
+    sleep(Duration::from_millis(100)).await;
     let looks = clock.looks.load(Ordering::SeqCst) - before;
     assert!(looks < 100, "{looks} looks at the clock");
     fixture.sink().policy(|_| SinkReply::Accept);

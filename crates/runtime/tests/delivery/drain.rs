@@ -1,9 +1,10 @@
 //! Stopping the runtime with a source that loses unsettled messages.
 
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bridge_runtime::{DeliveryMode, OnFull};
+use tokio::time::Instant;
 
 use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
@@ -39,17 +40,17 @@ async fn is_emptied(setup: Setup) {
     assert!(source.left().is_empty());
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_source_that_would_lose_it_is_emptied_and_what_it_gave_settles() {
     is_emptied(Setup::new(DeliveryMode::StoreAndForward)).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn so_is_one_whose_queue_is_full() {
     is_emptied(Setup::new(DeliveryMode::StoreAndForward).queue(1, OnFull::Backpressure)).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_source_that_is_never_empty_is_left_in_time() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.go_live().await;
@@ -57,12 +58,13 @@ async fn a_source_that_is_never_empty_is_left_in_time() {
     let asked = Instant::now();
     let stopped = fixture.runtime.shutdown(Duration::from_secs(5)).await;
     let took = asked.elapsed();
-    assert!(took > Duration::from_secs(3), "it was given time: {took:?}");
+    // The source gets three quarters of the time.
+    assert!((3_750..3_760).contains(&took.as_millis()), "{took:?}");
     assert!(fixture.source.winds_down.load(Ordering::SeqCst));
     assert_eq!(stopped.unwrap().unsettled, 0);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn nothing_more_is_taken_from_a_source_that_keeps_it() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.go_live().await;

@@ -12,7 +12,7 @@ use crate::fixture::{Setup, wait_until};
 
 const START: Timestamp = Timestamp::from_millis(1_764_486_000_000);
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_clock_that_is_corrected_by_hours_expires_nothing() {
     let clock = Arc::new(ManualClock::new(START));
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
@@ -51,7 +51,7 @@ impl Clock for Restarted {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_restart_after_a_correction_of_the_clock_expires_nothing() {
     let after = |seconds| START.after(Duration::from_secs(seconds));
     let setup = || {
@@ -78,7 +78,7 @@ async fn a_restart_after_a_correction_of_the_clock_expires_nothing() {
     assert_eq!(left, Some(3_540), "the time without a bridge counts");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_has_waited_too_long_is_as_good_as_expired() {
     let hour = Duration::from_secs(3_600);
     let clock = Arc::new(ManualClock::new(START));
@@ -111,7 +111,7 @@ async fn what_has_waited_too_long_is_as_good_as_expired() {
     wait_until("they are sent", || fixture.sink().accepted() == [2, 0, 1]).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_has_waited_too_long_gives_its_room_to_what_arrives() {
     for on_full in [OnFull::DropNewest, OnFull::Backpressure, OnFull::DropOldest] {
         let clock = Arc::new(ManualClock::new(START));

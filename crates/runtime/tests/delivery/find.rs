@@ -4,13 +4,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{SystemClock, Template, TopicFilter, TopicSearch};
+use bridge_core::{Template, TopicFilter, TopicSearch};
 use bridge_runtime::{
     DeliveryMode, EntryId, EntryOutcome, FoundPage, MessageFilter, MessageState, OfflineRuntime,
     OnFull, RedriveOptions, RedriveVerdict, Selection,
 };
 
-use tokio::time::timeout;
+use bridge_testkit::TokioClock;
+use tokio::time::{sleep, timeout};
 
 use crate::fixture::{Fixture, Setup, SinkReply, key, wait_until};
 
@@ -45,7 +46,7 @@ async fn entry_of(fixture: &Fixture, topic: &str) -> EntryId {
             if let Some(entry) = first.and_then(|found| found.place.entry()) {
                 return entry.clone();
             }
-            tokio::task::yield_now().await;
+            sleep(Duration::from_millis(1)).await;
         }
     };
     timeout(TIMEOUT, entry).await.unwrap()
@@ -63,7 +64,7 @@ async fn places(fixture: &Fixture, topic: &str) -> Vec<String> {
     places.map(|found| words(found.place.to_string())).collect()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i30_each_message_is_found_where_it_is() {
     let fixture = Setup::new(MODE).start();
     fixture
@@ -129,7 +130,7 @@ async fn i30_each_message_is_found_where_it_is() {
     assert_eq!(places(&fixture, "never").await, [""; 0]);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i30_a_search_goes_on_where_it_ended_and_shows_each_message_once() {
     let fixture = Setup::new(MODE).bindings(2).start();
     fixture.go_live().await;
@@ -164,7 +165,7 @@ async fn i30_a_search_goes_on_where_it_ended_and_shows_each_message_once() {
     assert_eq!(page.messages.len(), 1_500);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i30_many_dead_letters_do_not_hide_a_delivered_message() {
     let fixture = Setup::new(MODE).stopped_clock().start();
     fixture.go_live().await;
@@ -181,7 +182,7 @@ async fn i30_many_dead_letters_do_not_hide_a_delivered_message() {
     assert_eq!(last.place.state(), MessageState::Delivered);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i30_a_dead_letter_is_found_by_its_topic_at_the_destination_without_the_configuration() {
     let template = Template::parse_topic("plants/{topic}").unwrap();
     let setup = Setup::new(MODE).adjust(move |spec| spec.topic = template.clone());
@@ -190,7 +191,7 @@ async fn i30_a_dead_letter_is_found_by_its_topic_at_the_destination_without_the_
     fixture.go_live().await;
     fixture.source.arrive("t");
     entry_of(&fixture, "t").await;
-    let (store, clock) = (fixture.store.clone(), Arc::new(SystemClock::new()));
+    let (store, clock) = (fixture.store.clone(), Arc::new(TokioClock::new()));
     let at_rest = OfflineRuntime::open(&[], store, clock, fixture.trail.clone()).unwrap();
     for topic in ["t", "plants/t"] {
         let page = at_rest.control().find(&of(topic), 10, None).await.unwrap();
@@ -201,7 +202,7 @@ async fn i30_a_dead_letter_is_found_by_its_topic_at_the_destination_without_the_
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i30_a_message_that_moves_on_during_a_search_is_not_left_out() {
     let fixture = Setup::new(MODE).start();
     fixture.source.arrive_many(1_000, "t");
@@ -220,7 +221,7 @@ async fn i30_a_message_that_moves_on_during_a_search_is_not_left_out() {
     assert_eq!(seen.len(), 1_000);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i30_an_id_finds_the_message_through_all_its_redrives() {
     let fixture = Setup::new(MODE).start();
     fixture.sink().policy(|_| SinkReply::Refuse(0x99));
@@ -256,7 +257,7 @@ async fn i30_an_id_finds_the_message_through_all_its_redrives() {
     assert!(dead.is_empty(), "all were redriven: {dead:?}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i30_one_message_a_page_finds_them_all() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .queue(1, OnFull::Backpressure)
@@ -287,7 +288,7 @@ async fn i30_one_message_a_page_finds_them_all() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn messages_that_are_held_in_memory_are_found_page_by_page() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .queue(1, OnFull::Backpressure)
@@ -297,7 +298,7 @@ async fn messages_that_are_held_in_memory_are_found_page_by_page() {
     let control = fixture.runtime.control();
     let expected = async {
         while found(&fixture, &of("t")).await.messages.len() < 120 {
-            tokio::task::yield_now().await;
+            sleep(Duration::from_millis(1)).await;
         }
     };
     timeout(TIMEOUT, expected).await.unwrap();
@@ -322,7 +323,7 @@ async fn messages_that_are_held_in_memory_are_found_page_by_page() {
     assert_eq!((count, seen.len()), (120, 120));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn everybody_who_gives_up_a_message_hears_what_became_of_it() {
     let fixture = Setup::new(MODE).start();
     fixture.source.arrive_many(20, "t");
@@ -339,7 +340,7 @@ async fn everybody_who_gives_up_a_message_hears_what_became_of_it() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn an_operator_gives_up_a_message_that_waits_anywhere_in_the_queue() {
     let fixture = Setup::new(MODE).start();
     fixture.source.arrive_many(5_000, "t");
@@ -364,7 +365,7 @@ async fn an_operator_gives_up_a_message_that_waits_anywhere_in_the_queue() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_message_that_is_being_sent_is_not_given_up() {
     let fixture = Setup::new(MODE).start();
     fixture.source.arrive("t");
@@ -380,7 +381,7 @@ async fn a_message_that_is_being_sent_is_not_given_up() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_deferred_message_is_tried_now_or_given_up() {
     let fixture = Setup::new(MODE).start();
     fixture.source.arrive_many(3, "denied");
@@ -401,7 +402,7 @@ async fn a_deferred_message_is_tried_now_or_given_up() {
     assert_eq!(tried, Ok(Some(RedriveVerdict::Deferred)));
     // The store may still be saving the refusal.
     while control.give_up(entries[0]).await == Ok(EntryOutcome::BeingSent) {
-        tokio::task::yield_now().await;
+        sleep(Duration::from_millis(1)).await;
     }
     fixture.waits(0, (0, 2, 1)).await;
     fixture.sink().policy(|_| SinkReply::Accept);
@@ -412,7 +413,7 @@ async fn a_deferred_message_is_tried_now_or_given_up() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i30_a_stored_message_that_waits_for_its_answer_is_shown_as_being_sent() {
     let fixture = Setup::new(MODE).start();
     fixture.go_live().await;

@@ -10,19 +10,21 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BindingKey, Clock, DeliveryStore, ManualClock, Name, QoS, ReadLimit, Sink, Source,
-    StoredEntry, Subscription, SystemClock, Template, TopicFilter, View,
+    StoredEntry, Subscription, Template, TopicFilter, View,
 };
 use bridge_runtime::{
     BindingSpec, BindingStatus, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode,
     OnDeadLettersFull, OnExpired, OnFull, QueueBounds, RetainPolicy, RouteSpec, Runtime,
     RuntimeParts,
 };
-use bridge_trail::{OutcomeKind, Trail, TrailFolder, TrailQuery, TrailRetention, TrailThread};
+use bridge_testkit::TokioClock;
+use bridge_trail::{OutcomeKind, Trail, TrailQuery};
 use prometheus::Registry;
 
 pub(crate) use self::sink::{SinkReply, TestSink};
 pub(crate) use self::source::TestSource;
-pub(crate) use self::store::SwitchedStore;
+use self::store::TrailKeeper;
+pub(crate) use self::store::{Disk, SwitchedStore};
 
 pub(crate) fn name(text: &str) -> Name {
     Name::parse(text).unwrap()
@@ -37,12 +39,13 @@ pub(crate) fn key(binding: &str) -> BindingKey {
     BindingKey::new(name("route"), name(binding))
 }
 
-/// How long to wait for an expected event.
-const TIMEOUT: Duration = Duration::from_secs(30);
-/// How long a stop may wait for unsettled messages. A stop that has nothing to wait for is shorter
-/// than this.
+/// How long to wait for an expected event. A worker wakes after 30 s in any case (I11). This time is
+/// shorter, so that the timer hides no missing wake-up.
+const TIMEOUT: Duration = Duration::from_secs(25);
+/// How long a stop may wait for unsettled messages.
 const DRAIN: Duration = Duration::from_secs(60);
-pub(crate) const NOT_WAITED: Duration = Duration::from_secs(30);
+/// A stop that only waits for the disk is shorter than this.
+pub(crate) const NOT_WAITED: Duration = Duration::from_millis(100);
 
 pub(crate) async fn wait_until(what: &str, condition: impl FnMut() -> bool) {
     bridge_testkit::wait_until(what, TIMEOUT, condition).await;
@@ -55,9 +58,9 @@ pub(crate) struct Fixture {
     pub(crate) store: Arc<SwitchedStore>,
     pub(crate) registry: Registry,
     pub(crate) runtime: Runtime,
-    pub(crate) data: tempfile::TempDir,
+    pub(crate) data: Disk,
     pub(crate) trail: Trail,
-    _trail_keeper: (TrailThread, tempfile::TempDir),
+    _trail_keeper: TrailKeeper,
 }
 
 /// The settings of the fixture.
@@ -65,7 +68,7 @@ pub(crate) struct Setup {
     mode: DeliveryMode,
     bindings: usize,
     adjust: Box<dyn Fn(&mut BindingSpec)>,
-    data: Option<tempfile::TempDir>,
+    data: Disk,
     clock: Arc<dyn Clock>,
 }
 
@@ -75,8 +78,8 @@ impl Setup {
             mode,
             bindings: 1,
             adjust: Box::new(|_| {}),
-            data: None,
-            clock: Arc::new(SystemClock::new()),
+            data: Disk::simulated(),
+            clock: Arc::new(TokioClock::new()),
         }
     }
 
@@ -103,14 +106,14 @@ impl Setup {
         self
     }
 
-    /// Uses a clock that stands still, so that no message is written only because the machine is busy.
+    /// Uses a clock that stands still, so that no message is written only because it waits (I31).
     pub(crate) fn stopped_clock(self) -> Self {
-        self.clock(&Arc::new(ManualClock::new(SystemClock::new().wall())))
+        self.clock(&Arc::new(ManualClock::new(TokioClock::START)))
     }
 
-    /// Continues with the data of an earlier run.
-    pub(crate) fn data(mut self, data: tempfile::TempDir) -> Self {
-        self.data = Some(data);
+    /// Uses this disk, for example with the data of an earlier run.
+    pub(crate) fn data(mut self, data: Disk) -> Self {
+        self.data = data;
         self
     }
 
@@ -181,26 +184,14 @@ impl Setup {
 
     pub(crate) fn start(self) -> Fixture {
         let route = self.route();
-        let data = self.data.unwrap_or_else(|| tempfile::tempdir().unwrap());
-        let store = Arc::new(store::open(data.path()));
+        let mut data = self.data;
+        let store = Arc::new(data.open_store());
         let source = Arc::new(TestSource::new(self.clock.clone()));
         let sinks: Vec<_> = (0..self.bindings)
             .map(|_| Arc::new(TestSink::new()))
             .collect();
         let registry = Registry::new();
-        // Each run has its own trail, because it also has its own counters.
-        let folder = tempfile::tempdir().unwrap();
-        let limits = TrailRetention {
-            keep: Duration::from_secs(365 * 86_400),
-            max_bytes: 1 << 30,
-        };
-        let (trail, keeper) = Trail::open(
-            Arc::new(TrailFolder::new(folder.path())),
-            limits,
-            bridge_trail::AuditOptions::default(),
-            self.clock.clone(),
-        )
-        .unwrap();
+        let (trail, keeper) = data.open_trail(self.clock.clone());
         let as_sink = |(n, sink): (usize, &Arc<TestSink>)| {
             (name(&format!("b{n}")), sink.clone() as Arc<dyn Sink>)
         };
@@ -212,6 +203,7 @@ impl Setup {
             store: store.clone(),
             clock: self.clock,
             registry: registry.clone(),
+            // Shorter than in the service, so that many retries fit into `TIMEOUT`.
             backoff: Backoff::try_new(Duration::from_millis(20), Duration::from_millis(40))
                 .unwrap(),
             trail: trail.clone(),
@@ -226,7 +218,7 @@ impl Setup {
             runtime,
             data,
             trail,
-            _trail_keeper: (keeper, folder),
+            _trail_keeper: keeper,
         }
     }
 }
@@ -401,8 +393,10 @@ impl Fixture {
     }
 
     /// Stops the runtime and returns the data for another run.
-    pub(crate) async fn stop(self) -> (Arc<TestSource>, tempfile::TempDir, u64) {
+    pub(crate) async fn stop(mut self) -> (Arc<TestSource>, Disk, u64) {
         let stopped = self.runtime.shutdown(DRAIN).await.unwrap();
+        drop(self.store);
+        self.data.closed().await;
         (self.source, self.data, stopped.unsettled)
     }
 }

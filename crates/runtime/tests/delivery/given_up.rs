@@ -18,7 +18,7 @@ fn refuse_bad(fixture: &Fixture) {
         });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_dead_letter_has_the_whole_message_and_all_that_is_known_of_its_refusal() {
     for queued in [false, true] {
         let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
@@ -50,7 +50,7 @@ async fn a_dead_letter_has_the_whole_message_and_all_that_is_known_of_its_refusa
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i13_full_dead_letters_keep_the_first_and_count_the_others() {
     for queued in [false, true] {
         let fixture = Setup::new(DeliveryMode::StoreAndForward)
@@ -83,7 +83,7 @@ async fn i13_full_dead_letters_keep_the_first_and_count_the_others() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i13_dead_letters_that_must_all_be_kept_are_held_until_there_is_room() {
     for queued in [false, true] {
         let fixture = Setup::new(DeliveryMode::StoreAndForward)
@@ -133,7 +133,7 @@ async fn i13_dead_letters_that_must_all_be_kept_are_held_until_there_is_room() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i13_no_more_of_a_queue_is_held_for_room_than_a_thousand_and_an_operator_makes_some() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(|spec| {
@@ -169,7 +169,7 @@ async fn i13_no_more_of_a_queue_is_held_for_room_than_a_thousand_and_an_operator
     assert_eq!(unsettled, 0);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_stop_does_not_wait_for_room_among_the_dead_letters() {
     for queued in [false, true] {
         let fixture = Setup::new(DeliveryMode::StoreAndForward)
@@ -187,7 +187,7 @@ async fn a_stop_does_not_wait_for_room_among_the_dead_letters() {
         fixture.acknowledges(1).await;
         fixture.sink().connect();
         wait_until("held", || fixture.metric("dead_letters_held", 0, None) == 1).await;
-        let begun = std::time::Instant::now();
+        let begun = tokio::time::Instant::now();
         let (source, _, _) = fixture.stop().await;
         assert!(begun.elapsed() < NOT_WAITED);
         let expected: &[u64] = if queued { &[0, 1] } else { &[0] };
@@ -214,7 +214,7 @@ fn fail_hard(fixture: &Fixture) -> Arc<AtomicBool> {
     failing
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i19_a_message_that_fails_without_a_verdict_is_given_up_on_after_max_attempts() {
     for mode in [DeliveryMode::StoreAndForward, DeliveryMode::Outbox] {
         let fixture = Setup::new(mode)
@@ -247,7 +247,7 @@ async fn i19_a_message_that_fails_without_a_verdict_is_given_up_on_after_max_att
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i19_a_failure_that_passes_delivers_in_order_and_forgets_the_count() {
     let fixture = Setup::new(DeliveryMode::Outbox)
         .adjust(|spec| {
@@ -279,7 +279,7 @@ async fn i19_a_failure_that_passes_delivers_in_order_and_forgets_the_count() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i19_a_failure_amid_a_second_chance_is_counted_and_forgotten_with_its_message() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(|spec| {
@@ -312,7 +312,7 @@ async fn i19_a_failure_amid_a_second_chance_is_counted_and_forgotten_with_its_me
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i20_retries_that_are_exhausted_while_the_store_fails_leave_one_dead_letter() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(|spec| {
@@ -341,7 +341,7 @@ async fn i20_retries_that_are_exhausted_while_the_store_fails_leave_one_dead_let
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i19_a_subscription_is_marked_as_owned_before_its_first_message() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     let is_marked = || !fixture.source.owned.lock().unwrap().is_empty();
@@ -349,10 +349,9 @@ async fn i19_a_subscription_is_marked_as_owned_before_its_first_message() {
     assert_eq!(*fixture.source.owned.lock().unwrap(), ["#"]);
 }
 
-/// This test uses one thread, so that the worker receives the answers of the store and of the
-/// destination at the same time. Which one it handles first is random, so the test has several
-/// rounds.
-#[tokio::test]
+/// The worker receives the answers of the store and of the destination at the same time. Which one it
+/// handles first is random, so the test has several rounds.
+#[tokio::test(start_paused = true)]
 async fn i20_what_is_refused_when_the_store_works_again_does_not_overtake_what_is_held() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.go_live().await;

@@ -19,7 +19,7 @@ async fn overflow(fixture: &Fixture, count: u64) {
     wait_until("they are held", || fixture.binding(0).open == count - 1).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i07_a_full_queue_lets_the_source_wait_for_the_link() {
     let fixture = small_queue().start();
     overflow(&fixture, 20).await;
@@ -31,7 +31,7 @@ async fn i07_a_full_queue_lets_the_source_wait_for_the_link() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i08_held_messages_are_sent_again_in_order() {
     let fixture = small_queue().start();
     fixture.go_live().await;
@@ -48,11 +48,11 @@ async fn i08_held_messages_are_sent_again_in_order() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_stop_leaves_with_the_source_what_the_queue_has_no_room_for() {
     let fixture = small_queue().start();
     overflow(&fixture, 5).await;
-    let begun = std::time::Instant::now();
+    let begun = tokio::time::Instant::now();
     let (source, _, unsettled) = fixture.stop().await;
     assert_eq!((source.acknowledged(), unsettled), (vec![0], 0));
     assert!(
@@ -63,7 +63,7 @@ async fn a_stop_leaves_with_the_source_what_the_queue_has_no_room_for() {
 
 /// When another reader replaces a source, it gets the unsettled messages of the old one. The bridge
 /// must not send them twice.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_a_source_that_is_left_delivers_again_is_not_sent_twice() {
     let mut fixture = small_queue().start();
     overflow(&fixture, 5).await;

@@ -3,13 +3,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bridge_core::{ManualClock, Seq, StoreError, Timestamp};
 use bridge_runtime::{
     DeadLetterFilter, DeliveryMode, EntryOutcome, JobKind, JobStall, JobState, JobStatus, OnFull,
     RedriveOptions, Selection,
 };
+use tokio::time::Instant;
 
 use crate::fixture::{Fixture, NOT_WAITED, Setup, SinkReply, key, wait_until};
 
@@ -37,7 +38,7 @@ pub(crate) async fn ended(fixture: &Fixture, job: &JobStatus) -> JobStatus {
     now()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i21_a_job_moves_each_entry_once_and_not_what_is_refused_again() {
     let fixture = refused(500).await;
     // Every third message is refused again.
@@ -128,7 +129,7 @@ fn counts(job: &JobStatus) -> (u64, u64, u64, u64) {
     (job.among, job.looked_at, job.matched, job.done)
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_job_goes_on_at_other_bindings_while_one_is_held_up_and_comes_back() {
     let fixture = one_of_two_is_cut(None).await;
     let job = begin(&fixture, JobKind::Redrive);
@@ -155,7 +156,7 @@ async fn a_job_goes_on_at_other_bindings_while_one_is_held_up_and_comes_back() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_does_not_move_for_ten_minutes_stays_and_is_counted_by_its_reason() {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
     let fixture = one_of_two_is_cut(Some(&clock)).await;
@@ -193,7 +194,7 @@ async fn what_does_not_move_for_ten_minutes_stays_and_is_counted_by_its_reason()
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_store_that_fails_for_a_while_is_waited_for() {
     for kind in [JobKind::Redrive, JobKind::Delete] {
         let fixture = refused(100).await;
@@ -213,7 +214,7 @@ async fn a_store_that_fails_for_a_while_is_waited_for() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn an_entry_that_the_store_can_never_move_is_counted_at_once() {
     let fixture = refused(100).await;
     let damaged = StoreError::Damaged {
@@ -231,7 +232,7 @@ async fn an_entry_that_the_store_can_never_move_is_counted_at_once() {
     assert_eq!(fixture.waiting(0), (0, 0, 100));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_store_that_cannot_be_read_for_a_while_is_waited_for_and_for_long_fails_the_job() {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
     let fixture = one_of_two_is_cut(Some(&clock)).await;
@@ -270,7 +271,7 @@ async fn a_store_that_cannot_be_read_for_a_while_is_waited_for_and_for_long_fail
     assert_eq!(counts(&job), (100, 0, 0, 0));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_job_that_is_held_up_can_be_cancelled() {
     let fixture = one_of_two_is_cut(None).await;
     let job = begin(&fixture, JobKind::Redrive);
@@ -289,7 +290,7 @@ async fn a_job_that_is_held_up_can_be_cancelled() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_job_on_a_disk_that_does_not_answer_can_be_cancelled() {
     let fixture = refused(100).await;
     fixture.store.answer_moves(false);
@@ -305,7 +306,7 @@ async fn a_job_on_a_disk_that_does_not_answer_can_be_cancelled() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_job_that_is_cancelled_counts_what_was_answered_of_its_last_batch() {
     for (kind, left) in [(JobKind::Redrive, 32), (JobKind::Delete, 0)] {
         let fixture = refused(100).await;
@@ -336,7 +337,7 @@ async fn a_job_that_is_cancelled_counts_what_was_answered_of_its_last_batch() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_stop_does_not_wait_for_a_job_that_is_held_up() {
     let fixture = one_of_two_is_cut(None).await;
     let job = begin(&fixture, JobKind::Redrive);
@@ -347,7 +348,7 @@ async fn a_stop_does_not_wait_for_a_job_that_is_held_up() {
     assert!(begun.elapsed() < NOT_WAITED, "{:?}", begun.elapsed());
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_arrives_beside_a_job_does_not_go_through_the_queue_and_keeps_its_order() {
     let fixture = refused_by(
         Setup::new(DeliveryMode::StoreAndForward).stopped_clock(),
@@ -372,7 +373,7 @@ async fn what_arrives_beside_a_job_does_not_go_through_the_queue_and_keeps_its_o
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_arrives_beside_a_redrive_of_very_many_goes_through_the_queue() {
     let fixture = refused(1_000).await;
     // The first redriven messages stay unanswered, and the others make the queue long.

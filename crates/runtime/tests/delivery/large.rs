@@ -1,4 +1,4 @@
-//! What pages and jobs cost with large numbers of dead letters. These tests do not run by default.
+//! What pages and jobs cost with large numbers of dead letters. They measure real time.
 //! The numbers in the book come from `cargo xtask bench dead-letters`.
 
 use std::sync::{Arc, Mutex};
@@ -10,7 +10,7 @@ use bridge_core::{
 };
 use bridge_runtime::{DeadLetterFilter, DeliveryMode, JobKind, JobState, MatchCount};
 
-use crate::fixture::{Fixture, Setup, name, queue_key, wait_until};
+use crate::fixture::{Disk, Fixture, Setup, name, queue_key, wait_until};
 
 /// Puts `count` dead letters of 256 bytes into each of `bindings` bindings, one per second, with
 /// four reasons in turn.
@@ -63,10 +63,11 @@ async fn fill(fixture: &Fixture, bindings: usize, count: u64) {
 const MIDDLE: &str = "none, from the middle";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "it takes a while to make a million entries"]
+#[ignore = "long suite: it measures a latency with a million entries"]
 async fn a_page_of_a_million_dead_letters_takes_less_than_50_ms() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
+        .data(Disk::real())
         .start();
     fill(&fixture, 2, 500_000).await;
     let control = fixture.runtime.control();
@@ -216,7 +217,9 @@ fn say(what: &str, times: &[Duration]) {
 
 /// Measures how a job of `kind` with 100,000 dead letters affects live messages.
 async fn beside_a_job(kind: JobKind) {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .data(Disk::real())
+        .start();
     fill(&fixture, 1, 100_000).await;
     fixture.go_live().await;
     let before = latencies(&fixture, |sent| sent >= 1_000).await;
@@ -250,13 +253,13 @@ async fn beside_a_job(kind: JobKind) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "it takes a while to redrive 100,000 entries"]
+#[ignore = "long suite: it measures a latency beside a job of 100,000 entries"]
 async fn a_job_of_100_000_redrives_leaves_live_traffic_its_latency() {
     beside_a_job(JobKind::Redrive).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "it takes a while to delete 100,000 entries"]
+#[ignore = "long suite: it measures a latency beside a job of 100,000 entries"]
 async fn a_job_of_100_000_deletes_leaves_live_traffic_its_latency() {
     beside_a_job(JobKind::Delete).await;
 }

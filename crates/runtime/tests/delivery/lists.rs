@@ -12,7 +12,7 @@ use bridge_runtime::{
     Selection,
 };
 
-use crate::fixture::{Fixture, Setup, key, name, queue_key};
+use crate::fixture::{Disk, Fixture, Setup, key, name, queue_key};
 use crate::job::ended;
 
 const REASONS: [Reason; 4] = [
@@ -106,7 +106,7 @@ fn filters() -> Vec<DeadLetterFilter> {
     filters
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn every_page_is_full_and_its_total_exact_by_reason_time_and_binding() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).bindings(2);
     let fixture = setup.start();
@@ -138,7 +138,7 @@ async fn every_page_is_full_and_its_total_exact_by_reason_time_and_binding() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_goes_and_what_comes_changes_the_total_of_its_reason() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
@@ -166,7 +166,7 @@ async fn what_goes_and_what_comes_changes_the_total_of_its_reason() {
     assert_eq!(total().await, MatchCount::Exact(8));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_job_of_one_reason_looks_at_nothing_else() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
@@ -188,7 +188,7 @@ async fn a_job_of_one_reason_looks_at_nothing_else() {
     assert_eq!(left.unwrap().total, MatchCount::Exact(60));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_topic_is_looked_for_among_those_of_the_reason_only() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
@@ -214,7 +214,10 @@ async fn a_topic_is_looked_for_among_those_of_the_reason_only() {
 
 /// Makes the disk lose all messages in the journal.
 fn lose_all(fixture: &Fixture) {
-    let segments = std::fs::read_dir(fixture.data.path().join("journal")).unwrap();
+    let Disk::Real(folder) = &fixture.data else {
+        unreachable!("the test has a real disk")
+    };
+    let segments = std::fs::read_dir(folder.path().join("journal")).unwrap();
     for segment in segments {
         let path = segment.unwrap().path();
         let header = std::fs::read(&path).unwrap()[..8192].to_vec();
@@ -225,9 +228,11 @@ fn lose_all(fixture: &Fixture) {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+/// This test damages real files. Nothing in it depends on time.
+#[tokio::test]
 async fn a_page_has_no_more_entries_than_were_asked_for_when_none_can_be_read() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .data(Disk::real())
         .bindings(2)
         .start();
     let known = filled(&fixture, 60).await;

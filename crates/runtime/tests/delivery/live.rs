@@ -10,7 +10,7 @@ fn numbers(range: std::ops::Range<u64>) -> Vec<u64> {
     range.collect()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_arrives_is_delivered_in_order_and_acknowledged() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .stopped_clock()
@@ -27,7 +27,7 @@ async fn what_arrives_is_delivered_in_order_and_acknowledged() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i07_nothing_is_acknowledged_before_it_has_settled() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
@@ -45,7 +45,7 @@ async fn i07_nothing_is_acknowledged_before_it_has_settled() {
     fixture.acknowledges(10).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i04_a_refusal_on_the_live_path_is_a_dead_letter_at_once() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .stopped_clock()
@@ -80,7 +80,7 @@ async fn i04_a_refusal_on_the_live_path_is_a_dead_letter_at_once() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_refusal_for_now_on_the_live_path_is_queued_and_offered_again() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     let mut busy = 3;
@@ -102,7 +102,7 @@ async fn a_refusal_for_now_on_the_live_path_is_queued_and_offered_again() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn each_binding_of_a_fan_out_has_its_own_pace() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(4)
@@ -137,7 +137,7 @@ async fn each_binding_of_a_fan_out_has_its_own_pace() {
     assert_eq!(fixture.depth(3), 20);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_message_that_came_expired_is_dropped_or_kept_by_policy() {
     for (policy, dropped, dead) in [(OnExpired::Drop, 1, 0), (OnExpired::DeadLetter, 0, 1)] {
         let fixture = Setup::new(DeliveryMode::StoreAndForward)
@@ -159,7 +159,7 @@ async fn a_message_that_came_expired_is_dropped_or_kept_by_policy() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn equal_payloads_are_never_taken_for_a_loop() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(|spec| spec.retain = RetainPolicy::Never)
@@ -181,7 +181,7 @@ async fn equal_payloads_are_never_taken_for_a_loop() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_stop_stores_what_is_recalled_before_what_came_after_it() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .stopped_clock()
@@ -217,7 +217,7 @@ async fn a_stop_stores_what_is_recalled_before_what_came_after_it() {
     assert_eq!(next.sink().accepted(), [1, 2, 3]);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_stop_says_goodbye_also_when_the_store_fails() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.go_live().await;

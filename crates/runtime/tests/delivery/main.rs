@@ -1,5 +1,8 @@
 //! Tests of the whole delivery: a runtime over a real journal, between a test source and test
 //! sinks.
+//!
+//! They run in one thread and in simulated time, which only passes while all tasks wait. So a test
+//! that waits for something must sleep: a loop around `yield_now` stops the clock.
 #![allow(
     clippy::unwrap_used,
     clippy::indexing_slicing,

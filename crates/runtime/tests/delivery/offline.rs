@@ -2,20 +2,21 @@
 
 use std::sync::Arc;
 
-use bridge_core::{DeliveryStore, SystemClock, View};
-use bridge_queue::{Journal, JournalOptions};
+use bridge_core::{DeliveryStore, View};
+use bridge_queue::Journal;
 use bridge_runtime::{
     DeadLetterFilter, DeliveryMode, EntryOutcome, JobKind, JobState, JobStatus, OfflineRuntime,
     OnFull, RedriveOptions, RouteSpec, Selection, Trail,
 };
+use bridge_testkit::TokioClock;
 
-use crate::fixture::{Setup, SinkReply, key, name, queue_key};
+use crate::fixture::{Disk, Setup, SinkReply, key, name, queue_key};
 
 const MODE: DeliveryMode = DeliveryMode::StoreAndForward;
 
 /// A folder with the data of two bindings. Both have given up messages 0 to 2, and messages 3 and 4
 /// wait.
-async fn a_folder() -> tempfile::TempDir {
+async fn a_folder() -> Disk {
     let fixture = Setup::new(MODE).bindings(2).start();
     for sink in &fixture.sinks {
         sink.policy(|_| SinkReply::Refuse(0x99));
@@ -32,10 +33,9 @@ async fn a_folder() -> tempfile::TempDir {
     fixture.stop().await.1
 }
 
-fn at_rest(data: &tempfile::TempDir, route: RouteSpec) -> (OfflineRuntime, Arc<Journal>) {
-    let (journal, _) = Journal::open_existing(data.path(), JournalOptions::default()).unwrap();
-    let journal = Arc::new(journal);
-    let clock = Arc::new(SystemClock::new());
+fn at_rest(data: &mut Disk, route: RouteSpec) -> (OfflineRuntime, Arc<Journal>) {
+    let journal = Arc::new(data.open());
+    let clock = Arc::new(TokioClock::new());
     let at_rest = OfflineRuntime::open(&[route], journal.clone(), clock, Trail::default()).unwrap();
     (at_rest, journal)
 }
@@ -74,10 +74,10 @@ fn matching(filter: DeadLetterFilter) -> Selection {
     Selection::Matching { filter, limit }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i21_what_is_redriven_at_rest_is_delivered_behind_what_waited() {
-    let data = a_folder().await;
-    let (at_rest, journal) = at_rest(&data, Setup::new(MODE).bindings(2).route());
+    let mut data = a_folder().await;
+    let (at_rest, journal) = at_rest(&mut data, Setup::new(MODE).bindings(2).route());
     let control = at_rest.control();
     let dry = RedriveOptions {
         dry_run: true,
@@ -105,15 +105,15 @@ async fn i21_what_is_redriven_at_rest_is_delivered_behind_what_waited() {
     fixture.ledger_balances(1).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i13_a_queue_is_bounded_at_rest_too_and_a_job_does_not_wait_for_room() {
-    let data = a_folder().await;
+    let mut data = a_folder().await;
     // A job leaves half of the bounds for new messages.
     let route = Setup::new(MODE).bindings(2).adjust(|spec| {
         spec.queue.max_entries = if spec.name == name("b0") { 4 } else { 8 };
         spec.queue.on_full = OnFull::DropOldest;
     });
-    let (at_rest, journal) = at_rest(&data, route.route());
+    let (at_rest, journal) = at_rest(&mut data, route.route());
     let options = RedriveOptions::default();
     let control = at_rest.control();
     let results = control.redrive(matching(of("b0")), options).await.unwrap();
@@ -128,10 +128,10 @@ async fn i13_a_queue_is_bounded_at_rest_too_and_a_job_does_not_wait_for_room() {
     at_rest.end().await.unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i22_a_binding_that_the_configuration_has_not_is_refused_at_rest_and_can_be_emptied() {
-    let data = a_folder().await;
-    let (at_rest, journal) = at_rest(&data, Setup::new(MODE).route());
+    let mut data = a_folder().await;
+    let (at_rest, journal) = at_rest(&mut data, Setup::new(MODE).route());
     let options = RedriveOptions::default();
     let all = matching(DeadLetterFilter::default());
     let results = at_rest.control().redrive(all, options).await.unwrap();

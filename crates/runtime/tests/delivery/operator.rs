@@ -1,10 +1,11 @@
 //! What an operator can do with a running binding: pause it, and add messages.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bridge_core::{ManualClock, Message, Timestamp, Topic};
 use bridge_runtime::{ControlError, DeliveryMode, InjectTarget, OnFull, RedriveVerdict};
+use tokio::time::Instant;
 
 use crate::fixture::{Setup, SinkReply, key, name, wait_until};
 
@@ -14,7 +15,7 @@ fn message(text: &str) -> Message {
     Message::new(Topic::parse("test/1").unwrap(), text.to_owned())
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_paused_binding_queues_and_goes_on_in_order() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
@@ -63,7 +64,7 @@ async fn a_paused_binding_queues_and_goes_on_in_order() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_pause_outlasts_an_outage_and_a_stop_loses_nothing() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     let control = fixture.runtime.control();
@@ -84,7 +85,7 @@ async fn a_pause_outlasts_an_outage_and_a_stop_loses_nothing() {
     assert_eq!(fixture.sink().accepted(), [0, 1, 2]);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i24_a_test_message_goes_through_the_pipeline_or_to_one_binding_and_is_counted() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
@@ -123,7 +124,7 @@ async fn i24_a_test_message_goes_through_the_pipeline_or_to_one_binding_and_is_c
     assert_eq!(lost.await, Err(ControlError::NoSuchRoute));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i13_a_test_message_finds_no_room_at_one_binding_and_is_at_none() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
@@ -155,7 +156,7 @@ async fn i13_a_test_message_finds_no_room_at_one_binding_and_is_at_none() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i08_a_test_message_that_the_store_fails_on_puts_nothing_out_of_order() {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
@@ -195,7 +196,7 @@ async fn i08_a_test_message_that_the_store_fails_on_puts_nothing_out_of_order() 
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i11_what_leaves_the_queue_hides_nothing_that_is_put_there_meanwhile() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive("refused");
@@ -219,7 +220,7 @@ async fn i11_what_leaves_the_queue_hides_nothing_that_is_put_there_meanwhile() {
     assert!(injected.await.unwrap().stored);
     wait_until("it is sent", || fixture.sink().accepted() == [7]).await;
     assert!(
-        told.elapsed() < Duration::from_secs(20),
+        told.elapsed() < Duration::from_millis(20),
         "only the timer woke the worker"
     );
     fixture.waits(0, (0, 0, 1)).await;

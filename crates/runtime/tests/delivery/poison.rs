@@ -38,7 +38,7 @@ pub(crate) async fn reconnecting_until(
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i06_a_message_that_costs_the_connection_is_found_out_and_the_rest_flows() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(10, "good");
@@ -82,7 +82,7 @@ async fn i06_a_message_that_costs_the_connection_is_found_out_and_the_rest_flows
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i06_a_long_run_of_messages_that_cost_the_connection_holds_up_nothing() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(2_000, "bad");
@@ -102,7 +102,7 @@ async fn i06_a_long_run_of_messages_that_cost_the_connection_holds_up_nothing() 
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i06_what_kills_live_is_found_out_as_well() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     close_on_bad(&fixture);
@@ -118,7 +118,7 @@ async fn i06_what_kills_live_is_found_out_as_well() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_plain_outage_with_the_same_head_condemns_nobody() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive("head");
@@ -139,7 +139,7 @@ async fn a_plain_outage_with_the_same_head_condemns_nobody() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i06_beside_a_binding_that_kills_the_connection_nobody_else_is_condemned() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
@@ -170,7 +170,7 @@ async fn i06_beside_a_binding_that_kills_the_connection_nobody_else_is_condemned
     fixture.ledger_balances(1).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i36_a_small_queue_defers_a_suspected_refusal_and_lets_the_source_go_on() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .queue(2, OnFull::Backpressure)
@@ -191,7 +191,7 @@ async fn i36_a_small_queue_defers_a_suspected_refusal_and_lets_the_source_go_on(
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i06_a_suspected_message_is_tried_once_an_interval_until_its_window_is_over() {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
@@ -242,7 +242,7 @@ async fn i06_a_suspected_message_is_tried_once_an_interval_until_its_window_is_o
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i06_what_is_far_behind_a_long_run_of_closing_messages_is_found_too() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(9_500, "bad");
@@ -258,7 +258,7 @@ async fn i06_what_is_far_behind_a_long_run_of_closing_messages_is_found_too() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i08_no_message_goes_before_one_under_suspicion_of_the_same_topic_at_the_destination() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .adjust(|spec| spec.topic = bridge_core::Template::parse_topic("one").unwrap())
@@ -290,7 +290,7 @@ async fn i08_no_message_goes_before_one_under_suspicion_of_the_same_topic_at_the
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i06_a_session_that_steps_down_says_nothing_about_the_message_it_left_unanswered() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(10, "good");
@@ -319,7 +319,7 @@ async fn i06_a_session_that_steps_down_says_nothing_about_the_message_it_left_un
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i06_a_broker_that_closes_on_large_messages_gets_all_others_of_their_topics() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.sink().policy(|message| {
@@ -352,7 +352,7 @@ async fn i06_a_broker_that_closes_on_large_messages_gets_all_others_of_their_top
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i06_with_a_small_queue_a_burst_of_a_denied_topic_costs_as_much_as_one() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .queue(2, OnFull::Backpressure)
@@ -371,7 +371,7 @@ async fn i06_with_a_small_queue_a_burst_of_a_denied_topic_costs_as_much_as_one()
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_message_that_is_never_answered_holds_up_no_other() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive("silent");
@@ -394,7 +394,7 @@ async fn a_message_that_is_never_answered_holds_up_no_other() {
     assert_eq!(fixture.sink().connections(), 2);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i36_a_large_value_that_was_deferred_on_suspicion_does_not_replace_a_newer_one() {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
     let fixture = Setup::new(DeliveryMode::StoreAndForward)

@@ -82,7 +82,7 @@ impl Alone {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i11_a_suspected_topic_is_offered_each_interval_though_nothing_else_is_sent() {
     let alone = Alone::found_out().await;
     for _ in 0..4 {
@@ -96,7 +96,7 @@ async fn i11_a_suspected_topic_is_offered_each_interval_though_nothing_else_is_s
     alone.fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i10_the_window_of_a_suspected_topic_ends_though_nothing_else_is_sent() {
     let alone = Alone::found_out().await;
     // At 120 s the message is refused for the second time. The next two ends of a connection prove
@@ -118,7 +118,7 @@ async fn i10_the_window_of_a_suspected_topic_ends_though_nothing_else_is_sent() 
     alone.fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i06_connections_that_do_not_stand_give_up_nothing_though_nothing_else_is_sent() {
     let alone = Alone::found_out().await;
     for _ in 0..12 {

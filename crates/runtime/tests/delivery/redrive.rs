@@ -54,7 +54,7 @@ async fn ids(fixture: &Fixture) -> Vec<EntryId> {
     entries.into_iter().map(|entry| entry.id).collect()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i22_a_redrive_reaches_the_binding_that_refused_and_no_other() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).bindings(3);
     let fixture = with_dead_letters(setup, 1, 3).await;
@@ -77,7 +77,7 @@ async fn i22_a_redrive_reaches_the_binding_that_refused_and_no_other() {
     assert_eq!(fixture.metric("redrive_total", 0, moved), 0);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_binding_that_is_live_and_idle_delivers_a_redrive_at_once_in_every_mode() {
     for mode in [DeliveryMode::StoreAndForward, DeliveryMode::Outbox] {
         let fixture = Setup::new(mode).start();
@@ -110,7 +110,7 @@ async fn a_binding_that_is_live_and_idle_delivers_a_redrive_at_once_in_every_mod
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i21_two_redrives_at_once_move_each_entry_once_and_both_say_so() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 1_000).await;
@@ -148,7 +148,7 @@ async fn i21_two_redrives_at_once_move_each_entry_once_and_both_say_so() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i21_of_a_redrive_and_a_delete_at_once_one_has_each_entry() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 500).await;
@@ -175,7 +175,7 @@ async fn i21_of_a_redrive_and_a_delete_at_once_one_has_each_entry() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i13_a_redrive_is_not_refused_for_room_that_is_counted_twice() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).queue(10, OnFull::DropOldest);
     let fixture = with_dead_letters(setup, 0, 10).await;
@@ -203,7 +203,7 @@ async fn i13_a_redrive_is_not_refused_for_room_that_is_counted_twice() {
     assert_eq!(fixture.waiting(0), (10, 0, 0));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_redrive_that_is_refused_again_says_so() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 1).await;
@@ -238,7 +238,7 @@ async fn a_redrive_that_is_refused_again_says_so() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_verdict_says_deferred_where_the_message_has_a_second_chance() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 2).await;
@@ -255,7 +255,7 @@ async fn a_verdict_says_deferred_where_the_message_has_a_second_chance() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_verdict_says_queued_while_the_link_is_down() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 1).await;
@@ -278,7 +278,7 @@ async fn a_verdict_says_queued_while_the_link_is_down() {
     assert_eq!(fixture.sink().accepted(), [0]);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i23_a_caller_that_hangs_up_changes_nothing() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 500).await;
@@ -292,7 +292,7 @@ async fn i23_a_caller_that_hangs_up_changes_nothing() {
     assert_eq!(fixture.sink().accepted(), (0..500).collect::<Vec<_>>());
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i22_what_a_removed_binding_left_is_listed_kept_and_can_be_deleted() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).bindings(2);
     let fixture = with_dead_letters(setup, 1, 3).await;
@@ -328,7 +328,7 @@ async fn i22_what_a_removed_binding_left_is_listed_kept_and_can_be_deleted() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i13_a_redrive_finds_a_full_queue_and_stays() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).queue(2, OnFull::DropOldest);
     let fixture = setup.start();
@@ -367,7 +367,7 @@ async fn i13_a_redrive_finds_a_full_queue_and_stays() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i08_an_expired_dead_letter_is_not_redriven_and_stays() {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
     let setup = Setup::new(DeliveryMode::StoreAndForward).clock(&clock);
@@ -405,7 +405,7 @@ async fn i08_an_expired_dead_letter_is_not_redriven_and_stays() {
     assert_eq!(deleted[0].outcome, EntryOutcome::Deleted);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_store_that_fails_on_a_redrive_keeps_the_entry() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 2).await;
@@ -423,7 +423,7 @@ async fn a_store_that_fails_on_a_redrive_keeps_the_entry() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i24_the_ledger_balances_with_deletes() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 10).await;
@@ -441,7 +441,7 @@ async fn i24_the_ledger_balances_with_deletes() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i21_what_was_redriven_is_redriven_after_a_restart() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 3).await;
@@ -466,7 +466,7 @@ async fn i21_what_was_redriven_is_redriven_after_a_restart() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_list_goes_on_where_it_was_whatever_comes_and_goes() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).bindings(2);
     let fixture = setup.start();
@@ -504,7 +504,7 @@ async fn a_list_goes_on_where_it_was_whatever_comes_and_goes() {
     assert_eq!(seen, expected);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_list_takes_what_its_filter_says() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
@@ -596,7 +596,7 @@ fn deny(fixture: &Fixture) -> Arc<AtomicBool> {
     denied
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_redrive_has_the_deferred_ones_before_it_offered_at_once() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     let denied = deny(&fixture);

@@ -19,7 +19,7 @@ fn first_times(accepted: &[u64]) -> Vec<u64> {
         .collect()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_waits_is_durable_acknowledged_and_delivered_in_order() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(3_000, "t");
@@ -37,7 +37,7 @@ async fn what_waits_is_durable_acknowledged_and_delivered_in_order() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_was_in_flight_when_the_link_broke_comes_again_in_order() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.go_live().await;
@@ -58,7 +58,7 @@ async fn what_was_in_flight_when_the_link_broke_comes_again_in_order() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i02_a_refused_message_in_the_queue_costs_one_message() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive("bad");
@@ -86,7 +86,7 @@ async fn i02_a_refused_message_in_the_queue_costs_one_message() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i03_a_refusal_for_now_keeps_the_head_and_blocks_visibly() {
     for code in [0x91, 0x97] {
         let fixture = Setup::new(DeliveryMode::Outbox).start();
@@ -117,7 +117,7 @@ async fn i03_a_refusal_for_now_keeps_the_head_and_blocks_visibly() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i12_a_queue_that_is_held_and_one_that_is_idle_never_read_the_same() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     assert!(!fixture.binding(0).blocked, "idle: nothing is queued");
@@ -133,7 +133,7 @@ async fn i12_a_queue_that_is_held_and_one_that_is_idle_never_read_the_same() {
     assert!(!fixture.binding(0).blocked);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i12_a_queue_is_blocked_until_its_head_was_published_after_all() {
     let fixture = Setup::new(DeliveryMode::Outbox).start();
     fixture.source.arrive_many(3, "t");
@@ -154,7 +154,7 @@ async fn i12_a_queue_is_blocked_until_its_head_was_published_after_all() {
     assert!(!fixture.binding(0).blocked);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn an_outbox_stores_everything_and_acknowledges_what_is_durable() {
     let fixture = Setup::new(DeliveryMode::Outbox).start();
     fixture.sink().connect();
@@ -167,19 +167,25 @@ async fn an_outbox_stores_everything_and_acknowledges_what_is_durable() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_queue_drains_in_order_under_steady_traffic_and_becomes_live() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(2_000, "t");
     fixture.acknowledges(2_000).await;
+    // The destination answers once in each round, so the queue needs many rounds.
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.sink().connect();
     let mut rounds = 0;
     while fixture.binding(0).state != "live" {
         fixture.source.arrive_many(5, "t");
+        fixture.sink().release();
         rounds += 1;
         assert!(rounds < 20_000, "never live: {:?}", fixture.binding(0));
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
+    assert!(rounds >= 2_000 / 50, "{rounds}");
+    fixture.sink().policy(|_| SinkReply::Accept);
+    fixture.sink().release();
     fixture.source.arrive_many(100, "t");
     let all = 2_000 + 5 * rounds + 100;
     fixture.acknowledges(all).await;
@@ -187,7 +193,7 @@ async fn a_queue_drains_in_order_under_steady_traffic_and_becomes_live() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_waits_survives_a_stop_and_goes_on_in_order() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(100, "t");
@@ -201,7 +207,7 @@ async fn what_waits_survives_a_stop_and_goes_on_in_order() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_message_that_expires_in_the_queue_goes_by_policy() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture
@@ -211,7 +217,7 @@ async fn a_message_that_expires_in_the_queue_goes_by_policy() {
         message.properties.message_expiry = Some(1_000);
     });
     fixture.acknowledges(2).await;
-    // The test needs real time, because the expiry interval has to pass.
+
     tokio::time::sleep(Duration::from_millis(2_100)).await;
     fixture.go_live().await;
     assert_eq!(fixture.sink().accepted(), [1]);
@@ -219,7 +225,7 @@ async fn a_message_that_expires_in_the_queue_goes_by_policy() {
         .properties
         .message_expiry
         .unwrap();
-    assert!((990..=998).contains(&left), "{left}");
+    assert_eq!(left, 998);
     assert_eq!(
         fixture.metric("dropped_total", 0, Some(("policy", "expired"))),
         1
@@ -227,7 +233,7 @@ async fn a_message_that_expires_in_the_queue_goes_by_policy() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_link_that_breaks_in_the_middle_of_a_drain_resumes_at_the_head() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.source.arrive_many(1_000, "t");
@@ -257,7 +263,7 @@ async fn a_link_that_breaks_in_the_middle_of_a_drain_resumes_at_the_head() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn messages_that_are_refused_for_now_together_are_one_attempt() {
     let fixture = Setup::new(DeliveryMode::Outbox).start();
     fixture.source.arrive_many(50, "t");
@@ -279,7 +285,7 @@ async fn messages_that_are_refused_for_now_together_are_one_attempt() {
     assert_eq!(fixture.sink().accepted(), (0..50).collect::<Vec<_>>());
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i12_a_later_message_that_is_accepted_does_not_hide_why_the_first_one_waits() {
     let fixture = Setup::new(DeliveryMode::Outbox).start();
     fixture.source.arrive("busy");

@@ -41,7 +41,7 @@ fn refuse_first(fixture: &Fixture, count: u32, code: u8) {
     });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i08_what_was_overtaken_before_a_restart_does_not_become_the_retained_value() {
     for restarts in 1..3 {
         let mut fixture = with_retained(6).await;
@@ -74,7 +74,7 @@ async fn i08_what_was_overtaken_before_a_restart_does_not_become_the_retained_va
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i08_a_newer_one_that_is_not_retained_overtakes_nothing() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     retained(&fixture);
@@ -91,7 +91,7 @@ async fn i08_a_newer_one_that_is_not_retained_overtakes_nothing() {
     assert_eq!(value(&fixture), "0");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i08_a_refusal_that_is_heard_after_a_newer_one_was_accepted_is_of_an_older_value() {
     for (code, deferred) in [(0x87, 1), (0x97, 0)] {
         let fixture = with_retained(2).await;
@@ -121,7 +121,7 @@ async fn i08_a_refusal_that_is_heard_after_a_newer_one_was_accepted_is_of_an_old
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i08_what_was_refused_for_now_live_and_overtaken_is_not_the_retained_value() {
     let fixture = with_retained(0).await;
     fixture.go_live().await;
@@ -141,7 +141,7 @@ async fn i08_what_was_refused_for_now_live_and_overtaken_is_not_the_retained_val
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i08_what_overtook_is_done_with_only_when_it_is_stored_that_it_did() {
     let fixture = with_retained(2).await;
     refuse_first(&fixture, 1, 0x87);

@@ -7,24 +7,35 @@ use bridge_runtime::DeliveryMode;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use crate::fixture::{Setup, SinkReply, name, wait_until};
+use crate::fixture::{Disk, Setup, SinkReply, name, wait_until};
+
+#[tokio::test(start_paused = true)]
+async fn i24_the_ledger_balances_after_any_schedule() {
+    run_all(Disk::simulated).await;
+}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn i24_the_ledger_balances_after_any_schedule() {
+#[ignore = "long suite: real threads decide the order of events"]
+async fn i24_the_ledger_balances_after_any_schedule_of_real_threads() {
+    run_all(Disk::real).await;
+}
+
+async fn run_all(disk: fn() -> Disk) {
     for seed in 0..16 {
         let mode = if seed % 3 == 0 {
             DeliveryMode::Outbox
         } else {
             DeliveryMode::StoreAndForward
         };
-        run(seed, mode).await;
+        run(seed, mode, disk()).await;
     }
 }
 
-async fn run(seed: u64, mode: DeliveryMode) {
+async fn run(seed: u64, mode: DeliveryMode, disk: Disk) {
     let mut random = StdRng::seed_from_u64(seed);
     let fixture = Setup::new(mode)
         .bindings(2)
+        .data(disk)
         .adjust(move |spec| {
             // In some runs both bindings use one session, so that they affect each other.
             if seed % 4 == 1 {
@@ -50,6 +61,10 @@ async fn run(seed: u64, mode: DeliveryMode) {
     }
     let mut sent = 0;
     for _ in 0..150 {
+        // The runtime makes none, some or all of its next steps in between.
+        for _ in 0..random.random_range(0..4) {
+            tokio::task::yield_now().await;
+        }
         match random.random_range(0..12) {
             0 => fixture.sinks[random.random_range(0..2)].cut(),
             1 | 2 => fixture.sinks[random.random_range(0..2)].connect(),

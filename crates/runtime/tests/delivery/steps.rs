@@ -163,7 +163,7 @@ async fn redrive(fixture: &Fixture, wait: Option<Duration>) -> Vec<Option<Redriv
 
 const WAIT: Option<Duration> = Some(Duration::from_secs(20));
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i24_the_counters_the_trail_and_a_tap_say_which_step_has_dropped_a_message() {
     let calls = Arc::<AtomicU64>::default();
     let route = vec![TextStep::Split, TextStep::Positive(calls.clone())];
@@ -194,7 +194,7 @@ async fn i24_the_counters_the_trail_and_a_tap_say_which_step_has_dropped_a_messa
     assert!(fixture.runtime.overview().status().conditions.is_empty());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i21_a_redrive_runs_the_present_steps_on_the_original_for_its_binding_only() {
     let setup = stores().bindings(2);
     let (mut fixture, mut route) = start(setup, vec![TextStep::Split], vec![TextStep::Fussy]);
@@ -226,7 +226,7 @@ async fn i21_a_redrive_runs_the_present_steps_on_the_original_for_its_binding_on
     fixture.ledger_balances(1).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i21_a_redriven_failure_waits_in_the_queue_for_the_steps_of_the_next_start() {
     let (fixture, _) = start(stores(), vec![TextStep::Fussy], Vec::new());
     arrive(&fixture, &["x1,2"]);
@@ -241,7 +241,7 @@ async fn i21_a_redriven_failure_waits_in_the_queue_for_the_steps_of_the_next_sta
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i13_results_of_a_redrive_that_do_not_fit_into_the_queue_stay_a_dead_letter() {
     let setup = stores().queue(2, OnFull::DropOldest);
     let (mut fixture, mut route) = start(setup, vec![TextStep::Fussy], Vec::new());
@@ -263,7 +263,7 @@ async fn i13_results_of_a_redrive_that_do_not_fit_into_the_queue_stay_a_dead_let
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i21_redriven_failures_that_fill_the_queue_are_all_delivered() {
     let setup = stores().queue(2, OnFull::DropOldest);
     let (mut fixture, mut route) = start(setup, vec![TextStep::Fussy], Vec::new());
@@ -279,7 +279,7 @@ async fn i21_redriven_failures_that_fill_the_queue_are_all_delivered() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_test_message_for_the_route_goes_through_the_steps() {
     let (fixture, _) = start(stores(), vec![positive()], Vec::new());
     fixture.go_live().await;
@@ -294,7 +294,7 @@ async fn a_test_message_for_the_route_goes_through_the_steps() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i07_a_repeat_is_acknowledged_only_when_its_first_copy_has_settled() {
     let (fixture, _) = start(
         stores().stopped_clock(),
@@ -311,7 +311,7 @@ async fn i07_a_repeat_is_acknowledged_only_when_its_first_copy_has_settled() {
     gets(&fixture, 0, &["1", "2", "1"]).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i07_a_message_that_is_left_with_its_source_is_forgotten_and_its_repeat_is_left_too() {
     let setup = stores().queue(1, OnFull::Backpressure);
     let (fixture, _) = start(setup, vec![TextStep::Changed], Vec::new());
@@ -327,7 +327,7 @@ async fn i07_a_message_that_is_left_with_its_source_is_forgotten_and_its_repeat_
     gets(&fixture, 0, &["0", "1"]).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_clearing_of_a_retained_value_passes_and_the_old_value_is_new_after_it() {
     let (fixture, _) = start(stores(), vec![TextStep::Changed], vec![TextStep::Changed]);
     fixture.go_live().await;
@@ -335,7 +335,7 @@ async fn the_clearing_of_a_retained_value_passes_and_the_old_value_is_new_after_
     gets(&fixture, 0, &["1", "", "", "1", "2"]).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_retained_value_is_no_repeat_of_an_equal_event() {
     let (fixture, _) = start(stores(), vec![TextStep::Changed], Vec::new());
     fixture.go_live().await;
@@ -348,7 +348,7 @@ async fn a_retained_value_is_no_repeat_of_an_equal_event() {
     assert!(fixture.sink().messages()[1].retain);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_parts_of_a_split_have_different_idempotency_keys() {
     let (fixture, _) = start(stores(), vec![TextStep::Split], Vec::new());
     fixture.go_live().await;
@@ -366,7 +366,7 @@ async fn the_parts_of_a_split_have_different_idempotency_keys() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_state_outlasts_a_reload_only_if_the_route_is_unchanged() {
     let (mut fixture, mut route) = start(stores(), vec![TextStep::Changed], Vec::new());
     fixture.go_live().await;
@@ -380,7 +380,7 @@ async fn the_state_outlasts_a_reload_only_if_the_route_is_unchanged() {
     gets(&fixture, 0, &["1", "1", "2"]).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i34_a_message_of_which_the_steps_make_too_many_is_one_dead_letter() {
     let (fixture, _) = start(stores(), vec![TextStep::Split], Vec::new());
     fixture.go_live().await;
@@ -394,7 +394,7 @@ async fn i34_a_message_of_which_the_steps_make_too_many_is_one_dead_letter() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i07_neither_a_message_nor_its_repeat_is_acknowledged_before_its_state_is_on_disk() {
     let (fixture, _) = start(stores(), vec![TextStep::Saved], Vec::new());
     fixture.go_live().await;
@@ -409,7 +409,7 @@ async fn i07_neither_a_message_nor_its_repeat_is_acknowledged_before_its_state_i
     fixture.acknowledges(2).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn i34_a_message_for_which_the_durable_state_has_no_room_costs_only_itself() {
     let (fixture, _) = start(stores(), vec![TextStep::Saved], Vec::new());
     arrive(&fixture, &["many", "1"]);

@@ -1,14 +1,15 @@
 //! Exporting and importing dead letters.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bridge_core::Message;
 use bridge_runtime::{
     Control, ControlError, DeadLetterFilter, DeadLetterImport, DeliveryMode, EntryId, EntryOutcome,
     InjectTarget, JobKind, MatchCount, RedriveOptions, Selection,
 };
+use tokio::time::Instant;
 
-use crate::fixture::{Fixture, Setup, key, name, wait_until};
+use crate::fixture::{Fixture, NOT_WAITED, Setup, key, name, wait_until};
 use crate::job::{ended, refused};
 
 /// The readable entries of an export, ready to be imported.
@@ -27,7 +28,7 @@ async fn exported(control: &Control, filter: &DeadLetterFilter) -> Vec<DeadLette
     imports
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_is_exported_can_be_imported_and_twice_changes_nothing() {
     let fixture = refused(20).await;
     let control = fixture.runtime.control();
@@ -72,7 +73,7 @@ async fn what_is_exported_can_be_imported_and_twice_changes_nothing() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn what_was_imported_and_deleted_is_imported_again_but_not_what_was_redriven() {
     let fixture = refused(2).await;
     let control = fixture.runtime.control();
@@ -107,7 +108,7 @@ async fn what_was_imported_and_deleted_is_imported_again_but_not_what_was_redriv
     assert!(again[0] != ids[0] && control.get(&again[0]).await.unwrap().is_some());
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn an_import_that_a_stop_ends_says_of_each_line_whether_it_was_kept() {
     let fixture = refused(400).await;
     let control = fixture.runtime.control();
@@ -140,7 +141,7 @@ async fn an_import_that_a_stop_ends_says_of_each_line_whether_it_was_kept() {
     assert_eq!(fixture.waiting(0), (0, 0, 400 + kept as u64));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_stop_waits_for_calls_no_longer_than_for_messages() {
     const DRAIN: Duration = Duration::from_secs(1);
     let fixture = refused(1).await;
@@ -167,11 +168,11 @@ async fn a_stop_waits_for_calls_no_longer_than_for_messages() {
     stop.await.unwrap().unwrap();
     let took = began.elapsed();
     // This is shorter than the normal wait for a test message.
-    assert!((DRAIN..9 * DRAIN).contains(&took), "{took:?}");
+    assert!((DRAIN..DRAIN + NOT_WAITED).contains(&took), "{took:?}");
 }
 
 /// The outcome has its own name, because the entry may or may not have been changed.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i23_what_the_disk_did_not_answer_to_the_end_of_a_stop_is_told_as_that() {
     let fixture = refused(2).await;
     let control = fixture.runtime.control();
@@ -201,7 +202,7 @@ async fn i23_what_the_disk_did_not_answer_to_the_end_of_a_stop_is_told_as_that()
     stop.await.unwrap().unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn one_import_runs_at_a_time_also_when_who_asked_has_gone() {
     let fixture = refused(1).await;
     let control = fixture.runtime.control();
@@ -222,7 +223,7 @@ async fn one_import_runs_at_a_time_also_when_who_asked_has_gone() {
     assert_eq!(fixture.waiting(0), (0, 0, 2));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn many_imports_share_what_it_costs_to_make_one_durable_and_keep_their_order() {
     let fixture = refused(100).await;
     let control = fixture.runtime.control();
@@ -249,7 +250,7 @@ async fn many_imports_share_what_it_costs_to_make_one_durable_and_keep_their_ord
     assert_eq!(fixture.waiting(0), (0, 0, 200));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn an_import_waits_for_a_store_that_fails_and_goes_on_in_order() {
     let fixture = refused(20).await;
     let control = fixture.runtime.control();

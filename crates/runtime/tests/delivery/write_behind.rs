@@ -13,7 +13,7 @@ async fn halted(setup: Setup) -> Fixture {
     fixture
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i31_the_source_does_not_wait_for_a_destination_that_does_not_answer() {
     for qos in [QoS::AtMostOnce, QoS::AtLeastOnce] {
         let fixture = halted(Setup::new(DeliveryMode::StoreAndForward)).await;
@@ -36,7 +36,7 @@ async fn i31_the_source_does_not_wait_for_a_destination_that_does_not_answer() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i10_a_live_offer_stays_live_when_its_message_is_stored_meanwhile() {
     let fixture = halted(Setup::new(DeliveryMode::StoreAndForward)).await;
     fixture.source.arrive("t");
@@ -52,7 +52,7 @@ async fn i10_a_live_offer_stays_live_when_its_message_is_stored_meanwhile() {
     fixture.ledger_balances(0).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i13_a_full_queue_drops_no_message_that_is_in_flight() {
     for (on_full, kept) in [(OnFull::DropNewest, 50..60), (OnFull::DropOldest, 190..200)] {
         let fixture = halted(Setup::new(DeliveryMode::StoreAndForward).queue(60, on_full)).await;
@@ -69,7 +69,7 @@ async fn i13_a_full_queue_drops_no_message_that_is_in_flight() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i14_a_slow_destination_gets_its_messages_while_the_disk_is_full() {
     let fixture = halted(Setup::new(DeliveryMode::StoreAndForward)).await;
     fixture.store.fail(true);
