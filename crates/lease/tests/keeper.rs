@@ -18,7 +18,7 @@ use bridge_core::{Permission, Permit as _};
 use scripted::{ScriptedLeaseStore, StoreBehaviour, keep, keep_for, token, until};
 use tokio::time::Instant;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_panic_in_the_store_is_a_failed_request_and_the_keeper_continues() {
     let store = ScriptedLeaseStore::new(StoreBehaviour::Panics);
     let keeper = keep(&store);
@@ -42,21 +42,19 @@ async fn stop_while_the_store_hangs(times: [u64; 3]) -> Duration {
     until("it is active", || token(&keeper).is_some()).await;
     store.set(StoreBehaviour::Hangs);
     store.hanging().await;
-    tokio::time::pause();
+
     let stopped = Instant::now();
     keeper.release().await;
-    let took = stopped.elapsed();
-    tokio::time::resume();
-    took
+    stopped.elapsed()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_stop_takes_one_grace_at_most_though_a_renewal_and_the_release_hang() {
     let took = stop_while_the_store_hangs([20_000, 1_000, 2_000]).await;
     assert!(took <= Duration::from_millis(2_010), "{took:?}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_stop_takes_five_seconds_at_most_however_long_the_grace_is() {
     let took = stop_while_the_store_hangs([90_000, 1_000, 60_000]).await;
     assert!(took <= Duration::from_millis(5_010), "{took:?}");
@@ -64,8 +62,12 @@ async fn a_stop_takes_five_seconds_at_most_however_long_the_grace_is() {
 
 #[test]
 fn i18_a_keeper_whose_task_is_gone_permits_nothing_for_longer_than_it_did() {
-    let runtime = || tokio::runtime::Runtime::new().unwrap();
-    let (first, second) = (runtime(), runtime());
+    let runtime = || {
+        let mut builder = tokio::runtime::Builder::new_current_thread();
+        builder.enable_time().start_paused(true).build().unwrap()
+    };
+    // Each paused clock starts at the real time. In this order, the lease is not older in the second.
+    let (second, first) = (runtime(), runtime());
     let keeper = first.block_on(async {
         let keeper = keep(&ScriptedLeaseStore::new(StoreBehaviour::Grants));
         keeper.changed(Permission::Withheld).await;

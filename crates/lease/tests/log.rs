@@ -55,7 +55,7 @@ impl LeaseLogCapture {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn each_change_is_logged_once_and_a_failing_store_until_it_has_recovered() {
     let lines = LeaseLogCapture::default();
     let subscriber = tracing_subscriber::fmt()

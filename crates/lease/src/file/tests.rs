@@ -77,7 +77,7 @@ async fn a_record_that_cannot_be_replaced_stays_whole_and_leaves_nothing_behind(
     lease.renew(&claim, token).await.unwrap();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_renewal_waits_while_another_process_replaces_the_record() {
     let folder = tempfile::tempdir().unwrap();
     let lease = shared(&folder.path().join("lease"));

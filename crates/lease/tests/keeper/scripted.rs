@@ -4,12 +4,12 @@ use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bridge_core::{BoxFuture, Name, SystemClock};
+use bridge_core::{BoxFuture, Name};
 use bridge_lease::{
     AcquireError, FencingToken, LeaseClaim, LeaseKeeper, LeaseOwner, LeaseSettings, LeaseStore,
     LeaseStoreError, RenewError, Role,
 };
-use bridge_testkit::wait_until;
+use bridge_testkit::{TokioClock, wait_until};
 use tokio::sync::Notify;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -109,7 +109,7 @@ impl LeaseStore for ScriptedLeaseStore {
     }
 }
 
-/// A keeper with a `lease_ttl` that is longer than any pause of a busy machine.
+/// A keeper that renews its lease often.
 pub(crate) fn keep(store: &Arc<ScriptedLeaseStore>) -> Arc<LeaseKeeper> {
     keep_for(store, [5_000, 100, 200].map(Duration::from_millis))
 }
@@ -124,7 +124,7 @@ pub(crate) fn keep_for(
         Name::parse("plant-7").unwrap(),
         LeaseOwner::new("bridge-0").unwrap(),
         LeaseSettings::new(ttl, renew, grace).unwrap(),
-        Arc::new(SystemClock::new()),
+        Arc::new(TokioClock::new()),
     )
 }
 

@@ -81,7 +81,7 @@ async fn object(server: &ApiServer, namespace: &str) -> Value {
 
 /// A server needs many seconds to start, so several tests share one.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs the programs that `cargo xtask kubernetes` installs"]
+#[ignore = "long suite: it needs the API server that `cargo xtask kubernetes` installs"]
 async fn it_passes_the_contract_tests_and_those_of_its_own() {
     let server = ApiServer::start().await;
     tokio::join!(
@@ -262,7 +262,7 @@ async fn a_token_that_was_replaced_is_read_again(server: &ApiServer) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs the programs that `cargo xtask kubernetes` installs"]
+#[ignore = "long suite: it needs the API server that `cargo xtask kubernetes` installs"]
 async fn i18_a_server_that_is_halted_or_restarted_never_makes_two_active() {
     let mut server = ApiServer::start().await;
     let place = KubernetesBackend::install(&server, "rivals").await;

@@ -4,18 +4,24 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bridge_core::{Clock, Name, SystemClock};
+use bridge_core::{Clock, ManualClock, Name, SystemClock};
 use bridge_lease::{
     AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseOwner, LeaseStore, RenewError,
 };
-use bridge_testkit::wait_for;
+use bridge_testkit::{TokioClock, wait_for};
 
 /// Long enough for a slow disk and a slow database, and short enough for a test that waits until
 /// the lease runs out.
 pub(crate) const TTL: Duration = Duration::from_secs(3);
-/// The `ttl` of a lease that does not run out during the test.
+/// The `ttl` of a lease that runs out only if the test moves a clock.
 pub(crate) const LONG: Duration = Duration::from_secs(60);
 const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A clock that only the test moves. A replica measures with its own clock how long a lease has not
+/// been renewed, so no test of the contract has to wait for that.
+pub(crate) fn clock() -> Arc<ManualClock> {
+    Arc::new(ManualClock::new(TokioClock::START))
+}
 
 /// A place with leases, for example a folder or a database.
 pub(crate) trait LeaseBackend {
@@ -47,6 +53,28 @@ impl LeaseCandidate {
         let mut party = Self::new(place, lease);
         party.claim.ttl = LONG;
         party
+    }
+
+    /// A replica with a [`LONG`] lease, and with this clock.
+    pub(crate) fn with_clock(
+        place: &dyn LeaseBackend,
+        lease: &str,
+        clock: &Arc<ManualClock>,
+    ) -> Self {
+        Self {
+            store: place.open(Arc::clone(clock) as _),
+            ..Self::for_long(place, lease)
+        }
+    }
+
+    /// Checks that the lease is free after exactly `time`, and takes it.
+    pub(crate) async fn acquire_after(&self, clock: &ManualClock, time: Duration) -> FencingToken {
+        let last = Duration::from_millis(1);
+        clock.advance(time.saturating_sub(last));
+        let early = self.acquire().await;
+        assert!(early.is_err(), "it is free before {time:?} have passed");
+        clock.advance(last);
+        self.acquire().await.unwrap()
     }
 
     pub(crate) async fn acquire(&self) -> Result<FencingToken, AcquireError> {
@@ -100,36 +128,31 @@ pub(crate) async fn one_gets_the_lease_and_a_second_is_told_who_has_it(
 }
 
 pub(crate) async fn i18_it_is_another_s_only_after_the_ttl(p: &dyn LeaseBackend, lease: &str) {
-    let (a, b) = (LeaseCandidate::new(p, lease), LeaseCandidate::new(p, lease));
+    let clock = clock();
+    let [a, b] = [(); 2].map(|()| LeaseCandidate::with_clock(p, lease, &clock));
     let sent = Instant::now();
     let first = a.acquire().await.unwrap();
-    let second = b.acquire_in_time().await;
-    assert!(sent.elapsed() >= TTL, "after {:?}", sent.elapsed());
-    assert!(second > first);
+    let remaining = b.refused().await.remaining;
+    // A database subtracts the time that has really passed, in whole milliseconds.
+    let passed = sent.elapsed() + Duration::from_millis(1);
+    assert!(remaining + passed >= LONG, "{remaining:?} after {passed:?}");
+    assert!(b.acquire_after(&clock, remaining).await > first);
 }
 
 pub(crate) async fn i18_as_long_as_it_is_renewed_nobody_else_gets_it(
     p: &dyn LeaseBackend,
     lease: &str,
 ) {
-    let (mut a, mut b) = (LeaseCandidate::new(p, lease), LeaseCandidate::new(p, lease));
-    // The rest of the lease at each renewal has to be longer than any pause of a busy machine.
-    let ttl = Duration::from_secs(5);
-    (a.claim.ttl, b.claim.ttl) = (ttl, ttl);
+    let clock = clock();
+    let [a, b] = [(); 2].map(|()| LeaseCandidate::with_clock(p, lease, &clock));
     let token = a.acquire().await.unwrap();
-    let end = Instant::now() + ttl * 3 / 2;
-    let mut renewed = Instant::now();
-    while Instant::now() < end {
-        if renewed.elapsed() > ttl / 10 {
-            renewed = Instant::now();
-            a.renew(token).await.unwrap();
-        }
+    for _ in 0..6 {
         assert_eq!(b.refused().await.token, token);
-        tokio::time::sleep(Duration::from_millis(5)).await;
+        clock.advance(LONG / 3);
+        a.renew(token).await.unwrap();
     }
-    let last = renewed;
-    b.acquire_in_time().await;
-    assert!(last.elapsed() >= ttl, "after {:?}", last.elapsed());
+    assert_eq!(b.refused().await.token, token);
+    assert!(b.acquire_after(&clock, LONG).await > token);
 }
 
 pub(crate) async fn a_released_lease_is_another_s_at_once(p: &dyn LeaseBackend, lease: &str) {
@@ -148,11 +171,10 @@ pub(crate) async fn i18_a_term_that_is_over_can_do_nothing_to_the_next(
     p: &dyn LeaseBackend,
     lease: &str,
 ) {
-    let (a, mut b) = (LeaseCandidate::new(p, lease), LeaseCandidate::new(p, lease));
+    let clock = clock();
+    let [a, b] = [(); 2].map(|()| LeaseCandidate::with_clock(p, lease, &clock));
     let first = a.acquire().await.unwrap();
-    let second = b.acquire_in_time().await;
-    // Until this renewal, no other replica requests the lease.
-    b.claim.ttl = LONG;
+    let second = b.acquire_after(&clock, b.refused().await.remaining).await;
     b.renew(second).await.unwrap();
     assert_eq!(a.renew(first).await, Err(RenewError::Lost));
     assert_eq!(a.release(first).await, Err(RenewError::Lost));

@@ -9,7 +9,7 @@ use bridge_core::{Clock, ManualClock, Timestamp};
 use bridge_lease::{AcquireError, FileLease, LeaseStore, LeaseStoreError, RenewError};
 use tempfile::TempDir;
 
-use super::contract::{self, LeaseBackend, LeaseCandidate, TTL, requirements};
+use super::contract::{self, LeaseBackend, LeaseCandidate, TTL, clock, requirements};
 
 /// A folder that all replicas share.
 pub(crate) struct FileBackend(TempDir);
@@ -46,10 +46,6 @@ macro_rules! conforms {
     };
 }
 requirements!(conforms);
-
-fn clock() -> Arc<ManualClock> {
-    Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)))
-}
 
 fn unusable(error: &AcquireError) -> String {
     match error {

@@ -10,7 +10,7 @@ use bridge_net::keys::ClientCertificate;
 use bridge_postgres::{DatabasePassword, PostgresSettings};
 use bridge_testkit::{CertificateAuthority, CertifiedKeyFiles, Postgres, wait_for};
 
-use super::contract::{self, LeaseBackend, LeaseCandidate, TTL, requirements};
+use super::contract::{self, LONG, LeaseBackend, LeaseCandidate, clock, requirements};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -41,14 +41,18 @@ impl LeaseBackend for PostgresBackend<'_> {
     }
 }
 
-fn with(settings: PostgresSettings) -> LeaseCandidate {
-    struct Nowhere(PostgresSettings);
-    impl LeaseBackend for Nowhere {
-        fn open(&self, clock: Arc<dyn Clock>) -> Arc<dyn LeaseStore> {
-            Arc::new(PostgresLease::new(self.0.clone(), clock))
-        }
+impl LeaseBackend for PostgresSettings {
+    fn open(&self, clock: Arc<dyn Clock>) -> Arc<dyn LeaseStore> {
+        Arc::new(PostgresLease::new(self.clone(), clock))
     }
-    LeaseCandidate::new(&Nowhere(settings), "plant-7")
+}
+
+#[expect(
+    clippy::needless_pass_by_value,
+    reason = "each caller builds the settings for this call"
+)]
+fn with(settings: PostgresSettings) -> LeaseCandidate {
+    LeaseCandidate::for_long(&settings, "plant-7")
 }
 
 /// One server for all contract tests; each test creates a new table.
@@ -105,7 +109,8 @@ async fn a_user_that_may_create_nothing_needs_the_table_and_three_rights() {
         .await;
     server.sql("CREATE USER least").await;
     let settings = PostgresSettings::parse(&server.socket_url("least")).unwrap();
-    let least = with(settings);
+    let clock = clock();
+    let least = LeaseCandidate::with_clock(&settings, "plant-7", &clock);
     let failure = store_failure(least.acquire().await.unwrap_err());
     let LeaseStoreError::Unusable { remedy, .. } = &failure else {
         panic!("{failure:?}");
@@ -122,7 +127,8 @@ async fn a_user_that_may_create_nothing_needs_the_table_and_three_rights() {
         .sql("GRANT SELECT, INSERT, UPDATE ON bridge_lease TO least")
         .await;
     // Another user created the table and may have deleted a row, so the bridge waits for one `ttl`.
-    let token = written_in_time(&least).await;
+    least.acquire().await.unwrap_err();
+    let token = least.acquire_after(&clock, LONG).await;
     least.store.renew(&least.claim, token).await.unwrap();
     least.store.release(&least.claim, token).await.unwrap();
 }
@@ -131,31 +137,28 @@ async fn a_user_that_may_create_nothing_needs_the_table_and_three_rights() {
 async fn i18_a_database_whose_clock_jumps_takes_the_lease_from_nobody_who_was_seen_renewing() {
     let server = Postgres::start().await;
     let place = PostgresBackend::of(&server);
-    let (mut a, b) = (
-        LeaseCandidate::for_long(&place, "plant-7"),
-        LeaseCandidate::new(&place, "plant-7"),
-    );
+    let clock = clock();
+    let [a, b] = [(); 2].map(|()| LeaseCandidate::with_clock(&place, "plant-7", &clock));
     let token = a.acquire().await.unwrap();
     b.refused().await;
-    a.claim.ttl = TTL;
     a.store.renew(&a.claim, token).await.unwrap();
     // This has the same effect as a clock that jumps ahead by an hour.
     server
         .sql("UPDATE bridge_lease SET expires_at = expires_at - interval '1 hour'")
         .await;
-    assert_eq!(b.refused().await.remaining, TTL);
+    assert_eq!(b.refused().await.remaining, LONG);
     // A clock that is set back delays a takeover by one `ttl` at most.
     server
         .sql("UPDATE bridge_lease SET expires_at = expires_at + interval '9 hours'")
         .await;
-    assert!(b.acquire_in_time().await > token);
+    assert!(b.acquire_after(&clock, LONG).await > token);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lease_that_ran_out_while_nobody_looked_is_had_at_the_first_look() {
     let server = Postgres::start().await;
     let place = PostgresBackend::of(&server);
-    let first = LeaseCandidate::new(&place, "plant-7")
+    let first = LeaseCandidate::for_long(&place, "plant-7")
         .acquire()
         .await
         .unwrap();
@@ -163,7 +166,7 @@ async fn a_lease_that_ran_out_while_nobody_looked_is_had_at_the_first_look() {
         .sql("UPDATE bridge_lease SET expires_at = clock_timestamp()")
         .await;
     assert!(
-        LeaseCandidate::new(&place, "plant-7")
+        LeaseCandidate::for_long(&place, "plant-7")
             .acquire()
             .await
             .unwrap()
@@ -175,10 +178,8 @@ async fn a_lease_that_ran_out_while_nobody_looked_is_had_at_the_first_look() {
 async fn a_deleted_row_is_not_written_again_under_its_holder() {
     let server = Postgres::start().await;
     let place = PostgresBackend::of(&server);
-    let (a, b) = (
-        LeaseCandidate::for_long(&place, "plant-7"),
-        LeaseCandidate::new(&place, "plant-7"),
-    );
+    let clock = clock();
+    let [a, b] = [(); 2].map(|()| LeaseCandidate::with_clock(&place, "plant-7", &clock));
     let token = a.acquire().await.unwrap();
     b.refused().await;
     server.sql("DELETE FROM bridge_lease").await;
@@ -187,32 +188,29 @@ async fn a_deleted_row_is_not_written_again_under_its_holder() {
     assert!(a.store.renew(&a.claim, token).await.is_err());
     let failure = store_failure(a.acquire().await.unwrap_err());
     assert!(failure.to_string().contains("was deleted"), "{failure}");
-    assert!(written_in_time(&b).await > token);
+    assert!(b.acquire_after(&clock, LONG).await > token);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i18_a_deleted_row_is_not_written_at_once_by_who_looks_for_the_first_time() {
     let server = Postgres::start().await;
     let place = PostgresBackend::of(&server);
-    let a = LeaseCandidate::new(&place, "plant-7");
+    let a = LeaseCandidate::for_long(&place, "plant-7");
     let token = a.acquire().await.unwrap();
-    let deleted = Instant::now();
     server.sql("DELETE FROM bridge_lease").await;
-    let late = LeaseCandidate::new(&place, "plant-7");
+    let clock = clock();
+    let late = LeaseCandidate::with_clock(&place, "plant-7", &clock);
     let failure = store_failure(late.acquire().await.unwrap_err());
     assert!(failure.to_string().contains("was deleted"), "{failure}");
-    assert!(written_in_time(&late).await > token);
-    assert!(deleted.elapsed() >= TTL, "{:?}", deleted.elapsed());
+    assert!(late.acquire_after(&clock, LONG).await > token);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i18_a_dropped_table_is_made_without_a_lease_by_who_has_looked_before() {
     let server = Postgres::start().await;
     let place = PostgresBackend::of(&server);
-    let (a, b) = (
-        LeaseCandidate::for_long(&place, "plant-7"),
-        LeaseCandidate::new(&place, "plant-7"),
-    );
+    let clock = clock();
+    let [a, b] = [(); 2].map(|()| LeaseCandidate::with_clock(&place, "plant-7", &clock));
     let token = a.acquire().await.unwrap();
     b.refused().await;
     server.sql("DROP TABLE bridge_lease").await;
@@ -222,7 +220,7 @@ async fn i18_a_dropped_table_is_made_without_a_lease_by_who_has_looked_before() 
         failures[1].to_string().contains("was deleted"),
         "{failures:?}"
     );
-    assert!(written_in_time(&b).await > token);
+    assert!(b.acquire_after(&clock, LONG).await > token);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -231,7 +229,7 @@ async fn a_process_that_creates_the_table_for_one_lease_frees_the_other_that_it_
     let place = PostgresBackend::of(&server);
     let (mut own, shared) = (
         LeaseCandidate::for_long(&place, "replica-1"),
-        LeaseCandidate::new(&place, "plant-7"),
+        LeaseCandidate::for_long(&place, "plant-7"),
     );
     let clock = Arc::new(SystemClock::new());
     let store = PostgresLease::new_lease(place.settings(), clock, Some(shared.claim.clone()));
@@ -243,7 +241,7 @@ async fn a_process_that_creates_the_table_for_one_lease_frees_the_other_that_it_
     server.sql("DROP TABLE bridge_lease").await;
     own.acquire().await.unwrap_err();
     own.acquire().await.unwrap();
-    let late = LeaseCandidate::new(&place, "plant-7");
+    let late = LeaseCandidate::for_long(&place, "plant-7");
     let failure = store_failure(late.acquire().await.unwrap_err());
     assert!(failure.to_string().contains("was deleted"), "{failure}");
 }
@@ -251,7 +249,7 @@ async fn a_process_that_creates_the_table_for_one_lease_frees_the_other_that_it_
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_document_of_a_lease_is_only_replaced_if_nobody_else_has_changed_it() {
     let server = Postgres::start().await;
-    let store = LeaseCandidate::new(&PostgresBackend::of(&server), "plant-7").store;
+    let store = LeaseCandidate::for_long(&PostgresBackend::of(&server), "plant-7").store;
     let of = |lease| store.state(&Name::parse(lease).unwrap()).unwrap();
     server.sql("CREATE USER reader").await;
     let reader = with(PostgresSettings::parse(&server.socket_url("reader")).unwrap());
@@ -286,19 +284,23 @@ async fn a_document_of_a_lease_is_only_replaced_if_nobody_else_has_changed_it() 
 async fn i18_a_lease_that_went_back_in_time_is_not_free_and_repeats_no_token() {
     let server = Postgres::start().await;
     let place = PostgresBackend::of(&server);
-    let [a, b] = [(); 2].map(|()| LeaseCandidate::new(&place, "plant-7"));
+    let clock = clock();
+    let [a, b] = [(); 2].map(|()| LeaseCandidate::with_clock(&place, "plant-7", &clock));
     let first = b.acquire().await.unwrap();
     b.store.release(&b.claim, first).await.unwrap();
     server.back_up().await;
-    let mut long = a.claim.clone();
-    long.ttl = TIMEOUT;
-    let lost = a.store.acquire(&long).await.unwrap();
+    let lost = a.acquire().await.unwrap();
     b.refused().await;
     server.restore().await;
     // The row says that the lease is free, but `a` may still rely on it.
-    let restored = Instant::now();
-    assert!(written_in_time(&b).await > lost);
-    assert!(restored.elapsed() >= TTL, "{:?}", restored.elapsed());
+    wait_for("the database answers", TIMEOUT, async || {
+        match b.acquire().await {
+            Ok(token) => panic!("it is free at once, with the token {token}"),
+            Err(error) => matches!(error, AcquireError::Held(_)).then_some(()),
+        }
+    })
+    .await;
+    assert!(b.acquire_after(&clock, LONG).await > lost);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -341,18 +343,10 @@ async fn a_lease_is_never_taken_from_a_former_primary() {
     .await;
 }
 
-/// Requests the lease until the store has written its missing row.
-async fn written_in_time(party: &LeaseCandidate) -> u64 {
-    wait_for("a ttl has passed", TIMEOUT, async || {
-        party.acquire().await.ok()
-    })
-    .await
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_lease_survives_a_stop_a_crash_and_a_hang_of_the_database() {
     let mut server = Postgres::start().await;
-    let a = LeaseCandidate::new(&PostgresBackend::of(&server), "plant-7");
+    let a = LeaseCandidate::for_long(&PostgresBackend::of(&server), "plant-7");
     let token = a.acquire().await.unwrap();
     for round in 0..3 {
         match round {
@@ -376,6 +370,7 @@ async fn the_lease_survives_a_stop_a_crash_and_a_hang_of_the_database() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits for most of a real lease"]
 async fn i18_what_the_synchronous_standby_does_not_have_is_never_said_to_be_done() {
     for weak in ["off", "local"] {
         waits_for_the_synchronous_standby(weak).await;
@@ -390,7 +385,7 @@ async fn waits_for_the_synchronous_standby(weak: &str) {
             "ALTER DATABASE bridge SET synchronous_commit = {weak}"
         ))
         .await;
-    let mut a = LeaseCandidate::new(&PostgresBackend::of(&server), "plant-7");
+    let mut a = LeaseCandidate::for_long(&PostgresBackend::of(&server), "plant-7");
     a.claim.ttl = Duration::from_secs(2);
     let token = a.acquire().await.unwrap();
     server
@@ -417,6 +412,7 @@ async fn waits_for_the_synchronous_standby(weak: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it measures how long a silent host is tried"]
 async fn of_several_hosts_a_silent_one_costs_its_share_and_one_that_cannot_be_written_is_passed_by()
 {
     let server = Postgres::start().await;
@@ -536,7 +532,7 @@ async fn a_server_without_tls_never_gets_the_password_of_a_url_that_asks_for_it(
     let password = DatabasePassword::Text(Postgres::PASSWORD.to_owned());
     let clock = Arc::new(SystemClock::new());
     let store = PostgresLease::new(settings.with_password(password), clock);
-    let claim = LeaseCandidate::new(&PostgresBackend::of(&server), "plant-7").claim;
+    let claim = LeaseCandidate::for_long(&PostgresBackend::of(&server), "plant-7").claim;
     let failure = store_failure(store.acquire(&claim).await.unwrap_err());
     assert!(failure.to_string().contains("TLS"), "{failure}");
 }

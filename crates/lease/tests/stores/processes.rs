@@ -178,6 +178,7 @@ fn check(processes: &[ChildProcess]) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it halts or kills processes, and waits until their real leases run out"]
 async fn i18_a_process_that_is_stopped_past_its_lease_and_goes_on_writes_nothing_with_it() {
     const ROUNDS: usize = 6;
     let folder = tempfile::tempdir().unwrap();
@@ -200,6 +201,7 @@ async fn i18_a_process_that_is_stopped_past_its_lease_and_goes_on_writes_nothing
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it halts or kills processes, and waits until their real leases run out"]
 async fn i18_when_the_active_process_is_killed_another_is_active_within_the_ttl_and_5_s() {
     const ROUNDS: usize = 5;
     let folder = tempfile::tempdir().unwrap();
@@ -225,6 +227,7 @@ async fn i18_when_the_active_process_is_killed_another_is_active_within_the_ttl_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it halts or kills processes, and waits until their real leases run out"]
 async fn i18_a_process_that_is_killed_at_any_moment_leaves_a_whole_record_and_no_lock() {
     let folder = tempfile::tempdir().unwrap();
     let record = folder.path().join("lease");

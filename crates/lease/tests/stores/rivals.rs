@@ -1,15 +1,18 @@
 //! Keepers that compete for one lease in a real store, while the store is disturbed.
+//!
+//! With a file they run in simulated time, which stands still while a request works on the file.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use bridge_core::{BoxFuture, Clock, Name, Permission, Permit as _, SystemClock};
+use bridge_core::{BoxFuture, Clock, Name, Permission, Permit as _};
 use bridge_lease::{
     AcquireError, FencingToken, LeaseClaim, LeaseKeeper, LeaseOwner, LeaseSettings, LeaseStore,
     RenewError, Role,
 };
-use bridge_testkit::{Postgres, wait_for, wait_until};
+use bridge_testkit::{Postgres, TokioClock, wait_for, wait_until};
+use tokio::time::Instant;
 
 use super::contract::LeaseBackend;
 use super::file::FileBackend;
@@ -19,12 +22,6 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) fn settings() -> LeaseSettings {
     let [ttl, renew, grace] = [800, 200, 200].map(Duration::from_millis);
-    LeaseSettings::new(ttl, renew, grace).unwrap()
-}
-
-/// Settings with a lease that is longer than any pause of a busy machine.
-fn long() -> LeaseSettings {
-    let [ttl, renew, grace] = [30_000, 200, 300].map(Duration::from_millis);
     LeaseSettings::new(ttl, renew, grace).unwrap()
 }
 
@@ -97,7 +94,7 @@ pub(crate) struct Rivals {
 
 impl Rivals {
     pub(crate) fn start(place: &dyn LeaseBackend, count: usize, settings: LeaseSettings) -> Self {
-        let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
+        let clock: Arc<dyn Clock> = Arc::new(TokioClock::new());
         let cuts: Vec<_> = (0..count).map(|_| Arc::<AtomicBool>::default()).collect();
         let keepers: Vec<_> = cuts
             .iter()
@@ -181,10 +178,11 @@ async fn witness(
     looks
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn i18_who_loses_its_line_to_the_store_steps_down_before_another_is_active() {
     let folder = FileBackend::new();
-    let rivals = Rivals::start(&folder, 3, settings());
+    let settings = LeaseSettings::default();
+    let rivals = Rivals::start(&folder, 3, settings);
     for _ in 0..3 {
         let first = rivals.one_is_active().await;
         let cut = Instant::now();
@@ -196,7 +194,7 @@ async fn i18_who_loses_its_line_to_the_store_steps_down_before_another_is_active
         .await;
         let took = cut.elapsed();
         assert!(
-            took < settings().lease_ttl() + Duration::from_secs(5),
+            took < settings.lease_ttl() + Duration::from_secs(5),
             "{took:?}"
         );
         rivals.cuts[first].store(false, Ordering::Relaxed);
@@ -217,10 +215,10 @@ async fn i18_who_loses_its_line_to_the_store_steps_down_before_another_is_active
     assert!(rivals.end().await > 100);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_stop_in_order_hands_the_lease_over_at_once() {
     let folder = FileBackend::new();
-    let rivals = Rivals::start(&folder, 2, long());
+    let rivals = Rivals::start(&folder, 2, LeaseSettings::default());
     let first = rivals.one_is_active().await;
     let other = Arc::clone(&rivals.keepers[1 - first]);
     let released = Instant::now();
@@ -230,7 +228,7 @@ async fn a_stop_in_order_hands_the_lease_over_at_once() {
     })
     .await;
     let took = released.elapsed();
-    assert!(took < long().lease_ttl() / 2, "{took:?}");
+    assert!(took < LeaseSettings::default().lease_ttl() / 4, "{took:?}");
     assert_eq!(
         rivals.keepers[first].stats().lost,
         0,
@@ -239,7 +237,7 @@ async fn a_stop_in_order_hands_the_lease_over_at_once() {
     rivals.end().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_stop_in_order_does_not_wait_for_a_store_that_is_away() {
     let folder = FileBackend::new();
     let rivals = Rivals::start(&folder, 2, settings());
@@ -253,7 +251,7 @@ async fn a_stop_in_order_does_not_wait_for_a_store_that_is_away() {
         let took = stopped.elapsed();
         // Time for the request in flight and for the release.
         assert!(
-            took < settings().step_down_grace() + TIMEOUT / 2,
+            took < settings().step_down_grace() + Duration::from_millis(10),
             "{took:?}"
         );
         keeper.release().await;
@@ -261,10 +259,10 @@ async fn a_stop_in_order_does_not_wait_for_a_store_that_is_away() {
     rivals.end().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_change_of_the_permission_wakes_those_who_wait() {
     let folder = FileBackend::new();
-    let rivals = Rivals::start(&folder, 1, long());
+    let rivals = Rivals::start(&folder, 1, LeaseSettings::default());
     let keeper = Arc::clone(&rivals.keepers[0]);
     let granted = keeper.changed(Permission::Withheld).await;
     assert!(matches!(granted, Permission::Granted { .. }));
@@ -280,6 +278,7 @@ async fn a_change_of_the_permission_wakes_those_who_wait() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it waits until real leases run out"]
 async fn i18_a_database_that_stops_crashes_or_hangs_never_makes_two_active() {
     let mut server = Postgres::start().await;
     let rivals = Rivals::start(&PostgresBackend::of(&server), 3, settings());
