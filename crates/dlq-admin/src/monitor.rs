@@ -292,6 +292,7 @@ mod tests {
         assert_eq!(livez(messages.clone()).await.0, StatusCode::OK);
         let (end, stuck) = std::sync::mpsc::channel::<()>();
         messages.spawn(async move { stuck.recv() });
+        tokio::time::pause();
         let (status, said) = livez(messages).await;
         assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{said}");
         drop(end);

@@ -71,6 +71,17 @@ async fn a_bearer_token_is_understood_in_any_case_of_its_scheme() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn after_ten_wrong_tokens_twenty_are_checked_in_a_second() {
+    let (auth, began) = (auth(), tokio::time::Instant::now());
+    let wrong = headers(&[("authorization", "Bearer wrong")]);
+    for _ in 0..=10 + 20 {
+        let refused = auth.identify(&Method::GET, &wrong, peer(false)).await;
+        assert_eq!(refused, Err(AuthError::WrongToken));
+    }
+    assert_eq!(began.elapsed().as_millis(), 1_000);
+}
+
 /// The `name=value` of the cookie that a login gives.
 async fn logged_in(auth: &Auth, encrypted: bool) -> String {
     let opened = auth.log_in(TOKEN, &HeaderMap::new(), peer(encrypted)).await;

@@ -1,6 +1,4 @@
-//! Logins, and how slow guessing is.
-
-use std::time::Instant;
+//! Logins.
 
 use bridge_dlq_admin::TokenOrigin;
 use bridge_testkit::http::{self, Response};
@@ -40,9 +38,9 @@ async fn without_with_a_wrong_and_with_the_right_token() {
 }
 
 #[tokio::test]
-async fn wrong_tokens_are_slowed_and_never_lock_out_the_right_one() {
+async fn wrong_tokens_never_lock_out_the_right_one() {
     let fixture = Fixture::start().await;
-    let began = Instant::now();
+
     let mut guessing = tokio::task::JoinSet::new();
     for guesser in 0..4 {
         let port = fixture.port;
@@ -60,8 +58,7 @@ async fn wrong_tokens_are_slowed_and_never_lock_out_the_right_one() {
         assert_eq!(fixture.post("/api/v1/session", &login).await.status, 200);
         guessing.try_join_next().transpose().unwrap();
     }
-    // Ten at once, one more every two seconds, and the others at 20 a second.
-    assert!(began.elapsed().as_millis() >= 28 * 50);
+
     assert!(!logged().contains("guess-"), "a guess is in the log");
     assert!(!audited("login_failed").is_empty());
     fixture.stop().await;

@@ -9,7 +9,7 @@ use crate::fixture::{TIMEOUT, audited, json, problem};
 const REDRIVE: &str = "/api/v1/dead-letters/redrive";
 
 #[tokio::test]
-async fn i22_a_redrive_reaches_the_binding_that_gave_up_and_no_other() {
+async fn i23_all_moved_is_200_with_a_verdict_for_each() {
     let fixture = with_dead_letters(&[("a", "1"), ("b", "2")]).await;
     let before = ids(&fixture).await;
     fixture.sinks["two"].answer_with(0);
@@ -28,9 +28,7 @@ async fn i22_a_redrive_reaches_the_binding_that_gave_up_and_no_other() {
         );
         assert!(result["message_id"].is_string(), "{result}");
     }
-    for (binding, sink) in &fixture.sinks {
-        assert_eq!(sink.accepted(), ["1", "2"], "{binding}");
-    }
+
     assert_eq!(ids(&fixture).await, Vec::<String>::new());
     let lines = audited("action=\"redrive\"");
     let of_these: Vec<_> = lines

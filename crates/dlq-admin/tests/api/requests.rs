@@ -160,6 +160,11 @@ async fn a_bridge_that_stops_says_so() {
 async fn raw(port: u16, request: &[u8]) -> String {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
     stream.write_all(request).await.unwrap();
+    rest_of(stream).await
+}
+
+/// Everything that the server sends until it ends the connection.
+async fn rest_of(mut stream: TcpStream) -> String {
     let mut answer = Vec::new();
     let read = stream.read_to_end(&mut answer);
     let read = tokio::time::timeout(Duration::from_secs(40), read).await;
@@ -168,20 +173,35 @@ async fn raw(port: u16, request: &[u8]) -> String {
     String::from_utf8_lossy(&answer).into_owned()
 }
 
+/// A connection on which the server waits for the body of a request.
+async fn waiting_for_a_body(port: u16, path: &str, media: &str) -> TcpStream {
+    let mut stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
+    let head = format!(
+        "POST {path} HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {TOKEN}\r\n\
+         content-type: {media}\r\nexpect: 100-continue\r\ncontent-length: 9\r\n\r\n"
+    );
+    stream.write_all(head.as_bytes()).await.unwrap();
+    let mut goes_on = [0; 25];
+    stream.read_exact(&mut goes_on).await.unwrap();
+    assert_eq!(&goes_on, b"HTTP/1.1 100 Continue\r\n\r\n");
+    stream
+}
+
 #[tokio::test]
 async fn a_client_that_sends_slowly_is_not_waited_for() {
     let fixture = Fixture::start().await;
-    let post = format!(
-        "POST /api/v1/session HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {TOKEN}\r\n\
-         content-type: application/json\r\ncontent-length: 100\r\n\r\n{{"
-    );
-    let (head, body) = tokio::join!(
-        raw(
-            fixture.port,
-            b"GET /api/v1/bridge HTTP/1.1\r\nhost: x\r\nx-slow: "
-        ),
-        raw(fixture.port, post.as_bytes()),
-    );
+    let address = ("127.0.0.1", fixture.port);
+    let mut head = TcpStream::connect(address).await.unwrap();
+    let begun = b"GET /api/v1/bridge HTTP/1.1\r\nhost: x\r\nx-slow: ";
+    head.write_all(begun).await.unwrap();
+    // The server accepts connections in order, so after this it waits on both.
+    let mut body = waiting_for_a_body(fixture.port, "/api/v1/session", "application/json").await;
+    body.write_all(b"{").await.unwrap();
+    // The clock is paused only while the test waits for no socket.
+    tokio::time::pause();
+    tokio::time::sleep(Duration::from_secs(16)).await;
+    tokio::time::resume();
+    let (head, body) = (rest_of(head).await, rest_of(body).await);
     assert!(!head.contains("200"), "{head}");
     assert!(body.starts_with("HTTP/1.1 408"), "{body}");
     fixture.get("/api/v1/bridge").await;
@@ -191,26 +211,15 @@ async fn a_client_that_sends_slowly_is_not_waited_for() {
 #[tokio::test]
 async fn a_stop_does_not_wait_for_a_body_that_comes_slowly() {
     let fixture = Fixture::start().await;
-    let address = ("127.0.0.1", fixture.port);
-    let mut stream = TcpStream::connect(address).await.unwrap();
-    let head = format!(
-        "POST /api/v1/dead-letters/import HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {TOKEN}\r\n\
-         content-type: application/x-ndjson\r\nexpect: 100-continue\r\ncontent-length: 9\r\n\r\n"
-    );
-    stream.write_all(head.as_bytes()).await.unwrap();
-    let mut goes_on = [0; 25];
-    stream.read_exact(&mut goes_on).await.unwrap();
-    assert_eq!(&goes_on, b"HTTP/1.1 100 Continue\r\n\r\n");
-    let answered = tokio::spawn(async move {
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await.unwrap();
-        answer
-    });
-    let began = std::time::Instant::now();
+    let import = "/api/v1/dead-letters/import";
+    let stream = waiting_for_a_body(fixture.port, import, "application/x-ndjson").await;
+    tokio::time::pause();
+    let began = tokio::time::Instant::now();
     fixture.stop().await;
     // A body may take longer.
     assert!(began.elapsed() < Duration::from_secs(8));
-    let answer = answered.await.unwrap();
+    tokio::time::resume();
+    let answer = rest_of(stream).await;
     assert!(answer.starts_with("HTTP/1.1 503"), "{answer}");
 }
 
