@@ -256,13 +256,29 @@ mod tests {
     }
 
     #[test]
-    fn i25_folders_of_hostile_files_open_quickly_and_without_a_panic() {
+    fn i25_folders_of_hostile_files_open_without_a_panic() {
+        hostile_folders(100, open);
+    }
+
+    #[test]
+    fn i25_noise_behind_right_checksums_opens_without_a_panic() {
+        noise(200, open);
+    }
+
+    #[test]
+    #[ignore = "long suite: it measures how long 1,400 folders take to open"]
+    fn i25_hostile_files_and_noise_open_quickly() {
+        hostile_folders(600, quickly);
+        noise(800, quickly);
+    }
+
+    fn hostile_folders(count: u32, check: fn(&[u8])) {
         let seeds = seeds();
         let mut random = SimRng::new(25);
         for seed in &seeds {
-            quickly(seed);
+            check(seed);
         }
-        for _ in 0..600 {
+        for _ in 0..count {
             let mut input = seeds[random.below(seeds.len() as u64) as usize].clone();
             for _ in 0..=random.below(8) {
                 let from = random.below(input.len() as u64) as usize;
@@ -282,14 +298,13 @@ mod tests {
                     break;
                 }
             }
-            quickly(&input);
+            check(&input);
         }
     }
 
-    #[test]
-    fn i25_noise_behind_right_checksums_opens_without_a_panic() {
+    fn noise(count: u32, check: fn(&[u8])) {
         let mut random = SimRng::new(26);
-        for _ in 0..800 {
+        for _ in 0..count {
             let mut input = Vec::new();
             for _ in 0..=random.below(4) {
                 input.extend([random.below(4) as u8, random.below(256) as u8]);
@@ -307,7 +322,7 @@ mod tests {
                     input.extend((0..len).map(|_| random.below(most) as u8));
                 }
             }
-            quickly(&input);
+            check(&input);
         }
     }
 }

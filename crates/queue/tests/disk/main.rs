@@ -8,7 +8,6 @@
 )]
 
 mod conformance;
-mod full_disk;
 mod journal;
 mod kill;
 mod rate;

@@ -55,7 +55,7 @@ fn rate(size: usize) -> f64 {
 }
 
 #[test]
-#[ignore = "a measurement that takes a minute, for a machine with nothing else to do"]
+#[ignore = "long suite: it measures a rate"]
 fn messages_per_second_by_size() {
     let mut rates = SIZES.map(|_| Vec::new());
     for _ in 0..ROUNDS {

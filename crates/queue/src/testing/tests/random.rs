@@ -371,7 +371,17 @@ fn i24_random_operations_with_reopening_agree_with_a_model() {
 
 #[test]
 fn i07_a_power_cut_at_any_point_loses_nothing_that_was_acknowledged() {
-    for seed in 0..400 {
+    with_power_cuts(40);
+}
+
+#[test]
+#[ignore = "long suite: it takes 400 runs"]
+fn i07_a_power_cut_at_any_point_loses_nothing_that_was_acknowledged_in_400_runs() {
+    with_power_cuts(400);
+}
+
+fn with_power_cuts(runs: u64) {
+    for seed in 0..runs {
         let mut random = SimRng::new(seed);
         let mut disk = SimDisk::default();
         let mut model = Model::default();
@@ -394,9 +404,19 @@ fn i07_a_power_cut_at_any_point_loses_nothing_that_was_acknowledged() {
 
 #[test]
 fn i14_failing_disks_and_power_cuts_together_lose_nothing_that_was_acknowledged() {
+    with_failing_disks(40);
+}
+
+#[test]
+#[ignore = "long suite: it takes 300 runs"]
+fn i14_failing_disks_and_power_cuts_together_lose_nothing_that_was_acknowledged_in_300_runs() {
+    with_failing_disks(300);
+}
+
+fn with_failing_disks(runs: u64) {
     let mut failures = 0;
     let mut sealed = 0;
-    for seed in 0..300 {
+    for seed in 0..runs {
         let mut random = SimRng::new(seed);
         let mut disk = SimDisk::default();
         let mut model = Model::default();
@@ -430,6 +450,6 @@ fn i14_failing_disks_and_power_cuts_together_lose_nothing_that_was_acknowledged(
             }
         }
     }
-    assert!(failures > 1_000, "only {failures} writes failed");
-    assert!(sealed > 300, "only {sealed} segments were sealed");
+    assert!(failures > runs * 10 / 3, "only {failures} writes failed");
+    assert!(sealed > runs, "only {sealed} segments were sealed");
 }

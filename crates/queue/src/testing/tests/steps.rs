@@ -298,9 +298,19 @@ fn shape(op: &DiskOp) -> (u8, usize, usize) {
 
 #[test]
 fn i07_random_lives_in_one_thread_agree_with_a_model_and_can_be_had_again() {
-    for seed in 0..200 {
+    many_lives(20);
+}
+
+#[test]
+#[ignore = "long suite: it takes 200 runs"]
+fn i07_random_lives_in_one_thread_agree_with_a_model_in_200_runs() {
+    many_lives(200);
+}
+
+fn many_lives(runs: u64) {
+    for seed in 0..runs {
         let done = lives(seed);
-        if seed < 20 {
+        if seed < runs / 10 {
             assert_eq!(lives(seed), done, "seed {seed} does something else");
         }
     }

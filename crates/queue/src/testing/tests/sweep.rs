@@ -131,13 +131,22 @@ fn check(found: &Found, before: &Moment, after: &Moment, what: &str) {
     }
 }
 
-/// The number of runs. In each of them, the power fails at every possible point.
-const RUNS: u64 = 9;
-
 #[test]
 fn i07_a_power_cut_behind_every_single_write_and_sync_loses_nothing_that_was_acknowledged() {
+    sweep(2);
+}
+
+#[test]
+#[ignore = "long suite: it takes 9 runs"]
+fn i07_a_power_cut_behind_every_single_write_and_sync_loses_nothing_that_was_acknowledged_in_9_runs()
+ {
+    sweep(9);
+}
+
+/// In each run, the power fails at every possible point.
+fn sweep(runs: u64) {
     let mut points = 0;
-    for seed in 0..RUNS {
+    for seed in 0..runs {
         let (operations, moments) = run(seed);
         let mut replay = DiskReplay::default();
         // Many operations do not change the result of a power cut, so reuse the last one.
@@ -164,5 +173,5 @@ fn i07_a_power_cut_behind_every_single_write_and_sync_loses_nothing_that_was_ack
             }
         }
     }
-    assert!(points > 4_000, "only {points} points");
+    assert!(points > runs * 4_000 / 9, "only {points} points");
 }

@@ -20,6 +20,7 @@ fn a_maze_of_aliases_is_no_deeper_than_its_bound() {
 }
 
 #[test]
+#[ignore = "long suite: it measures a time"]
 fn a_large_file_of_mistakes_is_refused_quickly() {
     let mut text = "sessions:\n".to_owned();
     while text.len() < 1_000_000 {
@@ -162,47 +163,72 @@ fn spoilt() -> impl Strategy<Value = String> {
         })
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 1_500, ..ProptestConfig::default() })]
+/// Defines the tests with random texts. Each suite has its own number of cases.
+macro_rules! random_texts {
+    ($config:expr $(, #[$attribute:meta])?) => {
+        proptest! {
+            #![proptest_config($config)]
 
-    #[test]
-    fn i25_no_text_is_a_panic(pieces in prop::collection::vec(piece(), 0..40)) {
-        let (config, report) = validate(&pieces.concat());
-        prop_assert!(config.is_some() || report.errors().count() > 0);
-        report.render(ColorMode::Coloured);
-    }
+            #[test]
+            $(#[$attribute])?
+            fn i25_no_text_is_a_panic(pieces in prop::collection::vec(piece(), 0..40)) {
+                let (config, report) = validate(&pieces.concat());
+                prop_assert!(config.is_some() || report.errors().count() > 0);
+                report.render(ColorMode::Coloured);
+            }
 
-    #[test]
-    fn a_secret_is_not_shown_whatever_else_is_wrong(text in spoilt()) {
-        let (_, report) = validate(&text);
-        let said = report.render(ColorMode::Plain);
-        prop_assert!(!said.contains("hunter2"), "{}", said);
-    }
+            #[test]
+            $(#[$attribute])?
+            fn a_secret_is_not_shown_whatever_else_is_wrong(text in spoilt()) {
+                let (_, report) = validate(&text);
+                let said = report.render(ColorMode::Plain);
+                prop_assert!(!said.contains("hunter2"), "{}", said);
+            }
 
-    #[test]
-    fn i25_no_bytes_are_a_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
-        let (config, report) = validate_bytes(bytes);
-        prop_assert!(config.is_some() || report.errors().count() > 0);
-        report.render(ColorMode::Plain);
-    }
+            #[test]
+            $(#[$attribute])?
+            fn i25_no_bytes_are_a_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+                let (config, report) = validate_bytes(bytes);
+                prop_assert!(config.is_some() || report.errors().count() > 0);
+                report.render(ColorMode::Plain);
+            }
 
-    #[test]
-    fn i25_no_change_of_a_good_file_is_a_panic(
-        at in any::<prop::sample::Index>(),
-        length in 0..30_usize,
-        with in prop::collection::vec(piece(), 0..4),
-    ) {
-        let mut text: Vec<char> = sample("reference.yaml").chars().collect();
-        let at = at.index(text.len());
-        let end = (at + length).min(text.len());
-        text.splice(at..end, with.concat().chars());
-        let (config, report) = validate(&text.iter().collect::<String>());
-        prop_assert!(config.is_some() || report.errors().count() > 0);
-        report.render(ColorMode::Plain);
-    }
+            #[test]
+            $(#[$attribute])?
+            fn i25_no_change_of_a_good_file_is_a_panic(
+                at in any::<prop::sample::Index>(),
+                length in 0..30_usize,
+                with in prop::collection::vec(piece(), 0..4),
+            ) {
+                let mut text: Vec<char> = sample("reference.yaml").chars().collect();
+                let at = at.index(text.len());
+                let end = (at + length).min(text.len());
+                text.splice(at..end, with.concat().chars());
+                let (config, report) = validate(&text.iter().collect::<String>());
+                prop_assert!(config.is_some() || report.errors().count() > 0);
+                report.render(ColorMode::Plain);
+            }
+        }
+    };
+}
+
+random_texts!(ProptestConfig {
+    cases: 40,
+    rng_seed: prop::test_runner::RngSeed::Fixed(25),
+    ..ProptestConfig::default()
+});
+
+mod many_cases {
+    use super::*;
+
+    random_texts!(
+        ProptestConfig::with_cases(1_500),
+        #[ignore = "long suite: it tries 1,500 new random cases"]
+    );
 }
 
 #[test]
+#[ignore = "long suite: it measures a time"]
 fn many_merged_maps_are_read_quickly() {
     let keys: Vec<_> = (0..10_000).map(|n| format!("  k{n}: 1\n")).collect();
     let keys = keys.concat();

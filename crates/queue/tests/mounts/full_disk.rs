@@ -144,7 +144,6 @@ fn work(folder: &Path) {
 }
 
 #[test]
-#[ignore = "needs namespaces: `cargo xtask test --all` runs it"]
 fn i14_a_disk_that_is_really_full_is_back_pressure_and_drains() {
     if let Some(folder) = std::env::var_os(FOLDER) {
         return work(Path::new(&folder));
@@ -159,7 +158,7 @@ fn i14_a_disk_that_is_really_full_is_back_pressure_and_drains() {
             .args(["sh", "-c", mount])
             .arg(folder.path())
             .arg(std::env::current_exe().unwrap())
-            .args(["--exact", "--ignored", "--nocapture", THIS])
+            .args(["--exact", "--nocapture", THIS])
             .env(FOLDER, folder.path())
             .stdin(Stdio::null())
             .output();
