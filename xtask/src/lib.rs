@@ -1,7 +1,7 @@
 //! Commands for developers of this project: `cargo xtask <COMMAND>`.
 //!
 //! This crate depends on no part of the bridge, so a command starts without compiling it. The commands
-//! that need such parts are in `crates/testing/harness`, which uses the public modules of this crate.
+//! that need such parts are in `xtask/harness`, which uses the public modules of this crate.
 
 #![allow(
     clippy::missing_errors_doc,

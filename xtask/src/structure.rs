@@ -120,7 +120,7 @@ fn add_sources(folder: &Path, sources: &mut Vec<PathBuf>) {
 
 #[test]
 fn no_crate_has_an_import_circle() {
-    let mut sources = vec![root().join("xtask/src")];
+    let mut sources = vec![root().join("xtask/src"), root().join("xtask/harness/src")];
     add_sources(&root().join("crates"), &mut sources);
     assert!(sources.len() > 20, "found only {sources:?}");
     let found = sources.iter().map(|src| (src, circles(imports(src))));

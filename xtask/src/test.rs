@@ -31,8 +31,8 @@ const NOT_QUICK: [&str; 10] = [
     "bridge-testkit",
     "xtask",
 ];
-/// The quick tests are the unit tests, the rules of delivery, and each invariant between real Mosquittos.
-const QUICK_PROGRAMS: &str = "--lib --test delivery --test e2e";
+/// The quick tests are the unit tests, the rules of delivery and sessions, and each invariant between real Mosquittos.
+const QUICK_PROGRAMS: &str = "--lib --test delivery --test sessions --test e2e";
 const QUICK_FILTERSET: &str = r"(all() - binary(=e2e) | test(/::i\d\d_/))";
 const QUICK_REQUIREMENTS: [&str; 4] = ["cargo-nextest", "Mosquitto", "jq", "namespaces"];
 /// How many of the slowest tests the summary names.

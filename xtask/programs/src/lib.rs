@@ -44,7 +44,7 @@ pub const NPM_PACKAGES: [&str; 2] = ["aedes@1.2.0", "sparkplug-client@3.2.4"];
 /// The root of the workspace.
 pub fn root() -> PathBuf {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR"));
-    folder.ancestors().nth(3).unwrap_or(folder).to_owned()
+    folder.ancestors().nth(2).unwrap_or(folder).to_owned()
 }
 
 /// The folder with [`CONDA_BROKERS`].
