@@ -1,13 +1,13 @@
 //! Runs simulated worlds: a single one with its events, or as many as possible within some time.
 
 mod many;
+mod watchdog;
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::Arc;
-use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 use std::{fs, thread};
 
@@ -15,8 +15,7 @@ use bridge_simulation::{Finding, Plan, Without, world};
 use clap::{Parser, ValueEnum};
 use parking_lot::Mutex;
 
-/// How long a world may run in real time. A world that runs longer probably never ends.
-const TIMEOUT: Duration = Duration::from_secs(60);
+use crate::watchdog::NoResult;
 
 /// How many findings of each promise are shown.
 const EXAMPLES: usize = 5;
@@ -30,7 +29,7 @@ struct Args {
     /// Run the world of this seed and show its events; with --seconds, begin with this seed
     #[arg(long)]
     seed: Option<u64>,
-    /// Run worlds for this many seconds, on all cores
+    /// Run worlds for this many seconds, on all cores; save those that fail in target/simulate
     #[arg(long)]
     seconds: Option<u64>,
     /// Omit parts of the world, in the form that a failure report prints
@@ -106,7 +105,7 @@ fn one(plan: Plan, show: Show) -> ExitCode {
     }
     let (ended, end) = mpsc::channel();
     thread::spawn(move || ended.send(world::run(&plan, show != Show::Findings)));
-    let outcome = end.recv_timeout(TIMEOUT);
+    let outcome = watchdog::wait_for(&end);
     let panics = std::mem::take(&mut *panics.lock());
     let panics = panics.into_iter().map(|seen| Finding::new("I25", seen));
     let mut findings: Vec<_> = panics.collect();
@@ -119,12 +118,9 @@ fn one(plan: Plan, show: Show) -> ExitCode {
             eprintln!("error: cannot start the world: {error}");
             return ExitCode::from(2);
         }
-        // The world has panicked. The panic is among the findings.
-        Err(RecvTimeoutError::Disconnected) => {}
-        Err(RecvTimeoutError::Timeout) => findings.push(Finding::new(
-            "I11",
-            format!("the world did not end within {TIMEOUT:?} of real time"),
-        )),
+        // The panic is among the findings.
+        Err(NoResult::Panicked) => {}
+        Err(hang) => findings.push(Finding::new("I11", hang.to_string())),
     }
     let mut shown = BTreeMap::new();
     for finding in &findings {
