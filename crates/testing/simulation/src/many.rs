@@ -1,22 +1,25 @@
-//! Runs many worlds, each in its own process, and simplifies those that fail.
+//! Runs many worlds, each in its own process, and saves those that fail as scenarios.
 
 mod reduce;
 
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
-use std::{io, thread};
+use std::{fs, io, thread};
 
 use bridge_simulation::plan::{BATCHING, CHANGING, STEPPING, TWO_WAY};
-use bridge_simulation::{Without, WorldOutcome};
+use bridge_simulation::{Plan, Without, WorldOutcome};
 use bridge_testkit::ExceptionCounts;
 use parking_lot::Mutex;
 
 /// How many seeds are listed for each broken promise.
 const LISTED: usize = 10;
-/// How many failures of each promise are simplified. Further ones are only counted.
+/// How many failures of each promise are simplified. Further ones are saved as they are.
 const REDUCED: usize = 1;
+/// Where the worlds that fail are saved.
+const FAILED_WORLDS: &str = "target/simulate";
 
 /// The result that a process has printed for its world.
 #[derive(Debug)]
@@ -72,12 +75,18 @@ pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
                 seed
             };
             let report = world(seed, &Without::default())?;
-            let new = {
-                let mut sum = sum.lock();
-                sum.add(seed, &report)
-            };
+            let new = sum.lock().add(seed, &report);
+            if report.findings.is_empty() {
+                continue;
+            }
+            // The whole world is saved first, because the user may not wait for the smaller one.
+            let path = save(&Plan::of(seed), &report)?;
+            println!("seed {seed} fails, and is saved as {}", path.display());
             if let Some(promise) = new {
-                reduce::reduce(seed, &promise)?;
+                let (without, report) = reduce::reduce(seed, &promise, report)?;
+                let plan = Plan::of(seed).without(&without);
+                save(&plan, &report)?;
+                println!("\n{plan}  {}\n", report.findings.join("\n  "));
             }
         }
         Ok(())
@@ -100,6 +109,12 @@ pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
         println!(
             "{promise} was broken in {} of them; the first seeds are {first:?}",
             seeds.len()
+        );
+    }
+    if !sum.failures.is_empty() {
+        println!(
+            "replay a world with: cargo xtask simulate {FAILED_WORLDS}/SEED.yaml\n\
+             correct each failure, or list it as a known one: docs/src/testing.md#scenarios"
         );
     }
     if let Err(error) = worked {
@@ -130,6 +145,15 @@ impl Sum {
     }
 }
 
+/// Writes a world that has failed to a scenario, with its findings as a comment.
+fn save(plan: &Plan, report: &WorldReport) -> io::Result<PathBuf> {
+    let path = Path::new(FAILED_WORLDS).join(format!("{}.yaml", plan.seed));
+    let findings = report.findings.join("\n# ");
+    fs::create_dir_all(FAILED_WORLDS)?;
+    fs::write(&path, format!("# {findings}\n{}", plan.to_scenario()))?;
+    Ok(path)
+}
+
 /// The promise in the text of a finding.
 fn promise(finding: &str) -> &str {
     finding.split(':').next().unwrap_or(finding)
@@ -157,6 +181,12 @@ fn world(seed: u64, without: &Without) -> io::Result<WorldReport> {
     }
     match output.status.code() {
         Some(0 | 1) => Ok(report),
+        // For example, the stack has overflowed.
+        None => {
+            let seen = format!("I25: the process ended with {}", output.status);
+            report.findings.push(seen);
+            Ok(report)
+        }
         _ => Err(io::Error::other(format!(
             "the process of seed {seed} ended with {}: {}",
             output.status,
