@@ -111,6 +111,8 @@ pub struct Bridge {
     sessions: BTreeMap<Name, SessionConfig>,
     /// When processes have ended.
     ends: Vec<Instant>,
+    /// Those of the ends that were kills.
+    kills: Vec<Instant>,
     life: u32,
     running: Option<RunningProcess>,
     /// How many messages the earlier processes have dropped because of a policy, by binding.
@@ -356,6 +358,7 @@ impl Bridge {
             earlier_writes: 0,
             sessions,
             ends: Vec::new(),
+            kills: Vec::new(),
             life: instance * LIVES,
             running: None,
             dropped: BTreeMap::new(),
@@ -683,6 +686,7 @@ impl Bridge {
     }
 
     fn kill_now(&mut self) {
+        self.kills.push(Instant::now());
         self.ends.push(Instant::now());
         self.trace
             .note("bridge", format_args!("life {} is killed", self.life));
@@ -830,6 +834,11 @@ impl Bridge {
     /// The metrics that [`Self::sample`] has kept.
     pub fn samples(&self) -> &[(Instant, ScrapedMetrics)] {
         &self.samples
+    }
+
+    /// When processes were killed.
+    pub fn kills(&self) -> &[Instant] {
+        &self.kills
     }
 
     /// How many processes were started.

@@ -8,6 +8,7 @@
 mod changes;
 mod conditions;
 mod connections;
+mod duplicates;
 mod history;
 mod load;
 mod metrics;
@@ -28,11 +29,12 @@ use bridge_core::{BindingKey, ReadLimit, Reason, View};
 use bridge_testkit::Exception;
 use tokio::time::Instant;
 
-use crate::bridge::Bridge;
+use crate::bridge::{Bridge, DRAIN};
 use crate::broker::{Arrival, BrokerRefusal, LossCause, number_of};
-use crate::plan::{Binding, Plan, SOURCE, Trouble};
+use crate::plan::{Binding, Fault, Plan, SOURCE, Trouble};
 use crate::surroundings::Surroundings;
 pub use changes::judge_changes;
+use duplicates::DuplicateJudge;
 use history::MessageHistory;
 pub use pair::judge_pair;
 pub use server::judge_server;
@@ -133,6 +135,7 @@ pub async fn judge(
         let places = places(bridge, around, binding).await;
         let mut judge = Judge::new(plan, around, binding, places, times, &mut findings);
         judge.nothing_is_lost(bridge);
+        judge.nothing_stays_at_the_source();
         judge.nothing_stays(bridge);
         judge.bounds_hold(bridge);
         judge.retained_values_are_the_newest(bridge.dropped(binding.name));
@@ -142,7 +145,7 @@ pub async fn judge(
         judge.refusals_cost_no_connection();
         judge.cuts_cause_no_long_pause();
         judge.refusals_cost_one_message();
-        judge.nothing_comes_twice();
+        judge.nothing_comes_twice(std::slice::from_ref(bridge));
         judge.the_bridge_is_never_silent();
         judge.nothing_expires_early(bridge);
         judge.nothing_is_stored_twice();
@@ -176,28 +179,30 @@ const fn excuse_for_source_loss(plan: &Plan, cause: LossCause) -> Exception {
     }
 }
 
-/// The excuse for a duplicate in a plan in which a connection or a process ends.
-fn excuse_for_duplicates(plan: &Plan) -> Exception {
-    let is_abrupt = |trouble: &Trouble| {
-        matches!(
-            trouble,
-            Trouble::Kill | Trouble::PowerCut(_) | Trouble::Halt | Trouble::LeaseAway
-        )
-    };
-    let is_orderly = |trouble: &Trouble| {
-        matches!(
-            trouble,
-            Trouble::Stop
-                | Trouble::Change(_)
-                | Trouble::SessionChanges(_)
-                | Trouble::BindingChanges(_)
-        )
-    };
-    match () {
-        () if plan.has(is_abrupt) => Exception::DuplicateAfterKill,
-        () if plan.has(is_orderly) => Exception::DuplicateAfterStop,
-        () => Exception::DuplicateAfterLostConnection,
-    }
+/// The faults that last at a time of the plan, or have ended at most `slack` before it.
+fn faults_at(plan: &Plan, after: Duration, slack: Duration) -> impl Iterator<Item = &Trouble> {
+    // Each end of a process can delay the following turns of the plan.
+    let ends = plan
+        .faults
+        .iter()
+        .filter(|fault| fault.trouble.ends_the_process());
+    let slack = slack + ends.map(|_| DRAIN).sum::<Duration>();
+    let lasting = plan
+        .faults
+        .iter()
+        .filter(move |Fault { at, lasts, trouble }| {
+            *at <= after
+                && (after <= *at + *lasts + slack || matches!(trouble, Trouble::DeniedForGood(..)))
+        });
+    lasting.map(|fault| &fault.trouble)
+}
+
+/// Whether writes may fail or hang at a time of the plan.
+fn store_may_fail(plan: &Plan, after: Duration) -> bool {
+    // A sync fails when it is made, which may be long after the fault has begun.
+    let fails_later = |one: &Fault| matches!(one.trouble, Trouble::SyncsFail(_)) && one.at <= after;
+    faults_at(plan, after, SOON).any(Trouble::affects_the_store)
+        || plan.faults.iter().any(fails_later)
 }
 
 /// The first of some numbers, and how many more there are.

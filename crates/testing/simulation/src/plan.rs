@@ -268,6 +268,14 @@ impl Trouble {
         matches!(self, Self::Stop | Self::Kill | Self::PowerCut(_))
     }
 
+    /// Whether packets from or to this host may be held up on a connection that stays open.
+    pub fn silences(&self, host: &str) -> bool {
+        match self {
+            Self::Held(of, _) | Self::BrokerHalted(of) => *of == host,
+            _ => *self == Self::Halt,
+        }
+    }
+
     /// Whether a write to the store can fail or hang.
     pub const fn affects_the_store(&self) -> bool {
         matches!(
@@ -473,12 +481,7 @@ impl Plan {
     /// Whether a connection to this host may stay open for a while although the bridge sends
     /// nothing.
     pub fn silences(&self, host: &str) -> bool {
-        let mut faults = self.faults.iter();
-        faults.any(|fault| match fault.trouble {
-            Trouble::Held(of, _) | Trouble::BrokerHalted(of) => of == host,
-            Trouble::Halt => true,
-            _ => false,
-        })
+        self.has(|trouble| trouble.silences(host))
     }
 }
 

@@ -42,10 +42,25 @@ struct ServerState {
 /// What the server has seen.
 #[derive(Debug, Clone, Default)]
 pub struct ServerRecord {
-    /// The stored messages in their order: the binding, the key, the number and the time.
-    pub stored: Vec<(Name, Topic, u64, Instant)>,
+    /// The stored messages, in their order.
+    pub stored: Vec<StoredRow>,
     /// The requests that the bridge must not send.
     pub violations: Vec<String>,
+}
+
+/// A message that the server has stored.
+#[derive(Debug, Clone)]
+pub struct StoredRow {
+    /// The name of its binding.
+    pub binding: Name,
+    /// Its key.
+    pub key: Topic,
+    /// Its number.
+    pub number: u64,
+    /// When it was stored.
+    pub at: Instant,
+    /// Whether the answer said so.
+    pub is_confirmed: bool,
 }
 
 /// Removes a request from the open ones, also if the bridge abandons it.
@@ -217,10 +232,13 @@ impl SimServer {
             return Ok(failed);
         }
         for (one, number) in messages.iter().zip(numbers) {
-            state
-                .record
-                .stored
-                .push((binding.clone(), one.key().clone(), *number, Instant::now()));
+            state.record.stored.push(StoredRow {
+                binding: binding.clone(),
+                key: one.key().clone(),
+                number: *number,
+                at: Instant::now(),
+                is_confirmed: matches!(answer, Answer::Accepted),
+            });
         }
         Ok(answer)
     }

@@ -89,6 +89,8 @@ pub struct Arrival {
     pub expiry: Option<Duration>,
     /// Its topic.
     pub topic: String,
+    /// Its retain flag.
+    pub retain: bool,
     /// The number of the message. A message that clears a retained value has none.
     pub number: Option<u64>,
     /// How it was refused, if it was.

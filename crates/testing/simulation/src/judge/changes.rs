@@ -10,7 +10,7 @@ use bridge_testkit::{Exception, ProtocolLevel};
 use tokio::time::Instant;
 
 use super::timeline::Timeline;
-use super::{Finding, Times, excuse_for_duplicates, few};
+use super::{Finding, Times, few};
 use crate::bridge::{Bridge, ReloadAnswer};
 use crate::broker::{Arrival, Record, Transfer, number_of};
 use crate::operator::Operator;
@@ -542,5 +542,29 @@ impl<'a> TopicJudge<'a> {
             }
         }
         others
+    }
+}
+
+/// The excuse for a duplicate in a plan in which a connection or a process ends.
+fn excuse_for_duplicates(plan: &Plan) -> Exception {
+    let is_abrupt = |trouble: &Trouble| {
+        matches!(
+            trouble,
+            Trouble::Kill | Trouble::PowerCut(_) | Trouble::Halt | Trouble::LeaseAway
+        )
+    };
+    let is_orderly = |trouble: &Trouble| {
+        matches!(
+            trouble,
+            Trouble::Stop
+                | Trouble::Change(_)
+                | Trouble::SessionChanges(_)
+                | Trouble::BindingChanges(_)
+        )
+    };
+    match () {
+        () if plan.has(is_abrupt) => Exception::DuplicateAfterKill,
+        () if plan.has(is_orderly) => Exception::DuplicateAfterStop,
+        () => Exception::DuplicateAfterLostConnection,
     }
 }

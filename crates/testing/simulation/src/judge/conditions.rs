@@ -8,9 +8,9 @@ use bridge_runtime::{Condition, ConditionType, Severity};
 use bridge_testkit::Exception;
 use tokio::time::Instant;
 
-use super::{Finding, Judge, SOON, Times, key};
-use crate::bridge::{Bridge, DRAIN, WINDOW};
-use crate::plan::{Bottleneck, Fault, Plan, SOURCE, Trouble};
+use super::{Finding, Judge, SOON, Times, faults_at, key};
+use crate::bridge::{Bridge, WINDOW};
+use crate::plan::{Bottleneck, Plan, SOURCE, Trouble};
 
 /// For how many seconds messages may stand still without a condition.
 const MAX_SILENT_SECONDS: usize = 5;
@@ -228,22 +228,4 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::ReloadWaiting
         | Type::CertificateExpiring => false,
     }
-}
-
-/// The faults that last at a time of the plan, or have ended at most `slack` before it.
-fn faults_at(plan: &Plan, after: Duration, slack: Duration) -> impl Iterator<Item = &Trouble> {
-    // Each end of a process can delay the following turns of the plan.
-    let ends = plan
-        .faults
-        .iter()
-        .filter(|fault| fault.trouble.ends_the_process());
-    let slack = slack + ends.map(|_| DRAIN).sum::<Duration>();
-    let lasting = plan
-        .faults
-        .iter()
-        .filter(move |Fault { at, lasts, trouble }| {
-            *at <= after
-                && (after <= *at + *lasts + slack || matches!(trouble, Trouble::DeniedForGood(..)))
-        });
-    lasting.map(|fault| &fault.trouble)
 }

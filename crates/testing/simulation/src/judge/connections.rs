@@ -17,7 +17,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 impl Judge<'_> {
     /// Whether no fault ends a connection: all refusals have reason codes, and every answer comes
     /// in time.
-    pub(super) fn connections_stand(&self) -> bool {
+    fn connections_stand(&self) -> bool {
         self.plan.faults.iter().all(|fault| match &fault.trouble {
             Trouble::Denied(_, rule) | Trouble::DeniedForGood(_, rule) => {
                 matches!(

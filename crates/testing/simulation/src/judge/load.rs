@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bridge_runtime::{DeliveryMode, OnFull};
-use bridge_testkit::{BindingLedger, Exception};
+use bridge_testkit::{BindingLedger, Exception, RawPublish};
 use tokio::time::Instant;
 
-use super::{AT_ONCE, Finding, Judge, few};
+use super::{AT_ONCE, Finding, Judge, store_may_fail};
 use crate::bridge::Bridge;
 use crate::broker::{DEFAULT_WINDOW, Record, number_of};
 use crate::plan::{Bottleneck, CONGESTED, Plan, SOURCE, Trouble};
@@ -20,49 +20,47 @@ const HEALTHY: Duration = Duration::from_millis(250);
 const BESIDE_CLOSES: Duration = Duration::from_secs(15);
 
 /// I31: while the bridge is connected and has room, the source neither waits nor drops a message.
-pub(super) fn the_source_never_waits(
-    plan: &Plan,
-    source: &Record,
-    begun: Instant,
-) -> Option<Finding> {
+pub(super) fn the_source_never_waits(plan: &Plan, source: &Record, begun: Instant) -> Vec<Finding> {
     let fills_up = plan.bindings.iter().any(|binding| {
         // No policy drops a message that is in flight.
         let cannot_drop =
             binding.max_entries <= u64::from(binding.max_in_flight) || plan.disk_budget.is_some();
         (binding.on_full == OnFull::Backpressure || cannot_drop) && plan.may_fill(binding)
     });
-    let may_wait = fills_up || plan.has(Trouble::affects_the_store);
-    let excuse = may_wait.then_some(Exception::SourceWaits);
-    let finding = |seen| Some(Finding::new("I31", seen).unless(excuse));
+    let finding = |at: Instant, seen| {
+        let may_wait = fills_up || store_may_fail(plan, at - begun);
+        Finding::new("I31", seen).unless(may_wait.then_some(Exception::SourceWaits))
+    };
     let disturbed = plan.has(|trouble| {
         trouble.ends_the_process() || *trouble == Trouble::Halt || trouble.host() == Some(SOURCE)
     });
     // With a window of one message, a burst can be faster than the disk.
     let keeps_up = plan.bottleneck.is_some() || !disturbed && plan.receive_maximum > 1;
-    if keeps_up && !source.overflowed.is_empty() {
-        return finding(format!(
-            "the source dropped {} of {} messages while the bridge was connected and had room: {}",
-            source.overflowed.len(),
-            plan.count(),
-            few(&source.overflowed)
-        ));
-    }
-    if disturbed {
-        return None;
-    }
-    plan.messages.iter().find_map(|(at, publish)| {
-        let number = number_of(&publish.payload)?;
-        let sent = *source.sent.get(&number)?.first()?;
-        let queued = sent - (begun + *at);
-        let in_flight = *source.acknowledged.get(&number)? - sent;
+    let judge = |(at, publish): &(Duration, RawPublish)| {
+        let (number, published) = (number_of(&publish.payload)?, begun + *at);
+        if keeps_up && source.overflowed.contains(&number) {
+            let seen =
+                format!("the source dropped {number} while the bridge was connected and had room");
+            return Some(finding(published, seen));
+        }
+        let sent = *source.sent.get(&number)?.first().filter(|_| !disturbed)?;
+        let acknowledged = *source.acknowledged.get(&number)?;
+        let (queued, in_flight) = (sent - published, acknowledged - sent);
         if keeps_up && queued > AT_ONCE {
-            finding(format!("{number} waited at the source for {queued:?}"))
+            Some(finding(
+                sent,
+                format!("{number} waited at the source for {queued:?}"),
+            ))
         } else if in_flight > ACKNOWLEDGED.max(3 * plan.longest_sync) {
-            finding(format!("{number} was acknowledged after {in_flight:?}"))
+            Some(finding(
+                acknowledged,
+                format!("{number} was acknowledged after {in_flight:?}"),
+            ))
         } else {
             None
         }
-    })
+    };
+    plan.messages.iter().filter_map(judge).collect()
 }
 
 impl Judge<'_> {

@@ -13,8 +13,10 @@ impl Judge<'_> {
     pub(super) fn gauges_are_true(&mut self, bridge: &Bridge) {
         let Self { plan, binding, .. } = *self;
         // An adopted queue is added as a whole, and after a crash delivered messages are back.
-        let bounded = bridge.lives() == 1;
-        let only_slow = plan.bottleneck.is_some_and(Bottleneck::only_delays) && bounded;
+        let restarts = bridge.lives() > 1;
+        let may_exceed = restarts
+            && (plan.shared || !bridge.kills().is_empty() || plan.has(Trouble::affects_the_store));
+        let only_slow = plan.bottleneck.is_some_and(Bottleneck::only_delays) && !restarts;
         for (at, metrics) in bridge.samples() {
             let gauge = |name| metrics.whole(name, &binding.labels()).unwrap_or(0);
             let after = *at - self.times.begun;
@@ -26,7 +28,7 @@ impl Judge<'_> {
                 let value = gauge(name);
                 if value > limit {
                     self.find_unless(
-                        (!bounded).then_some(Exception::LimitAfterRestart),
+                        may_exceed.then_some(Exception::LimitAfterRestart),
                         "I13",
                         format_args!("{name} is {value} of {limit} after {after:?}"),
                     );

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use bridge_runtime::OnFull;
 use bridge_testkit::{Exception, ProtocolLevel, RawPublish};
-use tokio::time::Instant;
 
-use super::{Judge, excuse_for_duplicates, excuse_for_source_loss};
+use super::{DuplicateJudge, Judge, SOON, excuse_for_source_loss, faults_at};
+use crate::bridge::Bridge;
 use crate::broker::{Arrival, BrokerRefusal, NOT_AUTHORIZED, QUOTA_EXCEEDED, number_of};
-use crate::plan::{SOURCE, Trouble};
+use crate::plan::{Plan, SOURCE, Trouble};
 
 /// How long a process may go on after a kill or a stop has begun.
 const LONGEST_END: Duration = Duration::from_secs(40);
@@ -70,10 +70,15 @@ impl Judge<'_> {
                 // The newest message may have been sent again and then dropped.
                 (self.drops(dropped), Exception::DroppedByPolicy),
                 (self.repeats(&mapped, there), Exception::RetainedAfterKill),
-                (self.forgets(), Exception::RetainedRestoreInterrupted),
+                (
+                    self.cannot_restore(&topic, number),
+                    Exception::RetainedRestoreInterrupted,
+                ),
                 (has_wrong_times, Exception::ClockWasSet),
                 (
-                    plan.has(|trouble| *trouble == Trouble::Redrive),
+                    self.arrivals
+                        .iter()
+                        .any(|one| one.number == there && self.follows_a_redrive(one)),
                     Exception::RetainedAfterRedrive,
                 ),
             ]);
@@ -107,11 +112,18 @@ impl Judge<'_> {
         })
     }
 
-    /// Whether the destination has lost its retained messages in a restart.
-    pub(super) fn forgets(&self) -> bool {
+    /// Whether the destination has lost its retained messages in a restart, and the bridge could not
+    /// fetch this value again: the source no longer has it, or another fault was in the way.
+    fn cannot_restore(&self, topic: &str, number: u64) -> bool {
+        let at_source = self.around.brokers[SOURCE].retained();
+        let is_gone = at_source.get(topic).and_then(|one| number_of(&one.payload)) != Some(number)
+            || self.expires(number).is_some();
         let forgotten = Trouble::Restart(self.binding.host, false);
         let mut faults = self.plan.faults.iter();
-        faults.any(|fault| fault.trouble == forgotten)
+        faults.any(|fault| {
+            fault.trouble == forgotten
+                && (is_gone || faults_at(self.plan, fault.at + SOON, 2 * SOON).count() > 1)
+        })
     }
 
     /// I08: messages arrive in order. If a message is sent again after a lost connection, only its
@@ -121,7 +133,6 @@ impl Judge<'_> {
     /// where the active replica has stopped.
     pub(super) fn order_holds(&mut self, dropped: u64) {
         let plan = self.plan;
-        let topics_wait = self.excuse_for_waiting_topics();
         let (mut seen, mut newest, mut newest_by_topic) = (BTreeSet::new(), 0, BTreeMap::new());
         let mut late = Vec::new();
         for (index, arrival) in self.arrivals.iter().enumerate() {
@@ -148,6 +159,10 @@ impl Judge<'_> {
                     .histories
                     .get(&number)
                     .is_some_and(|history| history.publish.retain);
+            let history = self.histories.get(&number);
+            let is_redelivered = history.is_some_and(|history| history.sent_once.is_none());
+            let published = history.map_or(Duration::MAX, |one| one.published - self.times.begun);
+            let topics_wait = self.excuse_for_waiting_topics(arrival, published);
             let of_topic = self
                 .arrivals
                 .iter()
@@ -157,17 +172,14 @@ impl Judge<'_> {
                 .or(Exception::first_of([
                     (is_replay, Exception::OrderRetainedReplay),
                     (
-                        is_torn || has_expired || self.drops(dropped),
+                        is_redelivered && (is_torn || has_expired || self.drops(dropped)),
                         Exception::OrderRedelivered,
                     ),
                     (
-                        self.was_adopted(number, arrival.at),
+                        was_adopted(plan, published, arrival.at - self.times.begun),
                         Exception::OrderAfterTakeover,
                     ),
-                    (
-                        plan.has(|trouble| *trouble == Trouble::Redrive),
-                        Exception::OrderRedriven,
-                    ),
+                    (self.follows_a_redrive(arrival), Exception::OrderRedriven),
                 ]));
             late.push((
                 excuse,
@@ -179,8 +191,12 @@ impl Judge<'_> {
         }
     }
 
-    /// Why a topic may have waited while others went on.
-    fn excuse_for_waiting_topics(&self) -> Option<Exception> {
+    /// Why the topic of a message may have waited while others went on.
+    fn excuse_for_waiting_topics(
+        &self,
+        arrival: &Arrival,
+        published: Duration,
+    ) -> Option<Exception> {
         let has_qos_2 = |one: &RawPublish| self.binding.qos.unwrap_or(one.qos) == 2;
         let retains = self
             .plan
@@ -188,54 +204,49 @@ impl Judge<'_> {
             .iter()
             .any(|(_, one)| one.retain && has_qos_2(one));
         self.around.brokers[self.binding.host].with_record(|record| {
-            excuse_for_refusals(record.arrivals.iter()).or(Exception::first_of([
-                (!record.ended.is_empty(), Exception::OrderSuspectedRefusal),
+            // After a lost connection, the bridge suspects the messages that were unanswered.
+            let follows_a_loss = record.opened.values().any(|at| *at < arrival.connected)
+                && published < arrival.connected - self.times.begun + SOON;
+            let earlier = record.arrivals.iter().filter(|one| one.at <= arrival.at);
+            excuse_for_refusals(earlier).or(Exception::first_of([
+                (follows_a_loss, Exception::OrderSuspectedRefusal),
                 (retains, Exception::OrderRetainedQos2),
             ]))
         })
     }
 
-    /// Whether the queue of a process may have been adopted with this message. The next process
-    /// sends new messages at once, and adopts the queue when the lease of the dead process has ended.
-    /// So new messages can arrive before those that were in the queue.
-    fn was_adopted(&self, number: u64, arrived: Instant) -> bool {
-        let received = self
-            .histories
-            .get(&number)
-            .map_or(Duration::MAX, |history| {
-                history.published - self.times.begun
-            });
+    /// Whether an operator has redriven dead letters before this arrival.
+    fn follows_a_redrive(&self, arrival: &Arrival) -> bool {
         let mut faults = self.plan.faults.iter();
-        self.plan.shared
-            && !self.plan.pair
-            && faults.any(|fault| {
-                matches!(fault.trouble, Trouble::Kill | Trouble::Stop)
-                    && received < fault.at + LONGEST_END
-                    && arrived > self.times.begun + fault.at
-            })
+        faults.any(|one| one.trouble == Trouble::Redrive && self.times.begun + one.at <= arrival.at)
     }
 
-    /// I09: a message arrives twice only if a connection or a process has ended.
-    pub(super) fn nothing_comes_twice(&mut self) {
-        let excuse = (!self.connections_stand()).then(|| excuse_for_duplicates(self.plan));
-        let mut seen = BTreeSet::new();
-        let taken = self
-            .arrivals
-            .iter()
-            .filter(|arrival| arrival.refusal.is_none());
-        let mut twice: Vec<_> = taken
-            .filter_map(|arrival| Some((arrival.number?, arrival.at)))
-            .collect();
-        twice.retain(|(number, _)| !seen.insert(*number));
-        for (number, at) in twice {
-            let at = at.saturating_duration_since(self.times.begun);
-            self.find_unless(
-                excuse,
-                "I09",
-                format_args!("{number} arrived again after {at:?}"),
-            );
-        }
+    /// I09: a message arrives again only if it was unacknowledged when a connection or a process ended.
+    pub(super) fn nothing_comes_twice(&mut self, bridges: &[Bridge]) {
+        let (name, host) = (self.binding.name, self.binding.host);
+        let (judge, brokers) = (
+            DuplicateJudge::new(self.plan, bridges, self.times),
+            &self.around.brokers,
+        );
+        let copies = brokers[host].with_record(|record| judge.copies_at(host, record, name));
+        let findings = brokers[SOURCE].with_record(|source| judge.judge(name, &copies, source));
+        self.findings.extend(findings);
     }
+}
+
+/// Whether the queue of a process may have been adopted with a message that was published and has
+/// arrived at these times of the plan. The next process sends new messages at once, and adopts the
+/// queue when the lease of the dead process has ended. So new messages can arrive before those that
+/// were in the queue.
+pub(super) fn was_adopted(plan: &Plan, published: Duration, arrived: Duration) -> bool {
+    let mut faults = plan.faults.iter();
+    plan.shared
+        && !plan.pair
+        && faults.any(|fault| {
+            matches!(fault.trouble, Trouble::Kill | Trouble::Stop)
+                && published < fault.at + LONGEST_END
+                && arrived > fault.at
+        })
 }
 
 /// Why the refusals among `arrivals` can change the order.

@@ -58,6 +58,8 @@ pub async fn judge_pair(
         }
         let mut judge = Judge::new(plan, around, binding, both, times, &mut findings);
         judge.every_standstill_has_a_condition(&shown);
+        judge.nothing_comes_twice(pair);
+        judge.nothing_stays_at_the_source();
         if plan.shared {
             judge.nothing_waits();
             // New messages do not wait for those that a spare has adopted.

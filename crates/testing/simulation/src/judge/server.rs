@@ -5,10 +5,13 @@ use std::time::Duration;
 
 use bridge_testkit::Exception;
 
-use super::{Finding, Times, excuse_for_duplicates, few, places};
+use super::duplicates::AcceptedCopy;
+use super::order::was_adopted;
+use super::{DuplicateJudge, Finding, Times, few, places};
 use crate::bridge::Bridge;
 use crate::broker::number_of;
-use crate::plan::{Plan, ServerFault, Trouble};
+use crate::plan::{Plan, SOURCE, ServerFault, Trouble};
+use crate::server::StoredRow;
 use crate::surroundings::Surroundings;
 
 /// How late a message may be if the bridge keeps up.
@@ -36,19 +39,20 @@ pub async fn judge_server(
             .get(number)
             .is_some_and(|(_, it)| !it.payload.ends_with(b"good"))
     };
-    let loses_answers = plan.has(|trouble| {
-        matches!(
-            trouble,
-            Trouble::Kill
-                | Trouble::Stop
-                | Trouble::Cut(_)
-                | Trouble::Server(ServerFault::Flaky { stores: true })
-        )
-    });
-    let may_double = loses_answers.then(|| excuse_for_duplicates(plan));
-    let adopts = plan.shared && plan.has(Trouble::ends_the_process);
-    let may_pass = adopts.then_some(Exception::OrderAfterTakeover);
+    let duplicates = DuplicateJudge::new(plan, std::slice::from_ref(bridge), times);
     for binding in &plan.bindings {
+        let rows = record.stored.iter();
+        let rows = rows.filter(|row| row.binding.as_str() == binding.name);
+        let copies = rows.clone().map(|row| AcceptedCopy {
+            number: row.number,
+            answered: row.at,
+            is_unconfirmed: !row.is_confirmed,
+            is_overwritten: false,
+        });
+        let copies: Vec<_> = copies.collect();
+        let source = &around.brokers[SOURCE];
+        findings
+            .extend(source.with_record(|source| duplicates.judge(binding.name, &copies, source)));
         let mut find = |excuse, promise, numbers: Vec<u64>, what: &str| {
             let seen = format!("binding {}: {} {what}", binding.name, few(&numbers));
             findings.extend(
@@ -56,34 +60,35 @@ pub async fn judge_server(
             );
         };
         let (mut arrived, mut newest) = (BTreeSet::new(), BTreeMap::new());
-        let (mut doubled, mut passed, mut late) = (Vec::new(), Vec::new(), Vec::new());
-        for (_, key, number, at) in record
-            .stored
-            .iter()
-            .filter(|it| it.0.as_str() == binding.name)
+        let (mut passed, mut adopted, mut late) = (Vec::new(), Vec::new(), Vec::new());
+        for StoredRow {
+            key, number, at, ..
+        } in rows
         {
             if !arrived.insert(*number) {
-                doubled.push(*number);
                 continue;
             }
-            passed.extend((newest.insert(key, *number) > Some(*number)).then_some(*number));
+            if newest.insert(key, *number) > Some(*number) {
+                let since = published.get(number).map_or(Duration::MAX, |it| it.0);
+                if was_adopted(plan, since, *at - times.begun) {
+                    adopted.push(*number);
+                } else {
+                    passed.push(*number);
+                }
+            }
             let is_late = published
                 .get(number)
                 .is_some_and(|it| *at > times.begun + it.0 + KEEPS_UP);
             let is_due = plan.server.is_some_and(|it| it.keeps_up) && key.as_str() != "t/0";
             late.extend((is_late && is_due).then_some(*number));
         }
+        let overtaken = "arrived after newer messages of their keys";
+        find(None, "I08", passed, overtaken);
         find(
-            may_pass,
+            Some(Exception::OrderAfterTakeover),
             "I08",
-            passed,
-            "arrived after newer messages of their keys",
-        );
-        find(
-            may_double,
-            "I07",
-            doubled,
-            "arrived twice, although no answer was lost",
+            adopted,
+            overtaken,
         );
         find(
             None,

@@ -71,10 +71,18 @@ pub async fn judge_steps(plan: &Plan, bridges: &[Bridge], around: &Surroundings)
         let forgets = |trouble: &Trouble| {
             matches!(trouble, Trouble::Redrive | Trouble::BindingChanges(_))
                 || trouble.ends_the_process()
+                || bridges.len() > 1
         };
-        let is_regular = lost.is_empty() && !sent.keys().any(is_irregular);
-        let may_repeat = bridges.len() > 1 || plan.has(forgets) || !is_regular;
-        let excuse = may_repeat.then_some(Exception::DuplicateAfterSteps);
+        // A step that has lost its state passes one repeat of each topic. A fault can cause that when
+        // it begins and when it ends. A message out of its order passes, and so does the next one.
+        let losses = 2 * plan
+            .faults
+            .iter()
+            .filter(|one| forgets(&one.trouble))
+            .count();
+        let resent: usize = sent.values().map(|at| at.len() - 1).sum();
+        let allowed = losses * runs.len() + 2 * (resent + lost.len());
+        let excuse = (repeated.len() <= allowed).then_some(Exception::DuplicateAfterSteps);
         find(excuse, "I24", "on_change has passed repeats", &repeated);
         let is_stopped =
             |n: &&u64| is_filtered(binding, **n) || (binding.name == BINDINGS[0] && **n < PARTS[0]);

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bridge_testkit::Exception;
 
-use super::{Finding, SOON, Times, excuse_for_drops, excuse_for_source_loss, few, places};
+use super::{
+    DuplicateJudge, Finding, SOON, Times, excuse_for_drops, excuse_for_source_loss, few, places,
+};
 use crate::bridge::Bridge;
 use crate::broker::number_of;
 use crate::plan::{BACK, Plan, SOURCE, Trouble};
@@ -22,7 +24,11 @@ pub async fn judge_way_back(
     let Some(back) = plan.way_back.as_ref().filter(|back| has_route(back.host)) else {
         return Vec::new();
     };
-    let mut findings = Vec::new();
+    let duplicates = DuplicateJudge::new(plan, bridges, times);
+    let copies =
+        around.brokers[SOURCE].with_record(|record| duplicates.copies_at(SOURCE, record, BACK));
+    let mut findings =
+        around.brokers[back.host].with_record(|record| duplicates.judge(BACK, &copies, record));
     let mut find = |excuse, promise, seen| {
         let seen = format!("binding {BACK}: {seen}");
         findings.push(Finding::new(promise, seen).unless(excuse));

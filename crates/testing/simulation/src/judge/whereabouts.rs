@@ -12,19 +12,14 @@ use crate::plan::{ROUTES, SOURCE, Trouble};
 
 impl Judge<'_> {
     /// I07, I09: every acknowledged message is at the destination, in the store, or was dropped by
-    /// a policy that counts it. And the source has sent all its messages.
+    /// a policy that counts it.
     pub(super) fn nothing_is_lost(&mut self, bridge: &Bridge) {
         let source = &self.around.brokers[SOURCE];
         let (lost, acknowledged) =
             source.with_record(|record| (record.lost.clone(), record.acknowledged.clone()));
-        let witnesses = self
-            .plan
-            .witnesses()
-            .filter(|_| self.binding.route == ROUTES[0]);
-        let numbers = self.histories.keys().copied().chain(witnesses);
-        let mut missing: Vec<_> = numbers.collect();
+        let mut missing: Vec<_> = self.numbers().collect();
         missing.retain(|number| !self.places.arrived.contains(number));
-        let (mut given, mut kept) = (Vec::new(), Vec::new());
+        let mut given = Vec::new();
         for number in missing {
             let excuse = match lost.get(&number) {
                 _ if self.places.taken.contains(&number) => Exception::DroppedByDestination,
@@ -37,10 +32,7 @@ impl Judge<'_> {
                     continue;
                 }
                 Some(cause) => excuse_for_source_loss(self.plan, *cause),
-                None => {
-                    kept.push(number);
-                    continue;
-                }
+                None => continue,
             };
             self.find_unless(Some(excuse), "I07", format_args!("{number} is lost"));
         }
@@ -56,6 +48,16 @@ impl Judge<'_> {
                 ),
             );
         }
+    }
+
+    /// I11: the source has got rid of all its messages.
+    pub(super) fn nothing_stays_at_the_source(&mut self) {
+        let mut kept: Vec<_> = self.numbers().collect();
+        self.around.brokers[SOURCE].with_record(|source| {
+            kept.retain(|number| {
+                !source.acknowledged.contains_key(number) && !source.lost.contains_key(number)
+            });
+        });
         if !kept.is_empty() {
             let kept = few(&kept);
             self.find(
@@ -63,6 +65,13 @@ impl Judge<'_> {
                 format_args!("{kept} are still at the source, although it can be reached"),
             );
         }
+    }
+
+    /// The numbers of the messages for this binding, including the witnesses.
+    fn numbers(&self) -> impl Iterator<Item = u64> {
+        let witnesses = self.plan.witnesses();
+        let witnesses = witnesses.filter(|_| self.binding.route == ROUTES[0]);
+        self.histories.keys().copied().chain(witnesses)
     }
 
     /// I09, I21: a message that the source has sent once has at most one entry in the store.

@@ -1,0 +1,157 @@
+//! I09: each duplicate needs a cause in the history of its own message. So a lost connection, a stop
+//! or a kill can repeat only the messages that were unacknowledged at that moment.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bridge_testkit::Exception;
+use tokio::time::Instant;
+
+use super::{AT_ONCE, Finding, SOON, Times, faults_at, store_may_fail};
+use crate::bridge::Bridge;
+use crate::broker::{Arrival, Record};
+use crate::plan::{Plan, Trouble};
+
+/// How long the bridge may take to record in its store that a message was delivered.
+const RECORDED: Duration = Duration::from_secs(2);
+
+/// One copy of a message that a destination has accepted.
+#[derive(Debug)]
+pub(super) struct AcceptedCopy {
+    pub(super) number: u64,
+    /// When the destination answered.
+    pub(super) answered: Instant,
+    /// Whether the bridge may not have got the answer.
+    pub(super) is_unconfirmed: bool,
+    /// Whether an older message of its topic came after it. If this one is retained, the bridge
+    /// repeats it, so that it stays the value of the topic.
+    pub(super) is_overwritten: bool,
+}
+
+/// Explains the duplicates of a world.
+pub(super) struct DuplicateJudge<'a> {
+    plan: &'a Plan,
+    begun: Instant,
+    kills: Vec<Instant>,
+    stops: Vec<Instant>,
+}
+
+impl<'a> DuplicateJudge<'a> {
+    pub(super) fn new(plan: &'a Plan, bridges: &[Bridge], times: Times) -> Self {
+        let kills: Vec<_> = bridges.iter().flat_map(Bridge::kills).copied().collect();
+        let ends = bridges.iter().flat_map(Bridge::ends).copied();
+        Self {
+            plan,
+            begun: times.begun,
+            stops: ends.filter(|end| !kills.contains(end)).collect(),
+            kills,
+        }
+    }
+
+    /// The copies of a binding that the broker at `host` has accepted.
+    pub(super) fn copies_at(
+        &self,
+        host: &str,
+        broker: &Record,
+        binding: &str,
+    ) -> Vec<AcceptedCopy> {
+        let prefix = format!("{binding}/");
+        let arrivals = broker.arrivals.iter();
+        let arrivals: Vec<_> = arrivals
+            .filter(|one| one.topic.starts_with(&prefix))
+            .collect();
+        let copy = |(index, arrival): (usize, &&Arrival)| {
+            let mut later = arrivals[index + 1..].iter();
+            Some(AcceptedCopy {
+                number: arrival.number.filter(|_| arrival.refusal.is_none())?,
+                answered: arrival.answered,
+                is_unconfirmed: self.answer_may_be_lost(host, broker, arrival),
+                is_overwritten: arrival.retain
+                    && later.any(|one| one.topic == arrival.topic && one.number < arrival.number),
+            })
+        };
+        arrivals.iter().enumerate().filter_map(copy).collect()
+    }
+
+    /// One finding for each copy after the first. `source` is the broker at which they were published.
+    pub(super) fn judge(
+        &self,
+        binding: &str,
+        copies: &[AcceptedCopy],
+        source: &Record,
+    ) -> Vec<Finding> {
+        let mut by_number = BTreeMap::<_, Vec<_>>::new();
+        for copy in copies {
+            by_number.entry(copy.number).or_default().push(copy);
+        }
+        let mut findings = Vec::new();
+        for (number, copies) in by_number {
+            // A broker sends a message again only if it is unacknowledged, or as a retained value.
+            let resent = source.sent.get(&number).map_or(0, |sent| sent.len() - 1);
+            let replayed = source.replayed.get(&number).copied().unwrap_or(0);
+            let mut from_source = (0..resent).map(|index| {
+                if index < replayed {
+                    Exception::DuplicateRetainedReplay
+                } else {
+                    Exception::DuplicateFromSource
+                }
+            });
+            for (before, again) in copies.iter().zip(&copies[1..]) {
+                let [first, second] = [before, again].map(|copy| copy.answered - self.begun);
+                let seen = format!(
+                    "binding {binding}: {number} was accepted after {first:?}, and again after {second:?}"
+                );
+                let excuse = self
+                    .excuse_for_repeating(before)
+                    .or_else(|| from_source.next());
+                findings.push(Finding::new("I09", seen).unless(excuse));
+            }
+        }
+        findings
+    }
+
+    /// Why the bridge may send a message again although this copy was accepted.
+    fn excuse_for_repeating(&self, copy: &AcceptedCopy) -> Option<Exception> {
+        let ends_soon = |ends: &[Instant]| {
+            let soon = copy.answered + RECORDED + 2 * self.plan.longest_sync;
+            ends.iter().any(|end| (copy.answered..soon).contains(end))
+        };
+        let is_open = copy.is_unconfirmed || copy.is_overwritten;
+        Exception::first_of([
+            (
+                ends_soon(&self.kills) || self.record_may_be_lost(copy.answered),
+                Exception::DuplicateAfterKill,
+            ),
+            (
+                is_open && ends_soon(&self.stops),
+                Exception::DuplicateAfterStop,
+            ),
+            (is_open, Exception::DuplicateAfterLostConnection),
+        ])
+    }
+
+    /// Whether the connection ended or the lane was replaced before the answer reached the bridge.
+    fn answer_may_be_lost(&self, host: &str, broker: &Record, arrival: &Arrival) -> bool {
+        let due = arrival.answered + AT_ONCE;
+        let faults = || faults_at(self.plan, due - self.begun, due - arrival.at);
+        let is_held_up = faults().any(|trouble| trouble.silences(host));
+        let is_late = is_held_up || arrival.answered > arrival.at + AT_ONCE;
+        let ended = broker.ended.get(&arrival.connection);
+        ended.is_some_and(|ended| *ended <= due || is_held_up)
+            || is_late && faults().any(|trouble| matches!(trouble, Trouble::BindingChanges(_)))
+    }
+
+    /// Whether the store may not know of a delivery at this time when another process reads it.
+    fn record_may_be_lost(&self, answered: Instant) -> bool {
+        let plan = self.plan;
+        let after = answered - self.begun;
+        let due = after + RECORDED + 2 * plan.longest_sync;
+        let has_lease = plan.shared || plan.pair;
+        let mut ends = self.kills.iter().chain(&self.stops);
+        let may_change_hands = has_lease || ends.any(|end| *end >= answered);
+        let is_halted = faults_at(plan, due, SOON).any(|trouble| *trouble == Trouble::Halt);
+        // The bit that changes may be in the record of any earlier delivery.
+        let is_damaged = plan.has(|trouble| *trouble == Trouble::PowerCut(true));
+        may_change_hands && (store_may_fail(plan, due) || is_halted || is_damaged)
+    }
+}
