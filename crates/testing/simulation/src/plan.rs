@@ -440,14 +440,34 @@ impl Plan {
     }
 
     /// The numbers of the messages that are published after all faults have ended.
-    pub const fn witnesses(&self) -> Range<u64> {
+    pub fn witnesses(&self) -> Range<u64> {
         let count = match self.bottleneck {
             _ if self.changes.is_some() => TOPICS.len() as u64,
             // Each topic that stays denied needs accepted messages as evidence.
-            None | Some(Bottleneck::ClosesAtTopics) => WITNESSES,
-            Some(_) => WITNESSES / 20,
+            Some(Bottleneck::ClosesAtTopics) => WITNESSES,
+            None if self.refuses_for_good() && self.hides_refusals() => WITNESSES,
+            _ => WITNESSES / 20,
         };
         FIRST_WITNESS..FIRST_WITNESS + count
+    }
+
+    /// Whether a destination still refuses some messages when all faults have ended.
+    pub fn refuses_for_good(&self) -> bool {
+        let is_failing = |(_, one): &(_, RawPublish)| one.payload.ends_with(b"failing");
+        self.has(|trouble| matches!(trouble, Trouble::DeniedForGood(..)))
+            || self.messages.iter().any(is_failing)
+    }
+
+    /// Whether a refusal can look like an outage.
+    fn hides_refusals(&self) -> bool {
+        self.server.is_some()
+            || self.has(|trouble| match trouble {
+                Trouble::Denied(_, rule) | Trouble::DeniedForGood(_, rule) => !matches!(
+                    rule.refusal,
+                    BrokerRefusal::Code(_) | BrokerRefusal::Silently
+                ),
+                _ => false,
+            })
     }
 
     /// The topic of one of these messages.

@@ -16,10 +16,12 @@ use crate::operator::{Operator, attend};
 use crate::plan::{Bottleneck, Fault, Plan, SOURCE, Trouble};
 use crate::surroundings::Surroundings;
 
-/// How long a world stays quiet before it is judged.
-const QUIET: Duration = Duration::from_secs(1800);
-/// The same for a world under load or with changes, in which no window of a deferred message has to
-/// end.
+/// How long a world stays quiet before it is judged. Most of its CPU time goes to idle timers, so this
+/// is no longer than the bridge may need.
+const QUIET: Duration = Duration::from_secs(300);
+/// The same if the windows of deferred messages have to end.
+const LONG_QUIET: Duration = Duration::from_secs(1800);
+/// The same for a world under load or with changes.
 const SHORT_QUIET: Duration = Duration::from_secs(60);
 /// The time between two messages that are sent after the faults.
 const PACE: Duration = Duration::from_secs(30);
@@ -89,7 +91,13 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
         .bottleneck
         .is_some_and(|it| it != Bottleneck::ClosesAtSize)
         || plan.changes.is_some();
-    let quiet = if is_short { SHORT_QUIET } else { QUIET };
+    let quiet = if is_short {
+        SHORT_QUIET
+    } else if plan.refuses_for_good() {
+        LONG_QUIET
+    } else {
+        QUIET
+    };
     attend(&mut bridges, Instant::now() + quiet).await;
     let mut findings = match &bridges[..] {
         all if plan.has_steps => judge::judge_steps(plan, all, &around).await,
