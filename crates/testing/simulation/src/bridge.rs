@@ -46,8 +46,8 @@ pub use changes::ReloadAnswer;
 
 /// The id of the bridge.
 const BRIDGE_ID: &str = "bridge";
-/// The name of the session that reads from the source.
-const READER: &str = "from-source";
+/// The name and the client id of the session that reads from the source.
+pub const READER: &str = "from-source";
 /// The beginning of the client ids of a spare replica.
 pub const SPARE: &str = "spare-";
 /// The filters. A single route has both, and two routes have one each.

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{Finding, Judge, Places, Times, conditions, excuse_for_drops, few, places};
-use crate::bridge::{Bridge, SPARE};
+use crate::bridge::{Bridge, READER, SPARE};
+use crate::broker::Arrival;
 use crate::plan::{Plan, SOURCE, Trouble};
 use crate::surroundings::Surroundings;
 
@@ -97,7 +98,9 @@ pub async fn judge_pair(
 }
 
 /// I18: once the spare sends from the queue of a halted process, that process sends nothing more on
-/// the connections that it had.
+/// the connections that it had. The exception is the connection of an ephemeral source, which the
+/// bridge keeps because the session would end with it. That one may carry messages that were never in
+/// the lost queue.
 fn sent_after_adoption(plan: &Plan, around: &Surroundings, times: Times) -> Option<Finding> {
     let halt = plan
         .faults
@@ -108,9 +111,16 @@ fn sent_after_adoption(plan: &Plan, around: &Surroundings, times: Times) -> Opti
     let arrivals = brokers.flat_map(|broker| broker.with_record(|record| record.arrivals.clone()));
     let (spare, first): (Vec<_>, Vec<_>) = arrivals.partition(|one| one.client.starts_with(SPARE));
     let adopted = spare.iter().map(|arrival| arrival.at).min()?;
-    let late = first
-        .iter()
-        .find(|arrival| arrival.connected < halted && adopted < arrival.at)?;
+    let was_adopted = |arrival: &Arrival| {
+        let mut sent = spare.iter();
+        sent.any(|one| one.topic == arrival.topic && one.number == arrival.number)
+    };
+    let is_kept = |arrival: &Arrival| plan.ephemeral && arrival.client == READER;
+    let late = first.iter().find(|arrival| {
+        arrival.connected < halted
+            && adopted < arrival.at
+            && (!is_kept(arrival) || was_adopted(arrival))
+    })?;
     let at = late.at.saturating_duration_since(times.begun);
     Some(Finding::new(
         "I18",
