@@ -324,6 +324,18 @@ impl<'a> TopicJudge<'a> {
                 || plan.has(|trouble| *trouble == Trouble::LeaseAway))
     }
 
+    /// Whether a message first came while the file had no binding to the receiver, and came again
+    /// because it was not acknowledged.
+    fn is_routed_by_its_repeat(&self, number: u64) -> bool {
+        let mut transfers = self.world.transfers(number);
+        let first = transfers.next().filter(|_| transfers.next().is_some());
+        first.is_some_and(|first| {
+            let mut files = self.world.files_for(first);
+            first.acknowledged.is_none()
+                && files.any(|file| self.queues(file, &first.client).is_empty())
+        })
+    }
+
     /// A message arrives if the file had a route for it when it was published. A new route has to
     /// subscribe first. From then on, no declared change leaves a gap.
     fn nothing_is_lost(&self) -> Vec<Finding> {
@@ -469,6 +481,10 @@ impl<'a> TopicJudge<'a> {
                     Exception::OrderRetainedReplay,
                 ),
                 (self.was_taken_over(number), Exception::OrderAfterTakeover),
+                (
+                    self.is_routed_by_its_repeat(number),
+                    Exception::OrderRedelivered,
+                ),
             ]);
             findings.push(
                 self.finding("I08", format_args!("{number} arrives after {}", few(newer)))
