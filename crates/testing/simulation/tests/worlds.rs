@@ -1,4 +1,5 @@
-//! Runs the scenarios, and the first seeds of each kind of world. `cargo xtask simulate` searches with new seeds.
+//! Runs the scenarios, and in the long suite the first seeds of each kind of world.
+//! `cargo xtask simulate` searches with new seeds.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,6 +17,8 @@ use bridge_testkit::{ProtocolLevel, RawPublish};
 
 /// Enough for one world under load with each bottleneck.
 const WORLDS: u64 = 96;
+/// The folder with the scenarios of defects that are not corrected yet.
+const KNOWN_FAILURES: &str = "known-failures";
 
 fn scenario(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -39,6 +42,13 @@ fn keep_the_promises(seeds: impl Iterator<Item = u64> + Send) {
 fn scenarios_pass(folder: &str) {
     let files = fs::read_dir(scenario(folder)).unwrap();
     all_pass(files.map(|file| file.unwrap().path().display().to_string()));
+}
+
+/// The names of the files of the known failures.
+fn known_failures() -> impl Iterator<Item = String> {
+    // Git keeps no empty folder.
+    let files = fs::read_dir(scenario(KNOWN_FAILURES)).into_iter().flatten();
+    files.map(|file| file.unwrap().file_name().into_string().unwrap())
 }
 
 fn all_pass(arguments: impl Iterator<Item = String> + Send) {
@@ -75,26 +85,62 @@ fn i33_the_scenarios_of_changes_keep_the_promises() {
 }
 
 #[test]
+fn each_known_failure_is_in_the_book() {
+    let page = include_str!("../../../../docs/src/guarantees.md");
+    let (_, known) = page.split_once("## Known failures").unwrap();
+    for name in known_failures() {
+        Plan::read(&scenario(KNOWN_FAILURES).join(&name)).unwrap();
+        assert!(
+            known.contains(&format!("`{name}`")),
+            "name `{name}` under \"Known failures\" in docs/src/guarantees.md"
+        );
+    }
+}
+
+#[test]
+#[ignore = "long suite: it runs worlds that are expected to fail"]
+fn each_known_failure_still_fails() {
+    for name in known_failures() {
+        let path = scenario(KNOWN_FAILURES).join(&name);
+        let (text, _) = world(&path.display().to_string(), "findings");
+        // The name begins with the broken promise. The judge may excuse it as a known failure.
+        let promise = format!("{}:", name.split('_').next().unwrap().to_uppercase());
+        let shows_it = |line: &str| line.starts_with(&promise) || line.contains("#known-");
+        assert!(
+            text.lines().any(shows_it),
+            "{name} no longer breaks the promise in its name. If the defect is corrected, move the \
+             file to scenarios/delivery or scenarios/changes, and remove its entry from \"Known \
+             failures\" in docs/src/guarantees.md. If not, save another world that shows it.\n{text}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "long suite: it runs many worlds"]
 fn the_first_worlds_keep_the_promises() {
     keep_the_promises((0..WORLDS / 3).filter(|seed| Bottleneck::of(*seed).is_none()));
 }
 
 #[test]
+#[ignore = "long suite: it runs many worlds"]
 fn worlds_with_both_directions_on_one_connection_keep_the_promises() {
     keep_the_promises(TWO_WAY..TWO_WAY + 24);
 }
 
 #[test]
+#[ignore = "long suite: it runs many worlds"]
 fn i35_worlds_with_batches_and_parallel_requests_keep_the_promises() {
     keep_the_promises(BATCHING..BATCHING + 16);
 }
 
 #[test]
+#[ignore = "long suite: it runs many worlds"]
 fn i07_worlds_with_steps_lose_no_change_and_no_redriven_failure() {
     keep_the_promises(STEPPING..STEPPING + 16);
 }
 
 #[test]
+#[ignore = "long suite: it runs many worlds"]
 fn i33_random_changes_lose_no_message_and_keep_the_order() {
     keep_the_promises(CHANGING..CHANGING + 12);
 }
@@ -118,6 +164,7 @@ fn i33_the_judge_notices_a_loss_during_a_change() {
 }
 
 #[test]
+#[ignore = "long suite: it runs many worlds"]
 fn i31_no_bottleneck_costs_a_message() {
     let under_load = |seed: &u64| Bottleneck::of(*seed).is_some();
     let first = |such: fn(&Plan) -> bool| {
