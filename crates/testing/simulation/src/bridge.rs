@@ -4,6 +4,7 @@
 mod changes;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::future::poll_fn;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -615,7 +616,16 @@ impl Bridge {
             journal.set_budget(JournalBudget(bytes), u64::MAX, &bindings);
         }
         let chance = SeededRng::new(self.chance.below(u64::MAX));
-        let work = disk::work(steps, clock.clone(), chance, self.longest_sync);
+        let mut work = Box::pin(disk::work(steps, clock.clone(), chance, self.longest_sync));
+        let (disk, process) = (self.disk.clone(), clock.clone());
+        // A kill turns the disk off. The process must not go on and react to the errors of the disk.
+        let work = poll_fn(move |cx| {
+            let polled = work.as_mut().poll(cx);
+            if disk.is_off() {
+                process.halt();
+            }
+            polled
+        });
         let work = tokio::spawn(process_task(clock.clone(), work));
         let state = StateLine {
             documents: self.documents.clone(),
