@@ -27,7 +27,7 @@ impl Judge<'_> {
                 _ if self.around.database.was_deleted(&key(self.binding), number) => {
                     Exception::DroppedByPolicy
                 }
-                _ if acknowledged.contains_key(&number) => {
+                _ if acknowledged.contains_key(&number) && !self.was_only_a_value(number) => {
                     given.push(number);
                     continue;
                 }
@@ -65,6 +65,24 @@ impl Judge<'_> {
                 format_args!("{kept} are still at the source, although it can be reached"),
             );
         }
+    }
+
+    /// Whether the source had lost this retained message, sent it only as a value with QoS 0, and then
+    /// got a newer value. Nobody acknowledges such a copy, and the next fetch brings the newer one.
+    pub(super) fn was_only_a_value(&self, number: u64) -> bool {
+        let Some(history) = self.histories.get(&number) else {
+            return false;
+        };
+        let source = &self.around.brokers[SOURCE];
+        let is_unacknowledged = source.with_record(|record| {
+            let mut transfers = record.transfers.get(&number).into_iter().flatten();
+            record.lost.contains_key(&number) && transfers.all(|one| one.acknowledged.is_none())
+        });
+        let values = source.retained();
+        let value = values.get(&history.publish.topic);
+        history.publish.retain
+            && is_unacknowledged
+            && value.and_then(|one| number_of(&one.payload)) != Some(number)
     }
 
     /// The numbers of the messages for this binding, including the witnesses.
