@@ -155,3 +155,43 @@ impl<'a> DuplicateJudge<'a> {
         may_change_hands && (store_may_fail(plan, due) || is_halted || is_damaged)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn i09_a_kill_or_a_stop_excuses_only_what_was_unacknowledged() {
+        let plan = Plan {
+            faults: Vec::new(),
+            ..Plan::of(0)
+        };
+        let begun = Instant::now();
+        let at = |seconds| begun + Duration::from_secs(seconds);
+        let judge = DuplicateJudge {
+            plan: &plan,
+            begun,
+            kills: vec![at(20)],
+            stops: vec![at(40)],
+        };
+        let excuse = |second, is_unconfirmed, transfers| {
+            let copies = [second, 60].map(|second| AcceptedCopy {
+                number: 7,
+                answered: at(second),
+                is_unconfirmed,
+                is_overwritten: false,
+            });
+            let sent = BTreeMap::from([(7, vec![begun; transfers])]);
+            let source = Record {
+                sent,
+                ..Record::default()
+            };
+            judge.judge("one", &copies, &source)[0].excuse
+        };
+        assert_eq!(excuse(10, false, 1), None, "long before the kill");
+        assert_eq!(excuse(39, false, 1), None, "answered before the stop");
+        assert_eq!(excuse(19, false, 1), Some(Exception::DuplicateAfterKill));
+        assert_eq!(excuse(39, true, 1), Some(Exception::DuplicateAfterStop));
+        assert_eq!(excuse(10, false, 2), Some(Exception::DuplicateFromSource));
+    }
+}
