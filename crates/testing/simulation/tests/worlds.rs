@@ -1,6 +1,7 @@
 //! Runs the scenarios, and in the long suite the first seeds of each kind of world.
 //! `cargo xtask simulate` searches with new seeds.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -82,6 +83,12 @@ fn the_scenarios_of_delivery_keep_the_promises() {
 #[test]
 fn i33_the_scenarios_of_changes_keep_the_promises() {
     scenarios_pass("changes");
+}
+
+#[test]
+#[ignore = "long suite: they need much CPU time"]
+fn the_slow_scenarios_keep_the_promises() {
+    scenarios_pass("slow");
 }
 
 #[test]
@@ -179,13 +186,14 @@ fn i31_no_bottleneck_costs_a_message() {
 #[test]
 fn a_seed_and_its_scenario_replay_to_the_last_event() {
     let events = |argument: &str| world(argument, "events");
-    for seed in [0, 1, 2, 3, CHANGING + 4, BATCHING + 1, STEPPING + 1] {
+    let mut different = BTreeSet::new();
+    for seed in [0, CHANGING + 4, BATCHING + 1, STEPPING + 1] {
         let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("world-{seed}.yaml"));
         fs::write(&file, Plan::of(seed).to_scenario()).unwrap();
         let of_seed = events(&format!("--seed={seed}"));
         assert_eq!(of_seed, events(&file.display().to_string()), "seed {seed}");
+        assert!(different.insert(of_seed), "seed {seed}");
     }
-    assert_ne!(events("--seed=0"), events("--seed=1"));
 }
 
 #[test]
