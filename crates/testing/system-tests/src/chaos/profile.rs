@@ -212,6 +212,8 @@ impl Profile {
                 });
             }
             Self::TwoWay => {
+                // With an ACL, a restarted Mosquitto 2.0 drops the messages of an anonymous session.
+                sessions["cloud"]["username"] = json!("bridge");
                 up["direction"] = json!("both");
                 up["bindings"]["cloud"] = json!({ "session": "cloud" });
             }

@@ -241,6 +241,7 @@ pub(super) async fn plain_subscriber(
     let connect = move || async move {
         let options = ClientOptions::new("plain").resumed(Duration::from_secs(86_400));
         let mut client = options
+            .user("receiver", "unchecked")
             .with(RawProperty::ReceiveMaximum(20))
             .connect(port)
             .await?;

@@ -12,10 +12,6 @@ use crate::chaos::history::{DENIED_TOPIC, ObservedMessage};
 use crate::chaos::plan::{ChaosPlan, FaultKind, TimedFault};
 use crate::chaos::profile::{Node, Profile};
 
-/// The receiver has rules of its own. Otherwise a new ACL would hide a message of QoS 2 from it that
-/// the broker has accepted before, because Mosquitto passes the message on only after PUBREL.
-const ALLOW_ALL: &str = "topic readwrite #\ntopic read $SYS/#\nuser receiver\ntopic read #\n";
-
 /// A server with its clients. Publisher and receiver are beside it, and meet no fault of a line.
 pub(super) struct ServerNode {
     node: Node,
@@ -143,7 +139,7 @@ impl ServerNode {
             }
             FaultKind::Deny => {
                 let denied = format!("topic deny {DENIED_TOPIC}\ntopic deny +/{DENIED_TOPIC}\n");
-                self.set_acl(&(denied + ALLOW_ALL)).await;
+                self.set_acl(&acl(&denied)).await;
             }
             FaultKind::Refuse => self.program.set_refusing(true).await,
             FaultKind::Flap | FaultKind::Reload | FaultKind::DiskFull => {}
@@ -160,7 +156,7 @@ impl ServerNode {
             FaultKind::Halt => self.program.set_halted(false),
             FaultKind::Cut => self.open_lines().await,
             FaultKind::Narrow => self.set_bandwidth(None),
-            FaultKind::Deny => self.set_acl(ALLOW_ALL).await,
+            FaultKind::Deny => self.set_acl(&acl("")).await,
             FaultKind::Refuse => self.program.set_refusing(false).await,
             _ => {}
         }
@@ -244,7 +240,7 @@ impl ServerProgram {
                     .iter()
                     .any(|fault| (fault.kind, fault.node) == (FaultKind::Deny, node))
                 {
-                    broker = broker.acl(ALLOW_ALL);
+                    broker = broker.acl(acl(""));
                 }
                 if node != Node::Plant || !plan.stock_source {
                     broker = broker.max_queued_messages(1_000_000);
@@ -366,4 +362,13 @@ impl ServerProgram {
             Self::SeaweedFs(server) => server.set_halted(halted),
         }
     }
+}
+
+/// An ACL that allows everything but what the lines in `denials` deny.
+///
+/// They do not apply to the receiver. Otherwise a new ACL would hide a message of QoS 2 from it that
+/// the broker has accepted before, because Mosquitto passes the message on only after PUBREL.
+fn acl(denials: &str) -> String {
+    let rules = format!("{denials}topic readwrite #\ntopic read $SYS/#\n");
+    format!("{rules}user bridge\n{rules}user receiver\ntopic read #\n")
 }
