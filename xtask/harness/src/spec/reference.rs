@@ -276,10 +276,10 @@ impl Setting<'_> {
 mod tests {
     use super::*;
 
-    const CHAPTER: &str = include_str!("../../../docs/src/reference.md");
+    const CHAPTER: &str = include_str!("../../../../docs/src/reference.md");
 
     fn schema() -> Value {
-        serde_json::from_str(include_str!("../../../spec/configuration.json")).unwrap()
+        serde_json::from_str(include_str!("../../../../spec/configuration.json")).unwrap()
     }
 
     #[test]
