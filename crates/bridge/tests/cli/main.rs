@@ -203,7 +203,7 @@ fn i25_a_bad_file_stops_the_start() {
         assert_eq!(output.status.code(), Some(1), "{}", said(&output));
         String::from_utf8(output.stderr).unwrap()
     };
-    let error = "bridge.yaml:17:32: routes.alarms.bindings.cloud.retian: unknown field `retian`";
+    let error = "bridge.yaml:16:32: routes.alarms.bindings.cloud.retian: unknown field `retian`";
     let remedy = "did you mean `retain`?";
     let event: serde_json::Value = serde_json::from_str(&log("json")).unwrap();
     for (field, value) in [
