@@ -56,15 +56,33 @@ pub(crate) struct FileContent {
 
 impl FileContent {
     fn read(path: &Path) -> Self {
-        let inode = fs::metadata(path)
-            .ok()
-            .map(|it| (it.ino(), it.created().ok()));
+        let inode = fs::metadata(path).ok();
+        let inode = inode.map(|it| (it.ino(), creation_time(path)));
         Self {
             text: SourceFile::read_regular(path),
             inode,
             target: path.canonicalize().ok(),
         }
     }
+}
+
+/// When the file was created, if its file system records that. The packages are built with musl, and
+/// there `Metadata::created` always fails.
+#[cfg(target_os = "linux")]
+fn creation_time(path: &Path) -> Option<SystemTime> {
+    use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
+
+    let status = statx(CWD, path, AtFlags::empty(), StatxFlags::BTIME).ok()?;
+    if status.stx_mask & StatxFlags::BTIME.bits() == 0 {
+        return None;
+    }
+    let seconds = u64::try_from(status.stx_btime.tv_sec).ok()?;
+    SystemTime::UNIX_EPOCH.checked_add(Duration::new(seconds, status.stx_btime.tv_nsec))
+}
+
+#[cfg(not(target_os = "linux"))]
+fn creation_time(path: &Path) -> Option<SystemTime> {
+    fs::metadata(path).ok()?.created().ok()
 }
 
 /// The requests for a reload, in their order.
@@ -363,5 +381,17 @@ fn first_of(lines: &[String]) -> Option<String> {
 pub fn log_warnings(warnings: &[Warning]) {
     for warning in warnings.iter().filter(|w| !w.is_logged_by_session()) {
         warn!(event = "config_warning", "{warning}");
+    }
+}
+
+#[cfg(all(test, not(target_env = "musl")))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_creation_time_is_the_one_that_the_standard_library_reads_with_glibc() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let expected = fs::metadata(file.path()).unwrap().created().ok();
+        assert_eq!(creation_time(file.path()), expected);
     }
 }
