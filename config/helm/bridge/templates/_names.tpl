@@ -51,8 +51,11 @@ app.kubernetes.io/instance: {{ include "bridge.instance" . }}
 {{- if not (dig "store" "postgres" "" $config) -}}
 {{- range $name, $route := $config.routes -}}
 {{- range $binding := $route.bindings -}}
-{{- if not (regexMatch "^([0-9]{1,3}|1000)$" (dig "queue" "max_entries" "" $binding | toString)) -}}
-{{- fail (printf "the pods of %s have no volume, so the waiting messages of the route %s would be lost with a pod: use leasePair or `store.postgres`, or limit this loss with a `queue.max_entries` of at most 1000 at each binding" $.key $name) -}}
+{{- $small := "^([0-9]{1,3}|1000)$" -}}
+{{- $queue := dig "queue" "max_entries" "" $binding | toString -}}
+{{- $deferred := dig "deferred" "max_entries" $queue $binding | toString -}}
+{{- if not (and (regexMatch $small $queue) (regexMatch $small $deferred)) -}}
+{{- fail (printf "the pods of %s have no volume, so the waiting messages of the route %s would be lost with a pod: use leasePair or `store.postgres`, or limit this loss with a `queue.max_entries` of at most 1000 at each binding, and no larger `deferred.max_entries`" $.key $name) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
