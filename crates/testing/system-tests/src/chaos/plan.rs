@@ -150,6 +150,12 @@ impl TimedFault {
 }
 
 impl ChaosPlan {
+    /// The slack for the checks that could never fail with a long one: how soon a condition is shown,
+    /// and how soon a delivery is on disk.
+    pub(crate) fn short_slack(&self) -> Duration {
+        self.slack.min(Duration::from_secs(4))
+    }
+
     pub(crate) const fn without_faults(profile: Profile) -> Self {
         Self {
             profile,

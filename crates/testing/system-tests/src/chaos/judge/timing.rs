@@ -66,7 +66,7 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
         .filter(|fault| fault.kind.is_outage() && !fault.node.is_bridge());
     for outage in outages {
         // With two bridges, one report is enough. So each of them has to be running.
-        let from = outage.start + REPORT + plan.slack;
+        let from = outage.start + REPORT + plan.short_slack();
         let until = from + Duration::from_secs(3);
         let away = |fault: &TimedFault| {
             (fault.node.is_bridge() || fault.node == Node::Database && fault != outage)

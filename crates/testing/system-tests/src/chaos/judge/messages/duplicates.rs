@@ -112,7 +112,8 @@ impl FlowJudge<'_> {
         let is_abrupt =
             fault.kind != FaultKind::Stop || fault.node == Node::Database || since < fault.start;
         // Any message may be in the store: the bridge also stores one whose answer is 50 ms late.
-        let is_unrecorded = arrived.is_some_and(|at| since <= at + RECORD_DELAY + self.plan.slack);
+        let is_unrecorded =
+            arrived.is_some_and(|at| since <= at + RECORD_DELAY + self.plan.short_slack());
         is_repeated || is_abrupt && is_unrecorded
     }
 
