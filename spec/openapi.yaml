@@ -1394,7 +1394,7 @@ paths:
         of its back-off.
       description: |-
         The call does not wait for the result of the attempt, and never closes a connection. The status
-        is 409 while the session waits because another client seems to use its client id.
+        is 409 while the session waits because another client uses its client id.
       operationId: reconnect
       parameters:
       - name: session

@@ -27,7 +27,7 @@ pub(crate) fn run(args: &LongArgs) -> Result<()> {
     report.run(TaskStep::cargo("packages", "xtask dist --debug --try"))?;
     let seconds = ["--seconds".to_owned(), args.seconds.to_string()];
     report.run(TaskStep::cargo("simulate", "xtask simulate").args(&seconds))?;
-    report.run(TaskStep::cargo("chaos", "xtask chaos --strict").args(&seconds))?;
+    report.run(TaskStep::cargo("chaos", "xtask chaos").args(&seconds))?;
     report.finish()
 }
 

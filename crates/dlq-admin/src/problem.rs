@@ -69,11 +69,7 @@ impl ProblemKind {
             Self::BeingSent => (409, "being-sent", "The message is being sent"),
             Self::ReloadRefused => (409, "reload-refused", "The change needs a confirmation"),
             Self::RestartNeeded => (409, "restart-needed", "The bridge needs a restart"),
-            Self::ClientIdInUse => (
-                409,
-                "client-id-in-use",
-                "Another client seems to use the client id",
-            ),
+            Self::ClientIdInUse => (409, "client-id-in-use", "Another client uses the client id"),
             Self::NotResynced => (409, "not-resynced", "The retained values were not fetched"),
             Self::NotResent => (409, "not-resent", "Nothing can be resent here"),
             Self::TooLarge => (413, "too-large", "The body is too large"),

@@ -44,7 +44,7 @@ pub(crate) struct ChaosArgs {
     #[arg(long, short)]
     jobs: Option<NonZeroUsize>,
     /// Changes nothing: the known failures of the book always fail a run
-    #[arg(long)]
+    #[arg(long, hide = true)]
     strict: bool,
     /// Test this executable instead of building one
     #[arg(long, value_name = "FILE")]

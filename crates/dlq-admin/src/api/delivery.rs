@@ -105,7 +105,7 @@ async fn set(
 /// Let a session that is not connected try again now, without waiting for the end of its back-off.
 ///
 /// The call does not wait for the result of the attempt, and never closes a connection. The status
-/// is 409 while the session waits because another client seems to use its client id.
+/// is 409 while the session waits because another client uses its client id.
 #[utoipa::path(
     post, path = "/api/v1/sessions/{session}/reconnect", tag = "delivery",
     operation_id = "reconnect",

@@ -183,8 +183,8 @@ fn world(seed: u64, without: &Without) -> io::Result<WorldReport> {
         Some(0 | 1) => Ok(report),
         // For example, the stack has overflowed.
         None => {
-            let seen = format!("I25: the process ended with {}", output.status);
-            report.findings.push(seen);
+            let finding = format!("I25: the process ended with {}", output.status);
+            report.findings.push(finding);
             Ok(report)
         }
         _ => Err(io::Error::other(format!(
