@@ -241,7 +241,7 @@ async fn i10_a_restart_within_the_window_goes_on_with_it() {
     wait_until("quiet", || fixture.binding(0).open == 0).await;
     assert_eq!(fixture.waiting(0), (0, 1, 0), "ten minutes are within it");
     // The attempts after 12 and 14 minutes are within it too, and the one after 16 is not.
-    sleep(MINUTE * 6 - SECOND).await;
+    sleep(MINUTE * 5 + SECOND * 59).await;
     assert_eq!(fixture.waiting(0), (0, 1, 0));
     sleep(SECOND * 2).await;
     assert_eq!(fixture.waiting(0), (0, 0, 1));

@@ -145,7 +145,6 @@ async fn bare(server: &Postgres, messages: usize) -> (Duration, Duration) {
     (elapsed, latencies[latencies.len() / 2])
 }
 
-#[ignore = "a measurement for a machine with nothing else to do"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it measures a rate"]
 async fn messages_per_second_beside_a_bare_insert() {
@@ -173,7 +172,6 @@ async fn messages_per_second_beside_a_bare_insert() {
     assert!(ratios[ratios.len() / 2] >= 0.5);
 }
 
-#[ignore = "a measurement for a machine with nothing else to do"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it measures a rate"]
 async fn a_long_queue_drains_at_a_constant_rate() {
