@@ -22,6 +22,8 @@ use self::parts::{
 };
 
 const ROUNDS: u64 = 10_000;
+/// The rounds of the gate. Without its owner, the broker would give a message up after three.
+const FEW_ROUNDS: u64 = 200;
 const STALE_AFTER: Duration = Duration::from_secs(30);
 const BUDGET: Duration = Duration::from_secs(60);
 
@@ -68,13 +70,23 @@ async fn settles_as_one_dead_letter(broker: &MemoryBroker, running: &Running, at
 }
 
 #[tokio::test(start_paused = true)]
+async fn i20_a_dead_letter_that_cannot_be_written_holds_its_message() {
+    hold_a_dead_letter(FEW_ROUNDS).await;
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "long suite: it needs minutes of CPU without optimisation"]
 async fn i20_a_dead_letter_that_cannot_be_written_holds_its_message_for_10_000_rounds() {
+    hold_a_dead_letter(ROUNDS).await;
+}
+
+async fn hold_a_dead_letter(rounds: u64) {
     let store = Arc::new(outage());
     let broker = broker();
     let source = Arc::new(broker.source(name("reader"), &[asking("#")]));
     let running = refused_by_all(source, &store).await;
     broker.publish(&name("writer"), message("poison"));
-    for round in 0..ROUNDS {
+    for round in 0..rounds {
         tokio::time::sleep(STALE_AFTER).await;
         broker.sweep();
         assert!(is_held(&broker), "round {round}");
@@ -84,7 +96,7 @@ async fn i20_a_dead_letter_that_cannot_be_written_holds_its_message_for_10_000_r
         }
     }
     assert!(
-        store.failed() >= ROUNDS,
+        store.failed() >= rounds,
         "each round tries to write the dead letter"
     );
     assert_eq!(
@@ -97,7 +109,17 @@ async fn i20_a_dead_letter_that_cannot_be_written_holds_its_message_for_10_000_r
 }
 
 #[tokio::test(start_paused = true)]
+async fn i19_redeliveries_reach_no_ceiling_and_leave_no_count_behind() {
+    redeliver(FEW_ROUNDS).await;
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "long suite: it needs minutes of CPU without optimisation"]
 async fn i19_10_000_redeliveries_reach_no_ceiling_and_leave_no_count_behind() {
+    redeliver(ROUNDS).await;
+}
+
+async fn redeliver(rounds: u64) {
     let store = Arc::new(outage_with_queue());
     let broker = broker();
     let source = Arc::new(broker.source(name("reader"), &[asking("#")]));
@@ -106,7 +128,7 @@ async fn i19_10_000_redeliveries_reach_no_ceiling_and_leave_no_count_behind() {
     });
     running.sink.answer_with(0x97);
     broker.publish(&name("writer"), message("poison"));
-    for round in 0..ROUNDS {
+    for round in 0..rounds {
         tokio::time::sleep(Duration::from_secs(6)).await;
         assert!(is_held(&broker) && running.open() <= 1, "round {round}");
         running.leave();
@@ -115,7 +137,7 @@ async fn i19_10_000_redeliveries_reach_no_ceiling_and_leave_no_count_behind() {
         }
     }
     tokio::time::sleep(BUDGET).await;
-    assert!(running.left() >= ROUNDS, "only {} rounds", running.left());
+    assert!(running.left() >= rounds, "only {} rounds", running.left());
     running.sink.fail();
     tokio::time::sleep(BUDGET * 20).await;
     assert_eq!(running.counted(), 1);

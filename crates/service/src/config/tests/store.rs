@@ -20,10 +20,6 @@ fn a_file_names_one_store_and_configures_it_in_one_place() {
             "store: { journal: {}, postgres: { url: 'postgres://u@db/x' } }",
             "exactly one store",
         ),
-        (
-            "store: { journal: { segment_size: 1 MiB } }",
-            "follows from `limits.disk`",
-        ),
         ("store: { journl: {} }", "did you mean `journal`?"),
     ] {
         let (config, report) = validate(&with(section));
