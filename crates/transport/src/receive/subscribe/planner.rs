@@ -16,8 +16,10 @@
 //! | filters that the broker has answered before | first, on every connection |
 //! | a new filter, then one that has ended a single connection | at once, until [`START_BUDGET`] is spent; then after a pause in which the connection is used |
 //! | a refused filter | after its own back-off, and one back-off after the last failed retry of any filter |
+//! | the same, if the line may be the reason | after 5, 10 and 20 seconds of a connection, for all filters together |
 
 use std::collections::{HashMap, HashSet};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use bridge_core::{Backoff, Subscription, TopicFilter};
@@ -33,6 +35,9 @@ const CLOSES_UNTIL_REFUSED: u32 = 2;
 const CLOSES_UNTIL_REVOKED: u32 = 4;
 /// The longest pause before such a filter, until it counts as refused.
 const MAX_PAUSE_BEFORE_GRANTED: Duration = Duration::from_secs(1);
+/// If the line may be the reason for a refusal, the first retry comes after a connection has lasted
+/// this long. The time doubles with each retry that fails, until it is above the end of this range.
+const EARLY_RETRY: RangeInclusive<Duration> = Duration::from_secs(5)..=Duration::from_secs(20);
 /// For this time in total, connections may be lost on filters without a pause between them.
 const START_BUDGET: Duration = Duration::from_secs(2);
 /// The budget is renewed after this time without such a loss.
@@ -69,6 +74,8 @@ pub(in crate::receive) struct SubscribePlanner {
     served_since: Duration,
     /// No refused filter is requested before this time.
     next_retry: Duration,
+    /// See [`EARLY_RETRY`].
+    early_retry: Option<Duration>,
     /// Whether the broker has resumed the session on the latest connection.
     was_resumed: bool,
 }
@@ -97,6 +104,7 @@ impl SubscribePlanner {
             cost: Duration::ZERO,
             served_since: Duration::ZERO,
             next_retry: Duration::ZERO,
+            early_retry: None,
             was_resumed: false,
         }
     }
@@ -139,6 +147,15 @@ impl SubscribePlanner {
             // The other client may have ended the connections that were blamed on filters.
             self.retry_now();
         }
+        let mut filters = self.known.keys();
+        let is_unexplained = matches!(
+            last_close,
+            CloseCause::LineBroke | CloseCause::SuspectedCollision
+        );
+        if is_unexplained && filters.any(|(_, filter)| self.refuses(filter)) {
+            // The line breaks by itself, so it may have ended the earlier connections too (I36).
+            self.early_retry = Some(*EARLY_RETRY.start());
+        }
         if !last_close.is_refusal() || now >= self.served_since + BUDGET_RENEWED_AFTER {
             (self.spent, self.cost) = (Duration::ZERO, Duration::ZERO);
         }
@@ -147,6 +164,7 @@ impl SubscribePlanner {
             self.spent += cost;
             self.cost = cost * u32::from(self.spent > START_BUDGET);
         }
+        let requested_after = self.sent_at.saturating_sub(self.served_since);
         self.served_since = now;
         match &in_flight[..] {
             [alone] if closed => {
@@ -161,6 +179,12 @@ impl SubscribePlanner {
                 };
                 if times > enough {
                     self.next_retry = now.saturating_add(self.backoff.delay(1, random));
+                    // An earlier retry, for example after a suspected collision, does not count.
+                    if let Some(pause) = self.early_retry.filter(|it| *it <= requested_after) {
+                        self.early_retry = Some(pause * 2).filter(|it| EARLY_RETRY.contains(it));
+                    }
+                } else if times == enough && self.granted.contains(alone) {
+                    self.early_retry = Some(*EARLY_RETRY.start());
                 }
                 let again = now.saturating_add(wait);
                 let key = (self.broker.clone(), alone.clone());
@@ -199,7 +223,9 @@ impl SubscribePlanner {
                 after(PAUSE_BEFORE_SUSPECT)
             }
             Some(FilterState::Closes(_, again)) => {
-                after(PAUSE_BEFORE_SUSPECT).max(again).max(self.next_retry)
+                let usual = after(PAUSE_BEFORE_SUSPECT).max(again).max(self.next_retry);
+                let early = self.early_retry.map(|pause| self.served_since + pause);
+                usual.min(early.unwrap_or(usual))
             }
         })
     }
@@ -219,8 +245,11 @@ impl SubscribePlanner {
                 Some(FilterState::Closes(..)) => closing.push(wanted),
             }
         }
-        // The first one may cost the connection, so the filters take turns.
-        closing.sort_by_key(|wanted| self.known(&wanted.filter));
+        // The first one may cost the connection, so the filters take turns. The few early retries go
+        // to those that the broker has granted before.
+        let is_later =
+            |filter: &TopicFilter| self.early_retry.is_some() && !self.granted.contains(filter);
+        closing.sort_by_cached_key(|it| (is_later(&it.filter), self.known(&it.filter)));
         let at_a_time = if self.one_by_one {
             1
         } else {
@@ -456,6 +485,67 @@ mod tests {
             planner.connected("b", RefusedRequest, now, 0);
             assert_eq!(planner.requests(&open, now + SECOND).concat(), open);
         }
+    }
+
+    #[test]
+    fn i36_a_filter_is_requested_soon_whenever_a_line_stops_flapping() {
+        let open = wanted(&["a".to_owned()]);
+        let backoff = Backoff::try_new(SECOND * 30, SECOND * 600).unwrap();
+        for (was_granted, period, soon) in
+            [(true, 2, 5), (false, 2, 5), (true, 8, 10), (true, 15, 20)]
+        {
+            for (cuts, break_cause) in
+                (3..40).flat_map(|it| [(it, LineBroke), (it, SuspectedCollision)])
+            {
+                let (mut planner, mut now) = (SubscribePlanner::new(Protocol::V5, backoff), SECOND);
+                planner.connected("b", LineBroke, now, 0);
+                if was_granted {
+                    connections_until_settled(&mut planner, &open, "denied");
+                }
+                // No SUBACK arrives before the next cut.
+                for _ in 0..cuts {
+                    let requested_at = planner.next(&open).unwrap_or(now).max(now);
+                    now += SECOND * period;
+                    let mut cause = break_cause;
+                    if requested_at < now {
+                        planner.sent(&open, requested_at);
+                        cause = RefusedRequest;
+                    }
+                    planner.connected("b", cause, now, 0);
+                }
+                let requests = planner.requests(&open, now + SECOND * soon);
+                assert_eq!(requests.concat(), open, "{cuts} cuts, every {period} s");
+            }
+        }
+    }
+
+    #[test]
+    fn i27_a_line_that_breaks_costs_three_retries_however_many_filters_are_denied() {
+        let open = wanted(&(0..20).map(|n| format!("denied/{n}")).collect::<Vec<_>>());
+        let backoff = Backoff::try_new(SECOND * 600, SECOND * 600).unwrap();
+        let mut planner = SubscribePlanner::new(Protocol::V5, backoff);
+        connections_until_settled(&mut planner, &open, "denied");
+        planner.connected("b", LineBroke, SECOND, 0);
+        let mut retries = 0;
+        while let Some(now) = planner.next(&open).filter(|at| *at < SECOND * 200) {
+            planner.sent(&planner.requests(&open, now)[0], now);
+            planner.connected("b", RefusedRequest, now, 0);
+            retries += 1;
+        }
+        assert_eq!(retries, 3);
+    }
+
+    #[test]
+    fn i36_an_early_retry_goes_to_a_filter_that_was_granted_before() {
+        let open = wanted(&["denied/1", "denied/2", "open"].map(str::to_owned));
+        let backoff = Backoff::try_new(SECOND * 600, SECOND * 600).unwrap();
+        let mut planner = SubscribePlanner::new(Protocol::V311, backoff);
+        connections_until_settled(&mut planner, &open, "denied");
+        for _ in 0..CLOSES_UNTIL_REVOKED {
+            planner.sent(&open[2..], SECOND);
+            planner.connected("b", RefusedRequest, SECOND, 0);
+        }
+        assert_eq!(planner.requests(&open, SECOND * 6)[0], open[2..]);
     }
 
     #[test]
