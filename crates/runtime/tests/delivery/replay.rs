@@ -1,9 +1,9 @@
 use std::time::Duration;
 
-use bridge_core::{Reason, ReasonCode};
-use bridge_runtime::DeliveryMode;
+use bridge_core::{Reason, ReasonCode, View};
+use bridge_runtime::{ConditionType, DeliveryMode};
 
-use crate::fixture::{Setup, SinkReply, wait_until};
+use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
 fn numbers(range: std::ops::Range<u64>) -> Vec<u64> {
     range.collect()
@@ -301,4 +301,48 @@ async fn i12_a_later_message_that_is_accepted_does_not_hide_why_the_first_one_wa
     wait_until("the others are through", || fixture.depth(0) == 1).await;
     let status = fixture.binding(0);
     assert!(status.blocked && fixture.blocked().is_some(), "{status:?}");
+}
+
+/// A new run with ten queued messages. The disk cannot read those at the `failing` positions.
+async fn with_unreadable(failing: std::ops::Range<usize>) -> Fixture {
+    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    fixture.source.arrive_many(10, "t");
+    fixture.acknowledges(10).await;
+    let (_, data, _) = fixture.stop().await;
+    let fixture = Setup::new(DeliveryMode::StoreAndForward).data(data).start();
+    let queue = fixture.view(0, View::Queue).await;
+    let failing: Vec<_> = queue[failing].iter().map(|entry| entry.seq).collect();
+    fixture.store.fail_entries(&failing);
+    fixture.sink().connect();
+    fixture
+}
+
+fn has_condition(fixture: &Fixture, kind: ConditionType) -> bool {
+    let conditions = fixture.runtime.overview().status().conditions;
+    conditions.iter().any(|one| one.kind == kind)
+}
+
+#[tokio::test(start_paused = true)]
+async fn i08_no_message_passes_one_that_the_disk_cannot_read_for_a_while() {
+    for failing in [3..4, 3..10] {
+        let fixture = with_unreadable(failing).await;
+        tokio::time::sleep(Duration::from_secs(50)).await;
+        assert_eq!(fixture.sink().accepted(), numbers(0..3));
+        assert!(has_condition(&fixture, ConditionType::StoreFailing));
+        fixture.store.fail_entries(&[]);
+        fixture.is_in(0, "live").await;
+        assert_eq!(fixture.sink().accepted(), numbers(0..10));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn i11_messages_in_a_bad_block_of_the_disk_hold_the_queue_for_one_minute() {
+    for failing in [3..5, 9..10, 0..10] {
+        let fixture = with_unreadable(failing.clone()).await;
+        tokio::time::sleep(Duration::from_secs(61)).await;
+        let readable = (0..10).filter(|n| !failing.contains(n)).map(|n| n as u64);
+        assert_eq!(fixture.sink().accepted(), readable.collect::<Vec<_>>());
+        assert!(has_condition(&fixture, ConditionType::StoreDamaged));
+        assert_eq!(fixture.depth(0), failing.len() as u64, "they stay stored");
+    }
 }

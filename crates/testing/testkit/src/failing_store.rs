@@ -40,6 +40,7 @@ pub struct FailingStore<S> {
     holding_next: Mutex<Option<oneshot::Receiver<()>>>,
     failing_moves: Mutex<Option<StoreError>>,
     failing_reads: Mutex<Option<StoreError>>,
+    failing_entries: Mutex<Vec<Seq>>,
 }
 
 impl<S: Store> FailingStore<S> {
@@ -62,6 +63,7 @@ impl<S: Store> FailingStore<S> {
             holding_next: Mutex::default(),
             failing_moves: Mutex::default(),
             failing_reads: Mutex::default(),
+            failing_entries: Mutex::default(),
         }
     }
 
@@ -106,6 +108,11 @@ impl<S: Store> FailingStore<S> {
     /// Makes reads fail with this error, or work again.
     pub fn fail_reads(&self, failure: Option<StoreError>) {
         *self.failing_reads.lock().unwrap() = failure;
+    }
+
+    /// Makes these entries unreadable, as a disk does that fails on some of its blocks.
+    pub fn fail_entries(&self, entries: &[Seq]) {
+        *self.failing_entries.lock().unwrap() = entries.to_vec();
     }
 
     fn read_failure(&self) -> Option<StoreError> {
@@ -218,10 +225,22 @@ impl<S: Store> DeliveryStore for FailingStore<S> {
         after: Option<Seq>,
         limit: ReadLimit,
     ) -> StoreFuture<Vec<StoredEntry>> {
-        match self.read_failure() {
-            Some(failure) => failed(failure),
-            None => self.store.read(binding, view, after, limit),
+        if let Some(failure) = self.read_failure() {
+            return failed(failure);
         }
+        let page = self.store.read(binding, view, after, limit);
+        let failing = self.failing_entries.lock().unwrap().clone();
+        Box::pin(async move {
+            let mut page = page.await?;
+            for entry in page.iter_mut().filter(|it| failing.contains(&it.seq)) {
+                entry.message = Err(StoreError::Io {
+                    action: "read",
+                    place: "the test".into(),
+                    error: "input/output error".into(),
+                });
+            }
+            Ok(page)
+        })
     }
 
     fn usage(&self, binding: &BindingKey) -> StoreUsage {

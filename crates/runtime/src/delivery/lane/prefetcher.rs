@@ -8,7 +8,9 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Quantity, ReadLimit, Seq, StoreUsage, StoredEntry, StoredMessage, Topic, View};
+use bridge_core::{
+    Quantity, ReadLimit, Seq, StoreError, StoreUsage, StoredEntry, StoredMessage, Topic, View,
+};
 
 use crate::delivery::order::Deferrals;
 
@@ -17,6 +19,11 @@ use crate::delivery::order::Deferrals;
 pub(super) const READ_AHEAD: usize = 512;
 /// The same for parked messages.
 pub(super) const PARKED_PAGE: usize = 256;
+/// An entry counts as damaged if the disk fails on it for this long. So a bad block does not stop the
+/// binding for ever (I11).
+const UNREADABLE_AFTER: Duration = Duration::from_secs(60);
+/// A longer time between two failed reads means that the lane did not read, for example in an outage.
+const MAX_READ_PAUSE: Duration = Duration::from_secs(1);
 
 /// The purpose of a read.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,6 +48,7 @@ pub(super) struct Prefetcher {
     running: Option<RunningRead>,
     /// After a failure, no read begins before this monotonic time.
     retry_at: Duration,
+    failing: Option<FailingEntry>,
     /// The latest page that was read for a parked message.
     cache: BTreeMap<Seq, Arc<StoredMessage>>,
     cache_bytes: u64,
@@ -54,6 +62,16 @@ pub(super) enum DeferredExcess {
     Waits,
     /// The message becomes a dead letter at once.
     Overflows,
+}
+
+/// The entry on which the disk fails.
+#[derive(Debug)]
+struct FailingEntry {
+    seq: Seq,
+    /// The monotonic time of the latest failure.
+    latest: Duration,
+    /// How long it has failed, without the times in which the lane did not read.
+    lasted: Duration,
 }
 
 #[derive(Debug)]
@@ -120,6 +138,7 @@ impl Prefetcher {
             excess: None,
             running: None,
             retry_at: Duration::ZERO,
+            failing: None,
             cache: BTreeMap::new(),
             cache_bytes: 0,
         }
@@ -231,6 +250,40 @@ impl Prefetcher {
         (self.running, self.retry_at) = (None, retry_at);
     }
 
+    /// Ends `page` before the first entry that may be readable later, so that no message passes that
+    /// entry (I08). If it is the first of the page, the whole read has failed.
+    pub(super) fn readable_part(
+        &mut self,
+        mut page: Vec<StoredEntry>,
+        now: Duration,
+    ) -> Result<Vec<StoredEntry>, StoreError> {
+        let failure = |entry: &StoredEntry| {
+            let error = entry.message.as_ref().err()?;
+            error.is_transient().then(|| (entry.seq, error.clone()))
+        };
+        let is_readable = |seq| page.iter().any(|it| it.seq == seq && it.message.is_ok());
+        self.failing.take_if(|it| is_readable(it.seq));
+        let mut damaged = 0;
+        if let Some((seq, error)) = page.first().and_then(failure) {
+            self.failing.take_if(|it| it.seq != seq);
+            let failing = self.failing.get_or_insert(FailingEntry {
+                seq,
+                latest: now,
+                lasted: Duration::ZERO,
+            });
+            failing.lasted += now.saturating_sub(failing.latest).min(MAX_READ_PAUSE);
+            failing.latest = now;
+            if failing.lasted < UNREADABLE_AFTER {
+                return Err(error);
+            }
+            damaged = page.iter().map_while(failure).count();
+        }
+        let rest = page.iter().skip(damaged);
+        let length = damaged + rest.take_while(|entry| failure(entry).is_none()).count();
+        page.truncate(length);
+        Ok(page)
+    }
+
     /// Ends the read, and removes the entries from `page` that have left meanwhile.
     pub(super) fn finish(&mut self, page: &mut Vec<StoredEntry>) -> Option<ReadPurpose> {
         let running = self.running.take()?;
@@ -279,5 +332,42 @@ impl ReadCursor {
         if last.is_none() || matches!(self.unread, Unread::UpTo(end) if Some(end) <= last) {
             self.unread = Unread::None;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bridge_core::{Message, MessageId, Name, Timestamp};
+
+    use super::*;
+
+    #[test]
+    fn i08_an_entry_counts_as_damaged_only_after_a_minute_of_failed_reads_in_a_row() {
+        let failure = StoreError::Io {
+            action: "read",
+            place: "the test".into(),
+            error: "input/output error".into(),
+        };
+        let (at, topic) = (Timestamp::from_millis(1), Topic::parse("t").unwrap());
+        let (id, session) = (MessageId::new(at, [0; 10]), Name::parse("s").unwrap());
+        let stored = Arc::new(StoredMessage::new(id, session, at, Message::new(topic, "")));
+        let mut prefetcher = Prefetcher::new(&StoreUsage::default());
+        let mut goes_on = |message, second| {
+            let entry = StoredEntry {
+                seq: Seq::new(1),
+                message,
+                deferred: None,
+                dead_letter: None,
+                replica: None,
+            };
+            let now = Duration::from_secs(second);
+            prefetcher.readable_part(vec![entry], now).is_ok()
+        };
+        assert!((0..59).all(|second| !goes_on(Err(failure.clone()), second)));
+        assert!(goes_on(Ok(stored), 59));
+        assert!(!goes_on(Err(failure.clone()), 60));
+        // Nothing was read meanwhile.
+        assert!((600..659).all(|second| !goes_on(Err(failure.clone()), second)));
+        assert!(goes_on(Err(failure), 659));
     }
 }

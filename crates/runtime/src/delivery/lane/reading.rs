@@ -111,6 +111,8 @@ impl Lane {
 
     /// Processes the result of an [`LaneEffect::Read`].
     pub(crate) fn read(&mut self, result: Result<Vec<StoredEntry>, StoreError>) {
+        let now = self.now();
+        let result = result.and_then(|page| self.prefetcher.readable_part(page, now));
         self.reporter.read_answered(result.as_ref().err());
         let Ok(mut page) = result else {
             return self.prefetcher.failed(self.now() + self.settings.delay(1));
