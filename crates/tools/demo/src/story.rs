@@ -308,8 +308,12 @@ impl Story {
                 None => "the queue has not drained".to_owned(),
             },
             Chapter::Refused => format!(
-                "{}; {} others delivered",
+                "{}{}; {} others delivered",
                 counted(now.ledger.dead_lettered, "dead letter"),
+                match now.ledger.deferred {
+                    0 => String::new(),
+                    deferred => format!(", {deferred} deferred"),
+                },
                 grouped(
                     now.ledger
                         .delivered

@@ -154,7 +154,9 @@ impl Judge<'_> {
                     .any(|later| later.number == Some(newer));
             let has_expired = self.expires(number).is_some_and(|end| end <= arrival.at);
             // A replay is the first arrival of a value that the source had dropped.
-            let is_replay = plan.source_limit < 100
+            let source = &self.around.brokers[SOURCE];
+            let is_replay = (plan.source_limit < 100
+                || source.with_record(|record| record.lost.contains_key(&number)))
                 && self
                     .histories
                     .get(&number)

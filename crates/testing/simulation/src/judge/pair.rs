@@ -61,7 +61,7 @@ pub async fn judge_pair(
         judge.every_standstill_has_a_condition(&shown);
         judge.nothing_comes_twice(pair);
         judge.nothing_stays_at_the_source();
-        nowhere.retain(|number| !judge.was_only_a_value(*number));
+        nowhere.retain(|number| !judge.is_lost_by_the_source(*number));
         if plan.shared {
             judge.nothing_waits();
             // New messages do not wait for those that a spare has adopted.

@@ -67,9 +67,21 @@ impl Judge<'_> {
         }
     }
 
+    /// Whether the source has lost a message that it counts as acknowledged. Such a loss needs an excuse.
+    pub(super) fn is_lost_by_the_source(&mut self, number: u64) -> bool {
+        let source = &self.around.brokers[SOURCE];
+        let cause = source.with_record(|record| record.lost.get(&number).copied());
+        let cause = cause.filter(|_| self.was_only_a_value(number));
+        if let Some(cause) = cause {
+            let excuse = excuse_for_source_loss(self.plan, cause);
+            self.find_unless(Some(excuse), "I07", format_args!("{number} is lost"));
+        }
+        cause.is_some()
+    }
+
     /// Whether the source had lost this retained message, sent it only as a value with QoS 0, and then
     /// got a newer value. Nobody acknowledges such a copy, and the next fetch brings the newer one.
-    pub(super) fn was_only_a_value(&self, number: u64) -> bool {
+    fn was_only_a_value(&self, number: u64) -> bool {
         let Some(history) = self.histories.get(&number) else {
             return false;
         };
