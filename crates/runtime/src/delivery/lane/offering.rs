@@ -37,6 +37,19 @@ enum Candidate {
     Parked(Scheduled),
 }
 
+/// What happens to the message whose turn it is.
+enum Admission {
+    Offer,
+    /// It waits with its key, which gets this gate if there is one.
+    Park(Option<KeyGate>),
+    /// It seems too large, and waits for the next retry of such messages.
+    ParkOversized,
+    /// Older messages of its key are deferred.
+    Defer(Reason),
+    /// Its window is over, and an offer would cost the connection.
+    GiveUp(Reason, &'static str),
+}
+
 impl Lane {
     /// Offers the next message, if there is one. Messages before it may be parked, deferred or
     /// dropped instead.
@@ -62,10 +75,28 @@ impl Lane {
             if entry.seq().is_some() && entry.message.stage == MessageStage::BeforeSteps {
                 return self.run_steps(handle, usage);
             }
-            if let Some(outgoing) = self.map(handle)
-                && !self.hold_back(handle, &outgoing.message, scheduled.as_ref())
-            {
-                return self.offer(handle, outgoing, scheduled);
+            let Some(outgoing) = self.map(handle) else {
+                continue;
+            };
+            let Some(entry) = self.entries.get(handle) else {
+                continue;
+            };
+            match self.admission(entry, &outgoing.message, scheduled.as_ref()) {
+                Admission::Offer => return self.offer(handle, outgoing, scheduled),
+                Admission::Park(None) => self.park(handle),
+                Admission::Park(Some(gate)) => {
+                    let key = entry.key().clone();
+                    self.park(handle);
+                    self.scheduler.set_gate(&key, gate);
+                }
+                Admission::ParkOversized => {
+                    self.scheduler.oversized.retry_at(self.next_retry());
+                    self.park(handle);
+                }
+                Admission::Defer(reason) => self.defer_behind(handle, reason),
+                Admission::GiveUp(reason, why) => {
+                    self.give_up(handle, reason, Some(why.to_owned()));
+                }
             }
         }
     }
@@ -97,6 +128,51 @@ impl Lane {
         let waits = self.entries.has(EntryGroup::Retrying) && !self.config.orders_by_key();
         let next = self.next_in_order().filter(|_| !waits);
         next.map(Candidate::InOrder)
+    }
+
+    /// Whether `entry` is offered as `message`, or has to wait with its key. `scheduled` is set if the
+    /// entry was parked.
+    fn admission(
+        &self,
+        entry: &LaneEntry,
+        message: &Message,
+        scheduled: Option<&Scheduled>,
+    ) -> Admission {
+        if scheduled.is_some_and(|next| next.class == KeyClass::Oversized) {
+            return match self.scheduler.oversized.given_up() {
+                Some((_, at)) if !self.was_overdue(entry, at) => Admission::ParkOversized,
+                Some((size, _)) if entry.size() >= size => {
+                    Admission::GiveUp(Reason::SuspectedTooLarge, TOO_LARGE)
+                }
+                _ => Admission::Offer,
+            };
+        }
+        let (key, gate) = (entry.key(), self.scheduler.gate(entry.key()));
+        let passes_deferred = entry.seq().is_none() && !self.config.orders_by_key();
+        let is_behind_others = scheduled.is_none() && self.scheduler.holds(key, passes_deferred);
+        // A live message that passes deferred ones must not change their gate.
+        let may_probe = scheduled.map_or(gate.is_none(), |next| !next.kind.is_probe());
+        match (self.scheduler.refusal(key), gate) {
+            _ if is_behind_others && self.scheduler.spilled(key).is_some() => Admission::Park(None),
+            (Some(refusal), _) if entry.origin == EntryOrigin::Queue => {
+                Admission::Defer(refusal.reason)
+            }
+            _ if is_behind_others => Admission::Park(None),
+            (Some(refusal), Some(KeyGate::GiveUp(at))) if self.was_overdue(entry, at) => {
+                let why = "not sent: the broker closes the connection on messages of this topic";
+                Admission::GiveUp(refusal.reason, why)
+            }
+            (_, Some(KeyGate::GiveUp(_))) => {
+                Admission::Park(Some(KeyGate::Until(self.next_retry())))
+            }
+            _ if may_probe && self.needs_probe(key, &entry.message) => {
+                Admission::Park(Some(KeyGate::Untried))
+            }
+            _ => match self.entries.competing_value(entry, message) {
+                Some(other) => Admission::Park(Some(KeyGate::Answer(other))),
+                None => Admission::Offer,
+            },
+        }
     }
 
     fn may_offer(&self) -> bool {
@@ -278,68 +354,6 @@ impl Lane {
             Err(MappingError::Template(reason, why)) => self.give_up(handle, reason, Some(why)),
         }
         None
-    }
-
-    /// Parks, defers or gives up a message whose key has to wait. Returns whether it has done that.
-    fn hold_back(
-        &mut self,
-        handle: EntryHandle,
-        message: &Message,
-        scheduled: Option<&Scheduled>,
-    ) -> bool {
-        let Some(entry) = self.entries.get(handle) else {
-            return true;
-        };
-        if scheduled.is_some_and(|next| next.class == KeyClass::Oversized) {
-            match self.scheduler.oversized.given_up() {
-                Some((_, at)) if !self.was_overdue(entry, at) => {
-                    self.scheduler.oversized.retry_at(self.next_retry());
-                    self.park(handle);
-                }
-                Some((size, _)) if entry.size() >= size => {
-                    self.give_up(
-                        handle,
-                        Reason::SuspectedTooLarge,
-                        Some(TOO_LARGE.to_owned()),
-                    );
-                }
-                _ => return false,
-            }
-            return true;
-        }
-        let (key, live) = (&entry.key().clone(), entry.seq().is_none());
-        let gate = self.scheduler.gate(key);
-        let passes_deferred = live && !self.config.orders_by_key();
-        let is_behind_others = scheduled.is_none() && self.scheduler.holds(key, passes_deferred);
-        // A live message that passes deferred ones must not change their gate.
-        let may_probe = scheduled.map_or(gate.is_none(), |next| !next.kind.is_probe());
-        match (self.scheduler.refusal(key), gate) {
-            _ if is_behind_others && self.scheduler.spilled(key).is_some() => self.park(handle),
-            (Some(refusal), _) if entry.origin == EntryOrigin::Queue => {
-                self.defer_behind(handle, refusal.reason);
-            }
-            _ if is_behind_others => self.park(handle),
-            (Some(refusal), Some(KeyGate::GiveUp(at))) if self.was_overdue(entry, at) => {
-                let why = "not sent: the broker closes the connection on messages of this topic";
-                self.give_up(handle, refusal.reason, Some(why.to_owned()));
-            }
-            (_, Some(KeyGate::GiveUp(_))) => {
-                self.park_behind(handle, key, KeyGate::Until(self.next_retry()));
-            }
-            _ if may_probe && self.needs_probe(key, &entry.message) => {
-                self.park_behind(handle, key, KeyGate::Untried);
-            }
-            _ => match self.entries.competing_value(entry, message) {
-                Some(other) => self.park_behind(handle, key, KeyGate::Answer(other)),
-                None => return false,
-            },
-        }
-        true
-    }
-
-    fn park_behind(&mut self, handle: EntryHandle, key: &Topic, gate: KeyGate) {
-        self.park(handle);
-        self.scheduler.set_gate(key, gate);
     }
 
     /// Lets a message wait with its key. Only a few stored messages stay in memory meanwhile.

@@ -69,7 +69,7 @@ impl Lane {
         let Some(last) = messages.len().checked_sub(1) else {
             return;
         };
-        self.withdraw(handle);
+        self.unschedule(handle);
         self.entries.set_delivery(handle, DeliveryState::Done);
         config.metrics.received.inc_by(last as u64);
         for (index, message) in messages.into_iter().enumerate() {

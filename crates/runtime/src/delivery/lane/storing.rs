@@ -500,7 +500,7 @@ impl Lane {
 
     /// Removes a message that is only in memory, without settling it.
     fn leave(&mut self, handle: EntryHandle) -> Option<SettlementToken> {
-        self.withdraw(handle);
+        self.unschedule(handle);
         let entry = self.entries.remove(handle)?;
         self.config.metrics.left.inc();
         entry.token

@@ -26,6 +26,17 @@ pub(super) const TOO_LARGE: &str = "a guess: the connection ends whenever a mess
     sent, and the broker has accepted only smaller ones; a line that breaks during each long transfer \
     looks the same";
 
+/// What happens to the key of a message that is requeued.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum KeyWait {
+    /// It waits only if it does so already.
+    Unchanged,
+    /// The same, but the key of a deferred message waits until its next retry.
+    UntilRetry,
+    /// It waits from now on. The caller sets its gate.
+    Begins,
+}
+
 impl Lane {
     /// Processes the answer of the destination to an offer, or the reason why the offer did not
     /// reach it.
@@ -97,7 +108,7 @@ impl Lane {
                 );
             }
             Ok(Answer::Unanswered(Unanswered::Recalled)) => {
-                self.carry_out(attempt, BlameDecision::Recall);
+                self.carry_out(attempt, BlameDecision::Requeue);
             }
             Ok(Answer::Unanswered(how)) => self.unanswered(attempt, how),
             Err(AdmissionError::LinkDown) => self.unanswered(attempt, Unanswered::NeverSent),
@@ -144,7 +155,7 @@ impl Lane {
     fn accepted(&mut self, attempt: &mut OfferAttempt, outcome: MessageOutcome) {
         let (handle, now) = (attempt.handle, self.now());
         attempt.was_suspected = matches!(
-            self.withdraw(handle).map(|deferral| deferral.info.reason),
+            self.unschedule(handle).map(|deferral| deferral.info.reason),
             Some(Reason::SuspectedRefusal | Reason::SuspectedTooLarge)
         );
         // This comes first, because it ends the pause of the window that the policy may want to keep.
@@ -262,17 +273,15 @@ impl Lane {
             (entry.failures, entry.evidence) = (attempt.failures, attempt.evidence.clone());
         });
         match decision {
-            BlameDecision::Recall if attempt.is_deferred || self.scheduler.gate(key).is_some() => {
-                self.step_aside(handle);
+            BlameDecision::Requeue => self.requeue(handle, KeyWait::Unchanged),
+            BlameDecision::RequeueUntilRetry | BlameDecision::Retry { key: None, .. } => {
+                self.requeue(handle, KeyWait::UntilRetry);
             }
-            BlameDecision::Resend
-            | BlameDecision::Recall
-            | BlameDecision::Retry { key: None, .. } => self.put_back(handle),
             BlameDecision::Retry {
                 key: Some(pause), ..
             }
             | BlameDecision::DeferWhenStored(pause) => {
-                self.step_aside(handle);
+                self.requeue(handle, KeyWait::Begins);
                 self.scheduler.back_off(key, pause.until, pause.in_bursts);
             }
             BlameDecision::Defer(reason, detail) => self.refused_by_policy(attempt, reason, detail),
@@ -284,7 +293,7 @@ impl Lane {
     /// The sink has enough messages of the key. Further ones wait for the answer to the newest.
     fn key_busy(&mut self, attempt: &OfferAttempt) {
         let (handle, key) = (attempt.handle, &attempt.key);
-        self.step_aside(handle);
+        self.requeue(handle, KeyWait::Begins);
         if ![KeyGate::Open, KeyGate::Answer(handle)]
             .map(Some)
             .contains(&self.scheduler.gate(key))
@@ -314,48 +323,45 @@ impl Lane {
             self.defer(handle, reason, why);
         } else {
             // Only a stored message can be deferred.
-            self.put_back(handle);
+            self.requeue(handle, KeyWait::Unchanged);
         }
     }
 
-    /// Lets a message wait for another offer, in its old position.
-    fn put_back(&mut self, handle: EntryHandle) {
-        let offer = self.entries.get(handle).and_then(LaneEntry::offer);
-        if offer.is_some_and(|offer| offer.kind == OfferKind::Oversized) {
-            return self.park(handle);
-        }
+    /// Lets a message that was offered wait again, in its old position. It is parked if its key waits.
+    fn requeue(&mut self, handle: EntryHandle, wait: KeyWait) {
         self.join_queue(handle);
-        let Some((key, deferred, evidence)) = self.entries.update(handle, |entry| {
-            (entry.delivery, entry.live_first) = (DeliveryState::Waiting, false);
-            (
-                entry.key().clone(),
-                entry.deferred_seq().is_some(),
-                entry.evidence.take(),
-            )
-        }) else {
+        let evidence = self.entries.update(handle, |entry| entry.evidence.take());
+        let Some((entry, evidence)) = self.entries.get(handle).zip(evidence) else {
             return;
         };
-        if deferred || evidence.is_some() || self.scheduler.gate(&key).is_some() {
-            self.park(handle);
+        if (entry.offer()).is_some_and(|offer| offer.kind == OfferKind::Oversized) {
+            // It waits apart from its key.
+            return self.park(handle);
         }
-        if deferred {
+        let (key, is_deferred) = (entry.key().clone(), entry.deferred_seq().is_some());
+        let key_waits = wait == KeyWait::Begins
+            || is_deferred
+            || evidence.is_some()
+            || self.scheduler.gate(&key).is_some();
+        if key_waits {
+            // Parked messages are sent first, so the older ones of the key have to be parked too.
+            for older in self.entries.older_waiting(handle) {
+                self.park(older);
+            }
+            self.park(handle);
+        } else {
+            self.entries.update(handle, |entry| {
+                (entry.delivery, entry.live_first) = (DeliveryState::Waiting, false);
+            });
+        }
+        if is_deferred && wait == KeyWait::UntilRetry {
             // A new connection makes it due earlier.
-            self.scheduler
-                .set_gate(&key, KeyGate::Until(self.next_retry()));
+            let gate = KeyGate::Until(self.next_retry());
+            self.scheduler.set_gate(&key, gate);
         }
         if let Some(evidence) = evidence {
             self.scheduler.suspect(&key, evidence);
         }
-    }
-
-    /// Lets a message that was offered wait with its key.
-    fn step_aside(&mut self, handle: EntryHandle) {
-        self.join_queue(handle);
-        // Parked messages are sent first, so older ones that were put back have to wait there too.
-        for older in self.entries.older_waiting(handle) {
-            self.park(older);
-        }
-        self.park(handle);
     }
 
     // === refused ===
@@ -393,7 +399,7 @@ impl Lane {
                 self.defer(handle, reason, reason_string);
             } else {
                 // It is deferred as soon as it is stored.
-                self.put_back(handle);
+                self.requeue(handle, KeyWait::Unchanged);
             }
             self.refuse_key(key, reason, suspected);
         }
@@ -553,7 +559,7 @@ impl Lane {
         reason: Reason,
         reason_string: Option<String>,
     ) {
-        let deferred = self.withdraw(handle).map(|deferral| deferral.info);
+        let deferred = self.unschedule(handle).map(|deferral| deferral.info);
         let now = self.time.now().wall;
         self.entries.update(handle, |entry| {
             let failures = entry.failures.take();
@@ -582,15 +588,15 @@ impl Lane {
     /// Drops a message because of a policy.
     pub(super) fn drop_message(&mut self, handle: EntryHandle, policy: DropPolicy) {
         self.end_original(handle);
-        self.withdraw(handle);
+        self.unschedule(handle);
         if let Some(entry) = self.entries.get(handle) {
             self.reporter.dropped(entry, policy, &self.time);
         }
         self.settle(handle);
     }
 
-    /// A message is not offered again. Returns its deferral, if it had one.
-    pub(super) fn withdraw(&mut self, handle: EntryHandle) -> Option<Deferral> {
+    /// Removes a message from the scheduler, because it is not offered again. Returns its deferral, if it had one.
+    pub(super) fn unschedule(&mut self, handle: EntryHandle) -> Option<Deferral> {
         self.leave_queue(handle);
         let entry = self.entries.get(handle)?;
         if let DeliveryState::Parked = entry.delivery {

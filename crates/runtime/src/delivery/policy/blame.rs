@@ -184,10 +184,10 @@ pub(crate) struct DestinationFault {
 /// What the lane does with a message that has no verdict.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum BlameDecision {
-    /// Nothing shows a fault yet. The message is offered again, in its old position.
-    Resend,
-    /// The same, but behind the messages of its key that wait.
-    Recall,
+    /// Nothing shows a fault yet. The message waits for another offer, in its old position.
+    Requeue,
+    /// The same, but a deferred message is not offered before its next retry.
+    RequeueUntilRetry,
     /// The destination does not take the message now.
     Retry {
         /// Set if the message waits with its key, while the other keys go on.

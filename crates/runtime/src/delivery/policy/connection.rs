@@ -102,7 +102,7 @@ impl ConnectionBlame {
         // No other message could show that the connection works, because the queue waits for this one.
         let blocks_queue = kind == StrikeKind::KnownTopic && cx.queue_waits;
         match cause.or(blocks_queue.then_some(PoisonCause::Topic)) {
-            None => BlameDecision::Resend,
+            None => BlameDecision::RequeueUntilRetry,
             Some(PoisonCause::Topic) => {
                 let why = "a guess: the connection ends whenever this message is sent";
                 BlameDecision::Defer(Reason::SuspectedRefusal, Some(why.to_owned()))
@@ -256,7 +256,7 @@ impl Blame for ConnectionBlame {
         let timed_out = how == Unanswered::TimedOut;
         let is_known = cx.scheduler.closes(&attempt.key);
         let strike = match kind {
-            _ if !(timed_out || (closed && alone)) => return BlameDecision::Resend,
+            _ if !(timed_out || (closed && alone)) => return BlameDecision::RequeueUntilRetry,
             OfferKind::SizeProbe => StrikeKind::SizeProbe,
             OfferKind::Oversized => StrikeKind::KnownSize,
             OfferKind::Probe if is_known => StrikeKind::KnownTopic,
@@ -265,7 +265,7 @@ impl Blame for ConnectionBlame {
             _ if timed_out => {
                 // The first timeout is no strike. The message is sent alone next time.
                 attempt.evidence = Some(Box::default());
-                return BlameDecision::Resend;
+                return BlameDecision::RequeueUntilRetry;
             }
             _ => StrikeKind::Unplanned,
         };
@@ -388,8 +388,8 @@ mod tests {
         assert!(matches!(
             decisions,
             [
-                BlameDecision::Resend,
-                BlameDecision::Resend,
+                BlameDecision::RequeueUntilRetry,
+                BlameDecision::RequeueUntilRetry,
                 BlameDecision::Defer(Reason::SuspectedRefusal, _)
             ]
         ));
@@ -400,7 +400,10 @@ mod tests {
         let (mut fixture, mut evidence) = (fixture(), None);
         fixture.accept("good");
         for _ in 0..100 {
-            assert_eq!(probe(&mut fixture, &mut evidence), BlameDecision::Resend);
+            assert_eq!(
+                probe(&mut fixture, &mut evidence),
+                BlameDecision::RequeueUntilRetry
+            );
         }
     }
 

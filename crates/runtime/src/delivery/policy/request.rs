@@ -250,7 +250,7 @@ impl Blame for RequestBlame {
         _: Unanswered,
         _: &mut BlameContext<'_>,
     ) -> BlameDecision {
-        BlameDecision::Recall
+        BlameDecision::Requeue
     }
 
     fn ended(&mut self, attempt: &OfferAttempt) {
