@@ -22,21 +22,35 @@ const CUTS: [usize; 12] = [0, 1, 3, 17, 60, 131, 190, 223, 301, 420, 777, 1_500]
 /// Defines all tests of the suite for a [`SystemUnderTest`](crate::systems::SystemUnderTest) and
 /// the path of a program. With `destination` as a third argument, the system is not tested as a source.
 /// A second call with `login` adds the tests for a [`SystemWithLogin`](crate::systems::SystemWithLogin).
+///
+/// An attribute before the system goes to the tests with faults, for example `#[ignore]` for a server
+/// that is slow to start.
 #[macro_export]
 macro_rules! transport_conformance {
-    ($system:ty, $program:expr) => {
-        $crate::transport_conformance!($system, $program, destination);
-        $crate::transport_conformance!($system, $program, source:
+    (@tests #[$attribute:meta] $system:ty, $program:expr, $side:ident: $($test:ident)*) => {$(
+        #[tokio::test]
+        #[$attribute]
+        async fn $test() {
+            Box::pin($crate::transport_conformance::$side::$test::<$system>($program)).await;
+        }
+    )*};
+    (#[$faults:meta] $system:ty, $program:expr) => {
+        $crate::transport_conformance!(#[$faults] $system, $program, destination);
+        $crate::transport_conformance!(@tests #[cfg(test)] $system, $program, source:
             i08_messages_are_received_in_order_and_once_across_a_stop
+        );
+        $crate::transport_conformance!(@tests #[$faults] $system, $program, source:
             i07_a_source_that_is_killed_loses_nothing
             i07_a_cut_at_any_byte_from_the_source_loses_nothing
             i07_a_bridge_that_is_killed_while_receiving_loses_nothing
         );
     };
-    ($system:ty, $program:expr, destination) => {
-        $crate::transport_conformance!($system, $program, destination:
+    (#[$faults:meta] $system:ty, $program:expr, destination) => {
+        $crate::transport_conformance!(@tests #[cfg(test)] $system, $program, destination:
             i08_messages_are_sent_in_order_with_their_headers
             i02_a_refused_message_of_a_batch_costs_one_message
+        );
+        $crate::transport_conformance!(@tests #[$faults] $system, $program, destination:
             i07_a_destination_that_is_killed_loses_nothing
             i19_a_full_destination_spends_no_attempt
             i35_a_missing_address_holds_the_binding_and_makes_no_dead_letter
@@ -45,17 +59,14 @@ macro_rules! transport_conformance {
             i07_a_bridge_that_is_killed_while_sending_loses_nothing
         );
     };
-    ($system:ty, $program:expr, login) => {
-        $crate::transport_conformance!($system, $program, destination:
+    (#[$faults:meta] $system:ty, $program:expr, login) => {
+        $crate::transport_conformance!(@tests #[$faults] $system, $program, destination:
             i35_a_failed_login_holds_the_binding_and_makes_no_dead_letter
         );
     };
-    ($system:ty, $program:expr, $side:ident: $($test:ident)*) => {$(
-        #[tokio::test]
-        async fn $test() {
-            Box::pin($crate::transport_conformance::$side::$test::<$system>($program)).await;
-        }
-    )*};
+    ($system:ty, $program:expr $(, $part:ident)?) => {
+        $crate::transport_conformance!(#[cfg(test)] $system, $program $(, $part)?);
+    };
 }
 
 /// A bridge with the sessions `mqtt` and `other`, and the route `route` with the binding `out`.

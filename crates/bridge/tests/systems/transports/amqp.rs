@@ -12,8 +12,17 @@ use bridge_testkit::{
 use crate::recipes::{self, PLANT, Recipe};
 use crate::transports::{PROGRAM, command, edit, has_condition, holding, receiving};
 
-bridge_testkit::transport_conformance!(RabbitmqServer, PROGRAM);
-bridge_testkit::transport_conformance!(RabbitmqServer, PROGRAM, login);
+bridge_testkit::transport_conformance!(
+    #[ignore = "long suite: its server or its client is slow to start"]
+    RabbitmqServer,
+    PROGRAM
+);
+bridge_testkit::transport_conformance!(
+    #[ignore = "long suite: its server or its client is slow to start"]
+    RabbitmqServer,
+    PROGRAM,
+    login
+);
 
 const SOON_GIVEN_UP: &str = "max_attempts: 1, deferred: { window: 1s, retry_interval: 1s }";
 
@@ -23,7 +32,7 @@ async fn sending(rabbitmq: &RabbitmqServer, binding: &str) -> ConformanceSetup {
 }
 
 #[tokio::test]
-#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only three of its tests"]
 async fn the_recipe_carries_a_reading_out_and_a_command_back() {
     let (plant, rabbitmq) = tokio::join!(Mosquitto::start(), RabbitmqServer::start());
     let client = rabbitmq.client();
@@ -63,7 +72,7 @@ async fn the_recipe_carries_a_reading_out_and_a_command_back() {
 }
 
 #[tokio::test]
-#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only three of its tests"]
 async fn i35_a_wrong_vhost_and_a_missing_or_forbidden_exchange_make_no_dead_letter() {
     let rabbitmq = RabbitmqServer::start().await;
     rabbitmq.client().run("bind numbers #", "").await;
@@ -101,7 +110,7 @@ async fn i35_a_wrong_vhost_and_a_missing_or_forbidden_exchange_make_no_dead_lett
 }
 
 #[tokio::test]
-#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only three of its tests"]
 async fn i02_messages_that_close_the_channel_or_are_returned_cost_only_themselves() {
     let rabbitmq = RabbitmqServer::start_with("", "max_message_size = 8192").await;
     rabbitmq.client().run("bind numbers good.#", "").await;
@@ -142,7 +151,7 @@ async fn i02_messages_that_close_the_channel_or_are_returned_cost_only_themselve
 }
 
 #[tokio::test]
-#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only three of its tests"]
 async fn i19_a_full_queue_and_a_memory_alarm_are_conditions_and_keep_the_order() {
     let rabbitmq = RabbitmqServer::start().await;
     let small = r#"declare small {"x-queue-type":"classic","x-max-length":150,"x-overflow":"reject-publish"}"#;
@@ -215,7 +224,7 @@ async fn i19_waiting_in_the_bridge_does_not_use_up_the_delivery_limit_of_a_quoru
 }
 
 #[tokio::test]
-#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only three of its tests"]
 async fn i27_i28_unusable_queues_and_odd_messages_cost_only_themselves() {
     let rabbitmq = RabbitmqServer::start().await;
     let client = rabbitmq.client();
@@ -285,7 +294,7 @@ async fn i34_large_messages_that_wait_stay_at_rabbitmq_and_cost_no_connection() 
 }
 
 #[tokio::test]
-#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only three of its tests"]
 async fn the_second_url_works_over_tls_with_a_client_certificate_as_the_login() {
     let (authority, port, closed) = (
         CertificateAuthority::new(),
@@ -319,7 +328,7 @@ async fn the_second_url_works_over_tls_with_a_client_certificate_as_the_login() 
 }
 
 #[tokio::test]
-#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only its conformance suite"]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only three of its tests"]
 async fn the_headers_cc_and_bcc_make_no_dead_letter() {
     let rabbitmq = RabbitmqServer::start().await;
     let site = sending(&rabbitmq, "exchange: ''").await;

@@ -10,8 +10,17 @@ use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use crate::recipes::{self, PLANT, Recipe};
 use crate::transports::{PROGRAM, command, edit, has_condition, has_counts, holding, receiving};
 
-bridge_testkit::transport_conformance!(JetStream, PROGRAM);
-bridge_testkit::transport_conformance!(JetStream, PROGRAM, login);
+bridge_testkit::transport_conformance!(
+    #[ignore = "long suite: its server or its client is slow to start"]
+    JetStream,
+    PROGRAM
+);
+bridge_testkit::transport_conformance!(
+    #[ignore = "long suite: its server or its client is slow to start"]
+    JetStream,
+    PROGRAM,
+    login
+);
 
 async fn sending(nats: &JetStream, binding: &str) -> ConformanceSetup {
     let session = format!("url: '{}'", nats.destination().0);

@@ -7,8 +7,17 @@ use serde_json::json;
 
 use crate::transports::{PROGRAM, command};
 
-bridge_testkit::transport_conformance!(Tansu, PROGRAM);
-bridge_testkit::transport_conformance!(Tansu, PROGRAM, login);
+bridge_testkit::transport_conformance!(
+    #[ignore = "long suite: its server or its client is slow to start"]
+    Tansu,
+    PROGRAM
+);
+bridge_testkit::transport_conformance!(
+    #[ignore = "long suite: its server or its client is slow to start"]
+    Tansu,
+    PROGRAM,
+    login
+);
 
 #[tokio::test]
 async fn templates_choose_key_and_partition_and_impossible_records_cost_only_themselves() {

@@ -17,8 +17,18 @@ use crate::transports::{PROGRAM, command, edit, has_condition, has_counts};
 mod s3 {
     use super::{PROGRAM, SeaweedFs};
 
-    bridge_testkit::transport_conformance!(SeaweedFs, PROGRAM, destination);
-    bridge_testkit::transport_conformance!(SeaweedFs, PROGRAM, login);
+    bridge_testkit::transport_conformance!(
+        #[ignore = "long suite: its server or its client is slow to start"]
+        SeaweedFs,
+        PROGRAM,
+        destination
+    );
+    bridge_testkit::transport_conformance!(
+        #[ignore = "long suite: its server or its client is slow to start"]
+        SeaweedFs,
+        PROGRAM,
+        login
+    );
 }
 
 async fn writing(binding: &str) -> (ConformanceSetup, PathBuf) {
