@@ -6,8 +6,8 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use bridge_codec_protobuf::ProtobufType;
-use bridge_codec_sparkplug::SparkplugTopic;
+use bridge_codecs::protobuf::ProtobufType;
+use bridge_codecs::sparkplug::SparkplugTopic;
 use bridge_core::{DurableState, MessageId, Payload, StepError, Timestamp, Topic};
 use bytes::Bytes;
 
@@ -47,7 +47,7 @@ impl DurableState for Births {
 }
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
-    let mut results = vec![bridge_codec_cbor::to_json(input).ok(), PROTOBUF.to_json(input).ok()];
+    let mut results = vec![bridge_codecs::cbor::to_json(input).ok(), PROTOBUF.to_json(input).ok()];
     // The first half is a birth, and the second half is data.
     let (mut births, (birth, data)) = (Births::default(), input.split_at(input.len() / 2));
     for (kind, payload) in [("NBIRTH", input), ("NBIRTH", birth), ("NDATA", data)] {
@@ -59,7 +59,7 @@ libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     for json in results.into_iter().flatten() {
         assert!(value(&json).err().is_none_or(|error| error.to_string().contains("recursion")));
     }
-    let repaired = bridge_codec_json::repair(input);
+    let repaired = bridge_codecs::json::repair(input);
     if let Ok(valid) = value(input) {
         assert_eq!(value(repaired.expect("JSON needs no repair").as_bytes()).ok(), Some(valid));
     }

@@ -29,13 +29,18 @@ impl Build {
 
 /// Builds the executable with all features, and returns its path.
 pub fn program(build: Build) -> Result<PathBuf> {
+    binary("mqtt-bridge", build)
+}
+
+/// Builds a program of the workspace with the libraries of the tests, and returns its path.
+pub(crate) fn binary(name: &str, build: Build) -> Result<PathBuf> {
     setup::provide(setup::BUILD, Consent::Ask)?;
     let arguments = format!(
-        "build {} --workspace --all-features --locked --bin mqtt-bridge",
+        "build {} --workspace --all-features --locked --bin {name}",
         build.arguments()
     );
     Report::new(false).run(TaskStep::cargo("build", &arguments))?;
-    Ok(program_path())
+    Ok(program_path().with_file_name(name))
 }
 
 /// The executable that the user has `given`, or else an optimised build.

@@ -21,11 +21,7 @@ use crate::setup;
 use crate::step::{Report, TaskStep, output, root};
 
 /// Everything except the demo.
-const FEATURES: [&str; 3] = [
-    "--no-default-features",
-    "--features",
-    "amqp,http,kafka,kubernetes,nats,objects,otlp,redis",
-];
+const FEATURES: [&str; 3] = ["--no-default-features", "--features", "full,kafka"];
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Static programs, which run on every Linux.
 const TARGETS: [&str; 3] = [

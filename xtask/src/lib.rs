@@ -113,19 +113,9 @@ pub fn exit_code(result: Result<()>) -> ExitCode {
 /// Builds the harness and replaces this process by it, so that signals reach it. The working
 /// directory stays, because arguments may be relative paths.
 fn become_harness() -> Result<()> {
-    let mut cargo = Command::new(step::cargo());
-    step::without_package_variables(&mut cargo);
-    cargo
-        .args([
-            "run",
-            "--all-features",
-            "--locked",
-            "--bin",
-            "bridge-harness",
-        ])
-        .arg("--manifest-path")
-        .arg(step::root().join("Cargo.toml"))
-        .arg("--")
-        .args(std::env::args_os().skip(1));
-    Err(cargo.exec()).context("cannot run cargo")
+    let harness = build::binary("bridge-harness", build::Build::Plain)?;
+    let mut command = Command::new(&harness);
+    step::without_package_variables(&mut command);
+    Err(command.args(std::env::args_os().skip(1)).exec())
+        .with_context(|| format!("cannot run {}", harness.display()))
 }

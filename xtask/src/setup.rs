@@ -102,7 +102,7 @@ pub fn provide(all: &[Requirement], consent: Consent) -> Result<Vec<Requirement>
     }
     if let Some(needed) = missing.iter().find(|one| one.only_for.is_none()) {
         bail!(
-            "{} is missing: install it and put it into PATH, or run plain `cargo test`, which needs no server",
+            "{} is missing: install it and put it into PATH, or run plain `cargo test --workspace`, which needs no server",
             needed.name
         );
     }

@@ -1,4 +1,4 @@
-//! Checks that the folders and files at the top of each crate do not import each other in a circle.
+//! Checks that no files of a crate import each other in a circle, nor the folders at its top.
 //!
 //! It reads the paths that begin with `crate::` or `super::`. A name that `lib.rs` exports counts
 //! for the module that has it. Tests may import anything.
@@ -96,6 +96,55 @@ fn imports(src: &Path) -> Imports {
     all
 }
 
+/// The paths in a `use` statement: `a::{b, c::d}` has `a::b` and `a::c::d`.
+fn paths_in(tree: &str) -> Vec<String> {
+    let (mut paths, mut prefixes, mut path) = (Vec::new(), Vec::new(), String::new());
+    for c in tree.chars().chain([',']).filter(|c| !c.is_whitespace()) {
+        match c {
+            '{' => prefixes.push(std::mem::take(&mut path)),
+            ',' | '}' => {
+                paths.push(prefixes.concat() + &std::mem::take(&mut path));
+                prefixes.pop_if(|_| c == '}');
+            }
+            _ => path.push(c),
+        }
+    }
+    paths
+}
+
+/// Adds the code of each file below `path`, under the path of its module.
+fn add_files(path: &Path, parent: &str, files: &mut BTreeMap<String, String>) {
+    let module = format!("{parent}{}::", path.file_stem().unwrap().to_str().unwrap());
+    if path.is_dir() {
+        entries(path).for_each(|below| add_files(&below, &module, files));
+    } else if path.extension().is_some_and(|it| it == "rs") && !module.contains("tests::") {
+        files.insert(module, code(path));
+    }
+}
+
+/// The imports between files. A file and the files in its folder are one unit, so they may use each other.
+fn file_imports(src: &Path) -> Imports {
+    let mut files = BTreeMap::new();
+    entries(src).for_each(|path| add_files(&path, "crate::", &mut files));
+    let imported_by = |module: &String, code: &str| {
+        let statements = code.split("use ").skip(1);
+        let paths = statements.flat_map(|it| paths_in(it.split(';').next().unwrap()));
+        let targets = paths.filter_map(|path| {
+            let ups = path.matches("super::").count();
+            let path = match module.rmatch_indices("::").nth(ups).filter(|_| ups > 0) {
+                Some((end, _)) => format!("{}::{}::", &module[..end], path.replace("super::", "")),
+                None => format!("{path}::"),
+            };
+            files.keys().rfind(|file| path.starts_with(*file)).cloned()
+        });
+        let others = targets.filter(|it| !it.starts_with(module) && !module.starts_with(it));
+        others.collect()
+    };
+    let all = files.iter();
+    all.map(|(module, code)| (module.clone(), imported_by(module, code)))
+        .collect()
+}
+
 /// The modules that are in a circle, or between two circles, with their imports.
 fn circles(mut imports: Imports) -> Imports {
     loop {
@@ -123,7 +172,9 @@ fn no_crate_has_an_import_circle() {
     let mut sources = vec![root().join("xtask/src"), root().join("xtask/harness/src")];
     add_sources(&root().join("crates"), &mut sources);
     assert!(sources.len() > 20, "found only {sources:?}");
-    let found = sources.iter().map(|src| (src, circles(imports(src))));
+    let found = sources.iter();
+    let found =
+        found.flat_map(|src| [imports(src), file_imports(src)].map(|it| (src, circles(it))));
     let found: Vec<_> = found.filter(|(_, it)| !it.is_empty()).collect();
     assert!(found.is_empty(), "{found:#?}");
 }
@@ -142,4 +193,43 @@ fn a_circle_is_found_through_a_folder_and_an_exported_name() {
     }
     let found = circles(imports(src.path()));
     assert_eq!(found.keys().collect::<Vec<_>>(), ["a", "b"]);
+}
+
+#[test]
+fn a_circle_is_found_between_files_in_folders() {
+    let src = tempfile::tempdir().unwrap();
+    fs::create_dir(src.path().join("a")).unwrap();
+    for (file, text) in [
+        ("a.rs", "use crate::a::one::First;"),
+        ("a/one.rs", "use super::{Top, two::{Second, Third}};"),
+        ("a/two.rs", "use crate::a::one;"),
+    ] {
+        fs::write(src.path().join(file), text).unwrap();
+    }
+    let found = circles(file_imports(src.path()));
+    let found: Vec<_> = found.keys().collect();
+    assert_eq!(found, ["crate::a::one::", "crate::a::two::"]);
+}
+
+#[test]
+fn only_the_service_knows_the_plugins() {
+    let folder = root().join("crates/plugins");
+    let plugins =
+        entries(&folder).map(|it| format!("\nbridge-{}", it.file_name().unwrap().display()));
+    let plugins: Vec<_> = plugins.collect();
+    let mut sources = Vec::new();
+    add_sources(&root().join("crates"), &mut sources);
+    for src in sources {
+        let place = src.strip_prefix(root().join("crates")).unwrap();
+        if ["plugins", "service", "testing"]
+            .iter()
+            .any(|it| place.starts_with(it))
+        {
+            continue;
+        }
+        let manifest = fs::read_to_string(src.with_file_name("Cargo.toml")).unwrap();
+        let shipped = manifest.split("[dev-dependencies]").next().unwrap();
+        let known = plugins.iter().find(|it| shipped.contains(*it));
+        assert_eq!(known, None, "{}", place.display());
+    }
 }

@@ -1,5 +1,6 @@
 //! The options that several commands share, and the parsers of their values.
 
+pub(crate) mod error;
 pub(crate) mod filter;
 pub(crate) mod selection;
 

@@ -11,18 +11,22 @@ mod span;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_control::Control;
 use bridge_core::{BoxFuture, Name};
-use bridge_runtime::{Annotate, Control, TapReceiver};
+use bridge_runtime::{Annotate, TapReceiver};
 use bridge_service::TraceExporter;
 use opentelemetry::KeyValue;
 use opentelemetry_otlp::{RetryPolicy, SpanExporter, WithExportConfig as _, WithHttpConfig as _};
 use opentelemetry_sdk::Resource;
-use opentelemetry_sdk::trace::{SpanData, SpanExporter as _};
+use opentelemetry_sdk::error::{OTelSdkError, OTelSdkResult};
+use opentelemetry_sdk::trace::{
+    self, BatchConfigBuilder, BatchSpanProcessor, SpanData, SpanExporter as _, SpanProcessor as _,
+};
 use prometheus::{IntCounter, Registry};
 use tokio::runtime::Handle;
-use tokio::sync::mpsc;
-use tokio::task::JoinHandle;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::sync::Semaphore;
+use tokio::task::{JoinHandle, spawn_blocking};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
 
@@ -37,7 +41,7 @@ const WAITING: usize = 4_096;
 /// At most this many spans go in one request. Even with the longest texts, a request is smaller than the 20 MiB that an
 /// OpenTelemetry Collector accepts.
 const MAX_SPANS_PER_REQUEST: usize = 512;
-/// How long the first span of a request waits for others.
+/// How long a span waits for others, at most.
 const PAUSE: Duration = Duration::from_secs(1);
 /// How long a stop waits for the collector.
 const LAST: Duration = Duration::from_secs(2);
@@ -45,6 +49,18 @@ const LAST: Duration = Duration::from_secs(2);
 /// Exports spans to the collector that the environment names.
 #[derive(Debug)]
 struct Otlp(OtlpSettings);
+
+/// Sends the batches of the SDK on a thread of tokio, and counts their spans.
+#[derive(Debug, Clone)]
+struct CountingExporter {
+    otlp: Arc<SpanExporter>,
+    threads: Handle,
+    /// One permit for each span that may still wait. The SDK does not say when it drops a span, so it
+    /// gets only as many as it has room for.
+    room: Arc<Semaphore>,
+    exported: IntCounter,
+    dropped: IntCounter,
+}
 
 /// The exporter for the service, if the environment names a collector.
 pub(crate) fn exporter() -> Option<Arc<dyn TraceExporter>> {
@@ -120,26 +136,40 @@ impl Otlp {
             .build()?;
         otlp.set_resource(&resource(settings, bridge));
         info!(event = "traces_on", collector = %settings.url, "traces are exported");
-        let (to_export, spans) = mpsc::channel(WAITING);
-        let make = make_spans(
-            control.tap_outcomes(ENDED)?,
-            to_export,
-            dropped.clone(),
-            stop.clone(),
-        );
-        Ok(listeners.spawn(async move {
-            tokio::join!(make, export_spans(spans, otlp, exported, dropped));
-        }))
+        let counting = CountingExporter {
+            otlp: Arc::new(otlp),
+            threads: listeners.clone(),
+            room: Arc::new(Semaphore::new(WAITING)),
+            exported,
+            dropped,
+        };
+        let ended = control.tap_outcomes(ENDED)?;
+        Ok(listeners.spawn(make_spans(ended, counting, stop.clone())))
+    }
+}
+
+impl trace::SpanExporter for CountingExporter {
+    async fn export(&self, batch: Vec<SpanData>) -> OTelSdkResult {
+        let (count, otlp) = (batch.len(), self.otlp.clone());
+        self.room.add_permits(count);
+        let sent = self.threads.spawn(async move { otlp.export(batch).await });
+        let result = sent.await.unwrap_or(Err(OTelSdkError::AlreadyShutdown));
+        match result {
+            Ok(()) => self.exported.inc_by(count as u64),
+            // The `Collector` has logged why.
+            Err(_) => self.dropped.inc_by(count as u64),
+        }
+        result
     }
 }
 
 /// Makes the span of each ended message at once: a message that waited for the collector would need much more memory.
-async fn make_spans(
-    mut ended: TapReceiver,
-    spans: mpsc::Sender<SpanData>,
-    dropped: IntCounter,
-    stop: CancellationToken,
-) {
+async fn make_spans(mut ended: TapReceiver, exporter: CountingExporter, stop: CancellationToken) {
+    let batches = BatchConfigBuilder::default()
+        .with_max_queue_size(WAITING)
+        .with_max_export_batch_size(MAX_SPANS_PER_REQUEST)
+        .with_scheduled_delay(PAUSE);
+    let processor = BatchSpanProcessor::new(exporter.clone(), batches.build());
     loop {
         let passed = tokio::select! {
             biased;
@@ -149,40 +179,19 @@ async fn make_spans(
             }
             passed = ended.next() => passed,
         };
-        let Some(passed) = passed else {
-            return;
+        let Some(passed) = passed else { break };
+        exporter.dropped.inc_by(passed.left_out + ended.left_out());
+        let Some(span) = span::of(&passed) else {
+            continue;
         };
-        dropped.inc_by(passed.left_out + ended.left_out());
-        if let Some(span) = span::of(&passed)
-            && spans.try_send(span).is_err()
-        {
-            dropped.inc();
+        if exporter.room.forget_permits(1) == 1 {
+            processor.on_end(span);
+        } else {
+            exporter.dropped.inc();
         }
     }
-}
-
-/// Exports spans in batches. While a batch waits for the collector, new spans wait, as far as there is room.
-async fn export_spans(
-    mut spans: mpsc::Receiver<SpanData>,
-    otlp: SpanExporter,
-    exported: IntCounter,
-    dropped: IntCounter,
-) {
-    while let Some(first) = spans.recv().await {
-        let mut batch = vec![first];
-        let until = Instant::now() + PAUSE;
-        while batch.len() < MAX_SPANS_PER_REQUEST
-            && let Ok(Some(span)) = timeout_at(until, spans.recv()).await
-        {
-            batch.push(span);
-        }
-        let count = batch.len() as u64;
-        match otlp.export(batch).await {
-            Ok(()) => exported.inc_by(count),
-            // The `Collector` has logged why.
-            Err(_) => dropped.inc_by(count),
-        }
-    }
+    // The `Collector` has logged a failure, and the stop goes on without the last spans.
+    let _ = spawn_blocking(move || processor.shutdown_with_timeout(LAST)).await;
 }
 
 /// What all spans have in common.

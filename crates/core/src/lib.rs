@@ -69,8 +69,8 @@ pub use sink::{
     LinkState, LocalRefusal, OrderBy, Outgoing, Publication, Sink, Unanswered,
 };
 pub use source::{
-    Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, Source, SourceState, SourceWindow,
-    Subscription, UnsettledMessages,
+    Delivery, DiscardReason, DiscardedMessage, FlowControl, MarkOwnedError, RetainedSource, Source,
+    SourceConnection, SourceState, SourceWindow, Subscription, UnsettledMessages,
 };
 pub use state::{MemoryState, StateStore};
 pub use step::{
@@ -80,8 +80,9 @@ pub use step::{
 pub use store::selector::DeadLetterSelector;
 pub use store::{
     BoxFuture, DeadLetterInfo, DeferInfo, DeliveryStore, MessageStage, Move, MoveResult,
-    OriginalRef, Placement, PutTarget, Quantity, ReadFrom, ReadLimit, RedriveOrigin, Store,
-    StoreError, StoreFuture, StoreRoom, StoreUsage, StoredEntry, StoredMessage, View,
+    OriginalRef, Placement, PutTarget, Quantity, QueueOwnership, ReadFrom, ReadLimit,
+    RedriveOrigin, RetainedTimes, Store, StoreError, StoreFuture, StoreResources, StoreRoom,
+    StoreUsage, StoredEntry, StoredMessage, View,
 };
 pub use template::{
     InvalidTemplate, RenderError, Template, TemplateContext, TemplateProblem, TemplateValue,

@@ -39,7 +39,7 @@ pub enum RetainedError {
         "it has only shared subscriptions (`$share`), for which a broker sends no retained values"
     )]
     Shared,
-    /// There is no connection.
+    /// There is no connection, or it does not have its subscriptions yet.
     #[error("its source is not connected; try again when `mqtt-bridge status` shows it connected")]
     Disconnected,
     /// The broker has granted none of the filters.

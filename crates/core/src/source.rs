@@ -58,6 +58,42 @@ pub trait Source: Send + Sync + fmt::Debug {
     /// The current state of the source.
     fn state(&self) -> SourceState;
 
+    /// Whether the source delivers a message again after it was [left](Receipt::leave). A
+    /// source that does not keep unacknowledged messages would lose it.
+    fn redelivers(&self) -> bool {
+        true
+    }
+
+    /// Begins an orderly stop. Some sources lose unacknowledged messages when their session ends.
+    /// Such a source ends its subscriptions now, and the caller must still take and settle the
+    /// messages that it has already received: see [`UnsettledMessages`].
+    ///
+    /// The default is for a persistent session, in which every message stays with the source.
+    fn begin_drain(&self) -> UnsettledMessages {
+        UnsettledMessages::Kept
+    }
+
+    /// Sends the acknowledgements that were given so far, disconnects from the broker, and stops.
+    fn close(&self) -> BoxFuture<'_, ()>;
+
+    /// The connection to the server, for a source that can report on it.
+    fn connection(&self) -> &dyn SourceConnection {
+        &()
+    }
+
+    /// The retained values, for a source that has them.
+    fn retained(&self) -> &dyn RetainedSource {
+        &()
+    }
+
+    /// The limits for unacknowledged messages, for a source that reads ahead.
+    fn flow_control(&self) -> &dyn FlowControl {
+        &()
+    }
+}
+
+/// What a [`Source`] knows about its connection. The defaults are for a source without one.
+pub trait SourceConnection: Send + Sync {
     /// Completes when the server has answered a new request, or the connection has ended. Until then,
     /// [`Source::state`] may not know of a connection that is dead. The default completes at once.
     fn round_trip(&self) -> BoxFuture<'_, ()> {
@@ -78,7 +114,13 @@ pub trait Source: Send + Sync + fmt::Debug {
     fn refused(&self) -> Vec<(TopicFilter, String)> {
         Vec::new()
     }
+}
 
+impl SourceConnection for () {}
+
+/// A [`Source`] whose server keeps the latest message of each topic. The defaults are for a server that
+/// does not.
+pub trait RetainedSource: Send + Sync {
     /// Asks for the retained values again. They arrive through [`Source::next`], each marked as a
     /// [`RetainedReplay`] for the bindings of the request. Completes with their number when they
     /// have arrived. Dropping the future does not end the fetch.
@@ -94,13 +136,12 @@ pub trait Source: Send + Sync + fmt::Debug {
     fn unrecognised_replays(&self) -> Vec<TopicFilter> {
         Vec::new()
     }
+}
 
-    /// Whether the source delivers a message again after it was [left](Receipt::leave). A
-    /// source that does not keep unacknowledged messages would lose it.
-    fn redelivers(&self) -> bool {
-        true
-    }
+impl RetainedSource for () {}
 
+/// How far a [`Source`] reads ahead. The defaults are for a source that waits for each acknowledgement.
+pub trait FlowControl: Send + Sync {
     /// Says how many bytes of received messages may wait for [`Source::next`] from now on (I34). One
     /// message may exceed the limit. A source may use `reserve` more, but only if it would otherwise
     /// have to drop messages or read them again.
@@ -112,19 +153,9 @@ pub trait Source: Send + Sync + fmt::Debug {
     fn window(&self) -> SourceWindow {
         SourceWindow::default()
     }
-
-    /// Begins an orderly stop. Some sources lose unacknowledged messages when their session ends.
-    /// Such a source ends its subscriptions now, and the caller must still take and settle the
-    /// messages that it has already received: see [`UnsettledMessages`].
-    ///
-    /// The default is for a persistent session, in which every message stays with the source.
-    fn begin_drain(&self) -> UnsettledMessages {
-        UnsettledMessages::Kept
-    }
-
-    /// Sends the acknowledgements that were given so far, disconnects from the broker, and stops.
-    fn close(&self) -> BoxFuture<'_, ()>;
 }
+
+impl FlowControl for () {}
 
 /// How much a source delivers without an acknowledgement. The bridge delays at most half of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -21,7 +21,7 @@ pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 pub type StoreFuture<T> = BoxFuture<'static, Result<T, StoreError>>;
 
 /// What delivery needs of a store, which keeps the messages of each binding: its queue, its deferred
-/// messages and its dead letters. Methods with a default serve retained values, replicas and budgets.
+/// messages and its dead letters. The three methods with a default are optional.
 ///
 /// ```text
 ///              put                settle
@@ -82,24 +82,28 @@ pub trait DeliveryStore: Send + Sync + fmt::Debug {
     /// Cheap.
     fn usage(&self, binding: &BindingKey) -> StoreUsage;
 
-    /// How many entries of all bindings the store keeps in an index in memory. The bindings keep them
-    /// below [`MemoryBudget::index_entries`](crate::MemoryBudget::index_entries). Cheap.
-    fn indexed_entries(&self) -> u64 {
-        0
+    /// Completes when all earlier calls are durable, including [`DeliveryStore::settle`].
+    fn flush(&self) -> StoreFuture<()>;
+
+    /// The times of the retained values, for a store that remembers them.
+    fn retained_times(&self) -> &dyn RetainedTimes {
+        &()
     }
 
-    /// Whether the messages that wait at `binding` may be sent now. A store that replicas share says
-    /// no while another replica may own them. Cheap: it is called before every offer.
-    fn may_send(&self, _binding: &BindingKey) -> bool {
-        true
+    /// Who may send the messages, for a store that replicas share.
+    fn queue_ownership(&self) -> &dyn QueueOwnership {
+        &()
     }
 
-    /// Whether this process sends the messages of `binding`. With a store that replicas share, another
-    /// one does while this one is on standby.
-    fn sends(&self, _binding: &BindingKey) -> bool {
-        true
+    /// The use of memory and flash, for a store that takes part in their budgets.
+    fn resources(&self) -> &dyn StoreResources {
+        &()
     }
+}
 
+/// Remembers when the retained value of each topic was received, so that no older message replaces it.
+/// The defaults remember nothing.
+pub trait RetainedTimes: Send + Sync {
     /// The destination of `binding` has retained the message that was received at `received`, under
     /// `topic`. The store remembers this, so that neither a redrive nor another replica replaces the
     /// value with an older one (I08). The source may be acknowledged when the result completes;
@@ -120,7 +124,7 @@ pub trait DeliveryStore: Send + Sync + fmt::Debug {
         false
     }
 
-    /// Asks the database whether the topic has a newer value, after [`DeliveryStore::has_newer`] has said no.
+    /// Asks the database whether the topic has a newer value, after [`RetainedTimes::has_newer`] has said no.
     /// Returns `None` if that answer is certain, because the store has forgotten no newer value.
     fn look_up_newer(
         &self,
@@ -130,16 +134,43 @@ pub trait DeliveryStore: Send + Sync + fmt::Debug {
     ) -> Option<StoreFuture<bool>> {
         None
     }
+}
+
+impl RetainedTimes for () {}
+
+/// Which replica sends the messages of a binding. The defaults are for a store of one process.
+pub trait QueueOwnership: Send + Sync {
+    /// Whether the messages that wait at `binding` may be sent now. A store that replicas share says
+    /// no while another replica may own them. Cheap: it is called before every offer.
+    fn may_send(&self, _binding: &BindingKey) -> bool {
+        true
+    }
+
+    /// Whether this process sends the messages of `binding`. With a store that replicas share, another
+    /// one does while this one is on standby.
+    fn sends(&self, _binding: &BindingKey) -> bool {
+        true
+    }
+}
+
+impl QueueOwnership for () {}
+
+/// How a [`DeliveryStore`] spares memory and flash. The defaults are for a store that needs no help.
+pub trait StoreResources: Send + Sync {
+    /// How many entries of all bindings the store keeps in an index in memory. The bindings keep them
+    /// below [`MemoryBudget::index_entries`](crate::MemoryBudget::index_entries). Cheap.
+    fn indexed_entries(&self) -> u64 {
+        0
+    }
 
     /// Lets the puts of the messages from `session`, beginning with the given id, wait up to the given
     /// time, so that they share one sync. Puts that wait now are written at once, and so are later
     /// puts of older messages: the source may have no window left for newer ones. Any other change
     /// ends the wait too. A put still completes only when it is durable.
     fn delay_puts(&self, _session: &Name, _delay: Option<(MessageId, Duration)>) {}
-
-    /// Completes when all earlier calls are durable, including [`DeliveryStore::settle`].
-    fn flush(&self) -> StoreFuture<()>;
 }
+
+impl StoreResources for () {}
 
 /// A whole store: what delivery needs, and what operators need to find messages.
 pub trait Store: DeliveryStore {

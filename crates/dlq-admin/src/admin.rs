@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use bridge_control::Control;
 use bridge_core::Clock;
 use bridge_net::http::ServerLimits;
 use bridge_net::keys::{Reload, ServerCertificate};
-use bridge_runtime::Control;
 use futures_util::future::{OptionFuture, join};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;

@@ -5,8 +5,9 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_control::Control;
 use bridge_core::Clock;
-use bridge_runtime::{Control, Trail};
+use bridge_runtime::Trail;
 use parking_lot::{Mutex, MutexGuard};
 use tokio_util::task::TaskTracker;
 use tracing::error;

@@ -15,8 +15,8 @@ use std::fmt::Display;
 use std::marker::PhantomData;
 use std::time::Duration;
 
+use bridge_control::{EntryId, ListCursor};
 use bridge_core::{BindingKey, Name, TopicFilter};
-use bridge_runtime::{EntryId, ListCursor};
 use bytes::Bytes;
 use serde_json::{Value, json};
 

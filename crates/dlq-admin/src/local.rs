@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use axum::Router;
+use bridge_control::Control;
 use bridge_core::Clock;
-use bridge_runtime::{Control, RuntimeStatus};
+use bridge_runtime::RuntimeStatus;
 use prometheus::proto::MetricFamily;
 use tokio::io::DuplexStream;
 use tokio_util::sync::CancellationToken;

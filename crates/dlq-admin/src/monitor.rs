@@ -118,7 +118,7 @@ enum Level {
 impl Level {
     /// The level of `?level=…`. The default does not require the destinations: while one of them is
     /// disconnected, its messages wait in the queue.
-    fn of(query: Option<&str>) -> Result<Self, String> {
+    fn of(query: Option<&str>) -> Option<Self> {
         let mut level = Self::Subscribed;
         for pair in query
             .unwrap_or_default()
@@ -130,14 +130,10 @@ impl Level {
                 "level=connected" => Self::Connected,
                 "level=subscribed" => Self::Subscribed,
                 "level=full" => Self::Full,
-                _ => {
-                    return Err(
-                        "unknown query: use ?level=live, connected, subscribed or full\n".into(),
-                    );
-                }
+                _ => return None,
             };
         }
-        Ok(level)
+        Some(level)
     }
 
     /// Whether a bridge with this condition is not ready.
@@ -176,9 +172,9 @@ async fn readyz(
     State(bridge): State<Arc<dyn ManagedBridge>>,
     RawQuery(query): RawQuery,
 ) -> Response {
-    let level = match Level::of(query.as_deref()) {
-        Ok(level) => level,
-        Err(problem) => return (StatusCode::BAD_REQUEST, problem).into_response(),
+    let Some(level) = Level::of(query.as_deref()) else {
+        let problem = "unknown query: use ?level=live, connected, subscribed or full\n";
+        return (StatusCode::BAD_REQUEST, problem).into_response();
     };
     let Some(status) = bridge.status() else {
         return (StatusCode::SERVICE_UNAVAILABLE, "stopping\n").into_response();
@@ -276,10 +272,10 @@ mod tests {
 
     #[test]
     fn a_query_is_understood_or_refused() {
-        assert_eq!(Level::of(None), Ok(Level::Subscribed));
-        assert_eq!(Level::of(Some("")), Ok(Level::Subscribed));
-        assert!(Level::of(Some("level=fine")).is_err());
-        assert!(Level::of(Some("lvl=full")).is_err());
+        assert_eq!(Level::of(None), Some(Level::Subscribed));
+        assert_eq!(Level::of(Some("")), Some(Level::Subscribed));
+        assert!(Level::of(Some("level=fine")).is_none());
+        assert!(Level::of(Some("lvl=full")).is_none());
     }
 
     #[tokio::test]

@@ -1,5 +1,6 @@
 //! Reads requests strictly: everything that is not known is refused, with its position.
 use std::borrow::Cow;
+use std::fmt;
 use std::time::Duration;
 
 use axum::body::Body;
@@ -8,8 +9,9 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bridge_core::escape::escape_json;
+use bridge_core::quantity::InvalidTimeSpec;
 use bridge_core::quantity::{TimeSpec, parse_duration};
-use bridge_core::{Name, Timestamp};
+use bridge_core::{InvalidName, InvalidStep, Name, Timestamp};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -125,21 +127,20 @@ impl Query {
     }
 
     /// Takes the parameter `name` and reads it with `parse`, whose error says what is allowed.
-    pub(crate) fn take<T>(
+    pub(crate) fn take<T, E: fmt::Display>(
         &mut self,
         name: &'static str,
-        parse: impl FnOnce(&str) -> Result<T, String>,
+        parse: impl FnOnce(&str) -> Result<T, E>,
     ) -> Result<Option<T>, Problem> {
         self.known.push(name);
         let Some(place) = self.left.iter().position(|(key, _)| key == name) else {
             return Ok(None);
         };
         let (_, value) = self.left.remove(place);
-        let invalid = |detail| Problem::new(ProblemKind::Invalid, detail).field(name);
         if self.left.iter().any(|(key, _)| key == name) {
-            return Err(invalid("it appears twice".to_owned()));
+            return Err(Problem::new(ProblemKind::Invalid, "it appears twice").field(name));
         }
-        parse(&value).map(Some).map_err(invalid)
+        field(name, &value, parse).map(Some)
     }
 
     /// Refuses the parameters that were not taken.
@@ -239,33 +240,64 @@ pub(crate) fn truncated(text: &str) -> String {
     short
 }
 
+/// Why the text of a field or of a parameter is refused.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum InvalidValue {
+    #[error("it must not be empty")]
+    Empty,
+    #[error("it is empty: leave it out, or set it to a part of a topic")]
+    EmptyTopicPart,
+    #[error("it must be true or false")]
+    Boolean,
+    #[error("it must be a whole number from {min} to {max}")]
+    Count { min: u64, max: u64 },
+    #[error("it must be a duration such as 10s, up to {MAX_WAIT_SECONDS}s")]
+    Wait,
+    #[error("it must be the `next` of the previous page")]
+    Cursor,
+    #[error("it is not a step")]
+    Step,
+    #[error("{}{}{}", .0.message, if .0.remedy.is_empty() { "" } else { "; " }, .0.remedy)]
+    Expression(InvalidStep),
+}
+
+/// Reads the text of the field `name` with `parse`, whose error says what is allowed.
+pub(crate) fn field<T, E: fmt::Display>(
+    name: &'static str,
+    text: &str,
+    parse: impl FnOnce(&str) -> Result<T, E>,
+) -> Result<T, Problem> {
+    parse(text).map_err(|why| Problem::new(ProblemKind::Invalid, why.to_string()).field(name))
+}
+
 /// A name of a route or a binding.
-pub(crate) fn name(text: &str) -> Result<Name, String> {
-    Name::parse_binding(text).map_err(|error| error.to_string())
+pub(crate) fn name(text: &str) -> Result<Name, InvalidName> {
+    Name::parse_binding(text)
+}
+
+pub(crate) fn boolean(text: &str) -> Result<bool, InvalidValue> {
+    text.parse().map_err(|_| InvalidValue::Boolean)
 }
 
 /// Reads a whole number from `min` to `max`.
-pub(crate) fn count(min: u64, max: u64) -> impl Fn(&str) -> Result<u64, String> {
+pub(crate) fn count(min: u64, max: u64) -> impl Fn(&str) -> Result<u64, InvalidValue> {
     move |text| {
         let number = text.parse().ok().filter(|n| (min..=max).contains(n));
-        number.ok_or_else(|| format!("it must be a whole number from {min} to {max}"))
+        number.ok_or(InvalidValue::Count { min, max })
     }
 }
 
 /// Reads the parameter `wait`: a duration, or a number of seconds.
-pub(crate) fn wait(text: &str) -> Result<Duration, String> {
+pub(crate) fn wait(text: &str) -> Result<Duration, InvalidValue> {
     let seconds = text.parse().map(Duration::from_secs);
     let wait = seconds.or_else(|_| parse_duration(text)).ok();
     let wait = wait.filter(|wait| *wait <= Duration::from_secs(MAX_WAIT_SECONDS));
-    wait.ok_or_else(|| format!("it must be a duration such as 10s, up to {MAX_WAIT_SECONDS}s"))
+    wait.ok_or(InvalidValue::Wait)
 }
 
 /// Reads a time as in RFC 3339, or an age: `15m`, `2h` or `7d` ago.
-pub(crate) fn instant(text: &str, now: Timestamp) -> Result<Timestamp, String> {
-    let time = text
-        .parse::<TimeSpec>()
-        .map_err(|error| error.to_string())?;
-    Ok(time.resolve(now))
+pub(crate) fn instant(text: &str, now: Timestamp) -> Result<Timestamp, InvalidTimeSpec> {
+    Ok(text.parse::<TimeSpec>()?.resolve(now))
 }
 
 /// I23: the status is never 200 if something has failed.
@@ -307,7 +339,7 @@ mod tests {
         };
         let mut good = query("limit=5&route=a%2Fb+c");
         assert_eq!(good.take("limit", count(1, 9)).unwrap(), Some(5));
-        let route = good.take("route", |text| Ok(text.to_owned())).unwrap();
+        let route = good.take("route", str::parse::<String>).unwrap();
         assert_eq!(route.as_deref(), Some("a/b c"));
         assert_eq!(good.take("other", count(1, 9)).unwrap(), None);
         assert!(good.end().is_ok());
@@ -319,7 +351,7 @@ mod tests {
             assert_eq!(super::is_text(text), is_text, "{text}");
         }
         let mut odd = query("route=%ff");
-        odd.take("route", |text| Ok(text.to_owned())).unwrap();
+        odd.take("route", str::parse::<String>).unwrap();
         assert!(odd.end().is_err());
         assert!(query("").end().is_ok());
     }

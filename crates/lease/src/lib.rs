@@ -38,6 +38,7 @@ mod keeper;
 mod kubernetes;
 mod observation;
 mod owner;
+#[cfg(feature = "postgres")]
 mod postgres;
 mod section;
 mod settings;
@@ -49,6 +50,7 @@ pub use keeper::LeaseKeeper;
 #[cfg(feature = "kubernetes")]
 pub use kubernetes::KubernetesLease;
 pub use owner::{InvalidOwner, LeaseOwner};
+#[cfg(feature = "postgres")]
 pub use postgres::PostgresLease;
 pub use section::{LeaseConfig, LeaseLocation, LeaseSection, LeaseTimes};
 pub use settings::LeaseSettings;

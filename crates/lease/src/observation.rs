@@ -30,11 +30,13 @@ impl<V: PartialEq> ObservedValue<V> {
     }
 
     /// Whether `seen` is the last value that was seen.
+    #[cfg(any(feature = "postgres", test))]
     pub(crate) fn is(&self, seen: &V) -> bool {
         self.0.as_ref().is_some_and(|(before, _)| before == seen)
     }
 
     /// The last seen value, and how long ago it was first seen.
+    #[cfg(any(feature = "postgres", test))]
     pub(crate) fn last(&self, now: Duration) -> Option<(&V, Duration)> {
         let (seen, since) = self.0.as_ref()?;
         Some((seen, now.saturating_sub(*since)))

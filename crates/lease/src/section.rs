@@ -11,7 +11,7 @@ use bridge_postgres::{DatabaseSection, PostgresSettings};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::{FileLease, LeaseSettings, LeaseStore, PostgresLease};
+use crate::{FileLease, LeaseSettings, LeaseStore};
 
 /// The checked settings of the lease of all exclusive sessions.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,7 +46,12 @@ impl LeaseLocation {
     pub fn open(&self, clock: Arc<dyn Clock>) -> Arc<dyn LeaseStore> {
         match self {
             Self::File(path) => Arc::new(FileLease::new(path, clock)),
-            Self::Postgres(database) => Arc::new(PostgresLease::new((**database).clone(), clock)),
+            #[cfg(feature = "postgres")]
+            Self::Postgres(database) => {
+                Arc::new(crate::PostgresLease::new((**database).clone(), clock))
+            }
+            #[cfg(not(feature = "postgres"))]
+            Self::Postgres(database) => match **database {},
             #[cfg(feature = "kubernetes")]
             Self::Kubernetes { namespace } => {
                 Arc::new(crate::KubernetesLease::new(namespace.clone(), None, clock))
@@ -197,6 +202,6 @@ fn kubernetes(
 fn kubernetes(section: &Cursor<'_>, _: Option<String>, _: Option<&Name>) -> Option<LeaseLocation> {
     section.at("store").reject(
         "this program was built without the lease in Kubernetes",
-        "use the image or a package, or build it with `cargo install --path crates/bridge --features kubernetes`",
+        &bridge_config::feature_remedy("kubernetes"),
     )
 }

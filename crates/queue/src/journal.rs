@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, DeadLetterSelector, DeliveryStore, MessageId, Move, MoveResult, Name, Placement,
-    PutTarget, Quantity, ReadFrom, ReadLimit, Reason, Seq, Store, StoreError, StoreFuture,
-    StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View,
+    PutTarget, Quantity, ReadFrom, ReadLimit, Reason, RetainedTimes, Seq, Store, StoreError,
+    StoreFuture, StoreResources, StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use futures_channel::oneshot;
 use parking_lot::Mutex;
@@ -318,19 +318,6 @@ impl DeliveryStore for Journal {
         answered(result)
     }
 
-    fn delay_puts(&self, session: &Name, delay: Option<(MessageId, Duration)>) {
-        let mut state = self.shared.lock();
-        match delay {
-            Some(delay) => state.put_delays.insert(session.clone(), delay),
-            None => state.put_delays.remove(session),
-        };
-        let DelayedPuts { count, .. } = std::mem::take(&mut state.delayed);
-        drop(state);
-        if count > 0 {
-            self.shared.wake();
-        }
-    }
-
     fn resume(&self, binding: &BindingKey) {
         let mut state = self.shared.lock();
         let slot = state.index.intern(binding);
@@ -409,10 +396,28 @@ impl DeliveryStore for Journal {
         Self::usage_of(&mut self.shared.lock(), binding)
     }
 
-    fn indexed_entries(&self) -> u64 {
-        self.shared.lock().index.entries()
+    fn flush(&self) -> StoreFuture<()> {
+        let (answer, result) = oneshot::channel();
+        let mut state = self.shared.lock();
+        if state.closing || state.closed {
+            return ready(Err(StoreError::Closed));
+        }
+        state.requests.push_back(WriteRequest::Flush(answer));
+        drop(state);
+        self.shared.wake();
+        answered(result)
     }
 
+    fn retained_times(&self) -> &dyn RetainedTimes {
+        self
+    }
+
+    fn resources(&self) -> &dyn StoreResources {
+        self
+    }
+}
+
+impl RetainedTimes for Journal {
     fn retained(
         &self,
         binding: &BindingKey,
@@ -441,17 +446,24 @@ impl DeliveryStore for Journal {
             state.retained.has_newer(binding, topic, message.received)
         }
     }
+}
 
-    fn flush(&self) -> StoreFuture<()> {
-        let (answer, result) = oneshot::channel();
+impl StoreResources for Journal {
+    fn indexed_entries(&self) -> u64 {
+        self.shared.lock().index.entries()
+    }
+
+    fn delay_puts(&self, session: &Name, delay: Option<(MessageId, Duration)>) {
         let mut state = self.shared.lock();
-        if state.closing || state.closed {
-            return ready(Err(StoreError::Closed));
-        }
-        state.requests.push_back(WriteRequest::Flush(answer));
+        match delay {
+            Some(delay) => state.put_delays.insert(session.clone(), delay),
+            None => state.put_delays.remove(session),
+        };
+        let DelayedPuts { count, .. } = std::mem::take(&mut state.delayed);
         drop(state);
-        self.shared.wake();
-        answered(result)
+        if count > 0 {
+            self.shared.wake();
+        }
     }
 }
 

@@ -20,8 +20,8 @@ use crate::shared::{DelayedPuts, JournalShared, Settles, WriteRequest};
 use crate::write::active::{ActiveSegment, AppendResult};
 use crate::write::background::BackgroundWork;
 use crate::write::batch::WriteBatch;
+use crate::write::batch::split;
 use crate::write::compaction::Compaction;
-use crate::write::completion::split;
 use crate::write::draft::BatchBuffer;
 use crate::write::pipeline::WritePipeline;
 

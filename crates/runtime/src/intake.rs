@@ -20,7 +20,7 @@ use bridge_core::{
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use parking_lot::{RwLock, RwLockReadGuard};
 use tokio::sync::futures::Notified;
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::task::consume_budget;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;
@@ -126,12 +126,6 @@ impl Router {
     }
 }
 
-/// Sorts bindings by their queues. Several bindings are always locked in this order, so that two
-/// threads cannot wait for each other.
-pub(crate) fn in_one_order(bindings: &mut [Arc<RunningBinding>]) {
-    bindings.sort_by_key(|binding| binding.queue_key.clone());
-}
-
 /// The signals that stop all intakes.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct IntakeStop {
@@ -180,6 +174,46 @@ struct IntakeState {
     /// `now` and `source_window` are read again whenever the intake may have waited.
     now: ClockReading,
     source_window: SourceWindow,
+    /// The most bindings that a message has had, and at least 1. Those of the next message are known
+    /// only with the routes.
+    fan_out: usize,
+}
+
+/// The messages that the intake has taken from its source, and not yet given to their bindings.
+#[derive(Default)]
+struct TakenMessages {
+    bundle: Option<OpenBundle>,
+    /// Messages that were ready at once.
+    run: VecDeque<Delivery>,
+    /// How many messages the run had at first.
+    run_length: usize,
+}
+
+impl TakenMessages {
+    /// The next message of the open bundle, or else of the run. Other tasks get their turn between the
+    /// messages of a bundle, and after a whole run.
+    async fn next(&mut self) -> Option<Delivery> {
+        if let Some(delivery) = self.bundle.as_mut().and_then(Iterator::next) {
+            consume_budget().await;
+            return Some(delivery);
+        }
+        self.bundle = None;
+        if self.run.is_empty() {
+            for _ in 0..std::mem::take(&mut self.run_length) {
+                consume_budget().await;
+            }
+        }
+        self.run.pop_front()
+    }
+}
+
+/// The result of `work`; `None` if `stop` completes first.
+async fn unless<T>(stop: impl Future<Output = ()>, work: impl Future<Output = T>) -> Option<T> {
+    tokio::select! {
+        biased;
+        () = stop => None,
+        result = work => Some(result),
+    }
 }
 
 impl Intake {
@@ -192,10 +226,10 @@ impl Intake {
         tokio::select! {
             biased;
             () = self.record_discarded() => {}
-            () = self.serve(&stop) => {}
+            _ = self.serve(&stop) => {}
             () = self.run_timers() => {}
         }
-        self.store.delay_puts(&self.session, None);
+        self.store.resources().delay_puts(&self.session, None);
         self.session
     }
 
@@ -246,101 +280,109 @@ impl Intake {
         }
     }
 
-    async fn serve(&self, stop: &IntakeStop) {
-        let mut over = pin!(self.stopped(stop));
-        let mut state = IntakeState::default();
-        // The most bindings that a message has had. Those of the next one are known only with the routes.
-        let mut fan_out = 1;
+    /// Gives one message after the other to its bindings. Returns `None` at a stop, and when the source
+    /// is closed.
+    async fn serve(&self, stop: &IntakeStop) -> Option<()> {
+        let mut stopped = pin!(self.stopped(stop));
         let mut replaced = pin!(self.router.replaced.notified());
-        let mut bundle: Option<OpenBundle> = None;
-        let (mut run, mut run_length) = (VecDeque::new(), 0);
+        let mut taken = TakenMessages::default();
+        let mut state = IntakeState {
+            fan_out: 1,
+            ..IntakeState::default()
+        };
         loop {
-            // A stop finishes a bundle if there is memory, or its first messages would come again.
+            // 1. Wait for the memory and the time that the steps of the last message have used. A stop
+            // finishes a bundle if there is memory, or its first messages would come again.
             if state.debt.is_due() {
-                let finishes = bundle.is_some() && state.debt.fits(&self.unsettled);
-                tokio::select! {
-                    biased;
-                    () = &mut over, if !finishes => return,
-                    () = stop.deadline_passed.cancelled(), if finishes => return,
-                    () = self.pay(&mut state.debt) => {}
+                if taken.bundle.is_some() && state.debt.fits(&self.unsettled) {
+                    unless(stop.deadline_passed.cancelled(), self.pay(&mut state.debt)).await?;
+                } else {
+                    unless(&mut stopped, self.pay(&mut state.debt)).await?;
                 }
             }
-            let mut delivery = bundle.as_mut().and_then(Iterator::next);
-            if delivery.is_some() {
-                consume_budget().await;
-            } else {
-                (bundle, delivery) = (None, run.pop_front());
-            }
-            let begins_run = delivery.is_none();
-            if begins_run {
-                for _ in 0..std::mem::take(&mut run_length) {
-                    consume_budget().await;
-                }
-                delivery = tokio::select! {
-                    biased;
-                    () = &mut over => return,
-                    delivery = self.next(replaced.as_mut()) => delivery,
-                };
-            }
-            let Some(delivery) = delivery else { return };
-            let parts = self.parts_for(&delivery.message, fan_out);
+
+            // 2. Get the next message.
+            let next = taken.next().await;
+            let begins_run = next.is_none();
+            let delivery = match next {
+                Some(delivery) => delivery,
+                None => unless(&mut stopped, self.next(replaced.as_mut())).await??,
+            };
+
+            // 3. Get its share of the memory. The semaphore is closed only after this intake has ended.
+            let parts = self.parts_for(&delivery.message, state.fan_out);
             let free = (!begins_run).then(|| self.unsettled.clone().try_acquire_many_owned(parts));
             let free = free.and_then(Result::ok);
-            let may_have_waited = free.is_none() || bundle.is_some();
+            let may_have_waited = free.is_none() || taken.bundle.is_some();
             let share = if let Some(share) = free {
-                Ok(share)
+                share
             } else {
-                tokio::select! {
-                    biased;
-                    () = &mut over => return,
-                    share = self.unsettled.clone().acquire_many_owned(parts) => share,
-                }
+                let share = self.unsettled.clone().acquire_many_owned(parts);
+                unless(&mut stopped, share).await?.ok()?
             };
-            // The semaphore is closed only after this intake has ended.
-            let Ok(mut share) = share else { return };
             if may_have_waited {
                 state.now = ClockReading::of(&*self.clock);
-                state.source_window = self.source.window();
+                state.source_window = self.source.flow_control().window();
             }
-            let routes = loop {
-                let unloaded = {
-                    let routes = self.router.routes();
-                    let Some(unloaded) = routes.unloaded_state() else {
-                        break routes;
-                    };
-                    unloaded
-                };
-                tokio::select! {
-                    biased;
-                    () = &mut over => return,
-                    // A reload may remove the route meanwhile.
-                    _ = tokio::time::timeout(Duration::from_secs(1), unloaded.loaded()) => {}
+
+            // 4. Give it to its bindings.
+            let routes = self.loaded_routes(stopped.as_mut()).await?;
+            self.route(&routes, delivery, share, &mut taken.bundle, &mut state);
+
+            // 5. Take what else is ready. A run is given to the bindings without any wait, so no stop
+            // and no left message can come in between. Steps and bundles may have to wait.
+            if begins_run && !routes.has_steps && !routes.unpacks {
+                let limit = self.run_limit(state.fan_out);
+                self.source.take_ready(&mut taken.run, limit);
+                taken.run_length = taken.run.len();
+            }
+        }
+    }
+
+    /// The routes, as soon as the state of their steps is loaded; `None` at a stop.
+    async fn loaded_routes(
+        &self,
+        mut stopped: Pin<&mut impl Future<Output = ()>>,
+    ) -> Option<RwLockReadGuard<'_, RouteTable>> {
+        loop {
+            let unloaded = {
+                let routes = self.router.routes();
+                match routes.unloaded_state() {
+                    Some(unloaded) => unloaded,
+                    None => return Some(routes),
                 }
             };
-            let topic = bundle
-                .as_ref()
-                .map_or(&delivery.message.topic, |it| &it.topic);
-            let mut bindings = routes.bindings_for(topic);
-            let rest = if bundle.is_some() {
-                routes.keep_unpacking(&delivery.message.topic, &mut bindings);
-                // No connection limits the rate of these records in the trail (I30).
-                state.debt.has_dropped |= bindings.is_empty();
-                Some(delivery)
-            } else {
-                let (to, share) = (&mut bindings, &mut share);
-                let opened = self.open_bundle(&routes, delivery, to, share, &mut state.debt);
-                bundle = opened.1;
-                opened.0
-            };
-            if let Some(rest) = rest {
-                fan_out = fan_out.max(self.take(&routes, rest, bindings, share, &mut state));
-            }
-            // A run is given to the bindings without any wait, so no stop and no left message can come
-            // in between. Steps and bundles may have to wait.
-            if begins_run && !routes.has_steps && !routes.unpacks {
-                self.source.take_ready(&mut run, self.run_limit(fan_out));
-                run_length = run.len();
-            }
+            // A reload may remove the route meanwhile, so the routes are read again each second.
+            let loaded = tokio::time::timeout(Duration::from_secs(1), unloaded.loaded());
+            let _ = unless(&mut stopped, loaded).await?;
+        }
+    }
+
+    /// Gives a message to the bindings of its routes. It is a part of `bundle` if that is open, and
+    /// otherwise it may become the open bundle.
+    fn route(
+        &self,
+        routes: &RouteTable,
+        delivery: Delivery,
+        mut share: OwnedSemaphorePermit,
+        bundle: &mut Option<OpenBundle>,
+        state: &mut IntakeState,
+    ) {
+        let topic = &delivery.message.topic;
+        let mut bindings = routes.bindings_for(bundle.as_ref().map_or(topic, |it| &it.topic));
+        let plain;
+        if bundle.is_some() {
+            routes.keep_unpacking(topic, &mut bindings);
+            // No connection limits the rate of these records in the trail (I30).
+            state.debt.has_dropped |= bindings.is_empty();
+            plain = Some(delivery);
+        } else {
+            (plain, *bundle) =
+                self.open_bundle(routes, delivery, &mut bindings, &mut share, &mut state.debt);
+        }
+        if let Some(delivery) = plain {
+            let receivers = self.take(routes, delivery, bindings, share, state);
+            state.fan_out = state.fan_out.max(receivers);
         }
     }
 
@@ -442,7 +484,7 @@ impl Intake {
             .arrive(message, (source, is_short), is_urgent, time);
         if let Some(delay) = delay {
             let delay = (!delay.is_zero()).then_some((id, delay));
-            self.store.delay_puts(&self.session, delay);
+            self.store.resources().delay_puts(&self.session, delay);
         }
         urgency
     }
@@ -453,7 +495,7 @@ impl Intake {
         routes: &RouteTable,
         mut delivery: Delivery,
         mut bindings: Vec<Arc<RunningBinding>>,
-        mut share: tokio::sync::OwnedSemaphorePermit,
+        mut share: OwnedSemaphorePermit,
         state: &mut IntakeState,
     ) -> usize {
         self.metrics.received.inc();

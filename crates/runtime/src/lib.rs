@@ -10,10 +10,10 @@
 //!                        └─► settled ─► acknowledged
 //! ```
 
-mod control;
 mod delivery;
 mod intake;
 mod memory;
+pub mod operator;
 mod reconcile;
 mod route;
 mod runtime;
@@ -27,15 +27,6 @@ pub use bridge_trail::{
     ArchivedMessage, GapCause, MessageOutcome, PayloadDigest, TextSearch, Trail, TrailGap,
     TrailQuery,
 };
-pub use control::{
-    ArchiveSearch, ContentFilter, Control, ControlError, DeadLetter, DeadLetterExport,
-    DeadLetterFilter, DeadLetterGroup, DeadLetterGroups, DeadLetterImport, DeadLetterSummary,
-    EntryId, EntryOutcome, EntryResult, Exported, FindCursor, FoundMessage, FoundPage, Importer,
-    InjectReport, InjectTarget, InterruptedResend, InvalidCursor, InvalidEntryId, JobId, JobKind,
-    JobObserver, JobOutcomes, JobStall, JobState, JobStatus, JobTask, ListCursor, ListPage,
-    MAX_PER_CALL, MatchCount, MessageFilter, MessageLocation, MessageState, OfflineRuntime,
-    RedriveOptions, RedriveVerdict, Resend, Selection,
-};
 pub use delivery::queues::{QueueNames, QueueRecord, QueueRecorder, any_is_newer, merge_pages};
 pub use intake::subscriptions_of;
 pub use memory::IndexLimits;
@@ -48,9 +39,11 @@ pub use route::spec::{
     DeliveryMode, DurableStep, OnDeadLettersFull, OnExpired, OnFull, Qos0Policy, QueueBounds,
     ReplayPolicy, RetainPolicy, RouteSpec, StepSpec, is_state_queue,
 };
-pub use runtime::{Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport};
+pub use runtime::{
+    OfflineRuntime, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport,
+};
 pub use status::{BindingStatus, Budgets, RuntimeStatus, ServiceFacts, StatusReader};
-pub use steps::{StepCounts, StepResult, StepTrial};
+pub use steps::{StepCounts, StepFailure, StepResult, StepTrial};
 pub use telemetry::condition::{Condition, ConditionType, Severity, Symptom};
 pub use telemetry::events::{DEAD_LETTER_EVENTS, EVENT_FILTERS, EventHub, EventSource};
 pub use telemetry::tap::{Annotate, TapEventKind, TapFilter, TapReceiver, TapRecord};

@@ -115,7 +115,7 @@ impl RuntimeMemory {
         let reserve = (self.budget.source_reserve() / count).min(MAX_SOURCE_RESERVE);
         self.unsettled.store(2 * inbox, Ordering::Relaxed);
         for source in sources {
-            source.limit_memory(inbox, reserve);
+            source.flow_control().limit_memory(inbox, reserve);
         }
     }
 

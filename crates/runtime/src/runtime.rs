@@ -1,6 +1,7 @@
 //! The running routes, from their start until they are told to stop.
 
 mod change;
+mod offline;
 mod sources;
 
 use std::collections::BTreeMap;
@@ -18,14 +19,14 @@ use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{error, info, warn};
 
+pub use self::offline::OfflineRuntime;
 use self::sources::IntakeHandle;
-use crate::control::ControlShared;
 use crate::delivery::queues::BindingQueues;
 use crate::delivery::session::SinkSession;
 use crate::intake::IntakeStop;
+use crate::operator::RuntimeHandle;
 use crate::telemetry::metrics::RuntimeMetrics;
-use crate::topology::SharedTopology;
-use crate::{Annotate, Control, Retirements, RouteSpec, StatusReader};
+use crate::{Annotate, Retirements, RouteSpec, StatusReader};
 
 /// How long a stop waits until the store has written everything to disk.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
@@ -95,7 +96,7 @@ pub enum RuntimeFailure {
 #[derive(Debug)]
 pub struct Runtime {
     overview: StatusReader,
-    control: Arc<ControlShared>,
+    handle: Arc<RuntimeHandle>,
     store: Arc<BindingQueues>,
     backoff: Backoff,
     annotate: Option<Annotate>,
@@ -136,8 +137,7 @@ impl Runtime {
     /// runtime.
     pub fn start(parts: RuntimeParts) -> Result<Self, RuntimeStartError> {
         let metrics = RuntimeMetrics::register(&parts.registry)?;
-        let control = ControlShared::new(
-            SharedTopology::default(),
+        let handle = RuntimeHandle::new(
             parts.store,
             parts.memory,
             parts.clock.clone(),
@@ -146,9 +146,9 @@ impl Runtime {
             true,
         );
         let mut runtime = Self {
-            overview: control.status.clone(),
-            store: control.queues.clone(),
-            control,
+            overview: handle.status.clone(),
+            store: handle.queues.clone(),
+            handle,
             backoff: parts.backoff,
             annotate: parts.annotate,
             destinations: BTreeMap::new(),
@@ -166,9 +166,9 @@ impl Runtime {
         Ok(runtime)
     }
 
-    /// The control for operators.
-    pub fn control(&self) -> Control {
-        Control::of(&self.control)
+    /// What the calls of an operator need.
+    pub const fn handle(&self) -> &Arc<RuntimeHandle> {
+        &self.handle
     }
 
     /// The queues by the names of their bindings, for reading.
@@ -228,7 +228,7 @@ impl Runtime {
             "no more messages are received; waiting until the current ones have settled"
         );
         let deadline = Instant::now() + drain;
-        self.control.stop();
+        self.handle.stop_calls();
         self.end_intakes(drain.mul_f64(INTAKE_SHARE)).await;
         self.stop_workers.cancel();
         let settled = tokio::time::timeout_at(deadline, async {
@@ -237,7 +237,7 @@ impl Runtime {
                     error!(event = "worker_failed", error = %failure);
                 }
             }
-            self.control.stopped().await;
+            self.handle.tasks.wait().await;
         });
         let mut unsettled = 0;
         if settled.await.is_err() {
@@ -251,9 +251,9 @@ impl Runtime {
                  their source brokers unless the session is ephemeral"
             );
             self.workers.shutdown().await;
-            self.control.give_up();
+            self.handle.given_up.cancel();
             // Calls wait for nothing now, except for a disk that does not answer a read.
-            let _ = tokio::time::timeout(CALL_GRACE, self.control.stopped()).await;
+            let _ = tokio::time::timeout(CALL_GRACE, self.handle.tasks.wait()).await;
         }
         // Do not wait for a disk that does not answer. The sources still have the messages that it
         // did not store.

@@ -55,6 +55,8 @@ pub struct ServiceFacts {
     pub one_connection: BTreeSet<Name>,
     /// The budgets for memory and disk.
     pub budgets: Budgets,
+    /// The store has not been opened yet, so its queues only look empty.
+    pub is_store_unread: bool,
 }
 
 /// The budgets of the bridge in bytes (I34).
@@ -223,7 +225,7 @@ impl StatusReader {
                 let facts = SourceFacts {
                     name,
                     state: *state,
-                    outage: source.and_then(|(source, _)| source.outage()),
+                    outage: source.and_then(|(source, _)| source.connection().outage()),
                     routes: Vec::new(),
                     holds: Vec::new(),
                     silences: Vec::new(),
@@ -293,12 +295,12 @@ impl StatusReader {
                 trend,
                 link: link.map(|link| (*link, outages.get(&spec.sink))),
                 throttled_by,
-                is_sent_here: self.store.sends(&key),
+                is_sent_here: self.store.queue_ownership().sends(&key),
                 session_silent_for: memory
                     .answers
                     .get(&spec.sink)
                     .map_or(Duration::ZERO, |answers| answers.lasts(now.monotonic)),
-                may_send: self.store.may_send(&key),
+                may_send: self.store.queue_ownership().may_send(&key),
                 queued_bytes,
                 now,
             };
@@ -393,7 +395,7 @@ impl StatusReader {
     }
 
     /// Lets the metrics show a queue without a binding, also if it is empty when they are read next.
-    pub(crate) fn show_unbound(&self, key: &BindingKey) {
+    pub fn show_unbound(&self, key: &BindingKey) {
         self.memory().unbound.insert(key.clone());
     }
 
@@ -424,7 +426,7 @@ fn sessions(topology: &Topology, standby: &BTreeSet<Name>) -> RuntimeStatus {
         .filter(|(name, _)| !standby.contains(*name));
     let by_source: BTreeMap<_, _> = sources
         .clone()
-        .map(|(name, (source, _))| (name, source.refused()))
+        .map(|(name, (source, _))| (name, source.connection().refused()))
         .collect();
     // One filter of the subscription may cover narrower filters of several routes.
     let refused = topology.routes.iter().filter_map(|route| {

@@ -2,7 +2,6 @@
 //! `docs/adr/0048-steps-run-before-the-store.md`.
 
 mod durable;
-mod result;
 mod state;
 mod table;
 mod trial;
@@ -21,11 +20,11 @@ use bridge_core::{
 use bridge_trail::{DropPolicy, MessageOutcome};
 use tracing::error;
 
+pub(crate) use self::durable::EmittedResult;
 pub(crate) use self::durable::RouteState;
 use self::durable::StateTransaction;
-pub(crate) use self::result::EmittedResult;
 pub(crate) use self::state::{PendingMessage, StateAccess, StepMemory};
-pub use self::trial::{StepResult, StepTrial};
+pub use self::trial::{StepFailure, StepResult, StepTrial};
 pub(crate) use self::writer::StateWriter;
 use crate::{BindingSpec, DurableStep, RetainPolicy, RouteSpec, StepSpec};
 

@@ -15,15 +15,17 @@ use crate::{BindingSpec, RouteSpec};
 
 /// The routes, sessions and bindings at one moment.
 #[derive(Debug, Default, Clone)]
-pub(crate) struct Topology {
+pub struct Topology {
     /// In the order of the configuration.
-    pub(crate) routes: Vec<RouteSpec>,
+    pub routes: Vec<RouteSpec>,
     /// Each source with the semaphore that limits its unsettled messages.
     pub(crate) sources: BTreeMap<Name, (Arc<dyn Source>, Arc<Semaphore>)>,
-    pub(crate) sinks: BTreeMap<Name, Arc<dyn Sink>>,
-    pub(crate) bindings: BTreeMap<BindingKey, Arc<RunningBinding>>,
+    /// The destinations.
+    pub sinks: BTreeMap<Name, Arc<dyn Sink>>,
+    /// The bindings of the routes.
+    pub bindings: BTreeMap<BindingKey, Arc<RunningBinding>>,
     /// Bindings that are not in the configuration any more, until they have ended.
-    pub(crate) removed: Vec<Arc<RunningBinding>>,
+    pub removed: Vec<Arc<RunningBinding>>,
     /// The routes that have durable steps, with their state.
     pub(crate) states: Vec<(RouteSpec, Arc<RouteState>)>,
     pub(crate) retirement: Arc<RetirementProgress>,
@@ -55,6 +57,11 @@ pub(crate) struct RetirementProgress {
 }
 
 impl Topology {
+    /// The source of the session with this name.
+    pub fn source(&self, session: &Name) -> Option<&Arc<dyn Source>> {
+        self.sources.get(session).map(|(source, _)| source)
+    }
+
     /// The bindings, sorted by the names of their routes, and within a route as in the
     /// configuration.
     pub(crate) fn in_order(
@@ -79,19 +86,20 @@ impl Topology {
 
 /// The current [`Topology`], shared by all readers.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct SharedTopology {
+pub struct SharedTopology {
     current: Arc<RwLock<Arc<Topology>>>,
     /// The queues of the bindings.
     pub(crate) names: SharedNames,
 }
 
 impl SharedTopology {
-    pub(crate) fn current(&self) -> Arc<Topology> {
+    /// The topology at this moment.
+    pub fn current(&self) -> Arc<Topology> {
         self.current.read().clone()
     }
 
     /// The binding with this name, id or queue, if it is in the configuration.
-    pub(crate) fn binding(&self, key: &BindingKey) -> Option<Arc<RunningBinding>> {
+    pub fn binding(&self, key: &BindingKey) -> Option<Arc<RunningBinding>> {
         let names = self.names.current();
         self.current()
             .bindings

@@ -266,10 +266,14 @@ pub(crate) fn lease_owner(section: &Cursor<'_>) -> Option<String> {
     if written.exists() {
         return Some(written.peek());
     }
-    let name = section.host().hostname().and_then(|name| {
-        let owner = LeaseOwner::new(name.as_str());
-        owner.map(|_| name).map_err(|why| why.to_string())
-    });
+    let name = section
+        .host()
+        .hostname()
+        .map_err(|why| why.to_string())
+        .and_then(|name| {
+            let owner = LeaseOwner::new(name.as_str());
+            owner.map(|_| name).map_err(|why| why.to_string())
+        });
     let name = name.map_err(|why| format!("the name of this replica is not known: {why}"));
     section.accept(name, "set `bridge.instance_id`")
 }
@@ -375,10 +379,10 @@ pub(crate) fn read(
     let lease = if let Some(queue) = shared_queue {
         let name = bridge_id.clone().filter(|_| !exclusive.is_empty());
         name.map(|name| LeaseConfig {
-            store: LeaseLocation::Postgres(Box::new(queue.database.clone())),
             name,
             instance_id: queue.instance_id.clone(),
             settings: queue.lease,
+            store: LeaseLocation::Postgres(Box::new(queue.database.clone())),
         })
     } else {
         if store.is_some() {

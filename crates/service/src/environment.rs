@@ -3,10 +3,11 @@
 use std::fmt;
 use std::sync::Arc;
 
+use bridge_control::Control;
 use bridge_core::{BoxFuture, Clock, Name};
 use bridge_dlq_admin::LogEvent;
 use bridge_lease::LeaseStore;
-use bridge_runtime::{Annotate, Control};
+use bridge_runtime::Annotate;
 use tokio::runtime::Handle;
 
 use crate::config::LogLevel;
@@ -65,4 +66,11 @@ pub trait TraceExporter: Send + Sync + fmt::Debug {
         metrics: &prometheus::Registry,
         runtime: &Handle,
     ) -> BoxFuture<'static, ()>;
+}
+
+impl Environment {
+    /// The runtime for HTTP requests.
+    pub(crate) fn listener_runtime(&self) -> Handle {
+        self.listeners.clone().unwrap_or_else(Handle::current)
+    }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bridge_config::{Cursor, Schema};
 use bridge_core::{
-    BoxFuture, Clock, Delivery, Envelope, Name, Outgoing, Permit, Source, SourceState,
+    BoxFuture, Clock, Delivery, Envelope, FlowControl, Name, Outgoing, Permit, Source, SourceState,
     SourceWindow, TopicFilter, UnsettledMessages,
 };
 use bridge_runtime::{EVENT_FILTERS, EventHub, EventSource};
@@ -197,6 +197,22 @@ impl Source for EventReader {
         false
     }
 
+    fn begin_drain(&self) -> UnsettledMessages {
+        self.0.close();
+        UnsettledMessages::Lost
+    }
+
+    fn close(&self) -> BoxFuture<'_, ()> {
+        self.0.close();
+        Box::pin(async {})
+    }
+
+    fn flow_control(&self) -> &dyn FlowControl {
+        self
+    }
+}
+
+impl FlowControl for EventReader {
     fn limit_memory(&self, bytes: u64, reserve: u64) {
         self.0.limit_memory(bytes + reserve);
     }
@@ -208,16 +224,6 @@ impl Source for EventReader {
             is_declared: true,
             ..SourceWindow::default()
         }
-    }
-
-    fn begin_drain(&self) -> UnsettledMessages {
-        self.0.close();
-        UnsettledMessages::Lost
-    }
-
-    fn close(&self) -> BoxFuture<'_, ()> {
-        self.0.close();
-        Box::pin(async {})
     }
 }
 

@@ -36,6 +36,7 @@ pub use bridge_transport_kit::{Identity, Mode, Suffix};
 pub use bridge_transport_nats::Nats;
 #[cfg(feature = "objects")]
 pub use bridge_transport_objects::{FOLDER, S3};
+#[cfg(feature = "postgres")]
 pub use bridge_transport_postgres::PostgresTransport;
 #[cfg(feature = "redis")]
 pub use bridge_transport_redis::{PubSub, Redis};
@@ -45,7 +46,7 @@ pub use config::{Config, LogLevel, ReloadSettings};
 pub use environment::{Environment, Log, TraceExporter};
 pub use error::ServiceError;
 pub use observer::{Observer, describe};
-pub use registry::Registry;
+pub use registry::{Registry, compile_filter};
 pub use reload::config_file::{ConfigFile, log_warnings};
 pub use reload::plan::{StoredQueues, plan};
 pub use service::Service;
@@ -54,7 +55,9 @@ pub use sessions::value_recorder::{RecordValuesError, record_values};
 pub use storage::clock::TrackedClock;
 pub use storage::disk::DiskBudget;
 pub use storage::journal::journal_options;
-pub use storage::postgres::{shared_archive, shared_messages, shared_trail};
+pub use storage::postgres::{
+    DatabaseCheck, check_database, shared_archive, shared_messages, shared_trail,
+};
 pub use storage::shared::{Replica, SharedDatabase};
 pub use storage::{ARCHIVE, OpenStore, StoreContext, StoreProvider, TRAIL, state_of};
 pub use telemetry::metrics::Samples;

@@ -29,7 +29,7 @@ use crate::sessions::client_ids::ClientIdRecorder;
 use crate::sessions::{Sessions, has_one_connection, roles};
 use crate::storage::OpenStore;
 use crate::storage::shared::Replica;
-use crate::telemetry::metrics::{Samples, process};
+use crate::telemetry::metrics::Samples;
 use crate::telemetry::polled::Polled;
 
 /// Reads the status and the metrics of a service.
@@ -45,14 +45,22 @@ pub struct Observer {
     file: Option<ConfigFile>,
     log: Option<Arc<dyn Log>>,
     applied: RwLock<Arc<Applied>>,
-    /// When the process started, in seconds since 1970.
-    start_time: u64,
     stopping: AtomicBool,
     /// Why the latest checkpoint of the trail was not sent.
     checkpoint_problem: Mutex<Option<String>>,
     /// Held while the metrics of the routes are updated. Two updates at the same time would count
     /// twice, because each adds the difference to the last value.
     scraping: Mutex<()>,
+}
+
+/// The parts of a service that an [`Observer`] reads.
+pub(crate) struct ObserverParts {
+    pub(crate) overview: StatusReader,
+    pub(crate) metrics: prometheus::Registry,
+    pub(crate) storage: Arc<dyn OpenStore>,
+    pub(crate) recorder: Arc<QueueRecorder>,
+    pub(crate) lease: Option<Arc<Lease>>,
+    pub(crate) clock: Arc<dyn Clock>,
 }
 
 /// The configuration that is in use, and its connections.
@@ -98,25 +106,22 @@ impl Applied {
 
 impl Observer {
     pub(crate) fn new(
+        parts: ObserverParts,
         environment: &Environment,
-        overview: StatusReader,
-        metrics: prometheus::Registry,
-        (storage, recorder, lease): (Arc<dyn OpenStore>, Arc<QueueRecorder>, Option<Arc<Lease>>),
-        (config, sessions): (&Config, &Sessions),
-        clock: Arc<dyn Clock>,
+        config: &Config,
+        sessions: &Sessions,
     ) -> Arc<Self> {
         let observer = Arc::new(Self {
-            overview,
-            metrics,
-            storage,
-            recorder,
+            overview: parts.overview,
+            metrics: parts.metrics,
+            storage: parts.storage,
+            recorder: parts.recorder,
             client_ids: Arc::new(ClientIdRecorder::new(config, sessions)),
-            lease,
+            lease: parts.lease,
             file: environment.file.clone(),
             log: environment.log.clone(),
             applied: RwLock::new(Applied::new(config, sessions)),
-            start_time: process::start_time(clock.wall()),
-            clock,
+            clock: parts.clock,
             stopping: AtomicBool::new(false),
             checkpoint_problem: Mutex::default(),
             scraping: Mutex::new(()),
@@ -203,7 +208,7 @@ impl Observer {
         for (session, role, stats) in applied.connections() {
             samples.session(session, role, &stats);
         }
-        samples.process(&applied.config.bridge_id, self.start_time);
+        samples.build_info(&applied.config.bridge_id);
         self.storage.metrics(&mut samples);
         let conditions = self.overview.status().conditions;
         samples.conditions(&conditions);

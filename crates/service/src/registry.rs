@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use bridge_config::types::Expression;
 use bridge_config::{
     ConfigErrors, Host, References, Report, RestrictedHost, Settings, SourceFile, SystemHost,
     Warning,
@@ -33,6 +34,7 @@ const TRANSPORTS: &[&dyn TransportProvider] = &[
     &bridge_transport_objects::S3,
     #[cfg(feature = "objects")]
     &bridge_transport_objects::FOLDER,
+    #[cfg(feature = "postgres")]
     &bridge_transport_postgres::PostgresTransport,
     #[cfg(feature = "redis")]
     &bridge_transport_redis::Redis,
@@ -209,6 +211,15 @@ impl Registry {
         let store = self.stores.iter().find(|store| store.name() == name);
         Ok(&**store.ok_or(ServiceError::UnknownStore(name))?)
     }
+}
+
+/// Compiles the jq expression of a search, as the step `filter` does.
+///
+/// # Errors
+/// The expression is invalid.
+pub fn compile_filter(expression: &str) -> Result<Arc<dyn Step>, InvalidStep> {
+    let filter = bridge_steps::Filter::new(Expression(expression.to_owned()))?;
+    Ok(Arc::new(filter))
 }
 
 impl Default for Registry {

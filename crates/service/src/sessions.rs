@@ -84,7 +84,8 @@ impl Sessions {
     pub(crate) fn start_missing(
         &mut self,
         config: &Config,
-        (clock, events): (&Arc<dyn Clock>, &EventHub),
+        clock: &Arc<dyn Clock>,
+        events: &EventHub,
         publishing: Option<&Arc<dyn Permit>>,
     ) {
         for (name, session) in &config.sessions {

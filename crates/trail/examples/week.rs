@@ -1,5 +1,5 @@
 //! Writes a trail with many messages and searches it:
-//! `cargo run --release --example week -- FOLDER MILLIONS RATE [keys]`. With 0 millions it only searches
+//! `cargo run -p bridge-trail --release --example week -- FOLDER MILLIONS RATE [keys]`. With 0 millions it only searches
 //! an existing trail.
 
 #![allow(

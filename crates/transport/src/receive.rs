@@ -26,9 +26,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BoxFuture, Clock, Delivery, DiscardedMessage, Outage, Permit, ReadLimit,
-    ReconnectOutcome, RetainedError, RetainedRequest, Source, SourceState, SourceWindow,
-    StateStore, TopicFilter, UnsettledMessages,
+    Backoff, BoxFuture, Clock, Delivery, DiscardedMessage, FlowControl, Outage, Permit, ReadLimit,
+    ReconnectOutcome, RetainedError, RetainedRequest, RetainedSource, Source, SourceConnection,
+    SourceState, SourceWindow, StateStore, TopicFilter, UnsettledMessages,
 };
 use bridge_mqtt::ConnAck;
 use bridge_transport_kit::{DesiredSubscriptions, SessionState};
@@ -64,11 +64,11 @@ pub(crate) use subscribe::subscribing::unsupported_code;
 pub use subscribe::subscribing::{DowngradedSubscription, RefusedSubscription};
 use values::contested::UnsavedTopics;
 pub(crate) use values::fetched::respelled;
-use values::fetching::RetainedFetcher;
+use values::state::RetainedFetcher;
 
 /// How many QoS 0 messages may wait in the inbox.
 const INBOX_MAX_QOS0: usize = 4096;
-/// How many bytes may wait in the inbox until [`Source::limit_memory`] is called. One
+/// How many bytes may wait in the inbox until [`FlowControl::limit_memory`] is called. One
 /// message may exceed the limit.
 const INBOX_MAX_BYTES: u64 = 32 << 20;
 /// How long a new connection waits for its subscriptions before it publishes.
@@ -354,10 +354,6 @@ impl MqttReader {
 // === impl Source for Reader ===
 
 impl Source for MqttReader {
-    fn limit_memory(&self, bytes: u64, reserve: u64) {
-        self.shared.inbox.set_max_bytes(bytes, reserve);
-    }
-
     fn next(&self) -> BoxFuture<'_, Option<Delivery>> {
         Box::pin(self.shared.inbox.next())
     }
@@ -381,6 +377,41 @@ impl Source for MqttReader {
         }
     }
 
+    fn redelivers(&self) -> bool {
+        self.shared.session_expiry().is_some()
+    }
+
+    /// If the broker keeps the session, there is nothing to do.
+    fn begin_drain(&self) -> UnsettledMessages {
+        if self.shared.session_expiry().is_some() {
+            return UnsettledMessages::Kept;
+        }
+        self.shared.draining.cancel();
+        UnsettledMessages::Lost
+    }
+
+    fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            self.shared.acks.end_delay();
+            self.task.close().await;
+            self.shared.close();
+        })
+    }
+
+    fn connection(&self) -> &dyn SourceConnection {
+        self
+    }
+
+    fn retained(&self) -> &dyn RetainedSource {
+        self
+    }
+
+    fn flow_control(&self) -> &dyn FlowControl {
+        self
+    }
+}
+
+impl SourceConnection for MqttReader {
     fn round_trip(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
             let line = &self.shared.acks.line;
@@ -415,7 +446,9 @@ impl Source for MqttReader {
             .map(|one| (one.subscription.filter.clone(), reason(one)))
             .collect()
     }
+}
 
+impl RetainedSource for MqttReader {
     fn fetch_retained(
         &self,
         request: RetainedRequest,
@@ -428,32 +461,17 @@ impl Source for MqttReader {
         let filters = tracker.unrecognised().filter(|_| !tracker.flag_is_proof());
         filters.cloned().collect()
     }
+}
 
-    fn redelivers(&self) -> bool {
-        self.shared.session_expiry().is_some()
+impl FlowControl for MqttReader {
+    fn limit_memory(&self, bytes: u64, reserve: u64) {
+        self.shared.inbox.set_max_bytes(bytes, reserve);
     }
 
     fn window(&self) -> SourceWindow {
         let open = self.shared.acks.line.unacknowledged();
         let in_use = open.end.saturating_sub(open.start);
         self.shared.config.window(in_use)
-    }
-
-    /// If the broker keeps the session, there is nothing to do.
-    fn begin_drain(&self) -> UnsettledMessages {
-        if self.shared.session_expiry().is_some() {
-            return UnsettledMessages::Kept;
-        }
-        self.shared.draining.cancel();
-        UnsettledMessages::Lost
-    }
-
-    fn close(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async {
-            self.shared.acks.end_delay();
-            self.task.close().await;
-            self.shared.close();
-        })
     }
 }
 

@@ -46,10 +46,9 @@ pub(crate) fn run(args: &TransportsArgs) -> Result<()> {
     if find_program("ab").is_none() {
         setup::install("apache2-utils")?;
     }
-    let mut build =
-        "build --release --features bridge/amqp,bridge/kafka,bridge/nats,bridge/objects \
+    let mut build = "build --release --workspace --features bridge/full,bridge/kafka \
         --example plain_amqp --example plain_nats --example plain_s3"
-            .to_owned();
+        .to_owned();
     build.extend(args.program.is_none().then_some(" --bin mqtt-bridge"));
     Report::new(false).run(TaskStep::cargo("build", &build))?;
     let program = args.program.clone().unwrap_or_else(|| {

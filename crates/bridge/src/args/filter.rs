@@ -1,9 +1,9 @@
 //! The options that choose messages and dead letters.
 
+use bridge_control::EntryId;
 use bridge_core::quantity::TimeSpec;
 use bridge_core::{InvalidName, MessageId, Name, Reason, Timestamp, TopicFilter};
 use bridge_dlq_admin::types::DeadLetterQuery;
-use bridge_runtime::EntryId;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 
@@ -110,7 +110,7 @@ impl std::str::FromStr for DeadLetterId {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         if text.contains('~') {
             let id = text.parse().map(Self::Entry);
-            return id.map_err(|error: bridge_runtime::InvalidEntryId| error.to_string());
+            return id.map_err(|error: bridge_control::InvalidEntryId| error.to_string());
         }
         let id = text.parse().map(Self::Message);
         id.map_err(|error: bridge_core::InvalidMessageId| {

@@ -5,10 +5,11 @@ use std::io::{self, Read};
 use std::path::PathBuf;
 
 use anyhow::{Context as _, ensure};
+use bridge_control::MessageState;
 use bridge_core::quantity::TimeSpec;
 use bridge_core::{Clock as _, MessageId, Name, SystemClock, TopicFilter};
 use bridge_dlq_admin::types::MessageQuery;
-use bridge_runtime::{MessageState, PayloadDigest};
+use bridge_runtime::PayloadDigest;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use bridge_control::Controller;
 use bridge_core::{Clock, Name, Store, SystemClock};
 use bridge_dlq_admin::{BridgeInfo, OfflineApi};
 use bridge_files::StateFolder;
@@ -205,13 +206,15 @@ impl LocalServer<'_> {
                 "warning: reassigned queues are shown as orphaned: {error}\n"
             ))?,
         }
-        at_rest.control().use_record(&recorder);
+        at_rest.handle().use_record(&recorder);
+        let controller =
+            Controller::new(at_rest.handle().clone()).with_filters(bridge_service::compile_filter);
         if let Some(messages) = self.config.and_then(bridge_service::shared_messages) {
-            at_rest.control().search_peers(messages);
+            controller.control().search_peers(messages);
         }
         let api = Arc::new(OfflineApi::new(
             self.described,
-            at_rest.control(),
+            controller.control(),
             self.clock,
         ));
         let client = AdminClient {
@@ -222,6 +225,7 @@ impl LocalServer<'_> {
         drop(client);
         api.end().await;
         let flushed = at_rest.end().await;
+        drop(controller);
         if let Some(problem) = trail.offline_problem() {
             let folder = self.folder.display();
             output::eprint(format!(

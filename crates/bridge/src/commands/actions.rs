@@ -2,11 +2,11 @@
 
 use std::process::ExitCode;
 
+use bridge_control::EntryId;
 use bridge_core::quantity::TimeSpec;
 use bridge_core::{Clock as _, MessageId, SystemClock};
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{ActionPage, ActionQuery, ActionView};
-use bridge_runtime::EntryId;
 use clap::Args;
 use serde_json::json;
 

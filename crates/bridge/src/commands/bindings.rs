@@ -8,6 +8,7 @@ use bridge_dlq_admin::types::PauseResponse;
 use clap::{Args, Subcommand};
 
 use crate::args::RemoteArgs;
+use crate::args::error::InvalidArgument;
 use crate::client::{ClientError, remote};
 use crate::exit;
 use crate::output::{self};
@@ -33,11 +34,11 @@ pub(crate) struct BindingArgs {
     remote: RemoteArgs,
 }
 
-pub(super) fn parse_binding(text: &str) -> Result<BindingKey, String> {
+pub(super) fn parse_binding(text: &str) -> Result<BindingKey, InvalidArgument> {
     if !text.contains('/') {
-        return Err("write the binding with its route, such as telemetry/cloud".to_owned());
+        return Err(InvalidArgument::BindingWithoutRoute);
     }
-    text.parse::<BindingKey>().map_err(|why| why.to_string())
+    Ok(text.parse()?)
 }
 
 /// Runs the command.

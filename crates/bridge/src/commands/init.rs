@@ -8,6 +8,7 @@ use bridge_import::{FirstSettings, first_configuration};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
+use crate::args::error::InvalidArgument;
 use crate::commands::new_config::NewConfigArgs;
 use crate::output;
 
@@ -78,16 +79,14 @@ impl InitArgs {
 }
 
 /// Without a scheme, the transport is unknown, and the check would report its fields as missing.
-fn url(text: &str) -> Result<String, String> {
-    let missing = || {
-        if text.starts_with(['.', '/']) {
-            return format!("the scheme is missing: for a folder, write file://{text}");
-        }
-        format!("the scheme is missing: write mqtt://{text} or mqtts://{text}")
-    };
-    text.contains("://")
-        .then(|| text.to_owned())
-        .ok_or_else(missing)
+fn url(text: &str) -> Result<String, InvalidArgument> {
+    if text.contains("://") {
+        Ok(text.to_owned())
+    } else if text.starts_with(['.', '/']) {
+        Err(InvalidArgument::FolderWithoutScheme(text.to_owned()))
+    } else {
+        Err(InvalidArgument::HostWithoutScheme(text.to_owned()))
+    }
 }
 
 /// Writes the file only if it is valid.

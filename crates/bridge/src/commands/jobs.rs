@@ -13,6 +13,7 @@ use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::args::RemoteArgs;
+use crate::args::error::InvalidArgument;
 use crate::client::{AdminClient, ClientError, remote};
 use crate::exit;
 use crate::output::{self, Column, Progress, Table, Text, format};
@@ -50,9 +51,8 @@ pub(crate) struct JobArgs {
     remote: RemoteArgs,
 }
 
-fn parse_job_id(text: &str) -> Result<MessageId, String> {
-    text.parse()
-        .map_err(|_| "this is not the id of a job: see `mqtt-bridge jobs show`".to_owned())
+fn parse_job_id(text: &str) -> Result<MessageId, InvalidArgument> {
+    text.parse().map_err(|_| InvalidArgument::JobId)
 }
 
 /// Runs the command.

@@ -6,9 +6,9 @@ mod unbound;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use bridge_control::EntryId;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{MessageDetail, TryResponse};
-use bridge_runtime::EntryId;
 use clap::{Args, Subcommand};
 use serde_json::json;
 

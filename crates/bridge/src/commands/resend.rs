@@ -2,14 +2,15 @@
 
 use std::process::ExitCode;
 
+use bridge_control::EntryId;
 use bridge_core::{BindingKey, Reason};
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{DeadLetterQuery, JobView, MessageQuery, ResendRequest};
-use bridge_runtime::EntryId;
 use clap::Args;
 
 use super::{confirm, jobs};
 use crate::args::RemoteArgs;
+use crate::args::error::InvalidArgument;
 use crate::args::selection::SelectionArgs;
 use crate::client::{AdminClient, as_usage, remote};
 use crate::exit::UsageError;
@@ -51,10 +52,9 @@ pub(crate) struct ResendArgs {
     remote: RemoteArgs,
 }
 
-fn parse_rate(text: &str) -> Result<u32, String> {
+fn parse_rate(text: &str) -> Result<u32, InvalidArgument> {
     let rate = text.strip_suffix("/s").unwrap_or(text).parse().ok();
-    rate.filter(|rate| *rate > 0)
-        .ok_or_else(|| "write messages per second, such as 100/s".to_owned())
+    rate.filter(|rate| *rate > 0).ok_or(InvalidArgument::Rate)
 }
 
 /// Starts the job, and follows it.

@@ -175,6 +175,7 @@ fn events() -> BTreeSet<String> {
     let mut events = BTreeSet::new();
     let mut folders: Vec<_> = [
         "bridge",
+        "control",
         "dlq-admin",
         "runtime",
         "service",
@@ -182,7 +183,7 @@ fn events() -> BTreeSet<String> {
         "transport",
         "plugins/transport-http",
         "plugins/transport-kafka",
-        "plugins/transport-kit",
+        "transport-kit",
         "plugins/transport-nats",
         "plugins/transport-postgres",
         "plugins/transport-redis",

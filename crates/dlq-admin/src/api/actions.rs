@@ -39,7 +39,7 @@ pub(crate) async fn list(
     _: Principal,
     mut query: Query,
 ) -> Result<Json<ActionPage>, Problem> {
-    let mut text = |name| query.take(name, |text| Ok(text.to_owned()));
+    let mut text = |name| query.take(name, str::parse::<String>);
     let asked = ActionQuery {
         who: text("who")?,
         action: text("action")?,

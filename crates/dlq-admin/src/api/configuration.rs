@@ -41,9 +41,7 @@ pub(crate) async fn reload(
     who: Principal,
     mut query: Query,
 ) -> Result<Json<ReloadResponse>, Problem> {
-    let force = query.take("force", |text| {
-        text.parse().map_err(|_| "write true or false".to_owned())
-    })? == Some(true);
+    let force = query.take("force", crate::request::boolean)? == Some(true);
     query.end()?;
     let record = app.audit(
         &who,

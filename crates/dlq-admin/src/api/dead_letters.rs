@@ -10,11 +10,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
-use bridge_runtime::{EntryId, ListCursor};
+use bridge_control::{EntryId, ListCursor};
 
 use crate::app::AppState;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails};
+use crate::request::InvalidValue;
 use crate::request::{Json, Path, Query, count};
 use crate::types::{
     DeadLetterDetail, DeadLetterGroupList, DeadLetterPage, DeadLetterQuery, DeadLetterTotal,
@@ -54,7 +55,7 @@ pub(crate) async fn list(
         .unwrap_or(DEFAULT_PAGE_SIZE);
     let cursor: Option<ListCursor> = query.take("cursor", |text| {
         let cursor = text.parse();
-        cursor.map_err(|_| "it must be the `next` of the previous page".to_owned())
+        cursor.map_err(|_| InvalidValue::Cursor)
     })?;
     query.end()?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);

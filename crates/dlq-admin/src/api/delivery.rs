@@ -6,10 +6,10 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use bridge_control::{ControlError, InjectTarget, RedriveVerdict};
 use bridge_core::{
     BindingKey, Message, PayloadFormat, Properties, QoS, ReconnectOutcome, RetainedError, Topic,
 };
-use bridge_runtime::{ControlError, InjectTarget, RedriveVerdict};
 
 use crate::app::AppState;
 use crate::auth::Principal;
@@ -234,7 +234,7 @@ pub(crate) async fn inject(
     let target = match &input.binding {
         Some(text) => match name(text) {
             Ok(binding) => InjectTarget::Binding(binding),
-            Err(detail) => return Err(invalid("binding", detail)),
+            Err(why) => return Err(invalid("binding", why.to_string())),
         },
         None => InjectTarget::Pipeline,
     };

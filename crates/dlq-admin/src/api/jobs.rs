@@ -7,7 +7,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use bridge_runtime::{
+use bridge_control::{
     ControlError, DeadLetterFilter, EntryResult, JobId, JobKind, JobObserver, JobState, JobStatus,
     JobTask,
 };

@@ -11,20 +11,20 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use bridge_config::types::Expression;
+use bridge_control::{
+    ContentFilter, Control, EntryId, EntryOutcome, FindCursor, FoundPage, MessageFilter,
+    MessageState, RedriveVerdict,
+};
 use bridge_core::escape::escape;
 use bridge_core::{MessageId, Timestamp};
-use bridge_runtime::{
-    ContentFilter, EntryId, EntryOutcome, FindCursor, FoundPage, MessageFilter, MessageState,
-    PayloadDigest, RedriveVerdict, TextSearch, TrailQuery,
-};
-use bridge_steps::Filter;
+use bridge_runtime::{PayloadDigest, TextSearch, TrailQuery};
 use serde_json::json;
 
 use super::dead_letters::filter::{read, topics};
 use crate::app::AppState;
 use crate::auth::{AccessRole, Principal};
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
+use crate::request::InvalidValue;
 use crate::request::{self, Json, Path, Query, batch_status, count, instant, name};
 use crate::types::{
     GiveUpResponse, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, TryResponse,
@@ -34,7 +34,7 @@ use crate::types::{
 const DEFAULT_PAGE_SIZE: u64 = 100;
 impl MessageQuery {
     fn take(query: &mut Query) -> Result<Self, Problem> {
-        let mut text = |name| query.take(name, |text| Ok(text.to_owned()));
+        let mut text = |name| query.take(name, str::parse::<String>);
         Ok(Self {
             topic: text("topic")?,
             contains: text("contains")?,
@@ -72,35 +72,31 @@ impl MessageQuery {
     }
 
     /// Checks every text. Ages count back from `now`.
-    pub(super) fn validate(&self, now: Timestamp) -> Result<MessageFilter, Problem> {
+    pub(super) fn validate(
+        &self,
+        now: Timestamp,
+        control: &Control,
+    ) -> Result<MessageFilter, Problem> {
         let text = read("text", self.text.as_ref(), |text| match text {
-            "" => Err("it must not be empty".to_owned()),
+            "" => Err(InvalidValue::Empty),
             text => Ok(TextSearch::new(text)),
         })?;
         let condition = read("where", self.condition.as_ref(), |text| {
-            let filter =
-                Filter::new(Expression(text.to_owned())).map_err(|it| match &*it.remedy {
-                    "" => it.message,
-                    remedy => format!("{}; {remedy}", it.message),
-                })?;
-            Ok(Arc::new(filter) as _)
+            control
+                .compile_filter(text)
+                .map_err(InvalidValue::Expression)
         })?;
         Ok(MessageFilter {
             which: TrailQuery {
                 topics: topics(self.topic.as_ref(), self.contains.as_ref())?,
-                ids: read("id", self.id.as_ref(), |text| {
-                    text.parse::<MessageId>().map_err(|error| error.to_string())
-                })?
-                .into_iter()
-                .collect(),
+                ids: read("id", self.id.as_ref(), str::parse::<MessageId>)?
+                    .into_iter()
+                    .collect(),
                 key: read("key", self.key.as_ref(), |text| match text {
-                    "" => Err("it must not be empty".to_owned()),
+                    "" => Err(InvalidValue::Empty),
                     key => Ok(key.to_owned()),
                 })?,
-                digest: read("digest", self.digest.as_ref(), |text| {
-                    text.parse::<PayloadDigest>()
-                        .map_err(|error| error.to_string())
-                })?,
+                digest: read("digest", self.digest.as_ref(), str::parse::<PayloadDigest>)?,
                 route: read("route", self.route.as_ref(), name)?,
                 binding: read("binding", self.binding.as_ref(), name)?,
                 since: read("since", self.since.as_ref(), |text| instant(text, now))?,
@@ -144,7 +140,7 @@ pub(crate) async fn list(
         // Whether a message is found would confirm a guess about its content.
         who.require(AccessRole::Reader, "a search by key or by payload")?;
     }
-    let filter = asked.validate(app.clock.wall())?;
+    let filter = asked.validate(app.clock.wall(), &app.control)?;
     let limit = query
         .take("limit", count(1, MAX_PAGE_SIZE))?
         .unwrap_or(DEFAULT_PAGE_SIZE);

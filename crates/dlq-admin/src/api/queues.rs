@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use axum::extract::{Request, State};
 use axum::response::Response;
+use bridge_control::{ControlError, DeadLetterFilter, JobKind};
 use bridge_core::{BindingKey, StoreError};
-use bridge_runtime::{ControlError, DeadLetterFilter, JobKind};
 use tokio::time::timeout;
 
 use super::jobs;

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use axum::extract::{Request, State};
 use axum::response::Response;
+use bridge_control::{Control, EntryId, InterruptedResend, MessageState, Resend, Selection};
 use bridge_core::{BindingKey, Clock, Timestamp};
-use bridge_runtime::{Control, EntryId, InterruptedResend, MessageState, Resend, Selection};
 use bridge_trail::Actor;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -69,7 +69,7 @@ pub(crate) async fn resend(
         at: app.clock.wall().as_millis(),
         request: request::json(request).await?,
     };
-    let resend = recorded.validate()?;
+    let resend = recorded.validate(&app.control)?;
     // A dry run says which messages match, so it is a search.
     let action = if resend.dry_run { "search" } else { "resend" };
     let (record, control) = (app.audit(&who, action, &resend.about), app.control.clone());
@@ -87,10 +87,10 @@ pub async fn resume_resends(control: Control, clock: Arc<dyn Clock>) {
         // A store that fails is a condition of its own.
         for interrupted in control.interrupted_resends().await.unwrap_or_default() {
             let job = interrupted.id();
-            if let Err(error) = resume(&control, &auditor, interrupted).await
-                && logged.insert((job, error.clone()))
+            if let Err(problem) = resume(&control, &auditor, interrupted).await
+                && logged.insert((job, problem.detail().to_owned()))
             {
-                warn!(event = "resend_not_resumed", %job, error, "cannot continue a resend; retrying, and logging each new reason once");
+                warn!(event = "resend_not_resumed", %job, error = problem.detail(), "cannot continue a resend; retrying, and logging each new reason once");
             }
         }
         sleep(RESUME_INTERVAL).await;
@@ -101,12 +101,10 @@ async fn resume(
     control: &Control,
     auditor: &Auditor,
     interrupted: InterruptedResend,
-) -> Result<(), String> {
-    let recorded =
-        RecordedRequest::deserialize(interrupted.request()).map_err(|it| it.to_string())?;
-    let resend = recorded
-        .validate()
-        .map_err(|problem| problem.detail().to_owned())?;
+) -> Result<(), Problem> {
+    let recorded = RecordedRequest::deserialize(interrupted.request())
+        .map_err(|error| Problem::new(ProblemKind::Invalid, error.to_string()))?;
+    let resend = recorded.validate(control)?;
     // The name has a space, so no token can have it.
     let actor = Actor {
         name: "the bridge".to_owned(),
@@ -117,18 +115,15 @@ async fn resume(
     };
     let record = auditor.record(actor, "resend", &resend.about);
     let start = |audited: Arc<JobAudit>| control.resume_resend(interrupted, resend, audited);
-    let started = JobAudit::start(record, start).await;
-    started
-        .map(drop)
-        .map_err(|problem| problem.detail().to_owned())
+    JobAudit::start(record, start).await.map(drop)
 }
 
 impl RecordedRequest {
-    fn validate(&self) -> Result<Resend, Problem> {
+    fn validate(&self, control: &Control) -> Result<Resend, Problem> {
         let (request, now) = (&self.request, Timestamp::from_millis(self.at));
         let binding = self.binding.parse::<BindingKey>();
-        let binding = binding.map_err(|_| bridge_runtime::ControlError::NoSuchBinding)?;
-        let filter = request.filter.validate(now)?;
+        let binding = binding.map_err(|_| bridge_control::ControlError::NoSuchBinding)?;
+        let filter = request.filter.validate(now, control)?;
         if !filter.which.matches_binding(&binding) {
             return Err(invalid(
                 "filter",

@@ -74,12 +74,9 @@ pub(crate) async fn tap(
     request: Request,
 ) -> Result<Response, Problem> {
     let (route, binding) = (query.take("route", name)?, query.take("binding", name)?);
-    let mut text = |name| query.take(name, |text| Ok(text.to_owned()));
+    let mut text = |name| query.take(name, str::parse::<String>);
     let (topic, contains) = (text("topic")?, text("contains")?);
-    let payload = query.take("payload", |text| {
-        text.parse()
-            .map_err(|_| "it must be true or false".to_owned())
-    })?;
+    let payload = query.take("payload", crate::request::boolean)?;
     let rate = query.take("rate", count(1, 1_000))?.unwrap_or(DEFAULT_RATE);
     query.end()?;
     let asked = [

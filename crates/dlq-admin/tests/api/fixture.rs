@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
+use bridge_control::Controller;
 use bridge_core::{Backoff, Clock, Name, QoS, Sink, Source, Subscription, SystemClock, Template};
 use bridge_dlq_admin::{
     AccessRole, Admin, AdminOptions, BridgeInfo, LeaseStatus, ManagedBridge, NamedToken,
@@ -169,6 +170,7 @@ pub(crate) struct Fixture {
     stop: CancellationToken,
     serving: JoinHandle<()>,
     runtime: Option<Runtime>,
+    _controller: Controller,
 }
 
 fn binding(name_of: &str) -> BindingSpec {
@@ -306,7 +308,8 @@ impl Fixture {
         let admin = Admin::bind(&options, clock).await.unwrap();
         let port = admin.address().unwrap().port();
         let stop = CancellationToken::new();
-        let serving = tokio::spawn(admin.serve(behind.clone(), runtime.control(), stop.clone()));
+        let controller = Controller::new(runtime.handle().clone());
+        let serving = tokio::spawn(admin.serve(behind.clone(), controller.control(), stop.clone()));
         Self {
             port,
             sinks,
@@ -315,6 +318,7 @@ impl Fixture {
             stop,
             serving,
             runtime: Some(runtime),
+            _controller: controller,
         }
     }
 

@@ -12,6 +12,10 @@ use bridge_core::{
 
 use crate::newest::TopicDigest;
 
+/// The name of a process that writes its trail to the database ends with this. So the others know
+/// from its row in `bridge_owner` whether its records are missing.
+pub const TRAIL_WRITER_SUFFIX: &str = "-trail";
+
 /// A block has 2²⁰ numbers. The messages of one block are in one table, which is dropped as a whole.
 const BLOCK_BITS: u32 = 20;
 
@@ -89,6 +93,7 @@ pub struct LostCommits {
 
 impl LostCommits {
     /// Adds a loss that was noticed later. Each owner of a process notices the same loss.
+    #[cfg(feature = "sql")]
     pub(crate) fn and(self, later: Self) -> Self {
         let times = self.times + later.times;
         if later.from > self.until {

@@ -17,11 +17,13 @@
 
 mod database;
 mod newest;
+#[cfg(feature = "sql")]
 mod sql;
 mod state;
 mod store;
 
 pub use database::*;
 pub use newest::TopicDigest;
-pub use sql::{PeerSelection, PostgresDatabase, PostgresTrail, TRAIL_WRITER_SUFFIX};
+#[cfg(feature = "sql")]
+pub use sql::{PeerSelection, PostgresDatabase, PostgresTrail};
 pub use store::{Ownership, SharedStore};

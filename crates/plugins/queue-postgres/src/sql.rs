@@ -36,7 +36,7 @@ use self::message::SELECT_COLUMNS;
 pub use self::peers::PeerSelection;
 use self::progress::{CommitCount, CommitTracker};
 use self::schema::SchemaSetup;
-pub use self::trail::{PostgresTrail, TRAIL_WRITER_SUFFIX};
+pub use self::trail::PostgresTrail;
 use crate::database::{
     BlockIndex, BlockIndexEntry, CommitResult, DeadLetterTotals, KeptEntry, LostCommits,
     OpenedQueues, QueueDatabase, QueueOwner, RetainedUpdates, SettledRange, TransactionBatch,

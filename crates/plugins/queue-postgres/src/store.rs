@@ -11,8 +11,9 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, BoxFuture, Clock, DeadLetterSelector, DeliveryStore, MemoryBudget, Move,
-    MoveResult, Permission, Permit, PutTarget, ReadFrom, ReadLimit, Seq, Store, StoreError,
-    StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View, process_task,
+    MoveResult, Permission, Permit, PutTarget, QueueOwnership, ReadFrom, ReadLimit, RetainedTimes,
+    Seq, Store, StoreError, StoreFuture, StoreResources, StoreUsage, StoredEntry, StoredMessage,
+    Timestamp, Topic, View, process_task,
 };
 use futures_channel::oneshot;
 use parking_lot::{Mutex, MutexGuard};
@@ -591,14 +592,24 @@ impl DeliveryStore for SharedStore {
         self.shared.state().usage(binding)
     }
 
-    fn indexed_entries(&self) -> u64 {
-        self.shared.state().indexed_entries
+    fn flush(&self) -> StoreFuture<()> {
+        self.shared.flush()
     }
 
-    fn may_send(&self, _: &BindingKey) -> bool {
-        self.shared.may_send()
+    fn retained_times(&self) -> &dyn RetainedTimes {
+        self
     }
 
+    fn queue_ownership(&self) -> &dyn QueueOwnership {
+        self
+    }
+
+    fn resources(&self) -> &dyn StoreResources {
+        self
+    }
+}
+
+impl RetainedTimes for SharedStore {
     fn retained(
         &self,
         binding: &BindingKey,
@@ -652,9 +663,17 @@ impl DeliveryStore for SharedStore {
             }
         }))
     }
+}
 
-    fn flush(&self) -> StoreFuture<()> {
-        self.shared.flush()
+impl QueueOwnership for SharedStore {
+    fn may_send(&self, _: &BindingKey) -> bool {
+        self.shared.may_send()
+    }
+}
+
+impl StoreResources for SharedStore {
+    fn indexed_entries(&self) -> u64 {
+        self.shared.state().indexed_entries
     }
 }
 

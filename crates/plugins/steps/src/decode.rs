@@ -1,9 +1,10 @@
-//! The steps `decode` and `sparkplug_rebirth`. The formats themselves are crates of their own.
+//! The steps `decode` and `sparkplug_rebirth`. The formats themselves are in `bridge-codecs`.
 
 use std::time::Duration;
 
-use bridge_codec_protobuf::{InvalidProto, ProtobufType};
-use bridge_codec_sparkplug::{SparkplugError, SparkplugTopic, rebirth_request};
+#[cfg(feature = "protobuf")]
+use bridge_codecs::protobuf::{InvalidProto, ProtobufType};
+use bridge_codecs::sparkplug::{SparkplugError, SparkplugTopic, rebirth_request};
 use bridge_config::types::{FilePath, duration, short_for};
 use bridge_core::{
     Durability, InvalidStep, Payload, Step, StepError, StepInput, StepOutput, StepState,
@@ -79,19 +80,7 @@ impl Decode {
                 ));
             }
             (DecodedFormat::Protobuf, Some(file)) if file.is_withheld() => None,
-            (DecodedFormat::Protobuf, Some(file)) => Some(
-                ProtobufType::compile(&file.0, message.as_deref()).map_err(
-                    |error| match error {
-                        InvalidProto::File(_) | InvalidProto::Any => {
-                            InvalidStep::new(error, "").in_field("proto_file")
-                        }
-                        InvalidProto::Name(_) => {
-                            InvalidStep::new("`message` is missing or wrong", error)
-                                .in_field("message")
-                        }
-                    },
-                )?,
-            ),
+            (DecodedFormat::Protobuf, Some(file)) => Some(compile(&file, message.as_deref())?),
             (_, None) if message.is_none() => None,
             _ => {
                 return Err(InvalidStep::new(
@@ -122,10 +111,10 @@ impl Step for Decode {
     ) -> Result<StepOutput, StepError> {
         let bytes = input.payload.bytes();
         let json = match self.format {
-            DecodedFormat::LenientJson => bridge_codec_json::repair(bytes)
+            DecodedFormat::LenientJson => bridge_codecs::json::repair(bytes)
                 .map_err(StepError::new)?
                 .into_bytes(),
-            DecodedFormat::Cbor => bridge_codec_cbor::to_json(bytes).map_err(StepError::new)?,
+            DecodedFormat::Cbor => bridge_codecs::cbor::to_json(bytes).map_err(StepError::new)?,
             DecodedFormat::Protobuf => {
                 let kind = self
                     .protobuf
@@ -157,6 +146,43 @@ impl Step for Decode {
 
     fn files_digest(&self) -> &[u8] {
         self.digest.as_bytes()
+    }
+}
+
+#[cfg(feature = "protobuf")]
+fn compile(file: &FilePath, message: Option<&str>) -> Result<ProtobufType, InvalidStep> {
+    ProtobufType::compile(&file.0, message).map_err(|error| match error {
+        InvalidProto::File(_) | InvalidProto::Any => {
+            InvalidStep::new(error, "").in_field("proto_file")
+        }
+        InvalidProto::Name(_) => {
+            InvalidStep::new("`message` is missing or wrong", error).in_field("message")
+        }
+    })
+}
+
+#[cfg(not(feature = "protobuf"))]
+fn compile(_: &FilePath, _: Option<&str>) -> Result<ProtobufType, InvalidStep> {
+    let remedy = bridge_config::feature_remedy("protobuf");
+    Err(InvalidStep::new(
+        "this program was built without Protobuf",
+        remedy,
+    ))
+}
+
+/// A program without the feature has no value of this type.
+#[cfg(not(feature = "protobuf"))]
+#[derive(Debug)]
+enum ProtobufType {}
+
+#[cfg(not(feature = "protobuf"))]
+impl ProtobufType {
+    fn descriptors(&self) -> Vec<u8> {
+        match *self {}
+    }
+
+    fn to_json(&self, _: &[u8]) -> Result<Vec<u8>, std::convert::Infallible> {
+        match *self {}
     }
 }
 

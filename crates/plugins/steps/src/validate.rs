@@ -1,6 +1,7 @@
 //! The step `validate`.
 
-use bridge_codec_json::JsonValidator;
+#[cfg(feature = "json-schema")]
+use bridge_codecs::json::JsonValidator;
 use bridge_config::types::{FilePath, short_for};
 use bridge_core::{InvalidStep, Step, StepError, StepInput, StepOutput, StepState};
 use schemars::JsonSchema;
@@ -33,9 +34,9 @@ impl Validate {
         let file = Some(settings.schema_file).filter(|it| !it.is_withheld());
         let schema = file.map(|it| it.read(MAX_SCHEMA_BYTES)).transpose();
         let schema = schema.map_err(|error| invalid(&format_args!("the file {error}")))?;
-        let validator = schema.as_deref().map(JsonValidator::new).transpose();
+        let validator = schema.as_deref().map(compile).transpose();
         Ok(Self {
-            validator: validator.map_err(|error| invalid(&error))?,
+            validator: validator?,
             digest: blake3::hash(&schema.unwrap_or_default()),
         })
     }
@@ -55,5 +56,31 @@ impl Step for Validate {
 
     fn files_digest(&self) -> &[u8] {
         self.digest.as_bytes()
+    }
+}
+
+#[cfg(feature = "json-schema")]
+fn compile(schema: &[u8]) -> Result<JsonValidator, InvalidStep> {
+    JsonValidator::new(schema).map_err(|error| InvalidStep::new(error, "").in_field("schema_file"))
+}
+
+#[cfg(not(feature = "json-schema"))]
+fn compile(_: &[u8]) -> Result<JsonValidator, InvalidStep> {
+    let remedy = bridge_config::feature_remedy("json-schema");
+    Err(InvalidStep::new(
+        "this program was built without JSON Schema",
+        remedy,
+    ))
+}
+
+/// A program without the feature has no value of this type.
+#[cfg(not(feature = "json-schema"))]
+#[derive(Debug)]
+enum JsonValidator {}
+
+#[cfg(not(feature = "json-schema"))]
+impl JsonValidator {
+    fn check(&self, _: &[u8]) -> Result<(), std::convert::Infallible> {
+        match *self {}
     }
 }

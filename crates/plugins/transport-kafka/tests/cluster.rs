@@ -252,7 +252,7 @@ async fn a_topic_that_may_be_described_but_not_read_is_refused_until_it_may() {
     let source = ReceiverSource::start(&Kafka, settings, topics, clock).unwrap();
     let (first, ()) = tokio::join!(tokio::time::timeout(TIMEOUT, source.next()), async {
         wait_until("the topic is refused", TIMEOUT, || {
-            source.refused() == refused
+            source.connection().refused() == refused
         })
         .await;
         assert_eq!(source.state(), bridge_core::SourceState::Connected);
@@ -260,7 +260,7 @@ async fn a_topic_that_may_be_described_but_not_read_is_refused_until_it_may() {
     });
     assert!(first.unwrap().is_some());
     wait_until("the topic is granted", TIMEOUT, || {
-        source.refused().is_empty()
+        source.connection().refused().is_empty()
     })
     .await;
     source.close().await;
@@ -280,13 +280,16 @@ async fn i32_a_source_is_down_while_its_group_does_not_finish_a_rebalance() {
     let source = ReceiverSource::start(&Kafka, settings, topics, clock).unwrap();
     let (first, ()) = tokio::join!(tokio::time::timeout(2 * TIMEOUT, source.next()), async {
         wait_until("the outage names the rebalance", TIMEOUT, || {
-            format!("{:?}", source.outage()).contains("has not finished its rebalance")
+            format!("{:?}", source.connection().outage()).contains("has not finished its rebalance")
         })
         .await;
         cluster.clear_request_errors(RDKafkaApiKey::JoinGroup);
     });
     assert!(first.unwrap().is_some());
-    wait_until("the outage is over", TIMEOUT, || source.outage().is_none()).await;
+    wait_until("the outage is over", TIMEOUT, || {
+        source.connection().outage().is_none()
+    })
+    .await;
     source.close().await;
 }
 

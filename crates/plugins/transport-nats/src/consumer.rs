@@ -18,12 +18,45 @@ pub(crate) struct DurableConsumer {
     pub(crate) info: Option<Info>,
 }
 
+/// Why the bridge cannot read a subject.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum UnreadableSubject {
+    /// The words of the server.
+    #[error("{0}")]
+    Refused(String),
+    #[error("no stream has the subjects `{0}`")]
+    NoStream(String),
+    #[error(
+        "several streams have the subjects `{subject}` ({}): use a narrower filter, or set `stream`",
+        streams.join(", ")
+    )]
+    SeveralStreams {
+        subject: String,
+        streams: Vec<String>,
+    },
+    #[error(
+        "the stream `{stream}` does not have the subjects `{subject}`: correct the filter or `stream`"
+    )]
+    NotInStream { stream: String, subject: String },
+    #[error(
+        "the consumer `{0}` could lose or withhold messages: it needs explicit acknowledgements, \
+         `max_deliver: -1`, and neither `headers_only` nor `max_bytes`"
+    )]
+    UnsafeConsumer(String),
+}
+
+impl From<ApiRefusal> for UnreadableSubject {
+    fn from(refusal: ApiRefusal) -> Self {
+        Self::Refused(refusal.detail)
+    }
+}
+
 impl DurableConsumer {
     /// Looks it up, and changes nothing. The inner error says why the subject cannot be read.
     pub(crate) async fn find(
         nats: &NatsConnection,
         subject: &str,
-    ) -> Result<Result<Self, String>, LinkFault> {
+    ) -> Result<Result<Self, UnreadableSubject>, LinkFault> {
         let stream = match &nats.settings.options.stream {
             Some(stream) => stream.clone(),
             None => match only(nats.streams(subject).await?, subject) {
@@ -36,15 +69,16 @@ impl DurableConsumer {
         let info = match nats.request::<Info>(&path, &json!({})).await? {
             Ok(info) => Some(info),
             Err(refusal) if refusal.code == Some(ErrorCode::CONSUMER_NOT_FOUND) => None,
-            Err(refusal) => return Ok(Err(refusal.detail)),
+            Err(refusal) => return Ok(Err(refusal.into())),
         };
         if info.is_none()
             && nats.settings.options.stream.is_some()
             && lacks(nats, &stream, subject).await?
         {
-            return Ok(Err(format!(
-                "the stream `{stream}` does not have the subjects `{subject}`: correct the filter or `stream`"
-            )));
+            return Ok(Err(UnreadableSubject::NotInStream {
+                stream,
+                subject: subject.to_owned(),
+            }));
         }
         // The server must not give up a message (I19), must wait for each one (I07), and must send all of it.
         if info.as_ref().is_some_and(|Info { config, .. }| {
@@ -53,10 +87,7 @@ impl DurableConsumer {
                 || config.headers_only
                 || config.max_bytes > 0
         }) {
-            return Ok(Err(format!(
-                "the consumer `{name}` could lose or withhold messages: it needs explicit acknowledgements, \
-                 `max_deliver: -1`, and neither `headers_only` nor `max_bytes`"
-            )));
+            return Ok(Err(UnreadableSubject::UnsafeConsumer(name)));
         }
         Ok(Ok(Self {
             stream,
@@ -71,7 +102,7 @@ impl DurableConsumer {
         &self,
         nats: &NatsConnection,
         from_beginning: bool,
-    ) -> Result<Result<Info, String>, LinkFault> {
+    ) -> Result<Result<Info, UnreadableSubject>, LinkFault> {
         let Self {
             stream,
             name,
@@ -96,7 +127,7 @@ impl DurableConsumer {
         let path = format!("CONSUMER.CREATE.{stream}.{name}.{subject}");
         let body = json!({ "stream_name": stream, "config": config });
         let created = nats.request(&path, &body).await?;
-        Ok(created.map_err(|refusal| refusal.detail))
+        Ok(created.map_err(UnreadableSubject::from))
     }
 }
 
@@ -116,14 +147,15 @@ async fn lacks(nats: &NatsConnection, stream: &str, subject: &str) -> Result<boo
     Ok(info.is_ok_and(|info| other_inputs.iter().all(|it| info.pointer(it).is_none())))
 }
 
-fn only(streams: Result<Vec<String>, ApiRefusal>, subject: &str) -> Result<String, String> {
-    match streams.map_err(|refusal| refusal.detail)?.as_slice() {
-        [stream] => Ok(stream.clone()),
-        [] => Err(format!("no stream has the subjects `{subject}`")),
-        several => Err(format!(
-            "several streams have the subjects `{subject}` ({}): use a narrower filter, or set `stream`",
-            several.join(", ")
-        )),
+fn only(
+    streams: Result<Vec<String>, ApiRefusal>,
+    subject: &str,
+) -> Result<String, UnreadableSubject> {
+    let subject = subject.to_owned();
+    match <[_; 1]>::try_from(streams?) {
+        Ok([stream]) => Ok(stream),
+        Err(streams) if streams.is_empty() => Err(UnreadableSubject::NoStream(subject)),
+        Err(streams) => Err(UnreadableSubject::SeveralStreams { subject, streams }),
     }
 }
 

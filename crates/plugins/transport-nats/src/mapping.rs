@@ -59,8 +59,13 @@ fn topic(subject: &str) -> Option<Topic> {
     Topic::parse(&topic).ok()
 }
 
+/// A property has a name that no header can have.
+#[derive(Debug, thiserror::Error)]
+#[error("NATS does not allow `{0}` as the name of a header")]
+pub(crate) struct InvalidHeaderName(String);
+
 /// The headers for `outgoing`, or why it cannot have them.
-pub(crate) fn headers(outgoing: &Outgoing) -> Result<HeaderMap, String> {
+pub(crate) fn headers(outgoing: &Outgoing) -> Result<HeaderMap, InvalidHeaderName> {
     let value = |bytes: &[u8]| HeaderValue::from_lossy(&headers::to_text(bytes));
     let mut map = HeaderMap::new();
     for (name, bytes) in headers::of(&outgoing.message.properties) {
@@ -68,7 +73,7 @@ pub(crate) fn headers(outgoing: &Outgoing) -> Result<HeaderMap, String> {
         if (name.get(..5)).is_some_and(|start| start.eq_ignore_ascii_case("nats-")) {
             continue;
         }
-        let invalid = |_| format!("NATS does not allow `{name}` as the name of a header");
+        let invalid = |_| InvalidHeaderName(name.to_owned());
         map.append(name.parse::<HeaderName>().map_err(invalid)?, value(&bytes));
     }
     match (

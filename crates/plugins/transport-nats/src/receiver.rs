@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tracing::error;
 
 use crate::connection::{NatsConnection, forbidden};
-use crate::consumer::DurableConsumer;
+use crate::consumer::{DurableConsumer, UnreadableSubject};
 use crate::{NatsSettings, mapping};
 
 /// How long the server keeps a request for messages.
@@ -113,7 +113,7 @@ impl Receiver for NatsReceiver {
             let (nats, mut refused) = (NatsConnection::open(&self.settings).await?, Vec::new());
             for reader in &self.readers {
                 let why = DurableConsumer::find(&nats, &reader.subject).await?.err();
-                refused.extend(why.map(|why| (reader.filter.clone(), why)));
+                refused.extend(why.map(|why| (reader.filter.clone(), why.to_string())));
             }
             Ok(refused)
         })
@@ -135,7 +135,7 @@ impl FilterReader {
             }
             let refusal = match joined {
                 Ok(info) => self.read(cx, &info).await?,
-                Err(why) => Some(why),
+                Err(why) => Some(why.to_string()),
             };
             if refusal.is_some() {
                 cx.inbox.report_subscription(&self.filter, refusal);
@@ -148,7 +148,10 @@ impl FilterReader {
         self.acknowledge(cx).await
     }
 
-    async fn join(&mut self, cx: ReadContext<'_>) -> Result<Result<Info, String>, LinkFault> {
+    async fn join(
+        &mut self,
+        cx: ReadContext<'_>,
+    ) -> Result<Result<Info, UnreadableSubject>, LinkFault> {
         let consumer = match DurableConsumer::find(cx.nats, &self.subject).await? {
             Ok(consumer) => consumer,
             Err(why) => return Ok(Err(why)),

@@ -66,7 +66,8 @@ impl NatsSender {
             let message = &slot.outgoing.message;
             let subject = message.topic.as_str();
             let checked = mapping::check_subject(subject).map_err(str::to_owned);
-            let (refusal, why) = match checked.and_then(|()| mapping::headers(&slot.outgoing)) {
+            let headers = |()| mapping::headers(&slot.outgoing).map_err(|why| why.to_string());
+            let (refusal, why) = match checked.and_then(headers) {
                 Ok(headers) => {
                     let (reply, payload) = (format!("{inbox}.{index}"), message.payload.clone());
                     let sent = client.publish_with_reply_and_headers(

@@ -45,6 +45,10 @@ struct ErrorResponse {
     detail: String,
 }
 
+#[derive(Debug, thiserror::Error)]
+#[error("not sent: the key of an object may have at most {MAX_KEY_BYTES} bytes")]
+struct KeyTooLong;
+
 impl Bucket {
     /// Reads the credentials, and checks them with a request for an object that does not exist.
     pub(crate) async fn open(
@@ -93,12 +97,10 @@ impl Bucket {
         Ok(Self { store, prefix })
     }
 
-    fn folder(&self, folder: &Path) -> Result<Path, String> {
+    fn folder(&self, folder: &Path) -> Result<Path, KeyTooLong> {
         let folder: Path = self.prefix.parts().chain(folder.parts()).collect();
         if folder.as_ref().len() + 1 + NAME_BYTES > MAX_KEY_BYTES {
-            return Err(format!(
-                "not sent: the key of an object may have at most {MAX_KEY_BYTES} bytes"
-            ));
+            return Err(KeyTooLong);
         }
         Ok(folder)
     }
@@ -108,7 +110,7 @@ impl ObjectStorage for Bucket {
     async fn put(&self, folder: Path, object: Object) -> Result<Answer, LinkFault> {
         let key = match self.folder(&folder) {
             Ok(folder) => folder.join(object.name),
-            Err(detail) => return Ok(Answer::Refused(Refusal::Rejected, detail)),
+            Err(why) => return Ok(Answer::Refused(Refusal::Rejected, why.to_string())),
         };
         match self.store.put(&key, object.content.into()).await {
             Ok(_) => Ok(Answer::Accepted),
@@ -117,7 +119,7 @@ impl ObjectStorage for Bucket {
     }
 
     async fn probe(&self, folder: Path) -> Result<Option<String>, LinkFault> {
-        Ok(self.folder(&folder).err())
+        Ok(self.folder(&folder).err().map(|why| why.to_string()))
     }
 }
 

@@ -4,13 +4,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use bridge_transport_kit::keys::Secret;
 use bridge_transport_kit::{Activity, Address, LinkFault, LoginSettings};
-use bytes::Bytes;
 use redis::{Cmd, FromRedisValue, Value, cmd};
 
 use crate::RedisSettings;
-use crate::resp::{self, describe, packed};
-use crate::socket::RedisSocket;
+use crate::socket::{RedisSocket, describe, greet, unexpected};
 
 /// Why a check fails for a node of a cluster. A run still uses it, for the keys that it has.
 pub(crate) const CLUSTER_NODE: &str =
@@ -36,26 +35,22 @@ impl RedisConnection {
         address: &Address,
         login: &LoginSettings,
     ) -> Result<Self, LinkFault> {
-        let (activity, stream) = Activity::watch(settings.dial_at(address).await?);
-        let connection = Self {
+        let password = settings.secret(login.password()).await?;
+        let (activity, mut stream) = Activity::watch(settings.dial_at(address).await?);
+        let password = password.as_ref().map(Secret::expose);
+        let greeting = greet(&mut stream, login.username.as_deref(), password);
+        activity
+            .with_timeout(settings.answer_timeout, greeting)
+            .await??;
+        Ok(Self {
             settings: settings.clone(),
             address: address.clone(),
             replicas: AtomicUsize::new(settings.options.min_replicas),
-            socket: RedisSocket::new(stream),
+            socket: RedisSocket::new(stream).await?,
             activity,
             is_sending: AtomicBool::new(false),
             is_cluster_node: false,
-        };
-        if let Some(password) = settings.secret(login.password()).await? {
-            connection
-                .ask::<()>(
-                    cmd("AUTH")
-                        .arg(login.username.as_deref())
-                        .arg(password.expose()),
-                )
-                .await?;
-        }
-        Ok(connection)
+        })
     }
 
     /// Succeeds if the server is ready, also for a user who may not ping.
@@ -71,15 +66,15 @@ impl RedisConnection {
 
     /// Sends a command. An error of the server is a value.
     pub(crate) async fn call(&self, command: &Cmd) -> Result<Value, LinkFault> {
-        let replies = self.exchange(vec![packed(command)], self.settings.answer_timeout);
+        let replies = self.exchange(vec![command.clone()], self.settings.answer_timeout);
         replies.await?.pop().ok_or_else(unexpected)
     }
 
-    /// Sends encoded commands together, and returns one value for each. The `largest` command has
+    /// Sends commands together, and returns one value for each. The `largest` command has
     /// this many bytes.
     pub(crate) async fn call_all(
         &self,
-        commands: Vec<Bytes>,
+        commands: Vec<Cmd>,
         largest: u64,
     ) -> Result<Vec<Value>, LinkFault> {
         let limit = self.settings.answer_timeout_for(largest);
@@ -89,11 +84,7 @@ impl RedisConnection {
         replies
     }
 
-    async fn exchange(
-        &self,
-        commands: Vec<Bytes>,
-        limit: Duration,
-    ) -> Result<Vec<Value>, LinkFault> {
+    async fn exchange(&self, commands: Vec<Cmd>, limit: Duration) -> Result<Vec<Value>, LinkFault> {
         let replies = self.socket.exchange(commands);
         self.activity.with_timeout(limit, replies).await?
     }
@@ -113,8 +104,4 @@ pub(crate) fn database(settings: &RedisSettings) -> Option<u32> {
         "" => Some(0),
         number => number.parse().ok(),
     }
-}
-
-pub(crate) fn unexpected() -> LinkFault {
-    LinkFault::unavailable(resp::invalid())
 }

@@ -1,14 +1,11 @@
 //! Converts between messages and the entries of a stream.
 
-use std::borrow::Cow;
-
 use bridge_core::{Message, Outgoing, Topic};
 use bridge_transport_kit::{LinkFault, headers};
-use bytes::{Bytes, BytesMut};
-use redis::Value;
+use redis::{Cmd, Value, cmd};
 
-use crate::connection::unexpected;
-use crate::{RedisBinding, RedisSettings, resp};
+use crate::socket::unexpected;
+use crate::{RedisBinding, RedisSettings};
 
 /// An entry of a stream.
 pub(crate) struct StreamEntry {
@@ -57,39 +54,26 @@ impl StreamEntry {
     }
 }
 
-/// The command that adds a message to its stream. Its bytes are split off from `buffer`.
-pub(crate) fn add(settings: &RedisSettings, outgoing: &Outgoing, buffer: &mut BytesMut) -> Bytes {
+/// The command that adds a message to its stream.
+pub(crate) fn add(settings: &RedisSettings, outgoing: &Outgoing) -> Cmd {
     let (message, payload_field) = (&outgoing.message, payload_field(settings));
-    let text = |text| Cow::Borrowed(str::as_bytes(text));
-    let mut arguments = Vec::with_capacity(10);
-    arguments.extend(["XADD", message.topic.as_str()].map(text));
-    if let Some(length) = outgoing
-        .settings
-        .get()
-        .and_then(|it: &RedisBinding| it.max_length)
-    {
-        arguments.extend([
-            text("MAXLEN"),
-            text("~"),
-            length.to_string().into_bytes().into(),
-        ]);
+    let mut command = cmd("XADD");
+    command.arg(message.topic.as_str());
+    let binding: Option<&RedisBinding> = outgoing.settings.get();
+    if let Some(length) = binding.and_then(|it| it.max_length) {
+        command.arg(("MAXLEN", "~", length));
     }
-    arguments.extend([
-        text("*"),
-        text(payload_field),
-        Cow::Borrowed(&*message.payload),
-    ]);
+    command.arg("*").arg(payload_field).arg(&*message.payload);
     for (name, value) in headers::of(&message.properties) {
         // Most clients read an entry into a map, where this header would replace the payload.
-        let name = if name == payload_field {
-            Cow::Owned(format!("header-{name}").into_bytes())
+        if name == payload_field {
+            command.arg(format!("header-{name}"));
         } else {
-            text(name)
-        };
-        arguments.extend([name, value]);
+            command.arg(name);
+        }
+        command.arg(&*value);
     }
-    resp::encode(&arguments, buffer);
-    buffer.split().freeze()
+    command
 }
 
 fn payload_field(settings: &RedisSettings) -> &str {

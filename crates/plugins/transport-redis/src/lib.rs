@@ -14,7 +14,6 @@ mod gaps;
 mod primary;
 mod pubsub;
 mod receiver;
-mod resp;
 mod sender;
 mod sentinel;
 mod socket;

@@ -5,24 +5,22 @@ use std::time::Duration;
 
 use bridge_config::Cursor;
 use bridge_core::{Answer, BoxFuture, Envelope, Message, Refusal, Topic, TopicFilter};
+use bridge_transport_kit::keys::Secret;
 use bridge_transport_kit::{
     Activity, BatchSlot, Batching, Description, LinkFault, LoginSettings, MaybeTlsStream,
     MonitoredStream, Receiver, RefusedFilters, Roles, RouteContext, Sender, SessionSettings,
     SourceInbox, Transport, UrlScheme,
 };
-use bytes::Bytes;
-use futures_util::StreamExt as _;
-use redis::{Cmd, Value, cmd};
+use futures_util::stream::{self, BoxStream, StreamExt as _};
+use redis::{Cmd, RedisResult, Value, cmd, parse_redis_value_async};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use tokio::io::AsyncWriteExt as _;
+use tokio::io::{AsyncWriteExt as _, WriteHalf};
 use tokio::time::{Instant, sleep, sleep_until};
-use tokio_util::codec::FramedRead;
 use tracing::warn;
 
-use crate::connection::unexpected;
-use crate::resp::{ReplyDecoder, describe, packed};
-use crate::socket::RedisSocket;
+use crate::socket::{RedisSocket, fault, greet};
+use crate::socket::{describe, unexpected};
 
 static DESCRIPTION: Description = Description {
     name: "Redis Pub/Sub",
@@ -84,9 +82,11 @@ struct Subscriber {
     has_subscribed: bool,
 }
 
-/// A connection on which replies and messages are mixed.
+/// A connection on which replies and messages are mixed. The `PubSub` of the library would read without
+/// a limit, whatever the memory budget (I34), so only its parser is used.
 struct PubSubConnection {
-    replies: FramedRead<MonitoredStream<MaybeTlsStream>, ReplyDecoder>,
+    replies: BoxStream<'static, RedisResult<Value>>,
+    commands: WriteHalf<MonitoredStream<MaybeTlsStream>>,
     activity: Activity,
     timeout: Duration,
 }
@@ -147,11 +147,11 @@ impl Transport for PubSub {
         settings: Arc<PubSubSettings>,
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async {
-            let connection = PubSubConnection::open(&settings).await?;
+            let (activity, stream) = log_in(&settings).await?;
             Ok(Box::new(Publisher {
                 settings,
-                socket: RedisSocket::new(connection.replies.into_inner()),
-                activity: connection.activity,
+                socket: RedisSocket::new(stream).await?,
+                activity,
             }) as _)
         })
     }
@@ -169,12 +169,27 @@ impl Transport for PubSub {
     }
 }
 
+/// Connects and logs in.
+async fn log_in(
+    settings: &PubSubSettings,
+) -> Result<(Activity, MonitoredStream<MaybeTlsStream>), LinkFault> {
+    let login = &settings.options.login;
+    let password = settings.secret(login.password()).await?;
+    let (activity, mut stream) = Activity::watch(settings.dial().await?);
+    let password = password.as_ref().map(Secret::expose);
+    let greeting = greet(&mut stream, login.username.as_deref(), password);
+    activity
+        .with_timeout(settings.answer_timeout, greeting)
+        .await??;
+    Ok((activity, stream))
+}
+
 // === impl Publisher ===
 
 impl Publisher {
-    async fn call(&self, commands: Vec<Bytes>) -> Result<Vec<Value>, LinkFault> {
-        let largest = commands.iter().map(Bytes::len).max().unwrap_or(0);
-        let limit = self.settings.answer_timeout_for(largest as u64);
+    /// The `largest` command has this many bytes.
+    async fn call(&self, commands: Vec<Cmd>, largest: u64) -> Result<Vec<Value>, LinkFault> {
+        let limit = self.settings.answer_timeout_for(largest);
         let replies = self.socket.exchange(commands);
         self.activity.with_timeout(limit, replies).await?
     }
@@ -184,9 +199,14 @@ impl Sender for Publisher {
     fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
         Box::pin(async {
             let messages = batch.iter().map(|slot| &slot.outgoing.message);
-            let publish =
-                |it: &Message| packed(cmd("PUBLISH").arg(it.topic.as_str()).arg(&*it.payload));
-            let replies = self.call(messages.map(publish).collect()).await?;
+            let publish = |it: &Message| {
+                cmd("PUBLISH")
+                    .arg(it.topic.as_str())
+                    .arg(&*it.payload)
+                    .take()
+            };
+            let largest = messages.clone().map(Message::size).max().unwrap_or(0);
+            let replies = self.call(messages.map(publish).collect(), largest).await?;
             for (slot, reply) in batch.iter_mut().zip(replies) {
                 slot.answer = Some(match reply {
                     // The number of subscribers may be zero, as at an MQTT broker.
@@ -209,7 +229,7 @@ impl Sender for Publisher {
             loop {
                 sleep(PING_INTERVAL).await;
                 if self.activity.idle() >= PING_INTERVAL
-                    && let Err(fault) = self.call(vec![packed(&cmd("PING"))]).await
+                    && let Err(fault) = self.call(vec![cmd("PING")], 0).await
                 {
                     return fault;
                 }
@@ -346,33 +366,32 @@ impl Receiver for Subscriber {
 
 impl PubSubConnection {
     async fn open(settings: &PubSubSettings) -> Result<Self, LinkFault> {
-        let (activity, stream) = Activity::watch(settings.dial().await?);
-        let mut connection = Self {
-            replies: FramedRead::new(stream, ReplyDecoder::default()),
+        let (activity, stream) = log_in(settings).await?;
+        let (reader, commands) = tokio::io::split(stream);
+        // The stream keeps an unfinished reply, so a wait for the next one can be cancelled.
+        #[expect(
+            clippy::default_trait_access,
+            reason = "`redis` does not export the type"
+        )]
+        let replies = stream::unfold(
+            (reader, Default::default()),
+            async |(mut reader, mut decoder)| {
+                let reply = parse_redis_value_async(&mut decoder, &mut reader).await;
+                Some((reply, (reader, decoder)))
+            },
+        );
+        Ok(Self {
+            replies: replies.boxed(),
+            commands,
             activity,
             timeout: settings.answer_timeout,
-        };
-        let login = &settings.options.login;
-        let greeting = match settings.secret(login.password()).await? {
-            Some(password) => (cmd("AUTH").arg(login.username.as_deref()))
-                .arg(password.expose())
-                .clone(),
-            None => cmd("PING"),
-        };
-        connection.send(&greeting).await?;
-        match connection.next().await? {
-            // The user need not have the right to ping.
-            Value::ServerError(error) if error.code() != "NOPERM" => {
-                Err(LinkFault::Unavailable(describe(&error)))
-            }
-            _ => Ok(connection),
-        }
+        })
     }
 
     async fn send(&mut self, command: &Cmd) -> Result<(), LinkFault> {
-        let stream = self.replies.get_mut();
+        let stream = &mut self.commands;
         let sent = async {
-            stream.write_all(&packed(command)).await?;
+            stream.write_all(&command.get_packed_command()).await?;
             stream.flush().await
         };
         Ok(self.activity.with_timeout(self.timeout, sent).await??)
@@ -386,8 +405,8 @@ impl PubSubConnection {
     }
 
     async fn next_without_timeout(&mut self) -> Result<Value, LinkFault> {
-        let closed = || LinkFault::unavailable("the server has closed the connection");
-        Ok(self.replies.next().await.ok_or_else(closed)??)
+        let reply = self.replies.next().await.ok_or_else(unexpected)?;
+        reply.map_err(|error| fault(&error))
     }
 }
 

@@ -12,16 +12,15 @@ use bridge_core::{BoxFuture, Topic, TopicFilter};
 use bridge_transport_kit::{
     LinkFault, Receiver, RefusedFilters, SettleState, SourceInbox, StartPosition,
 };
-use bytes::Bytes;
 use redis::{Cmd, ServerError, Value, cmd};
 use tokio::time::{Instant, timeout};
 use tracing::{error, warn};
 
 use crate::RedisSettings;
-use crate::connection::{CLUSTER_NODE, RedisConnection, unexpected};
+use crate::connection::{CLUSTER_NODE, RedisConnection};
 use crate::entry::StreamEntry;
 use crate::gaps::{GapDetector, InfoReply, field, is_only_reader};
-use crate::resp::{describe, packed};
+use crate::socket::{describe, unexpected};
 
 /// The longest wait for new entries or for room. Acknowledgements wait as long.
 const WAIT: Duration = Duration::from_millis(50);
@@ -272,7 +271,7 @@ impl Member<'_> {
         let questions = vec![
             xinfo("STREAM", &stream.key),
             xinfo("GROUPS", &stream.key),
-            packed(cmd("XINFO").arg(("CONSUMERS", key, &self.group))),
+            cmd("XINFO").arg(("CONSUMERS", key, &self.group)).take(),
         ];
         let asked_at = Instant::now();
         let replies = self.redis.call_all(questions, 0).await?;
@@ -308,10 +307,7 @@ impl Member<'_> {
         command.arg(("ENTRIESREAD", correction.entries_read));
         // The read marks this consumer as active, so that no other one takes the correction for a gap.
         let commands = [read_nothing(&self.group, self.name, &stream.key), command];
-        let replies = self
-            .redis
-            .call_all(commands.iter().map(packed).collect(), 0)
-            .await?;
+        let replies = self.redis.call_all(commands.into(), 0).await?;
         Ok(replies.last().and_then(forbidden))
     }
 
@@ -530,10 +526,10 @@ async fn why_refused(redis: &RedisConnection, key: &Topic) -> Result<Option<Stri
     }
     let group = (key.as_str(), NOBODY);
     let others = vec![
-        packed(cmd("XGROUP").arg(("CREATE", group, "invalid"))),
-        packed(cmd("XACK").arg((group, END))),
-        packed(cmd("XCLAIM").arg((group, NOBODY, 0, END))),
-        packed(cmd("XAUTOCLAIM").arg((group, NOBODY, 0, END))),
+        cmd("XGROUP").arg(("CREATE", group, "invalid")).take(),
+        cmd("XACK").arg((group, END)).take(),
+        cmd("XCLAIM").arg((group, NOBODY, 0, END)).take(),
+        cmd("XAUTOCLAIM").arg((group, NOBODY, 0, END)).take(),
         xinfo("GROUPS", key),
     ];
     let replies = redis.call_all(others, 0).await?;
@@ -554,8 +550,8 @@ fn forbidden(reply: &Value) -> Option<ServerError> {
     }
 }
 
-fn xinfo(subject: &str, key: &Topic) -> Bytes {
-    packed(cmd("XINFO").arg((subject, key.as_str())))
+fn xinfo(subject: &str, key: &Topic) -> Cmd {
+    cmd("XINFO").arg((subject, key.as_str())).take()
 }
 
 /// A read that returns no entry, but fails if a real one would.

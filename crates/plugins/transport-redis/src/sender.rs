@@ -2,22 +2,21 @@
 //!
 //! Entries are added in transactions, one at a time. In a plain pipeline, a server that is almost full
 //! could refuse one message and accept the next, which would change their order. While a transaction
-//! runs, further calls prepare their commands and wait. They share the next transaction.
+//! runs, further calls wait. They share the next transaction.
 
 use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{Answer, BoxFuture, Outgoing, Reason, Refusal, Topic, Unanswered};
+use bridge_core::{Answer, BoxFuture, Outgoing, Reason, Refusal, Unanswered};
 use bridge_transport_kit::{BatchSlot, LinkFault, Sender};
-use bytes::{Bytes, BytesMut};
 use parking_lot::{Mutex, MutexGuard};
 use redis::{Cmd, Value, cmd};
 use tokio::sync::oneshot;
 
-use crate::connection::{CLUSTER_NODE, RedisConnection, unexpected};
-use crate::resp::{describe, packed};
+use crate::connection::{CLUSTER_NODE, RedisConnection};
+use crate::socket::{describe, unexpected};
 use crate::{RedisSettings, entry};
 
 /// The time between two pings, which find a lost connection while no message is sent.
@@ -27,8 +26,6 @@ const SMALLEST_LIMIT: u64 = 1 << 20;
 /// Calls share a transaction up to this size. Redis serves no other client while it runs. With the
 /// whole window of a binding in one transaction, Redis and the bridge would wait for each other.
 const TRANSACTION_BYTES: u64 = 512 << 10;
-/// About this many bytes of a command are not part of its message.
-const COMMAND_OVERHEAD: u64 = 96;
 
 pub(crate) struct RedisSender {
     redis: RedisConnection,
@@ -45,10 +42,8 @@ struct WaitingCall {
 }
 
 struct PreparedEntry {
-    command: Bytes,
-    key: Topic,
+    outgoing: Outgoing,
     size: u64,
-    is_retry: bool,
     answer: Option<Answer>,
 }
 
@@ -90,14 +85,9 @@ impl RedisSender {
     }
 
     async fn add(&self, batch: &mut [BatchSlot]) -> Result<(), LinkFault> {
-        let room = |slot: &BatchSlot| slot.outgoing.message.size() + COMMAND_OVERHEAD;
-        let bytes = usize::try_from(batch.iter().map(room).sum::<u64>());
-        let mut buffer = BytesMut::with_capacity(bytes.unwrap_or_default());
         let prepare = |slot: &BatchSlot| PreparedEntry {
-            command: entry::add(&self.redis.settings, &slot.outgoing, &mut buffer),
-            key: slot.outgoing.key().clone(),
+            outgoing: slot.outgoing.clone(),
             size: slot.outgoing.message.size(),
-            is_retry: slot.outgoing.is_retry(),
             answer: None,
         };
         let (entries, (done, mut result)) =
@@ -162,7 +152,7 @@ impl RedisSender {
             .flat_map(|call| &mut call.entries)
             .collect();
         let result = match entries.as_mut_slice() {
-            [entry] if entry.is_retry && entry.size > SMALLEST_LIMIT => {
+            [entry] if entry.outgoing.is_retry() && entry.size > SMALLEST_LIMIT => {
                 self.retry_large(entry).await
             }
             entries => self.add_all(entries).await,
@@ -240,11 +230,15 @@ impl RedisSender {
         let largest = entries.iter().map(|entry| entry.size).max().unwrap_or(0);
         let limit = self.redis.settings.answer_timeout_for(largest) / 4;
         let (count, wait) = (self.count_replicas(), wait_for_replicas(&self.redis, limit));
-        let commands = (count.iter().map(packed))
-            .chain([packed(&cmd("MULTI"))])
-            .chain(entries.iter().map(|entry| entry.command.clone()))
-            .chain([packed(&cmd("EXEC"))])
-            .chain(wait.iter().map(|(wait, _)| packed(wait)));
+        let commands = (count.iter().cloned())
+            .chain([cmd("MULTI")])
+            .chain(
+                entries
+                    .iter()
+                    .map(|it| entry::add(&self.redis.settings, &it.outgoing)),
+            )
+            .chain([cmd("EXEC")])
+            .chain(wait.iter().map(|(wait, _)| wait.clone()));
         let mut replies = self.redis.call_all(commands.collect(), largest).await?;
         if count.is_some() && !replies.is_empty() {
             self.note_replicas(&replies.remove(0));
@@ -284,7 +278,7 @@ impl RedisSender {
         if self.redis.is_cluster_node {
             return Ok(Some(CLUSTER_NODE.to_owned()));
         }
-        let transaction = vec![packed(&cmd("MULTI")), packed(&cmd("EXEC"))];
+        let transaction = vec![cmd("MULTI"), cmd("EXEC")];
         for reply in self.redis.call_all(transaction, 0).await? {
             if let Value::ServerError(error) = reply {
                 return Ok(Some(format!("{}; allow `+multi +exec`", describe(&error))));
@@ -346,12 +340,16 @@ impl Sender for RedisSender {
 /// Gives back the entries that would overtake an entry of their key that has to be sent again (I08).
 fn recall_later<'a>(entries: impl Iterator<Item = &'a mut PreparedEntry>) {
     let mut blocked = HashSet::new();
-    for PreparedEntry { key, answer, .. } in entries {
+    for PreparedEntry {
+        outgoing, answer, ..
+    } in entries
+    {
+        let key = Outgoing::key(outgoing);
         match answer {
             None if blocked.contains(key) => {
                 *answer = Some(Answer::Unanswered(Unanswered::Recalled));
             }
-            Some(answer) if !answer.is_final() => drop(blocked.insert(&*key)),
+            Some(answer) if !answer.is_final() => drop(blocked.insert(key)),
             _ => {}
         }
     }

@@ -1,233 +1,151 @@
-//! Writes commands to a server and reads their replies (decision 50).
-
-use std::io;
+//! Sends commands with the connection of the `redis` crate, over a stream that the bridge has opened.
 
 use bridge_transport_kit::LinkFault;
-use bytes::Bytes;
-use futures_util::StreamExt as _;
-use redis::{ServerError, Value};
-use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, BufWriter};
-use tokio::sync::{mpsc, oneshot};
-use tokio_util::codec::FramedRead;
+use redis::aio::MultiplexedConnection;
+use redis::{
+    AsyncConnectionConfig, Cmd, ErrorKind, Pipeline, RedisConnectionInfo, RedisError, ServerError,
+    Value, cmd, parse_redis_value_async,
+};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::resp::{self, ReplyDecoder, describe};
-
-/// The size of the buffer in each direction.
-const BUFFER_BYTES: usize = 64 << 10;
-
-/// Where the replies to the commands of a call go.
-type Caller = oneshot::Sender<Result<Vec<Value>, LinkFault>>;
-type Request = (Vec<Bytes>, Caller);
+/// The most bytes in the first reply. The parser has no limit, and the server may not be Redis.
+const MAX_FIRST_REPLY: u64 = 64 << 10;
 
 /// A task owns the stream, so a cancelled call cannot leave its replies for the next call.
 pub(crate) struct RedisSocket {
-    requests: mpsc::Sender<Request>,
+    connection: MultiplexedConnection,
     _task: AbortOnDropHandle<()>,
 }
 
-struct ReplyReader<R> {
-    frames: FramedRead<R, ReplyDecoder>,
-    /// The latest reply, if it is an error. Redis says in this way why it closes a connection.
-    last_error: Option<ServerError>,
-    has_replies: bool,
+/// Sends the first command of a connection: the login, or else a ping. It has no deadline.
+///
+/// A server that is full or in protected mode sends an error at once, and closes. The connection of the
+/// library would drop that error, so it gets the stream only afterwards.
+pub(crate) async fn greet(
+    stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
+    username: Option<&str>,
+    password: Option<&str>,
+) -> Result<(), LinkFault> {
+    let greeting = match password {
+        Some(password) => cmd("AUTH").arg(username).arg(password).take(),
+        None => cmd("PING"),
+    };
+    // If the write fails, the reply says more about the reason.
+    if stream
+        .write_all(&greeting.get_packed_command())
+        .await
+        .is_ok()
+    {
+        let _ = stream.flush().await;
+    }
+    #[expect(
+        clippy::default_trait_access,
+        reason = "`redis` does not export the type"
+    )]
+    let mut decoder = Default::default();
+    match parse_redis_value_async(&mut decoder, &mut stream.take(MAX_FIRST_REPLY)).await {
+        // The user need not have the right to ping.
+        Ok(Value::ServerError(error)) if error.code() != "NOPERM" => {
+            Err(LinkFault::Unavailable(describe(&error)))
+        }
+        Ok(_) => Ok(()),
+        Err(error) => Err(LinkFault::Unavailable(format!(
+            "{}; is this the port of Redis, and does it need rediss://?",
+            fault(&error)
+        ))),
+    }
 }
 
 impl RedisSocket {
-    pub(crate) fn new(stream: impl AsyncRead + AsyncWrite + Send + 'static) -> Self {
-        let (requests, mut waiting) = mpsc::channel(1);
-        let task = tokio::spawn(async move {
-            let Some(fault) = serve(stream, &mut waiting).await else {
-                return;
-            };
-            while let Some((_, caller)) = waiting.recv().await {
-                let _ = caller.send(Err(fault.clone()));
-            }
-        });
-        Self {
-            requests,
-            _task: AbortOnDropHandle::new(task),
-        }
-    }
-
-    /// Returns one reply for each command, without a deadline. After a fault, each call returns it.
-    pub(crate) async fn exchange(&self, commands: Vec<Bytes>) -> Result<Vec<Value>, LinkFault> {
-        let (caller, replies) = oneshot::channel();
-        // If the task has ended, this drops `caller`.
-        let _ = self.requests.send((commands, caller)).await;
-        let ended = |_| Err(LinkFault::unavailable("the connection has ended"));
-        replies.await.unwrap_or_else(ended)
-    }
-}
-
-impl<R: AsyncRead + Unpin> ReplyReader<R> {
-    async fn next(&mut self) -> io::Result<Value> {
-        let closed = || io::Error::other("the server has closed the connection");
-        let reply = self.frames.next().await.ok_or_else(closed)??;
-        self.has_replies = true;
-        self.last_error = match &reply {
-            // A user who may not ping gets this error all the time.
-            Value::ServerError(error) if error.code() != "NOPERM" => Some(error.clone()),
-            _ => None,
-        };
-        Ok(reply)
-    }
-
-    fn fault(&self, error: &io::Error) -> LinkFault {
-        LinkFault::Unavailable(match &self.last_error {
-            Some(last) => format!("{error}; its last answer was: {}", describe(last)),
-            None if self.has_replies => error.to_string(),
-            None => format!("{error}; is this the port of Redis, and does it need rediss://?"),
+    /// Takes a stream after [`greet`].
+    pub(crate) async fn new(
+        stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    ) -> Result<Self, LinkFault> {
+        let info = RedisConnectionInfo::default().set_skip_set_lib_name();
+        // The deadlines of the bridge measure progress, so that a slow line is no fault.
+        let config = AsyncConnectionConfig::new().set_response_timeout(None);
+        let opened = MultiplexedConnection::new_with_config(&info, stream, config).await;
+        let (connection, driver) = opened.map_err(|error| fault(&error))?;
+        Ok(Self {
+            connection,
+            _task: AbortOnDropHandle::new(tokio::spawn(driver)),
         })
     }
+
+    /// Returns one reply for each command, without a deadline. An error of the server is a reply.
+    pub(crate) async fn exchange(&self, commands: Vec<Cmd>) -> Result<Vec<Value>, LinkFault> {
+        let count = commands.len();
+        if count == 0 {
+            return Ok(Vec::new());
+        }
+        let mut pipeline = Pipeline::with_capacity(count);
+        for command in commands {
+            pipeline.add_command(command);
+        }
+        let mut connection = self.connection.clone();
+        let replies = connection.send_packed_commands(&pipeline, 0, count).await;
+        replies.map_err(|error| fault(&error))
+    }
 }
 
-/// Serves the requests in their order, and returns the fault that has ended the connection.
-async fn serve(
-    stream: impl AsyncRead + AsyncWrite,
-    requests: &mut mpsc::Receiver<Request>,
-) -> Option<LinkFault> {
-    let (reader, writer) = tokio::io::split(stream);
-    let mut writer = BufWriter::with_capacity(BUFFER_BYTES, writer);
-    let mut reader = ReplyReader {
-        frames: FramedRead::with_capacity(reader, ReplyDecoder::default(), BUFFER_BYTES),
-        last_error: None,
-        has_replies: false,
-    };
-    loop {
-        let (commands, caller) = tokio::select! {
-            biased;
-            // A reply without a command would be taken for the reply to the next one.
-            reply = reader.next() => {
-                return Some(match reply {
-                    Ok(Value::ServerError(error)) => LinkFault::Unavailable(describe(&error)),
-                    Ok(_) => reader.fault(&resp::invalid()),
-                    Err(error) => reader.fault(&error),
-                });
-            }
-            request = requests.recv() => request?,
-        };
-        if caller.is_closed() {
-            continue;
+/// Why a connection has ended. The text omits an invalid reply, which may contain a payload.
+pub(crate) fn fault(error: &RedisError) -> LinkFault {
+    match error.kind() {
+        ErrorKind::Parse => unexpected(),
+        _ if error.is_connection_dropped() => {
+            LinkFault::unavailable("the server has closed the connection")
         }
-        let writing = async {
-            for command in &commands {
-                writer.write_all(command).await?;
-            }
-            writer.flush().await
-        };
-        let reading = async {
-            let mut replies = Vec::with_capacity(commands.len());
-            while replies.len() < commands.len() {
-                replies.push(reader.next().await?);
-            }
-            Ok(replies)
-        };
-        // Read while writing: a proxy can stop reading commands until its replies are read.
-        let result = tokio::try_join!(biased; reading, writing);
-        let result = result
-            .map(|(replies, ())| replies)
-            .map_err(|error| reader.fault(&error));
-        let fault = result.as_ref().err().cloned();
-        // The caller may have given up.
-        let _ = caller.send(result);
-        if fault.is_some() {
-            return fault;
-        }
+        _ => LinkFault::unavailable(error),
     }
+}
+
+pub(crate) fn unexpected() -> LinkFault {
+    LinkFault::unavailable("the server has sent an answer that Redis does not send")
+}
+
+/// An error as the server has sent it.
+pub(crate) fn describe(error: &ServerError) -> String {
+    format!("{} {}", error.code(), error.details().unwrap_or_default())
 }
 
 #[cfg(test)]
 mod tests {
-    use futures_util::FutureExt as _;
-    use tokio::io::{AsyncReadExt as _, DuplexStream};
-
     use super::*;
 
-    /// A socket, and the other end of its pipe, which has room for 64 bytes.
-    fn connected() -> (RedisSocket, DuplexStream) {
-        let (ours, theirs) = tokio::io::duplex(64);
-        (RedisSocket::new(ours), theirs)
-    }
-
-    /// Sends each byte back, so a "command" is its own reply.
-    fn echo(server: DuplexStream) -> AbortOnDropHandle<io::Result<u64>> {
-        let (mut reader, mut writer) = tokio::io::split(server);
-        let copying = async move { tokio::io::copy(&mut reader, &mut writer).await };
-        AbortOnDropHandle::new(tokio::spawn(copying))
-    }
-
-    fn numbers(all: std::ops::Range<i64>) -> Vec<Bytes> {
-        all.map(|number| format!(":{number}\r\n").into()).collect()
-    }
-
     #[tokio::test]
-    async fn replies_are_read_while_commands_are_written() {
-        let (socket, server) = connected();
-        let _server = echo(server);
-        let replies = socket.exchange(numbers(0..20_000)).await.unwrap();
-        assert!(replies.into_iter().eq((0..20_000).map(Value::Int)));
-    }
-
-    #[tokio::test]
-    async fn a_cancelled_call_does_not_leave_its_reply_for_the_next_call() {
-        let (socket, mut server) = connected();
-        let mut written = [0; 4];
-        tokio::select! {
-            _ = socket.exchange(numbers(1..2)) => panic!("the server has not replied"),
-            read = server.read_exact(&mut written) => read.unwrap(),
+    async fn an_error_of_the_server_is_the_reply_to_its_own_command() {
+        let (client, mut server) = tokio::io::duplex(1_024);
+        let socket = RedisSocket::new(client).await.unwrap();
+        let serve = async {
+            server.read_u8().await.unwrap();
+            server.write_all(b"-NOPERM no\r\n:7\r\n").await.unwrap();
         };
-        server.write_all(&written).await.unwrap();
-        let _server = echo(server);
-        assert_eq!(
-            socket.exchange(numbers(2..3)).await.unwrap(),
-            [Value::Int(2)]
-        );
+        let (replies, ()) = tokio::join!(socket.exchange(vec![cmd("PING"); 2]), serve);
+        let replies = replies.unwrap();
+        assert!(matches!(&replies[0], Value::ServerError(it) if describe(it) == "NOPERM no"));
+        assert_eq!(replies[1], Value::Int(7));
     }
 
     #[tokio::test]
-    async fn a_call_that_is_cancelled_before_its_turn_is_not_sent() {
-        let (socket, mut server) = connected();
-        assert!(socket.exchange(numbers(1..2)).now_or_never().is_none());
-        let mut written = [0; 4];
-        tokio::select! {
-            _ = socket.exchange(numbers(2..3)) => panic!("the server has not replied"),
-            read = server.read_exact(&mut written) => read.unwrap(),
-        };
-        assert_eq!(&written, b":2\r\n");
-    }
-
-    #[tokio::test]
-    async fn each_call_after_a_close_says_why_the_connection_has_ended() {
-        for (last_bytes, expected) in [
-            ("$9\r\ncut", "the server has closed the connection"),
-            ("-ERR too long\r\n", "its last answer was: ERR too long"),
-            ("HTTP/1.1 400", "an answer that Redis does not send"),
+    async fn a_server_that_closes_at_once_is_explained_without_an_invalid_reply() {
+        for (reply, expected) in [
+            ("-DENIED protected mode\r\n", "DENIED protected mode"),
+            ("", "port of Redis"),
+            ("$9\r\nsecret", "port of Redis"),
+            ("HTTP/1.1 400 secret\r\n", "port of Redis"),
         ] {
-            let (socket, mut server) = connected();
-            let closing = async move {
-                server.read_exact(&mut [0; 8]).await.unwrap();
-                server.write_all(last_bytes.as_bytes()).await.unwrap();
-            };
-            let (first, ()) = tokio::join!(socket.exchange(numbers(0..2)), closing);
-            for result in [first, socket.exchange(numbers(0..1)).await] {
-                let fault = result.unwrap_err().to_string();
-                assert!(fault.contains(expected), "{fault}");
-            }
+            let (mut client, mut server) = tokio::io::duplex(1_024);
+            server.write_all(reply.as_bytes()).await.unwrap();
+            drop(server);
+            let fault = greet(&mut client, None, None)
+                .await
+                .unwrap_err()
+                .to_string();
+            assert!(
+                fault.contains(expected) && !fault.contains("secret"),
+                "{fault}"
+            );
         }
-    }
-
-    #[tokio::test]
-    async fn a_reply_without_a_command_ends_the_connection() {
-        let (socket, mut server) = connected();
-        server
-            .write_all(b"-DENIED protected mode\r\n")
-            .await
-            .unwrap();
-        let fault = socket.exchange(numbers(0..1)).await.unwrap_err();
-        assert!(
-            fault.to_string().ends_with("DENIED protected mode"),
-            "{fault}"
-        );
     }
 }

@@ -9,7 +9,6 @@ use bridge_core::StoreError;
 use crate::read::fetch::FrameFetcher;
 use crate::shared::{JournalShared, JournalState, MoveKind, PutRequest, Settles, WriteRequest};
 use crate::write::active::{AppendResult, SegmentAppender, error_at};
-use crate::write::completion::split;
 use crate::write::draft::{BatchBuffer, WriteOutcome};
 use crate::write::{FailedWrite, JournalWriter, NextWake};
 
@@ -232,4 +231,9 @@ impl WriteRequest {
             _ => 0,
         }
     }
+}
+
+/// Splits requests into those that need new space, and those that help to drain a full disk.
+pub(super) fn split(requests: Vec<WriteRequest>) -> (Vec<WriteRequest>, Vec<WriteRequest>) {
+    requests.into_iter().partition(WriteRequest::takes_space)
 }

@@ -80,11 +80,6 @@ impl JournalWriter {
     }
 }
 
-/// Splits requests into those that need new space, and those that help to drain a full disk.
-pub(crate) fn split(requests: Vec<WriteRequest>) -> (Vec<WriteRequest>, Vec<WriteRequest>) {
-    requests.into_iter().partition(WriteRequest::takes_space)
-}
-
 impl WriteRequest {
     pub(crate) const fn takes_space(&self) -> bool {
         matches!(

@@ -18,7 +18,7 @@ use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::operator::{InjectError, inject};
+pub use self::operator::{GiveUpError, InjectError, inject};
 use crate::delivery::lane::{Lane, LaneConfig, LaneStatus};
 use crate::delivery::order::EntryHandle;
 use crate::delivery::queues::BindingQueues;
@@ -29,11 +29,11 @@ use crate::telemetry::ages::{AgeTracker, ClockReading};
 use crate::telemetry::metrics::LaneGauges;
 
 /// A binding: one destination of a route.
-pub(crate) struct RunningBinding {
+pub struct RunningBinding {
     /// Changes with a rename.
     key: RwLock<BindingKey>,
     /// The key of its queue, which never changes.
-    pub(crate) queue_key: BindingKey,
+    pub queue_key: BindingKey,
     /// Cancelled when the worker has ended.
     pub(crate) ended: CancellationToken,
     pub(crate) store: Arc<BindingQueues>,
@@ -94,7 +94,8 @@ impl RunningBinding {
         }
     }
 
-    pub(crate) fn key(&self) -> BindingKey {
+    /// The names of its route and of itself.
+    pub fn key(&self) -> BindingKey {
         self.key.read().clone()
     }
 
@@ -128,11 +129,12 @@ impl RunningBinding {
     }
 
     /// The settings of the binding.
-    pub(crate) fn config(&self) -> Arc<LaneConfig> {
+    pub fn config(&self) -> Arc<LaneConfig> {
         self.lock().config().clone()
     }
 
-    pub(crate) fn usage(&self) -> StoreUsage {
+    /// What the binding has in the store.
+    pub fn usage(&self) -> StoreUsage {
         self.store.usage(&self.queue_key)
     }
 
@@ -182,6 +184,12 @@ impl RunningBinding {
     pub(crate) fn take_puts(&self) -> Vec<(EntryHandle, StoreFuture<Seq>)> {
         std::mem::take(&mut *self.puts.lock())
     }
+}
+
+/// Sorts bindings by their queues. Several bindings are always locked in this order, so that two
+/// threads cannot wait for each other.
+pub(crate) fn in_one_order(bindings: &mut [Arc<RunningBinding>]) {
+    bindings.sort_by_key(|binding| binding.queue_key.clone());
 }
 
 /// Gives one message to each binding, in one step. Some bindings offer it to their destinations.

@@ -43,14 +43,14 @@ use bridge_core::{
 };
 use bridge_trail::DropPolicy;
 
-pub(crate) use self::config::LaneConfig;
+pub use self::config::LaneConfig;
 use self::lifecycle::LaneLifecycle;
 use self::prefetcher::Prefetcher;
 pub(crate) use self::reporter::LanePhase;
 use self::reporter::Reporter;
 pub(crate) use self::status::LaneStatus;
 use self::store_writer::StoreWriter;
-pub(crate) use self::watch::{WatchReceiver, WatchResult};
+pub use self::watch::{WatchReceiver, WatchResult};
 use crate::delivery::order::{
     DeferralId, Deferrals, DeliveryState, EntryGroup, EntryHandle, EntryOrigin, HeadStatus,
     KeyClass, LaneEntries, LaneEntry, Scheduler, StorageState,

@@ -12,8 +12,8 @@ use std::sync::atomic::Ordering;
 
 use bridge_core::{
     BindingKey, DeadLetterSelector, DeliveryStore, MemoryBudget, Move, MoveResult, PutTarget,
-    QueueId, ReadFrom, ReadLimit, Reason, Seq, Store, StoreFuture, StoreUsage, StoredEntry,
-    StoredMessage, Timestamp, Topic, View,
+    QueueId, QueueOwnership, ReadFrom, ReadLimit, Reason, RetainedTimes, Seq, Store, StoreFuture,
+    StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use futures_util::future::{join_all, try_join_all};
 use parking_lot::RwLock;
@@ -199,19 +199,26 @@ impl DeliveryStore for BindingQueues {
         let mut all = StoreUsage::default();
         self.each(binding, |name| all += self.store.usage(name));
         let step_state = self.memory.steps.durable.used.load(Ordering::Relaxed);
-        let total = self.store.indexed_entries() + MemoryBudget::as_index_entries(step_state);
+        let total =
+            self.store.resources().indexed_entries() + MemoryBudget::as_index_entries(step_state);
         self.memory.index().restrict(&mut all, total);
         all
     }
 
-    fn may_send(&self, binding: &BindingKey) -> bool {
-        !self.any(binding, |name| !self.store.may_send(name))
+    fn flush(&self) -> StoreFuture<()> {
+        self.store.flush()
     }
 
-    fn sends(&self, binding: &BindingKey) -> bool {
-        !self.any(binding, |name| !self.store.sends(name))
+    fn retained_times(&self) -> &dyn RetainedTimes {
+        self
     }
 
+    fn queue_ownership(&self) -> &dyn QueueOwnership {
+        self
+    }
+}
+
+impl RetainedTimes for BindingQueues {
     /// A dead letter under any of the names may be redriven later.
     fn retained(
         &self,
@@ -219,7 +226,9 @@ impl DeliveryStore for BindingQueues {
         topic: &Topic,
         received: Timestamp,
     ) -> Option<StoreFuture<()>> {
-        let noted = self.each(binding, |name| self.store.retained(name, topic, received));
+        let noted = self.each(binding, |name| {
+            self.store.retained_times().retained(name, topic, received)
+        });
         let noted: Vec<_> = noted.into_iter().flatten().collect();
         (!noted.is_empty()).then(|| Box::pin(async { try_join_all(noted).await.map(drop) }) as _)
     }
@@ -233,7 +242,9 @@ impl DeliveryStore for BindingQueues {
         let may_be_late = names.parts(&queue).iter().skip(1).any(waits);
         let late = may_be_late.then(|| message.clone().redriven(message.id));
         let message = late.as_ref().unwrap_or(message);
-        self.any(binding, |name| self.store.has_newer(name, topic, message))
+        self.any(binding, |name| {
+            self.store.retained_times().has_newer(name, topic, message)
+        })
     }
 
     fn look_up_newer(
@@ -243,13 +254,21 @@ impl DeliveryStore for BindingQueues {
         message: &StoredMessage,
     ) -> Option<StoreFuture<bool>> {
         let lookups = self.each(binding, |name| {
-            self.store.look_up_newer(name, topic, message)
+            self.store
+                .retained_times()
+                .look_up_newer(name, topic, message)
         });
         any_is_newer(lookups.into_iter().flatten())
     }
+}
 
-    fn flush(&self) -> StoreFuture<()> {
-        self.store.flush()
+impl QueueOwnership for BindingQueues {
+    fn may_send(&self, binding: &BindingKey) -> bool {
+        !self.any(binding, |name| !self.store.queue_ownership().may_send(name))
+    }
+
+    fn sends(&self, binding: &BindingKey) -> bool {
+        !self.any(binding, |name| !self.store.queue_ownership().sends(name))
     }
 }
 
@@ -299,7 +318,7 @@ const fn binding_of(change: &mut Move) -> &mut BindingKey {
     binding
 }
 
-/// Combines several results of [`DeliveryStore::look_up_newer`].
+/// Combines several results of [`RetainedTimes::look_up_newer`].
 pub fn any_is_newer(lookups: impl Iterator<Item = StoreFuture<bool>>) -> Option<StoreFuture<bool>> {
     let lookups: Vec<_> = lookups.collect();
     let any = |lookups| async { Ok(try_join_all(lookups).await?.contains(&true)) };

@@ -220,7 +220,7 @@ impl<'a> BindingWorker<'a> {
             }
         }
         // Another replica may own the stored messages now.
-        let owns_store = binding.store.may_send(&binding.queue_key);
+        let owns_store = binding.store.queue_ownership().may_send(&binding.queue_key);
         let (mut is_connected, mut settled) = (true, SettledRun::default());
         let (steps_end, mut yields) = (lane.now() + TIME_SLICE, false);
         let waits_for_trail = lane.config().trail.is_behind();
@@ -352,8 +352,8 @@ impl<'a> BindingWorker<'a> {
         let mut lookup = None;
         if outgoing.message.retain {
             let newer = |topic: &Topic, message: &StoredMessage| {
-                store.has_newer(key, topic, message) || {
-                    lookup = store.look_up_newer(key, topic, message);
+                store.retained_times().has_newer(key, topic, message) || {
+                    lookup = store.retained_times().look_up_newer(key, topic, message);
                     false
                 }
             };
@@ -373,7 +373,9 @@ impl<'a> BindingWorker<'a> {
                 OptionFuture::from(earlier).await;
                 let has_newer = has_newer.await.ok();
                 // On a new connection, older messages without an answer go first.
-                match has_newer.filter(|_| sink.link() == link && store.may_send(&key)) {
+                match has_newer
+                    .filter(|_| sink.link() == link && store.queue_ownership().may_send(&key))
+                {
                     Some(has_newer) => outgoing.message.retain = !has_newer,
                     None => return reply.send(Err(AdmissionError::LinkDown)),
                 }
@@ -434,7 +436,7 @@ impl<'a> BindingWorker<'a> {
         token: Option<SettlementToken>,
     ) {
         let (store, key) = (&self.binding.store, &self.binding.queue_key);
-        let shared = store.retained(key, topic, received);
+        let shared = store.retained_times().retained(key, topic, received);
         self.store.flush.take_if(|flush| flush.peek().is_some());
         match (token, shared, &self.store.flush) {
             (None, ..) => return,

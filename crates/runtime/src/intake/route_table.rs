@@ -6,8 +6,8 @@ use std::sync::Arc;
 use bridge_core::{BindingKey, Delivery, FilterTrie, Name, RetainedReplay, Topic};
 use bridge_trail::{ReceiveKind, TrailKey};
 
-use super::in_one_order;
 use crate::delivery::binding::RunningBinding;
+use crate::delivery::binding::in_one_order;
 use crate::delivery::queues::NewestValues;
 use crate::steps::{BindingSteps, RouteState, RouteSteps};
 use crate::telemetry::unrouted::UnroutedMessages;

@@ -58,7 +58,7 @@ impl Intake {
     /// Whether the source may have messages that it cannot deliver, because earlier ones do not settle.
     fn is_held_up(&self) -> bool {
         let (window, routes, now) = (
-            self.source.window(),
+            self.source.flow_control().window(),
             self.router.routes(),
             self.clock.monotonic(),
         );
@@ -78,7 +78,7 @@ impl Intake {
     /// broker may have been halted, and has yet to read what the devices have sent.
     async fn confirm_connection(&self) {
         let asked = self.clock.monotonic();
-        self.source.round_trip().await;
+        self.source.connection().round_trip().await;
         let took = self.clock.monotonic().saturating_sub(asked);
         if took <= LATE_AFTER {
             self.advance_timers(took);
@@ -109,7 +109,7 @@ impl Intake {
 
     /// A filter that the broker refuses costs only its own route (I27).
     fn refuses_only_others(&self, steps: &RouteSteps) -> bool {
-        let refused = self.source.refused();
+        let refused = self.source.connection().refused();
         !refused.is_empty()
             && !refused
                 .iter()

@@ -8,7 +8,7 @@ use bridge_core::{
     Backoff, Clock, LinkState, Name, RetainedError, RetainedRequest, Sink, Source, SourceState,
     Timestamp, TopicFilter,
 };
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use crate::topology::{SharedTopology, Topology};
@@ -16,6 +16,8 @@ use crate::{ConditionType, ReplayPolicy, RetainPolicy, RouteSpec, Symptom};
 
 /// How often a restore checks whether it can begin.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How often a restore checks whether the source has granted the filters that it had refused.
+const GRANT_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a destination that is also a source has to send its own retained values.
 const OWN_VALUES_TIME: Duration = Duration::from_secs(1);
 /// A restore that waits so long for a backlog is logged.
@@ -43,14 +45,23 @@ impl Restorer {
     pub(crate) async fn run(self, mut handled: Option<Duration>) {
         let started = self.clock.monotonic();
         let (mut in_a_row, mut latest) = (0_u32, Duration::ZERO);
+        // The latest restore has left these out, because the source had not granted them.
+        let mut left_out: Vec<TopicFilter> = Vec::new();
         loop {
             let link = self.sink.link();
             if matches!(link, LinkState::Up { limits, .. } if !limits.retain_available) {
                 // This destination has no values to lose.
                 handled = self.sink.state_lost();
             }
-            if self.sink.state_lost() == handled || !link.is_up() {
-                self.sink.changed(link).await;
+            let is_partial = !left_out.is_empty();
+            let can_complete = is_partial && self.is_any_granted(&left_out);
+            if (self.sink.state_lost() == handled && !can_complete) || !link.is_up() {
+                if is_partial {
+                    // Both a change of the link and the end of the interval lead to the next check.
+                    let _ = timeout(GRANT_POLL_INTERVAL, self.sink.changed(link)).await;
+                } else {
+                    self.sink.changed(link).await;
+                }
                 continue;
             }
             if self.clock.monotonic().saturating_sub(latest) > MAX_DAMPING * 2 {
@@ -59,26 +70,28 @@ impl Restorer {
             if let Some(doublings) = in_a_row.checked_sub(UNDAMPED_RESTORES) {
                 sleep(Duration::from_secs(1 << doublings.min(10)).min(MAX_DAMPING)).await;
             }
-            handled = self.restore(started).await;
+            (handled, left_out) = self.restore(started).await;
             (in_a_row, latest) = (in_a_row.saturating_add(1), self.clock.monotonic());
         }
     }
 
-    /// Fetches the values, as soon as that is possible. Returns the loss that this has repaired.
-    async fn restore(&self, started: Duration) -> Option<Duration> {
+    /// Fetches the values, as soon as that is possible. Returns the loss that this has repaired, and the
+    /// filters that it has left out because the source refuses them.
+    async fn restore(&self, started: Duration) -> (Option<Duration>, Vec<TopicFilter>) {
         let mut failures = 0_u32;
         loop {
             self.until_source_is_up_to_date().await;
             let lost = self.sink.state_lost();
             let Some((source, mut request, has_steps)) = self.request(lost) else {
-                return lost;
+                return (lost, Vec::new());
             };
             // Steps that have seen the values before drop a replay that was not requested.
             request
                 .unless_sent_since
                 .take_if(|lost| has_steps && *lost > started);
+            let done = (lost, refused_of(&*source, &request.filters));
             match fetch(&*source, request, has_steps).await {
-                Ok(0) | Err(RetainedError::Unsupported | RetainedError::Shared) => return lost,
+                Ok(0) | Err(RetainedError::Unsupported | RetainedError::Shared) => return done,
                 Ok(values) => {
                     info!(
                         event = "retained_restored",
@@ -89,7 +102,7 @@ impl Restorer {
                          may lack retained values; the bridge sends them again; if this broker keeps its \
                          values, set `restore_retained: false`"
                     );
-                    return lost;
+                    return done;
                 }
                 Err(
                     error @ (RetainedError::Incomplete { .. } | RetainedError::Unrecognised { .. }),
@@ -102,15 +115,26 @@ impl Restorer {
                         "the destination may lack retained values; remove the cause, and run \
                          `mqtt-bridge resync ROUTE`"
                     );
-                    return lost;
+                    return done;
                 }
                 Err(RetainedError::Disconnected) => sleep(POLL_INTERVAL).await,
-                Err(RetainedError::Refused | RetainedError::Interrupted) => {
+                // This request has not reached the broker, so it can be repeated often.
+                Err(RetainedError::Refused) => sleep(GRANT_POLL_INTERVAL).await,
+                Err(RetainedError::Interrupted) => {
                     failures = failures.saturating_add(1);
                     sleep(self.backoff.delay(failures, rand::random())).await;
                 }
             }
         }
+    }
+
+    /// Whether the source is connected, and no longer refuses one of `filters`.
+    fn is_any_granted(&self, filters: &[TopicFilter]) -> bool {
+        let topology = self.topology.current();
+        topology.source(&self.source).is_some_and(|source| {
+            source.state() != SourceState::Down
+                && refused_of(&**source, filters).len() < filters.len()
+        })
     }
 
     /// The request for the bindings that retain values at the destination, and whether one of them has
@@ -148,7 +172,8 @@ impl Restorer {
             let back = self.way_back(&topology);
             let Some(back) = back else { return };
             if back.state() == SourceState::Subscribed
-                || (back.state() == SourceState::Connected && !back.refused().is_empty())
+                || (back.state() == SourceState::Connected
+                    && !back.connection().refused().is_empty())
             {
                 let until = (now + OWN_VALUES_TIME, wall.after(OWN_VALUES_TIME));
                 let (until, received) = *subscribed.get_or_insert(until);
@@ -200,13 +225,33 @@ impl Restorer {
     }
 }
 
+/// Those of `filters` that overlap a subscription which `source` refuses.
+fn refused_of(source: &dyn Source, filters: &[TopicFilter]) -> Vec<TopicFilter> {
+    let refused = source.connection().refused();
+    let is_refused = |own: &&TopicFilter| refused.iter().any(|(other, _)| other.overlaps(own));
+    filters.iter().filter(is_refused).cloned().collect()
+}
+
+/// Asks `source` for the retained values of `route`, and gives them to its bindings. Returns their number.
+///
+/// # Errors
+/// The source has not sent all values.
+pub async fn resync(source: &dyn Source, route: &RouteSpec) -> Result<u64, RetainedError> {
+    let request = RetainedRequest {
+        filters: filters_of(route).collect(),
+        bindings: route.keys().collect(),
+        unless_sent_since: None,
+    };
+    fetch(source, request, route.has_steps()).await
+}
+
 /// Fetches values. Without steps, unrecognised ones reach their bindings too.
 pub(crate) async fn fetch(
     source: &dyn Source,
     request: RetainedRequest,
     has_steps: bool,
 ) -> Result<u64, RetainedError> {
-    match source.fetch_retained(request).await {
+    match source.retained().fetch_retained(request).await {
         Err(RetainedError::Unrecognised { values }) if !has_steps => Ok(values),
         result => result,
     }
@@ -220,7 +265,7 @@ pub(crate) fn unrecognised_replays(topology: &Topology) -> impl Iterator<Item = 
         .filter(|route| route.retained_replays == ReplayPolicy::Skip);
     skipping.filter_map(|route| {
         let (source, _) = topology.sources.get(&route.source)?;
-        let mut filters = source.unrecognised_replays().into_iter();
+        let mut filters = source.retained().unrecognised_replays().into_iter();
         let filter = filters.find(|it| filters_of(route).any(|own| own.overlaps(it)))?;
         let summary = format!(
             "route {} cannot skip the replays of source {}",

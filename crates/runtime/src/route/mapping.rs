@@ -138,10 +138,12 @@ fn count_hop(pairs: &mut UserProperties, most: NonZeroU8) -> Result<(), MappingE
     Ok(())
 }
 
-/// The topic to which `binding` publishes `stored`, if the topic is valid.
-pub(crate) fn topic(stored: &StoredMessage, route: &Name, binding: &BindingSpec) -> Option<Topic> {
-    let context = TemplateContext::of(stored, route);
-    binding.topic.render_topic(&context).ok()
+impl BindingSpec {
+    /// The topic to which this binding of `route` publishes `stored`, if the topic is valid.
+    pub fn destination_topic(&self, stored: &StoredMessage, route: &Name) -> Option<Topic> {
+        let context = TemplateContext::of(stored, route);
+        self.topic.render_topic(&context).ok()
+    }
 }
 
 /// The key of `stored`, if `binding` has `order_by`.
@@ -243,7 +245,7 @@ mod tests {
         let route = Name::parse("telemetry").unwrap();
         outgoing(
             stored,
-            topic(stored, &route, binding),
+            binding.destination_topic(stored, &route),
             &route,
             binding,
             &LIMITS,

@@ -369,7 +369,7 @@ pub enum RetainPolicy {
 
 impl RetainPolicy {
     /// The flag to publish `message` with.
-    pub(crate) const fn apply(self, message: &Message) -> bool {
+    pub const fn apply(self, message: &Message) -> bool {
         match self {
             Self::Keep => message.retain,
             Self::Always => true,

@@ -59,7 +59,7 @@ impl Runtime {
         if routes.iter().any(|route| route.moved_from.is_some()) {
             topology.moved_values = before.moved_values.clone();
         }
-        self.control.use_names(&routes);
+        self.handle.use_names(&routes);
         let names = self.overview.topology.names.current();
         for (key, binding) in &before.bindings {
             let name = names.owner(&binding.queue_key);
@@ -92,8 +92,8 @@ impl Runtime {
                         steps: steps.clone().map(|route| BindingSteps { route, index }),
                         backoff: self.backoff,
                         random: rand::random,
-                        trail: self.control.trail.with_key(route.trail_key.clone()),
-                        taps: self.control.taps.clone(),
+                        trail: self.handle.trail.with_key(route.trail_key.clone()),
+                        taps: self.handle.taps.clone(),
                         events: self.overview.events().clone(),
                         annotate: self.annotate,
                         memory: self.store.memory.clone(),
@@ -173,7 +173,7 @@ impl Runtime {
         let (store, clock) = (self.store.clone(), self.overview.clock.clone());
         let binding = RunningBinding::new(config, sink.clone(), share, wake, store, clock.clone());
         let binding = Arc::new(binding);
-        self.control.follow_pause(&binding);
+        self.handle.follow_pause(&binding);
         let work = worker::run(binding.clone(), self.stop_workers.clone());
         self.workers.spawn(process_task(clock, work));
         binding

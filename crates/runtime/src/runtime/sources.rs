@@ -95,8 +95,8 @@ impl Runtime {
             metrics: self.overview.metrics.source(name),
             unsettled: intake_handle.room.clone(),
             memory: self.store.memory.clone(),
-            trail: self.control.trail.clone(),
-            taps: self.control.taps.clone(),
+            trail: self.handle.trail.clone(),
+            taps: self.handle.taps.clone(),
             _ended: intake_handle.ended.clone().drop_guard(),
         };
         let work = intake.run(intake_handle.stop.clone());

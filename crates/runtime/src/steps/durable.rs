@@ -1,6 +1,8 @@
 //! The state that the steps of one route keep across restarts. For the design see
 //! `docs/adr/0064-durable-steps.md`.
 
+mod result;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,7 +17,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tracing::warn;
 
-use super::result::EmittedResult;
+pub(crate) use self::result::EmittedResult;
 use super::table::{DurableTable, SavedValue, TableKey};
 use crate::RouteSpec;
 use crate::route::spec::DurableStep;

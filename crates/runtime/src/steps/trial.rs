@@ -24,7 +24,12 @@ pub struct StepTrial {
 }
 
 /// A message for the binding, or the error of the step that has made a dead letter.
-pub type StepResult = Result<StoredMessage, String>;
+pub type StepResult = Result<StoredMessage, StepFailure>;
+
+/// A step has failed on a message. The text names the step, and is the reason of the dead letter.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, thiserror::Error)]
+#[error("{0}")]
+pub struct StepFailure(String);
 
 impl StepTrial {
     /// The steps of `route` and of its `binding`, with an empty state.
@@ -75,7 +80,7 @@ impl StepTrial {
             let messages =
                 run.messages(&stored, &|| MessageId::new(stored.received, rand::random()));
             results.extend(messages.into_iter().map(|it| Ok(Arc::unwrap_or_clone(it))));
-            results.extend(run.failure.map(Err));
+            results.extend(run.failure.map(StepFailure).map(Err));
             waiting.extend(
                 pass.emitted
                     .into_iter()

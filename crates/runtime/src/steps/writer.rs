@@ -67,7 +67,7 @@ impl StateWriter {
     /// Returns when it has to stop, or to begin again.
     async fn load_and_write(&self) -> Option<()> {
         let load = async {
-            while !self.store.sends(&self.state.queue) {
+            while !self.store.queue_ownership().sends(&self.state.queue) {
                 sleep(STANDBY_CHECK).await;
             }
             self.retry(|| self.load()).await

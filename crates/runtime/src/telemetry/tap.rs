@@ -76,7 +76,7 @@ pub type Annotate = fn(&StoredMessage, &BindingKey, &mut UserProperties);
 
 /// The limit of open taps, which is reached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct TooManyTaps(pub(crate) usize);
+pub struct TooManyTaps(pub usize);
 
 impl fmt::Display for TapEventKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

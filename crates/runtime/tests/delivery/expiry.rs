@@ -3,10 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_control::{DeadLetterFilter, RedriveOptions, Selection};
 use bridge_core::{Clock, ClockJumps, ManualClock, Timestamp};
-use bridge_runtime::{
-    DeadLetterFilter, DeliveryMode, OnExpired, OnFull, RedriveOptions, Selection,
-};
+use bridge_runtime::{DeliveryMode, OnExpired, OnFull};
 
 use crate::fixture::{Setup, wait_until};
 
@@ -105,7 +104,7 @@ async fn what_has_waited_too_long_is_as_good_as_expired() {
         filter: DeadLetterFilter::default(),
         limit: 10,
     };
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let options = RedriveOptions::default();
     control.redrive(all, options).await.unwrap();
     wait_until("they are sent", || fixture.sink().accepted() == [2, 0, 1]).await;

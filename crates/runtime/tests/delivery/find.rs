@@ -4,11 +4,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Template, TopicFilter, TopicSearch};
-use bridge_runtime::{
-    DeliveryMode, EntryId, EntryOutcome, FoundPage, MessageFilter, MessageState, OfflineRuntime,
-    OnFull, RedriveOptions, RedriveVerdict, Selection,
+use bridge_control::{
+    EntryId, EntryOutcome, FoundPage, MessageFilter, MessageState, RedriveOptions, RedriveVerdict,
+    Selection,
 };
+use bridge_core::{Template, TopicFilter, TopicSearch};
+use bridge_runtime::{DeliveryMode, OfflineRuntime, OnFull};
 
 use bridge_testkit::TokioClock;
 use tokio::time::{sleep, timeout};
@@ -27,7 +28,7 @@ fn of(topic: &str) -> MessageFilter {
 
 /// All pages of a search in one page.
 async fn found(fixture: &Fixture, filter: &MessageFilter) -> FoundPage {
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let mut all = control.find(filter, 100, None).await.unwrap();
     while let Some(next) = all.next {
         let page = control.find(filter, 100, Some(&next)).await.unwrap();
@@ -99,7 +100,7 @@ async fn i30_each_message_is_found_where_it_is() {
     fixture.acknowledges(6).await;
     fixture.sink().connect();
     fixture.waits(0, (0, 3, 1)).await;
-    fixture.runtime.control().pause(&key("b0")).unwrap();
+    fixture.control().pause(&key("b0")).unwrap();
     fixture.source.arrive("good");
     fixture.acknowledges(7).await;
 
@@ -139,7 +140,7 @@ async fn i30_a_search_goes_on_where_it_ended_and_shows_each_message_once() {
     fixture.sinks[0].cut();
     fixture.source.arrive_many(500, "t");
     fixture.acknowledges(1_000).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let (mut cursor, mut seen) = (None, Vec::new());
     loop {
         let page = control.find(&of("t"), 7, cursor.as_ref()).await.unwrap();
@@ -175,7 +176,7 @@ async fn i30_many_dead_letters_do_not_hide_a_delivered_message() {
     fixture.source.arrive_many(60, "t");
     fixture.waits(0, (0, 0, 60)).await;
     fixture.ledger_balances(0).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let page = control.find(&of("t"), 10, None).await.unwrap();
     assert_eq!(page.messages.len(), 10);
     let last = page.messages.last().unwrap();
@@ -193,8 +194,13 @@ async fn i30_a_dead_letter_is_found_by_its_topic_at_the_destination_without_the_
     entry_of(&fixture, "t").await;
     let (store, clock) = (fixture.store.clone(), Arc::new(TokioClock::new()));
     let at_rest = OfflineRuntime::open(&[], store, clock, fixture.trail.clone()).unwrap();
+    let controller = bridge_control::Controller::new(at_rest.handle().clone());
     for topic in ["t", "plants/t"] {
-        let page = at_rest.control().find(&of(topic), 10, None).await.unwrap();
+        let page = controller
+            .control()
+            .find(&of(topic), 10, None)
+            .await
+            .unwrap();
         assert_eq!(page.messages.len(), 1, "{topic}");
         let place = &page.messages[0].place;
         assert_eq!(place.state(), MessageState::DeadLetter);
@@ -207,7 +213,7 @@ async fn i30_a_message_that_moves_on_during_a_search_is_not_left_out() {
     let fixture = Setup::new(MODE).start();
     fixture.source.arrive_many(1_000, "t");
     fixture.acknowledges(1_000).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let mut seen = std::collections::HashSet::new();
     let mut page = control.find(&of("t"), 100, None).await.unwrap();
     assert_eq!(page.messages.len(), 100);
@@ -232,7 +238,7 @@ async fn i30_an_id_finds_the_message_through_all_its_redrives() {
     let mut first = of("t");
     first.which.ids = vec![found(&fixture, &first).await.messages[0].id];
     first.which.topics = TopicSearch::default();
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     for redrives in 1..=3 {
         if redrives == 3 {
             fixture.sink().policy(|_| SinkReply::Accept);
@@ -270,7 +276,7 @@ async fn i30_one_message_a_page_finds_them_all() {
     fixture.source.arrive_many(2, "t");
     fixture.acknowledges(2).await;
     wait_until("it is held", || fixture.binding(0).open == 1).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let one = control.find(&of("t"), 1, None).await.unwrap();
     let other = control.find(&of("t"), 1, one.next.as_ref()).await.unwrap();
     let last = control
@@ -295,7 +301,7 @@ async fn messages_that_are_held_in_memory_are_found_page_by_page() {
         .bindings(2)
         .start();
     fixture.source.arrive_many(60, "t");
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let expected = async {
         while found(&fixture, &of("t")).await.messages.len() < 120 {
             sleep(Duration::from_millis(1)).await;
@@ -328,7 +334,7 @@ async fn everybody_who_gives_up_a_message_hears_what_became_of_it() {
     let fixture = Setup::new(MODE).start();
     fixture.source.arrive_many(20, "t");
     fixture.acknowledges(20).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     for _ in 0..10 {
         let entry = entry_of(&fixture, "t").await;
         let (one, other) = tokio::join!(control.give_up(&entry), control.give_up(&entry));
@@ -347,7 +353,7 @@ async fn an_operator_gives_up_a_message_that_waits_anywhere_in_the_queue() {
     fixture.source.arrive("poison");
     fixture.source.arrive_many(10, "t");
     fixture.acknowledges(5_011).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let poison = entry_of(&fixture, "poison").await;
     let (shown, stored) = control.waiting(&poison).await.unwrap().unwrap();
     assert_eq!(
@@ -373,7 +379,7 @@ async fn a_message_that_is_being_sent_is_not_given_up() {
     fixture.sink().policy(|_| SinkReply::Hold);
     fixture.sink().connect();
     wait_until("it is sent", || fixture.sink().held() == 1).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let entry = entry_of(&fixture, "t").await;
     assert_eq!(control.give_up(&entry).await, Ok(EntryOutcome::BeingSent));
     fixture.sink().release();
@@ -389,7 +395,7 @@ async fn a_deferred_message_is_tried_now_or_given_up() {
     fixture.sink().policy(|_| SinkReply::Refuse(0x87));
     fixture.sink().connect();
     fixture.waits(0, (0, 3, 0)).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let page = found(&fixture, &of("denied")).await;
     let entries: Vec<_> = page
         .messages

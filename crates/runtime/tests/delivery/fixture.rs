@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_control::{Control, Controller};
 use bridge_core::{
     Backoff, BindingKey, Clock, DeliveryStore, ManualClock, Name, QoS, ReadLimit, Sink, Source,
     StoredEntry, Subscription, Template, TopicFilter, View,
@@ -58,6 +59,7 @@ pub(crate) struct Fixture {
     pub(crate) store: Arc<SwitchedStore>,
     pub(crate) registry: Registry,
     pub(crate) runtime: Runtime,
+    controller: Controller,
     pub(crate) data: Disk,
     pub(crate) trail: Trail,
     _trail_keeper: TrailKeeper,
@@ -215,6 +217,7 @@ impl Setup {
             sinks,
             store,
             registry,
+            controller: Controller::new(runtime.handle().clone()),
             runtime,
             data,
             trail,
@@ -224,6 +227,10 @@ impl Setup {
 }
 
 impl Fixture {
+    pub(crate) fn control(&self) -> Control {
+        self.controller.control()
+    }
+
     pub(crate) fn sink(&self) -> &TestSink {
         &self.sinks[0]
     }
@@ -395,7 +402,7 @@ impl Fixture {
     /// Stops the runtime and returns the data for another run.
     pub(crate) async fn stop(mut self) -> (Arc<TestSource>, Disk, u64) {
         let stopped = self.runtime.shutdown(DRAIN).await.unwrap();
-        drop(self.store);
+        drop((self.store, self.controller));
         self.data.closed().await;
         (self.source, self.data, stopped.unsettled)
     }

@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use bridge_control::{DeadLetterFilter, Selection};
 use bridge_core::{DeliveryStore, Reason, ReasonCode, StoredEntry, View};
-use bridge_runtime::{DeadLetterFilter, DeliveryMode, OnDeadLettersFull, Selection};
+use bridge_runtime::{DeliveryMode, OnDeadLettersFull};
 
 use crate::fixture::{Fixture, NOT_WAITED, Setup, SinkReply, queue_key, wait_until};
 
@@ -154,7 +155,7 @@ async fn i13_no_more_of_a_queue_is_held_for_room_than_a_thousand_and_an_operator
     // Messages that were already being sent at the limit are held too.
     let most = 1_024 + 50;
     assert!(held() <= most, "{}", held());
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     for gone in 1..=100 {
         let all = Selection::Matching {
             filter: DeadLetterFilter::default(),

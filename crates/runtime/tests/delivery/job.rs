@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{ManualClock, Seq, StoreError, Timestamp};
-use bridge_runtime::{
-    DeadLetterFilter, DeliveryMode, EntryOutcome, JobKind, JobStall, JobState, JobStatus, OnFull,
-    RedriveOptions, Selection,
+use bridge_control::{
+    DeadLetterFilter, EntryOutcome, JobKind, JobStall, JobState, JobStatus, RedriveOptions,
+    Selection,
 };
+use bridge_core::{ManualClock, Seq, StoreError, Timestamp};
+use bridge_runtime::{DeliveryMode, OnFull};
 use tokio::time::Instant;
 
 use crate::fixture::{Fixture, NOT_WAITED, Setup, SinkReply, key, wait_until};
@@ -32,7 +33,7 @@ async fn refused_by(setup: Setup, count: usize) -> Fixture {
 }
 
 pub(crate) async fn ended(fixture: &Fixture, job: &JobStatus) -> JobStatus {
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let now = || control.job(job.id).unwrap().unwrap();
     wait_until("the job's end", || now().state != JobState::Running).await;
     now()
@@ -53,7 +54,7 @@ async fn i21_a_job_moves_each_entry_once_and_not_what_is_refused_again() {
             SinkReply::Accept
         }
     });
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let job = control
         .start_job(JobKind::Redrive, DeadLetterFilter::default())
         .unwrap();
@@ -104,13 +105,13 @@ async fn one_of_two_is_cut(clock: Option<&Arc<ManualClock>>) -> Fixture {
 }
 
 fn begin(fixture: &Fixture, kind: JobKind) -> JobStatus {
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let job = control.start_job(kind, DeadLetterFilter::default());
     job.unwrap()
 }
 
 fn now(fixture: &Fixture, job: &JobStatus) -> JobStatus {
-    fixture.runtime.control().job(job.id).unwrap().unwrap()
+    fixture.control().job(job.id).unwrap().unwrap()
 }
 
 /// Waits until the job is held up at exactly these bindings, for these reasons.
@@ -278,7 +279,7 @@ async fn a_job_that_is_held_up_can_be_cancelled() {
     fixture.waits(0, (5, 0, 45)).await;
     fixture.waits(1, (0, 0, 0)).await;
     is_held_up(&fixture, &job, &[("b0", "queue_full")]).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let running = control.cancel_job(job.id).unwrap().unwrap();
     assert_eq!(running.state, JobState::Running);
     let job = ended(&fixture, &job).await;
@@ -296,7 +297,7 @@ async fn a_job_on_a_disk_that_does_not_answer_can_be_cancelled() {
     fixture.store.answer_moves(false);
     let job = begin(&fixture, JobKind::Redrive);
     wait_until("it has read", || now(&fixture, &job).matched == 100).await;
-    fixture.runtime.control().cancel_job(job.id).unwrap();
+    fixture.control().cancel_job(job.id).unwrap();
     let job = ended(&fixture, &job).await;
     assert_eq!((&job.state, job.done), (&JobState::Cancelled, 0));
     // The moves may have been made or not.
@@ -324,7 +325,7 @@ async fn a_job_that_is_cancelled_counts_what_was_answered_of_its_last_batch() {
             (fixture.store.moves(), answered) == (before + 32, 10)
         })
         .await;
-        fixture.runtime.control().cancel_job(job.id).unwrap();
+        fixture.control().cancel_job(job.id).unwrap();
         let job = ended(&fixture, &job).await;
         assert_eq!((&job.state, job.done), (&JobState::Cancelled, 10));
         assert_eq!(job.failed, BTreeMap::from([("unanswered", 22)]), "{job:?}");
@@ -378,7 +379,7 @@ async fn what_arrives_beside_a_redrive_of_very_many_goes_through_the_queue() {
     let fixture = refused(1_000).await;
     // The first redriven messages stay unanswered, and the others make the queue long.
     fixture.sink().policy(|_| SinkReply::Hold);
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let all = Selection::Matching {
         filter: DeadLetterFilter::default(),
         limit: 1_000,

@@ -4,11 +4,12 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use bridge_control::{DeadLetterFilter, JobKind, JobState, MatchCount};
 use bridge_core::{
     DeadLetterInfo, DeliveryStore, Message, MessageId, MessageStage, Placement, PutTarget, Reason,
     ReasonCode, StoredMessage, Timestamp, Topic, TopicFilter,
 };
-use bridge_runtime::{DeadLetterFilter, DeliveryMode, JobKind, JobState, MatchCount};
+use bridge_runtime::DeliveryMode;
 
 use crate::fixture::{Disk, Fixture, Setup, name, queue_key, wait_until};
 
@@ -70,7 +71,7 @@ async fn a_page_of_a_million_dead_letters_takes_less_than_50_ms() {
         .data(Disk::real())
         .start();
     fill(&fixture, 2, 500_000).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let none = DeadLetterFilter::default;
     let filters = [
         ("none", none()),
@@ -224,7 +225,7 @@ async fn beside_a_job(kind: JobKind) {
     fixture.go_live().await;
     let before = latencies(&fixture, |sent| sent >= 1_000).await;
     say("without a job", &before);
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let began = Instant::now();
     let job = control
         .start_job(kind, DeadLetterFilter::default())

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_control::{
+    DeadLetterFilter, EntryId, JobKind, JobState, MatchCount, RedriveOptions, Selection,
+};
 use bridge_core::{
     DeadLetterInfo, DeliveryStore, Message, MessageId, MessageStage, Placement, PutTarget, Reason,
     ReasonCode, Seq, StoredMessage, Timestamp, Topic, TopicFilter,
 };
-use bridge_runtime::{
-    DeadLetterFilter, DeliveryMode, EntryId, JobKind, JobState, MatchCount, RedriveOptions,
-    Selection,
-};
+use bridge_runtime::DeliveryMode;
 
 use crate::fixture::{Disk, Fixture, Setup, key, name, queue_key};
 use crate::job::ended;
@@ -111,7 +111,7 @@ async fn every_page_is_full_and_its_total_exact_by_reason_time_and_binding() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).bindings(2);
     let fixture = setup.start();
     let known = filled(&fixture, 120).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     for filter in filters() {
         let taken = known.iter().rev().filter(|known| takes(&filter, known));
         let taken: Vec<&EntryId> = taken.map(|known| &known.id).collect();
@@ -144,7 +144,7 @@ async fn what_goes_and_what_comes_changes_the_total_of_its_reason() {
         .bindings(2)
         .start();
     let mut known = filled(&fixture, 40).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let filter = DeadLetterFilter {
         reason: Some(Reason::Expired),
         ..DeadLetterFilter::default()
@@ -172,7 +172,7 @@ async fn a_job_of_one_reason_looks_at_nothing_else() {
         .bindings(2)
         .start();
     filled(&fixture, 80).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let filter = DeadLetterFilter {
         reason: Some(Reason::Expired),
         ..DeadLetterFilter::default()
@@ -194,7 +194,7 @@ async fn a_topic_is_looked_for_among_those_of_the_reason_only() {
         .bindings(2)
         .start();
     let known = filled(&fixture, 80).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let filter = DeadLetterFilter {
         reason: Some(Reason::PacketTooLarge),
         topics: TopicFilter::parse("t/1").unwrap().into(),
@@ -237,7 +237,7 @@ async fn a_page_has_no_more_entries_than_were_asked_for_when_none_can_be_read() 
         .start();
     let known = filled(&fixture, 60).await;
     lose_all(&fixture);
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let by_topic = DeadLetterFilter {
         topics: TopicFilter::parse("t/#").unwrap().into(),
         ..DeadLetterFilter::default()

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use bridge_control::{
+    Control, Controller, DeadLetterFilter, EntryOutcome, JobKind, JobState, JobStatus,
+    RedriveOptions, Selection,
+};
 use bridge_core::{DeliveryStore, View};
 use bridge_queue::Journal;
-use bridge_runtime::{
-    DeadLetterFilter, DeliveryMode, EntryOutcome, JobKind, JobState, JobStatus, OfflineRuntime,
-    OnFull, RedriveOptions, RouteSpec, Selection, Trail,
-};
+use bridge_runtime::{DeliveryMode, OfflineRuntime, OnFull, RouteSpec, Trail};
 use bridge_testkit::TokioClock;
 
 use crate::fixture::{Disk, Setup, SinkReply, key, name, queue_key};
@@ -33,19 +34,41 @@ async fn a_folder() -> Disk {
     fixture.stop().await.1
 }
 
-fn at_rest(data: &mut Disk, route: RouteSpec) -> (OfflineRuntime, Arc<Journal>) {
-    let journal = Arc::new(data.open());
-    let clock = Arc::new(TokioClock::new());
-    let at_rest = OfflineRuntime::open(&[route], journal.clone(), clock, Trail::default()).unwrap();
-    (at_rest, journal)
+struct AtRest {
+    runtime: OfflineRuntime,
+    controller: Controller,
 }
 
-fn words(results: &[bridge_runtime::EntryResult]) -> Vec<&'static str> {
+impl AtRest {
+    fn control(&self) -> Control {
+        self.controller.control()
+    }
+
+    async fn end(self) -> Result<(), bridge_core::StoreError> {
+        self.runtime.end().await
+    }
+}
+
+fn at_rest(data: &mut Disk, route: RouteSpec) -> (AtRest, Arc<Journal>) {
+    let journal = Arc::new(data.open());
+    let clock = Arc::new(TokioClock::new());
+    let runtime = OfflineRuntime::open(&[route], journal.clone(), clock, Trail::default()).unwrap();
+    let controller = Controller::new(runtime.handle().clone());
+    (
+        AtRest {
+            runtime,
+            controller,
+        },
+        journal,
+    )
+}
+
+fn words(results: &[bridge_control::EntryResult]) -> Vec<&'static str> {
     let words = results.iter().map(|result| result.outcome.as_str());
     words.collect()
 }
 
-async fn ended(at_rest: &OfflineRuntime, kind: JobKind, filter: DeadLetterFilter) -> JobStatus {
+async fn ended(at_rest: &AtRest, kind: JobKind, filter: DeadLetterFilter) -> JobStatus {
     let control = at_rest.control();
     let id = control.start_job(kind, filter).unwrap().id;
     let deadline = tokio::time::Instant::now() + std::time::Duration::from_secs(20);

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_control::{ControlError, InjectTarget, RedriveVerdict};
 use bridge_core::{ManualClock, Message, Timestamp, Topic};
-use bridge_runtime::{ControlError, DeliveryMode, InjectTarget, OnFull, RedriveVerdict};
+use bridge_runtime::{DeliveryMode, OnFull};
 use tokio::time::Instant;
 
 use crate::fixture::{Setup, SinkReply, key, name, wait_until};
@@ -21,7 +22,7 @@ async fn a_paused_binding_queues_and_goes_on_in_order() {
         .bindings(2)
         .start();
     fixture.go_live().await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     // Two messages are being sent when the binding is paused. One is accepted, one is lost.
     fixture.sink().policy(|_| SinkReply::Hold);
     fixture.source.arrive_many(2, "t");
@@ -67,7 +68,7 @@ async fn a_paused_binding_queues_and_goes_on_in_order() {
 #[tokio::test(start_paused = true)]
 async fn a_pause_outlasts_an_outage_and_a_stop_loses_nothing() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     control.pause(&key("b0")).unwrap();
     fixture.is_in(0, "paused").await;
     fixture.sink().connect();
@@ -92,7 +93,7 @@ async fn i24_a_test_message_goes_through_the_pipeline_or_to_one_binding_and_is_c
         .start();
     fixture.sinks[1].policy(|_| SinkReply::Refuse(0x99));
     fixture.go_live().await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let route = name("route");
     let inject = |text, target| control.inject(&route, message(text), target, LONG);
     let injected = inject("7", InjectTarget::Pipeline).await.unwrap();
@@ -130,7 +131,7 @@ async fn i13_a_test_message_finds_no_room_at_one_binding_and_is_at_none() {
         .bindings(2)
         .queue(1, OnFull::DropOldest)
         .start();
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let route = name("route");
     let one = InjectTarget::Binding(name("b1"));
     control
@@ -171,7 +172,7 @@ async fn i08_a_test_message_that_the_store_fails_on_puts_nothing_out_of_order() 
     })
     .await;
     fixture.store.fail(true);
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let by_hand = tokio::spawn(async move {
         let target = InjectTarget::Pipeline;
         control
@@ -211,7 +212,7 @@ async fn i11_what_leaves_the_queue_hides_nothing_that_is_put_there_meanwhile() {
     fixture.store.answer_moves(false);
     fixture.go_live().await;
     fixture.waits(0, (0, 0, 1)).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let target = InjectTarget::Binding(name("b0"));
     let route = name("route");
     let injected = control.inject(&route, message("7"), target, None);

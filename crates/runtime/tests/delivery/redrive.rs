@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use bridge_control::{
+    ControlError, DeadLetterFilter, EntryId, EntryOutcome, JobKind, MatchCount, RedriveOptions,
+    RedriveVerdict, Selection,
+};
 use bridge_core::{
     BindingKey, ManualClock, QoS, Reason, ReasonCode, Seq, Timestamp, TopicFilter, View,
 };
-use bridge_runtime::{
-    ControlError, DeadLetterFilter, DeliveryMode, EntryId, EntryOutcome, JobKind, MatchCount,
-    OnFull, RedriveOptions, RedriveVerdict, Selection,
-};
+use bridge_runtime::{DeliveryMode, OnFull};
 
 use crate::fixture::{Fixture, Setup, SinkReply, name};
 use crate::job::ended;
@@ -48,7 +49,7 @@ fn mended(fixture: &Fixture, n: usize) {
 }
 
 async fn ids(fixture: &Fixture) -> Vec<EntryId> {
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let filter = DeadLetterFilter::default();
     let entries = control.list(&filter, 10_000, None).await.unwrap().entries;
     entries.into_iter().map(|entry| entry.id).collect()
@@ -59,7 +60,7 @@ async fn i22_a_redrive_reaches_the_binding_that_refused_and_no_other() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).bindings(3);
     let fixture = with_dead_letters(setup, 1, 3).await;
     mended(&fixture, 1);
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let results = control.redrive(all(), WAIT).await.unwrap();
     assert_eq!(results.len(), 3);
     for result in &results {
@@ -90,7 +91,7 @@ async fn a_binding_that_is_live_and_idle_delivers_a_redrive_at_once_in_every_mod
         fixture.waits(0, (0, 0, 2)).await;
         fixture.acknowledges(2).await;
         mended(&fixture, 0);
-        let control = fixture.runtime.control();
+        let control = fixture.control();
         // This is much shorter than the timer that wakes a worker in any case.
         let options = RedriveOptions {
             wait: Some(Duration::from_secs(20)),
@@ -118,7 +119,7 @@ async fn i21_two_redrives_at_once_move_each_entry_once_and_both_say_so() {
     let ids = ids(&fixture).await;
     assert_eq!(ids.len(), 1_000);
     let redrive = || {
-        let control = fixture.runtime.control();
+        let control = fixture.control();
         let ids = Selection::Ids(ids.clone());
         tokio::spawn(async move { control.redrive(ids, WAIT).await.unwrap() })
     };
@@ -153,7 +154,7 @@ async fn i21_of_a_redrive_and_a_delete_at_once_one_has_each_entry() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 500).await;
     mended(&fixture, 0);
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let ids = Selection::Ids(ids(&fixture).await);
     let redriving = control.redrive(ids.clone(), NOW);
     let (redriven, deleted) = tokio::join!(redriving, control.delete(ids));
@@ -183,7 +184,7 @@ async fn i13_a_redrive_is_not_refused_for_room_that_is_counted_twice() {
     fixture.is_in(0, "link_down").await;
     let mut ids = ids(&fixture).await;
     let redrive = |ids| {
-        let control = fixture.runtime.control();
+        let control = fixture.control();
         tokio::spawn(async move { control.redrive(Selection::Ids(ids), NOW).await.unwrap() })
     };
     // Five messages are in the queue, but their room is still reserved.
@@ -207,7 +208,7 @@ async fn i13_a_redrive_is_not_refused_for_room_that_is_counted_twice() {
 async fn a_redrive_that_is_refused_again_says_so() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 1).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let mut before = ids(&fixture).await.remove(0);
     for redrives in 1..=3 {
         let old = control.get(&before).await.unwrap().unwrap();
@@ -243,7 +244,7 @@ async fn a_verdict_says_deferred_where_the_message_has_a_second_chance() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 2).await;
     fixture.sink().policy(|_| SinkReply::Refuse(0x87));
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let results = control.redrive(all(), WAIT).await.unwrap();
     for result in results {
         let EntryOutcome::Moved { verdict, .. } = &result.outcome else {
@@ -262,7 +263,7 @@ async fn a_verdict_says_queued_while_the_link_is_down() {
     mended(&fixture, 0);
     fixture.sink().cut();
     fixture.is_in(0, "link_down").await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let options = RedriveOptions {
         wait: Some(Duration::from_millis(50)),
         ..NOW
@@ -283,7 +284,7 @@ async fn i23_a_caller_that_hangs_up_changes_nothing() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 500).await;
     mended(&fixture, 0);
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let call = control.redrive(all(), NOW);
     // Polling the call once begins the redrive. Then the call is dropped.
     assert!(tokio::time::timeout(Duration::ZERO, call).await.is_err());
@@ -298,14 +299,14 @@ async fn i22_what_a_removed_binding_left_is_listed_kept_and_can_be_deleted() {
     let fixture = with_dead_letters(setup, 1, 3).await;
     let (_, data, _) = fixture.stop().await;
     let fixture = Setup::new(DeliveryMode::StoreAndForward).data(data).start();
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let filter = DeadLetterFilter::default();
     let page = control.list(&filter, 10, None).await.unwrap();
     assert_eq!((page.entries.len(), page.total), (3, MatchCount::Exact(3)));
     assert!(page.entries.iter().all(|entry| !entry.configured));
     for options in [NOW, WAIT] {
         let results = control.redrive(all(), options).await.unwrap();
-        let refused = |r: &bridge_runtime::EntryResult| r.outcome == EntryOutcome::BindingNotFound;
+        let refused = |r: &bridge_control::EntryResult| r.outcome == EntryOutcome::BindingNotFound;
         assert!(results.len() == 3 && results.iter().all(refused));
     }
     let nothing = EntryId {
@@ -342,12 +343,12 @@ async fn i13_a_redrive_finds_a_full_queue_and_stays() {
     mended(&fixture, 0);
     fixture.sink().cut();
     fixture.is_in(0, "link_down").await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let dry = RedriveOptions {
         dry_run: true,
         wait: None,
     };
-    let words = |results: Vec<bridge_runtime::EntryResult>| -> Vec<_> {
+    let words = |results: Vec<bridge_control::EntryResult>| -> Vec<_> {
         results.iter().map(|r| r.outcome.as_str()).collect()
     };
     let would = control.redrive(all(), dry).await.unwrap();
@@ -382,7 +383,7 @@ async fn i08_an_expired_dead_letter_is_not_redriven_and_stays() {
     fixture.waits(0, (0, 0, 2)).await;
     mended(&fixture, 0);
     clock.advance(Duration::from_secs(60));
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let dry = RedriveOptions {
         dry_run: true,
         wait: None,
@@ -411,7 +412,7 @@ async fn a_store_that_fails_on_a_redrive_keeps_the_entry() {
     let fixture = with_dead_letters(setup, 0, 2).await;
     mended(&fixture, 0);
     fixture.store.fail(true);
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let results = control.redrive(all(), WAIT).await.unwrap();
     assert!(results.iter().all(|r| r.outcome.as_str() == "store_failed"));
     let results = control.delete(all()).await.unwrap();
@@ -427,7 +428,7 @@ async fn a_store_that_fails_on_a_redrive_keeps_the_entry() {
 async fn i24_the_ledger_balances_with_deletes() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 10).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let some = Selection::Matching {
         filter: DeadLetterFilter::default(),
         limit: 4,
@@ -447,7 +448,7 @@ async fn i21_what_was_redriven_is_redriven_after_a_restart() {
     let fixture = with_dead_letters(setup, 0, 3).await;
     fixture.sink().cut();
     fixture.is_in(0, "link_down").await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let before = ids(&fixture).await;
     let one = Selection::Ids(vec![before[1].clone()]);
     control.redrive(one.clone(), NOW).await.unwrap();
@@ -458,7 +459,7 @@ async fn i21_what_was_redriven_is_redriven_after_a_restart() {
     assert_eq!(fixture.waiting(0), (1, 0, 2));
     assert_eq!(ids(&fixture).await, [before[0].clone(), before[2].clone()]);
     // Only the old process knew the new message id, so the entry is not found.
-    let again = fixture.runtime.control().redrive(one, NOW).await.unwrap();
+    let again = fixture.control().redrive(one, NOW).await.unwrap();
     assert_eq!(again[0].outcome, EntryOutcome::NotFound);
     fixture.go_live().await;
     fixture.waits(0, (0, 0, 2)).await;
@@ -479,7 +480,7 @@ async fn a_list_goes_on_where_it_was_whatever_comes_and_goes() {
     fixture.go_live().await;
     fixture.waits(0, (0, 0, 10)).await;
     fixture.waits(1, (0, 0, 10)).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let filter = DeadLetterFilter::default();
     let mut seen = Vec::new();
     let mut cursor = None;
@@ -527,7 +528,7 @@ async fn a_list_takes_what_its_filter_says() {
     fixture.ledger_balances(1).await;
     fixture.waits(0, (0, 0, 4)).await;
     fixture.waits(1, (0, 0, 4)).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let of = async |filter: DeadLetterFilter| {
         let mut topics = Vec::new();
         let (mut cursor, mut total) = (None, None);
@@ -607,7 +608,7 @@ async fn a_redrive_has_the_deferred_ones_before_it_offered_at_once() {
     fixture.source.arrive("t");
     fixture.waits(0, (0, 1, 1)).await;
     fixture.acknowledges(2).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let redrive = async || {
         let all = Selection::Matching {
             filter: DeadLetterFilter::default(),

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use bridge_control::{
+    DeadLetterFilter, EntryOutcome, InjectTarget, RedriveOptions, RedriveVerdict, Selection,
+};
 use bridge_core::{
     Durability, Message, Payload, Reason, Sink, Source, Step, StepError, StepId, StepInput,
     StepOutput, StepState, Topic, View,
 };
-use bridge_runtime::{
-    DeadLetterFilter, DeliveryMode, EntryOutcome, InjectTarget, OnFull, RedriveOptions,
-    RedriveVerdict, RouteSpec, Selection, StepSpec, TapFilter, TrailQuery,
-};
+use bridge_runtime::{DeliveryMode, OnFull, RouteSpec, StepSpec, TapFilter, TrailQuery};
 
 use crate::fixture::{Fixture, Setup, SinkReply, name, wait_until};
 
@@ -153,7 +153,7 @@ async fn redrive(fixture: &Fixture, wait: Option<Duration>) -> Vec<Option<Redriv
         dry_run: false,
         wait,
     };
-    let results = fixture.runtime.control().redrive(all, options).await;
+    let results = fixture.control().redrive(all, options).await;
     let verdicts = results.unwrap().into_iter().map(|it| match it.outcome {
         EntryOutcome::Moved { verdict, .. } => verdict,
         other => unreachable!("{other:?}"),
@@ -169,7 +169,7 @@ async fn i24_the_counters_the_trail_and_a_tap_say_which_step_has_dropped_a_messa
     let route = vec![TextStep::Split, TextStep::Positive(calls.clone())];
     let (fixture, _) = start(stores().bindings(2), route, vec![TextStep::Changed]);
     fixture.go_live().await;
-    let mut tap = (fixture.runtime.control().tap(TapFilter::default(), 100)).unwrap();
+    let mut tap = (fixture.control().tap(TapFilter::default(), 100)).unwrap();
     arrive(&fixture, &["-1", "1,-2,2", "2", "3"]);
     fixture.acknowledges(4).await;
     gets(&fixture, 0, &["1", "2", "2", "3"]).await;
@@ -283,7 +283,7 @@ async fn i21_redriven_failures_that_fill_the_queue_are_all_delivered() {
 async fn a_test_message_for_the_route_goes_through_the_steps() {
     let (fixture, _) = start(stores(), vec![positive()], Vec::new());
     fixture.go_live().await;
-    let (control, route) = (fixture.runtime.control(), name("route"));
+    let (control, route) = (fixture.control(), name("route"));
     let dropped = RedriveVerdict::Dropped { policy: "step" };
     for (payload, verdict) in [("-1", dropped), ("1", RedriveVerdict::Delivered)] {
         let message = Message::new(Topic::parse("t").unwrap(), payload);

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use bridge_core::Message;
-use bridge_runtime::{
-    Control, ControlError, DeadLetterFilter, DeadLetterImport, DeliveryMode, EntryId, EntryOutcome,
-    InjectTarget, JobKind, MatchCount, RedriveOptions, Selection,
+use bridge_control::{
+    Control, ControlError, DeadLetterFilter, DeadLetterImport, EntryId, EntryOutcome, InjectTarget,
+    JobKind, MatchCount, RedriveOptions, Selection,
 };
+use bridge_core::Message;
+use bridge_runtime::DeliveryMode;
 use tokio::time::Instant;
 
 use crate::fixture::{Fixture, NOT_WAITED, Setup, key, name, wait_until};
@@ -31,7 +32,7 @@ async fn exported(control: &Control, filter: &DeadLetterFilter) -> Vec<DeadLette
 #[tokio::test(start_paused = true)]
 async fn what_is_exported_can_be_imported_and_twice_changes_nothing() {
     let fixture = refused(20).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let filter = DeadLetterFilter::default();
     let mut imports = exported(&control, &filter).await;
     assert_eq!(imports.len(), 20);
@@ -76,7 +77,7 @@ async fn what_is_exported_can_be_imported_and_twice_changes_nothing() {
 #[tokio::test(start_paused = true)]
 async fn what_was_imported_and_deleted_is_imported_again_but_not_what_was_redriven() {
     let fixture = refused(2).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let filter = DeadLetterFilter::default();
     let imports = exported(&control, &filter).await;
     let import = async || {
@@ -111,7 +112,7 @@ async fn what_was_imported_and_deleted_is_imported_again_but_not_what_was_redriv
 #[tokio::test(start_paused = true)]
 async fn an_import_that_a_stop_ends_says_of_each_line_whether_it_was_kept() {
     let fixture = refused(400).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let filter = DeadLetterFilter::default();
     let imports = exported(&control, &filter).await;
     fixture.store.answer(false);
@@ -145,7 +146,7 @@ async fn an_import_that_a_stop_ends_says_of_each_line_whether_it_was_kept() {
 async fn a_stop_waits_for_calls_no_longer_than_for_messages() {
     const DRAIN: Duration = Duration::from_secs(1);
     let fixture = refused(1).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let imports = exported(&control, &DeadLetterFilter::default()).await;
     fixture.store.answer(false);
     let before = fixture.store.puts();
@@ -175,7 +176,7 @@ async fn a_stop_waits_for_calls_no_longer_than_for_messages() {
 #[tokio::test(start_paused = true)]
 async fn i23_what_the_disk_did_not_answer_to_the_end_of_a_stop_is_told_as_that() {
     let fixture = refused(2).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let imports = exported(&control, &DeadLetterFilter::default()).await;
     let page = control.list(&DeadLetterFilter::default(), 2, None).await;
     let entries = page.unwrap().entries;
@@ -205,7 +206,7 @@ async fn i23_what_the_disk_did_not_answer_to_the_end_of_a_stop_is_told_as_that()
 #[tokio::test(start_paused = true)]
 async fn one_import_runs_at_a_time_also_when_who_asked_has_gone() {
     let fixture = refused(1).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let imports = exported(&control, &DeadLetterFilter::default()).await;
     let importer = control.importer().unwrap();
     let another = || control.importer().err();
@@ -226,7 +227,7 @@ async fn one_import_runs_at_a_time_also_when_who_asked_has_gone() {
 #[tokio::test(start_paused = true)]
 async fn many_imports_share_what_it_costs_to_make_one_durable_and_keep_their_order() {
     let fixture = refused(100).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let mut imports = exported(&control, &DeadLetterFilter::default()).await;
     // The same message again, before the result of the first import is known.
     imports.push(imports[0].clone());
@@ -253,7 +254,7 @@ async fn many_imports_share_what_it_costs_to_make_one_durable_and_keep_their_ord
 #[tokio::test(start_paused = true)]
 async fn an_import_waits_for_a_store_that_fails_and_goes_on_in_order() {
     let fixture = refused(20).await;
-    let control = fixture.runtime.control();
+    let control = fixture.control();
     let filter = DeadLetterFilter::default();
     let imports = exported(&control, &filter).await;
     fixture.store.fail(true);

@@ -10,12 +10,14 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 /// The transports that are cargo features: the beginning of their schemes, and the feature.
-const FEATURES: [(&str, &str); 7] = [
+const FEATURES: [(&str, &str); 9] = [
     ("amqp", "amqp"),
     ("file", "objects"),
     ("http", "http"),
     ("kafka", "kafka"),
     ("nats", "nats"),
+    ("postgres", "postgres"),
+    ("postgresql", "postgres"),
     ("redis", "redis"),
     ("s3", "objects"),
 ];
@@ -87,9 +89,7 @@ impl<'a> SessionTable<'a> {
             let transport = match (known, feature) {
                 (None, Some((_, feature))) => section.key("url").reject(
                     "this program was built without the transport for this URL",
-                    &format!(
-                        "build it with `cargo install --path crates/bridge --features {feature}`"
-                    ),
+                    &bridge_config::feature_remedy(feature),
                 ),
                 _ => Some(known.unwrap_or(fallback)),
             };

@@ -38,7 +38,7 @@ impl Host for Imagined {
         }
     }
 
-    fn hostname(&self) -> Result<String, String> {
+    fn hostname(&self) -> Result<String, bridge_config::HostnameError> {
         Ok("edge-1".to_owned())
     }
 

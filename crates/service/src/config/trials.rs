@@ -181,7 +181,7 @@ fn results_at(
     }
     results.extend(trial.advance_to(end));
     let results = results.into_iter().map(|result| {
-        let stored = result.map_err(|failure| (Reason::StepFailed, failure))?;
+        let stored = result.map_err(|failure| (Reason::StepFailed, failure.to_string()))?;
         Ok((trial.outgoing(&stored)?, stored.received.since(TEST_START)))
     });
     Some(results.collect())

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_control::{Control, ControlError, InjectTarget, RedriveVerdict};
 use bridge_core::{Message, Name, QoS};
-use bridge_runtime::{Control, ControlError, InjectTarget, RedriveVerdict};
 use bridge_trail::CheckpointSettings;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;

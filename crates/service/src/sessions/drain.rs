@@ -90,7 +90,7 @@ impl SourceDrain {
 
 /// Whether the broker has granted the subscriptions of `route`, even if it refuses others.
 fn has_subscribed(route: &RouteSpec, reader: &dyn SessionReader) -> bool {
-    let refused = reader.refused();
+    let refused = reader.connection().refused();
     reader.is_answered()
         && (reader.state() == SourceState::Subscribed || !refused.is_empty())
         && !refused.iter().any(|(filter, _)| route.overlaps(filter))

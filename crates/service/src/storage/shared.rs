@@ -334,11 +334,13 @@ impl Replica {
     }
 
     /// The name of this process in the database.
+    #[cfg_attr(not(feature = "postgres"), expect(dead_code))]
     pub(super) fn name(&self) -> &str {
         &self.queues.owner.name
     }
 
     /// Returns a function that names the owners whose queues this process reads at the moment.
+    #[cfg_attr(not(feature = "postgres"), expect(dead_code))]
     pub(super) fn own_queues(&self) -> impl Fn() -> Vec<String> + Send + Sync + use<> {
         let queues = self.queues.clone();
         move || {
@@ -352,6 +354,7 @@ impl Replica {
     }
 
     /// Lets searches find the messages of all replicas.
+    #[cfg_attr(not(feature = "postgres"), expect(dead_code))]
     pub(super) fn with_search(
         mut self,
         peers: Arc<dyn PeerQueues>,
@@ -363,6 +366,7 @@ impl Replica {
     }
 
     /// Keeps the lock of the data folder until the store is closed.
+    #[cfg_attr(not(feature = "postgres"), expect(dead_code))]
     pub(super) fn with_folder(
         mut self,
         lock: LockedFolder,
@@ -419,6 +423,7 @@ impl OpenStore for Replica {
     }
 
     fn add_facts(&self, facts: &mut ServiceFacts) {
+        facts.is_store_unread = !self.has_opened();
         let stores = || self.queues.stores();
         // The queues cannot tell why they have no lease.
         let refusal = self.keeper.failure();

@@ -1,8 +1,6 @@
 //! The metrics that are read from other parts at each scrape: of the sessions, the store, the lease
 //! and the process. The routes keep their own metrics.
 
-pub(crate) mod process;
-
 use std::collections::BTreeMap;
 
 use bridge_core::Name;
@@ -17,7 +15,30 @@ pub(crate) type Metric<Stats> = (&'static str, &'static str, fn(&Stats) -> u64);
 #[derive(Debug, Default)]
 pub struct Samples(BTreeMap<String, MetricFamily>);
 
+/// A registry that has only the metrics of the process: its memory, CPU time, threads and files. Only
+/// Linux has them.
+pub(crate) fn new_registry() -> prometheus::Registry {
+    let registry = prometheus::Registry::new();
+    #[cfg(target_os = "linux")]
+    {
+        let process = prometheus::process_collector::ProcessCollector::for_self();
+        // An empty registry has no name that could collide.
+        let _ = registry.register(Box::new(process));
+    }
+    registry
+}
+
 impl Samples {
+    pub(crate) fn build_info(&mut self, bridge: &Name) {
+        let version = env!("CARGO_PKG_VERSION");
+        self.gauge(
+            "bridge_build_info",
+            "Always 1. The labels have the id of the bridge and its version.",
+            &[("bridge", bridge.as_str()), ("version", version)],
+            1,
+        );
+    }
+
     /// Adds a value that only grows. The name has to end with `_total`.
     pub fn counter(&mut self, name: &str, help: &str, labels: &[(&str, &str)], value: u64) {
         self.add(MetricType::COUNTER, name, help, labels, float(value));

@@ -5,6 +5,17 @@ use super::memory::MachineMemory;
 use super::nonce::Nonce;
 use super::parse_error::ParseError;
 
+/// Why there is no hostname.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum HostnameError {
+    /// The operating system has failed with this text.
+    #[error("{0}")]
+    System(String),
+    /// It is not text.
+    #[error("it is not valid UTF-8")]
+    NotUtf8,
+}
+
 /// What the configuration needs from the machine.
 pub trait Host {
     /// The environment variable `name`; `Err` if it is not valid UTF-8.
@@ -13,7 +24,7 @@ pub trait Host {
     ///
     /// # Errors
     /// Why the operating system has none.
-    fn hostname(&self) -> Result<String, String>;
+    fn hostname(&self) -> Result<String, HostnameError>;
     /// Digits that no other replica has. They stay the same while the process runs.
     fn nonce(&self) -> Nonce;
     /// The memory that this process can get, if it is known.

@@ -34,6 +34,7 @@ pub mod types;
 
 mod cursor;
 mod env;
+mod feature;
 mod indentation;
 mod machine;
 mod memory;
@@ -52,7 +53,8 @@ use std::path::Path;
 
 pub use cursor::Cursor;
 use cursor::Document;
-pub use env::Host;
+pub use env::{Host, HostnameError};
+pub use feature::feature_remedy;
 pub use machine::{RestrictedHost, SystemHost};
 pub use memory::MachineMemory;
 pub use nonce::{Nonce, NonceSeed};

@@ -9,7 +9,7 @@ use bridge_core::{Clock as _, SystemClock};
 use rand::TryRng as _;
 use rand::rngs::SysRng;
 
-use super::env::Host;
+use super::env::{Host, HostnameError};
 use super::memory::MachineMemory;
 use super::nonce::{Nonce, NonceSeed};
 use super::references::References;
@@ -20,7 +20,7 @@ use super::references::References;
 /// change the client ids.
 #[derive(Debug, Default)]
 pub struct SystemHost {
-    hostname: OnceLock<Result<String, String>>,
+    hostname: OnceLock<Result<String, HostnameError>>,
     nonce: OnceLock<Nonce>,
 }
 
@@ -33,11 +33,10 @@ impl Host for SystemHost {
         }
     }
 
-    fn hostname(&self) -> Result<String, String> {
+    fn hostname(&self) -> Result<String, HostnameError> {
         let found = self.hostname.get_or_init(|| {
-            let name = hostname::get().map_err(|error| error.to_string())?;
-            name.into_string()
-                .map_err(|_| "it is not valid UTF-8".to_owned())
+            let name = hostname::get().map_err(|error| HostnameError::System(error.to_string()))?;
+            name.into_string().map_err(|_| HostnameError::NotUtf8)
         });
         found.clone()
     }
@@ -89,7 +88,7 @@ impl Host for RestrictedHost<'_> {
         self.machine.variable(name)
     }
 
-    fn hostname(&self) -> Result<String, String> {
+    fn hostname(&self) -> Result<String, HostnameError> {
         self.machine.hostname()
     }
 

@@ -7,17 +7,32 @@
 //! connection to the server to another client afterwards. [`PostgresState`] keeps what a bridge
 //! knows about itself.
 
+#[cfg(feature = "client")]
 mod connect;
+#[cfg(feature = "client")]
 mod connection;
+#[cfg(feature = "client")]
 mod error;
 mod section;
+#[cfg(feature = "client")]
 mod settings;
+#[cfg(feature = "client")]
 mod state;
+#[cfg(feature = "client")]
 mod timeline;
+#[cfg(not(feature = "client"))]
+mod without_client;
 
+#[cfg(feature = "client")]
 pub use connect::{Connector, Prepare};
+#[cfg(feature = "client")]
 pub use connection::{Connection, SqlParameter, TableRights};
+#[cfg(feature = "client")]
 pub use error::{ConnectError, cause};
 pub use section::DatabaseSection;
+#[cfg(feature = "client")]
 pub use settings::{DatabasePassword, InvalidPostgresUrl, PostgresSettings};
+#[cfg(feature = "client")]
 pub use state::PostgresState;
+#[cfg(not(feature = "client"))]
+pub use without_client::PostgresSettings;

@@ -3,14 +3,22 @@
 use bridge_config::Cursor;
 use bridge_config::types::{FilePath, SecretFile};
 use bridge_net::keys::Secret;
-use bridge_net::settings::{CertificateSettings, PlaintextCredentials, check_authorities};
+use bridge_net::settings::CertificateSettings;
+#[cfg(feature = "client")]
+use bridge_net::settings::{PlaintextCredentials, check_authorities};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::{DatabasePassword, InvalidPostgresUrl, PostgresSettings};
+use crate::PostgresSettings;
+#[cfg(feature = "client")]
+use crate::{DatabasePassword, InvalidPostgresUrl};
 
 /// How the bridge connects to a PostgreSQL database.
 #[derive(Debug, Deserialize, JsonSchema)]
+#[cfg_attr(
+    not(feature = "client"),
+    allow(dead_code, reason = "the fields are in the schema of each build")
+)]
 pub struct DatabaseSection {
     /// The PostgreSQL database: `postgres://user@host:5432/database`; connections to other hosts are
     /// encrypted, unless the URL has sslmode=disable.
@@ -31,7 +39,15 @@ pub struct DatabaseSection {
 }
 
 impl DatabaseSection {
+    /// Refuses the section, and names the missing feature.
+    #[cfg(not(feature = "client"))]
+    pub fn check(self, section: &Cursor<'_>) -> Option<PostgresSettings> {
+        let remedy = bridge_config::feature_remedy("postgres");
+        section.reject("this program was built without PostgreSQL", &remedy)
+    }
+
     /// Checks the fields, which are in `section`.
+    #[cfg(feature = "client")]
     pub fn check(self, section: &Cursor<'_>) -> Option<PostgresSettings> {
         let ca_file = self
             .ca_file

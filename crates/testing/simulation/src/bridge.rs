@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use bridge_control::{Control, DeadLetterFilter, JobKind, JobState};
 use bridge_core::{
     BindingKey, MemoryState, Name, PluginSettings, QoS, QueueId, Store, Subscription, Template,
     TopicFilter, process_task,
@@ -18,8 +19,8 @@ use bridge_postgres::PostgresSettings;
 use bridge_queue::simulation::{CrashPoint, JournalDriver, SimDisk};
 use bridge_queue::{Journal, JournalBudget, JournalOptions};
 use bridge_runtime::{
-    BindingSpec, CatchUp, Condition, Control, DeadLetterBounds, DeadLetterFilter, DeferralSpec,
-    JobKind, JobState, OnDeadLettersFull, QueueBounds, RetainPolicy, RouteSpec, RuntimeStatus,
+    BindingSpec, CatchUp, Condition, DeadLetterBounds, DeferralSpec, OnDeadLettersFull,
+    QueueBounds, RetainPolicy, RouteSpec, RuntimeStatus,
 };
 use bridge_service::{
     Config, Environment, Identity, LogLevel, Mode, Observer, Registry, ReloadError, Service,
@@ -708,7 +709,7 @@ impl Bridge {
         for job in jobs.into_iter().flatten() {
             if matches!(
                 job.task,
-                bridge_runtime::JobTask::DeadLetters(JobKind::Delete, _)
+                bridge_control::JobTask::DeadLetters(JobKind::Delete, _)
             ) && job.state == JobState::Running
             {
                 for binding in &self.bindings {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bridge_runtime::JobKind;
+use bridge_control::JobKind;
 use bridge_testkit::ExceptionCounts;
 use bridge_testkit::codec::RawPublish;
 use tokio::time::Instant;

@@ -11,8 +11,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use parking_lot::Mutex;
 use tokio::task::{JoinHandle, JoinSet};
 
-pub use behaviour::{Behaviour, PublishReply, ReceivedPublish};
-pub use connection::BrokerConnection;
+pub use behaviour::{Behaviour, PublishReply};
+pub use connection::{BrokerConnection, ReceivedPublish};
 pub use limited::{EnforcedLimits, LimitedBroker};
 
 use crate::codec::{ProtocolLevel, RawConnect, RawDisconnect, RawPacket};

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use anyhow::ensure;
-use bridge_core::TopicFilter;
-use bridge_runtime::{
-    Control, DeadLetterFilter, FoundMessage, MessageFilter, MessageState, RedriveOptions,
-    Selection, TrailQuery,
+use bridge_control::{
+    Control, DeadLetterFilter, FoundMessage, MessageFilter, MessageState, RedriveOptions, Selection,
 };
+use bridge_core::TopicFilter;
+use bridge_runtime::TrailQuery;
 
 use super::traffic::AUDIT;
 

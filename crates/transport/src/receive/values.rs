@@ -5,3 +5,4 @@ pub(crate) mod fetched;
 pub(crate) mod fetching;
 pub(crate) mod known_values;
 pub(crate) mod replays;
+pub(crate) mod state;

@@ -163,6 +163,7 @@ fn resolve(key: &Cursor<'_>, suffix: Suffix) -> Option<String> {
     let name = key
         .host()
         .hostname()
+        .map_err(|why| why.to_string())
         .and_then(|name| match name.chars().find(|c| c.is_control()) {
             Some(control) => Err(format!("it contains the control character {control:?}")),
             None if name.is_empty() => Err("it is empty".to_owned()),

@@ -269,7 +269,7 @@ async fn half_a_character_in_a_connack_or_suback_costs_nothing() {
     let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     assert_eq!(take(&reader).await.payload, "x");
     wait_until("the refusal is known", DEADLINE, || {
-        !reader.refused().is_empty()
+        !reader.connection().refused().is_empty()
     })
     .await;
     let refused = reader.refused_subscriptions();

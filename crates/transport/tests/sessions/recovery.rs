@@ -89,8 +89,12 @@ async fn a_refused_filter_is_named_while_the_other_runs() {
     let filters = ["open/#", "closed/#"].map(|f| subscription(f, QoS::AtLeastOnce));
     let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     assert_eq!(take(&reader).await.payload, "x");
-    wait_until("it is known", DEADLINE, || !reader.refused().is_empty()).await;
+    wait_until("it is known", DEADLINE, || {
+        !reader.connection().refused().is_empty()
+    })
+    .await;
     let refused: Vec<_> = reader
+        .connection()
         .refused()
         .iter()
         .map(|(filter, _)| filter.to_string())

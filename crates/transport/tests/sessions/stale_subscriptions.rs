@@ -51,7 +51,7 @@ async fn i36_an_old_filter_stays_while_its_replacement_only_seems_refused() {
         state,
     );
     wait_until("the refusal is guessed", DEADLINE, || {
-        !second.refused().is_empty()
+        !second.connection().refused().is_empty()
     })
     .await;
     within("close", second.close()).await;

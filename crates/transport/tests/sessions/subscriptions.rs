@@ -264,5 +264,8 @@ async fn a_denied_counter_is_no_refused_subscription() {
     let reader = reader(settings, "t");
     within("the counter is asked for", reader.backlog_settled()).await;
     subscribed(&reader).await;
-    assert_eq!((reader.refused().len(), reader.stats().connects), (0, 1));
+    assert_eq!(
+        (reader.connection().refused().len(), reader.stats().connects),
+        (0, 1)
+    );
 }

@@ -111,7 +111,7 @@ async fn i17_reconnect_now_does_not_shorten_the_wait_after_takeovers() {
         .await;
     }
     wait_until("the request is refused", DEADLINE, || {
-        reader.reconnect_now() == ReconnectOutcome::Damped
+        reader.connection().reconnect_now() == ReconnectOutcome::Damped
     })
     .await;
     assert_eq!(reader.stats().connects, 2);
@@ -334,7 +334,10 @@ async fn refuses_a_filter_by_closing(code: Option<u8>) {
     });
     let filters = ["a", "denied", "b"].map(|filter| subscription(filter, QoS::AtLeastOnce));
     let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
-    wait_until("it is found out", DEADLINE, || !reader.refused().is_empty()).await;
+    wait_until("it is found out", DEADLINE, || {
+        !reader.connection().refused().is_empty()
+    })
+    .await;
     let [refused] = &reader.refused_subscriptions()[..] else {
         panic!("one is: {:?}", reader.refused_subscriptions());
     };

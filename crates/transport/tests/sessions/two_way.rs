@@ -42,7 +42,7 @@ async fn i34_a_session_with_a_small_inbox_uses_its_reserve_before_it_drops_messa
         ..config(proxy.port(), "both")
     })
     .await;
-    reader.limit_memory(1 << 20, 10 << 20);
+    reader.flow_control().limit_memory(1 << 20, 10 << 20);
     flood(&broker, too_many_bytes().take(8)).await;
     assert!(reader.stats().received <= 2, "no answer is late yet");
     assert!(is_accepted(&writer).await);

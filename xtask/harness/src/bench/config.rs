@@ -6,8 +6,17 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use bridge_testkit::{Mosquitto, MosquittoBuilder};
 
-use super::contender::Way;
-use super::load::{FILTER, filter_of};
+use super::load::{FILTER, Load, filter_of};
+
+/// The brokers of a contender.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Way {
+    /// The port of the source broker on 127.0.0.1.
+    pub(super) source: u16,
+    /// The port of the destination broker on 127.0.0.1.
+    pub(super) destination: u16,
+    pub(super) load: Load,
+}
 
 /// A broker that allows each client `window` unanswered messages. Like a broker in production, it
 /// does not log single packets.
@@ -97,7 +106,6 @@ impl BridgeConfig {
 #[cfg(test)]
 mod tests {
     use super::super::generator::Generator;
-    use super::super::load::Load;
     use super::*;
 
     #[tokio::test]

@@ -7,8 +7,7 @@ use anyhow::{Context, Result};
 use bridge_testkit::{BridgeProcess, Mosquitto, PortLease};
 use clap::ValueEnum;
 
-use super::config::{BridgeConfig, bridging};
-use super::load::Load;
+use super::config::{BridgeConfig, Way, bridging};
 
 /// A program that carries messages, with its settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -40,16 +39,6 @@ pub(super) struct Entrant {
     pub(super) contender: Contender,
     /// `None` for the present build.
     pub(super) build: Option<OtherBuild>,
-}
-
-/// The brokers of a contender.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Way {
-    /// The port of the source broker on 127.0.0.1.
-    pub(super) source: u16,
-    /// The port of the destination broker on 127.0.0.1.
-    pub(super) destination: u16,
-    pub(super) load: Load,
 }
 
 /// A running contender. It ends on drop.

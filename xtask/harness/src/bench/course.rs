@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use bridge_testkit::{Mosquitto, Proxy};
 
+use super::config::Way;
 use super::config::broker;
-use super::contender::{Entrant, Way};
+use super::contender::Entrant;
 use super::figures::Figures;
 use super::generator::Generator;
 use super::load::{BrokerKind, Load};

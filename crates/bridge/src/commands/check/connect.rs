@@ -11,12 +11,10 @@ use bridge_core::quantity::show_size;
 use bridge_core::{
     Message, Name, Outgoing, QoS, SystemClock, TemplateContext, TemplateValue, Topic,
 };
-use bridge_lease::{LeaseStoreError, PostgresLease};
-use bridge_postgres::ConnectError;
+use bridge_lease::LeaseStoreError;
 use bridge_queue::{JournalSnapshot, LockHolder};
-use bridge_queue_postgres::PostgresDatabase;
 use bridge_runtime::RetainPolicy;
-use bridge_service::{Config, session_use};
+use bridge_service::{Config, DatabaseCheck, check_database, session_use};
 use bridge_transport_kit::{BrokerLimits, ProbeOptions, ProbeReport, Roles};
 use clap::Args;
 use futures_util::future::{join_all, join3};
@@ -51,19 +49,13 @@ pub(crate) struct ConnectArgs {
 /// The results of all sessions, and of the database with the queue.
 pub(crate) struct ConnectReport {
     sessions: Vec<SessionReport>,
-    database: Option<DatabaseReport>,
+    database: Option<DatabaseCheck>,
     lease: Option<LeaseReport>,
 }
 
 /// Whether the store of the lease allows all requests of the bridge.
 struct LeaseReport {
     store: String,
-    why_not: Option<String>,
-}
-
-/// Whether the bridge can log in to the database with the queue or the lease, and has its rights.
-struct DatabaseReport {
-    place: String,
     why_not: Option<String>,
 }
 
@@ -100,24 +92,7 @@ impl ConnectArgs {
                 tried_topics: self.publish,
             })
         });
-        let database = async {
-            let queue = config.shared_queue().map(|queue| &queue.database);
-            let lease = config.lease.as_ref();
-            let lease = lease.and_then(|lease| lease.store.database());
-            let database = queue.or(lease)?;
-            let checking = async {
-                match queue {
-                    Some(_) => PostgresDatabase::check(database.clone(), TIMEOUT).await,
-                    None => PostgresLease::check(database.clone(), TIMEOUT).await,
-                }
-            };
-            let connected = timeout(TIMEOUT, checking).await;
-            let connected = connected.unwrap_or(Err(ConnectError::TimedOut { after: TIMEOUT }));
-            Some(DatabaseReport {
-                place: database.to_string(),
-                why_not: connected.err().map(|failure| failure.to_string()),
-            })
-        };
+        let database = check_database(config, TIMEOUT);
         let all = join3(join_all(sessions), database, probe_lease(config));
         let (sessions, database, lease) = runtime.block_on(all);
         let sessions = sessions.into_iter().flatten().collect();
@@ -394,7 +369,7 @@ impl ConnectReport {
     /// The text for people.
     pub(crate) fn render(&self, paint: ColorMode) -> String {
         let mut out = String::new();
-        if let Some(DatabaseReport { place, why_not }) = &self.database {
+        if let Some(DatabaseCheck { place, why_not }) = &self.database {
             let state = match why_not {
                 None => paint.green("can be reached, and the user has the rights that it needs"),
                 Some(why) => paint.red(&output::escape(why)),
@@ -451,7 +426,7 @@ impl ConnectReport {
 
     /// The database as JSON.
     pub(crate) fn database_json(&self) -> Option<Value> {
-        let DatabaseReport { place, why_not } = self.database.as_ref()?;
+        let DatabaseCheck { place, why_not } = self.database.as_ref()?;
         Some(json!({ "place": place, "connected": why_not.is_none(), "why_not": why_not }))
     }
 }

@@ -6,17 +6,18 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::bail;
+use bridge_control::{EntryId, MAX_PER_CALL};
 use bridge_core::{Clock as _, SystemClock};
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{
     DeadLetterQuery, DeadLetterTotal, DeleteRequest, DeleteResponse, RedriveRequest,
     RedriveResponse,
 };
-use bridge_runtime::{EntryId, MAX_PER_CALL};
 use clap::Args;
 use serde_json::json;
 
 use super::originals;
+use crate::args::error::InvalidArgument;
 use crate::args::filter::FilterArgs;
 use crate::args::{ConnectionArgs, HEADING, parse_wait};
 use crate::client::{AdminClient, ClientError, local, remote};
@@ -91,15 +92,11 @@ pub(crate) struct DeleteArgs {
     dry_run: bool,
 }
 
-fn parse_id(text: &str) -> Result<EntryId, String> {
+fn parse_id(text: &str) -> Result<EntryId, InvalidArgument> {
     if Path::new(text).is_dir() {
-        return Err(
-            "this is a folder, not an id: choose a running bridge with --url or --config; if no \
-             bridge runs, use --offline with --config"
-                .to_owned(),
-        );
+        return Err(InvalidArgument::FolderAsId);
     }
-    text.parse::<EntryId>().map_err(|why| why.to_string())
+    Ok(text.parse()?)
 }
 
 /// Redrives the chosen dead letters, in one call or as a job.

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use anyhow::bail;
+use bridge_control::MAX_PER_CALL;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{ImportResponse, ImportResult};
-use bridge_runtime::MAX_PER_CALL;
 use bytes::Bytes;
 use clap::Args;
 use serde_json::json;

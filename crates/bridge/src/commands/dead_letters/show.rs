@@ -5,10 +5,10 @@ use std::process::ExitCode;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use bridge_control::EntryId;
 use bridge_core::MessageId;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{DeadLetterDetail, DeadLetterQuery, DeadLetterView, PropertiesView};
-use bridge_runtime::EntryId;
 use clap::Args;
 use serde_json::json;
 

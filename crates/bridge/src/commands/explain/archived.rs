@@ -9,6 +9,7 @@ use anyhow::{Context as _, ensure};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bridge_config::SourceFile;
+use bridge_control::MessageState;
 use bridge_core::quantity::TimeSpec;
 use bridge_core::{
     BindingKey, Clock as _, Message, MessageId, QoS, Reason, StoredMessage, SystemClock, Timestamp,
@@ -16,7 +17,7 @@ use bridge_core::{
 };
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{MessageQuery, OriginalView};
-use bridge_runtime::{MessageState, ReplayPolicy, RouteSpec, StepResult, StepTrial};
+use bridge_runtime::{ReplayPolicy, RouteSpec, StepResult, StepTrial};
 use bridge_service::Config;
 use serde::Serialize;
 use serde_json::json;
@@ -280,7 +281,7 @@ impl<'a> BindingTrial<'a> {
     }
 
     fn describe(&self, result: StepResult, id: MessageId) -> TrialResult {
-        let stored = result.map_err(|failure| (Reason::StepFailed, failure));
+        let stored = result.map_err(|failure| (Reason::StepFailed, failure.to_string()));
         // The parts of a split have random ids, which `{id}` would show.
         let outgoing =
             match stored.and_then(|stored| self.trial.outgoing(&StoredMessage { id, ..stored })) {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bridge_config::ColorMode;
 use bridge_core::{Message, MessageId, StepId, StoredMessage, Timestamp};
-use bridge_runtime::{BindingSpec, RouteSpec, StepResult, StepTrial};
+use bridge_runtime::{BindingSpec, RouteSpec, StepFailure, StepResult, StepTrial};
 use serde_json::{Value, json};
 
 use crate::output;
@@ -22,7 +22,7 @@ pub(super) struct SingleTrial {
 pub(super) struct ExplainedStep {
     step: StepId,
     /// The messages after this step, or its error; `None` if no message has reached it.
-    outputs: Option<Result<Vec<ShownMessage>, String>>,
+    outputs: Option<Result<Vec<ShownMessage>, StepFailure>>,
     /// The messages before it.
     inputs: Vec<ShownMessage>,
 }
@@ -125,7 +125,7 @@ impl ExplainedStep {
             None => vec![format!("step {step}")],
             Some(Ok(outputs)) if *outputs == self.inputs => vec![format!("step {step}: passes")],
             Some(Err(failure)) => {
-                let why = paint.red(&output::escape(failure));
+                let why = paint.red(&output::escape(&failure.to_string()));
                 vec![format!("step {why}; the message becomes a dead letter")]
             }
             Some(Ok(outputs)) if outputs.is_empty() => {

@@ -34,6 +34,17 @@ pub(crate) fn run(config: Config, mut environment: Environment) -> anyhow::Resul
     {
         environment.traces = crate::traces::exporter();
     }
+    #[cfg(not(feature = "otlp"))]
+    if ["", "_TRACES"]
+        .iter()
+        .any(|part| std::env::var_os(format!("OTEL_EXPORTER_OTLP{part}_ENDPOINT")).is_some())
+    {
+        tracing::error!(
+            event = "traces_off",
+            problem = bridge_config::feature_remedy("otlp"),
+            "this program was built without traces"
+        );
+    }
     let ended = messages.block_on(serve(config, environment));
     // Do not wait for blocking tasks: the disk may not answer.
     messages.shutdown_background();

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
-use bridge_core::Timestamp;
-use bridge_runtime::{
+use bridge_control::{
     DeadLetterFilter, EntryId, EntryOutcome, EntryResult, JobKind, MAX_PER_CALL, RedriveOptions,
     Selection,
 };
+use bridge_core::Timestamp;
 
 use super::filter::FilterDisplay;
 use crate::api::delivery::{is_failure, why};

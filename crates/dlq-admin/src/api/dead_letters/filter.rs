@@ -2,17 +2,18 @@
 
 use std::fmt;
 
+use bridge_control::DeadLetterFilter;
 use bridge_core::{MessageId, Reason, Timestamp, TopicFilter, TopicSearch};
-use bridge_runtime::DeadLetterFilter;
 
-use crate::problem::{Problem, ProblemKind};
+use crate::problem::Problem;
+use crate::request::InvalidValue;
 use crate::request::{Query, instant, name};
 use crate::types::DeadLetterQuery;
 
 impl DeadLetterQuery {
     /// Takes the filter from the parameters of a query.
     pub(crate) fn take(query: &mut Query) -> Result<Self, Problem> {
-        let mut text = |name| query.take(name, |text| Ok(text.to_owned()));
+        let mut text = |name| query.take(name, str::parse::<String>);
         Ok(Self {
             route: text("route")?,
             binding: text("binding")?,
@@ -30,15 +31,15 @@ impl DeadLetterQuery {
         Ok(DeadLetterFilter {
             route: read("route", self.route.as_ref(), name)?,
             binding: read("binding", self.binding.as_ref(), name)?,
-            reason: read("reason", self.reason.as_ref(), |text| {
-                text.parse::<Reason>().map_err(|error| error.to_string())
-            })?,
+            reason: read("reason", self.reason.as_ref(), str::parse::<Reason>)?,
             topics: topics(self.topic.as_ref(), self.contains.as_ref())?,
             since: read("since", self.since.as_ref(), |text| instant(text, now))?,
             until: read("until", self.until.as_ref(), |text| instant(text, now))?,
-            message_id: read("message_id", self.message_id.as_ref(), |text| {
-                text.parse::<MessageId>().map_err(|error| error.to_string())
-            })?,
+            message_id: read(
+                "message_id",
+                self.message_id.as_ref(),
+                str::parse::<MessageId>,
+            )?,
         })
     }
 }
@@ -49,12 +50,10 @@ pub(crate) fn topics(
     contains: Option<&String>,
 ) -> Result<TopicSearch, Problem> {
     Ok(TopicSearch {
-        filter: read("topic", topic, |text| {
-            TopicFilter::parse(text).map_err(|error| error.to_string())
-        })?,
+        filter: read("topic", topic, TopicFilter::parse)?,
         // An empty text would match everything, which may be a mistake in a script.
         contains: read("contains", contains, |text| match text {
-            "" => Err("it is empty: leave it out, or set it to a part of a topic".to_owned()),
+            "" => Err(InvalidValue::EmptyTopicPart),
             text => Ok(text.to_owned()),
         })?,
     })
@@ -93,11 +92,12 @@ impl fmt::Display for FilterDisplay<'_> {
     }
 }
 
-pub(crate) fn read<T>(
-    field: &'static str,
+/// Reads a field that may be missing.
+pub(crate) fn read<T, E: fmt::Display>(
+    name: &'static str,
     text: Option<&String>,
-    parse: impl FnOnce(&str) -> Result<T, String>,
+    parse: impl FnOnce(&str) -> Result<T, E>,
 ) -> Result<Option<T>, Problem> {
-    let parsed = text.map(|text| parse(text)).transpose();
-    parsed.map_err(|detail| Problem::new(ProblemKind::Invalid, detail).field(field))
+    text.map(|text| crate::request::field(name, text, parse))
+        .transpose()
 }

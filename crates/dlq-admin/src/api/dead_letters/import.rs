@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
+use bridge_control::{DeadLetterImport, EntryOutcome, MAX_PER_CALL};
 use bridge_core::{
     BindingKey, DeadLetterInfo, Message, MessageId, MessageStage, OriginalRef, Reason,
     RedriveOrigin, StepId, StoredMessage, Timestamp,
 };
-use bridge_runtime::{DeadLetterImport, EntryOutcome, MAX_PER_CALL};
 use serde::Deserialize;
 
 use crate::api::delivery::{base64, qos, topic};
@@ -16,6 +16,7 @@ use crate::app::AppState;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Query, batch_status, instant, name};
+use crate::request::{InvalidValue, field};
 use crate::types::{CauseView, ImportResponse, ImportResult, PropertiesInput, UnreadableEntry};
 
 /// The largest body.
@@ -164,25 +165,29 @@ impl ImportLine {
         message.retain = self.retain;
         message.properties = self.properties.validate()?;
         let cause = self.cause.map(|cause| {
-            let id = read("cause.message_id", &cause.message_id, id)?;
+            let id = field(
+                "cause.message_id",
+                &cause.message_id,
+                str::parse::<MessageId>,
+            )?;
             let redrives = cause.redrives;
             Ok::<_, Problem>(RedriveOrigin { id, redrives })
         });
         let moment = |text: &str| instant(text, now);
-        let step = |text: &str| StepId::parse(text).ok_or("it is not a step".to_owned());
+        let step = |text: &str| StepId::parse(text).ok_or(InvalidValue::Step);
         let time = self
             .time
-            .map(|text| read("time", &text, moment))
+            .map(|text| field("time", &text, moment))
             .transpose()?;
         let emitted_by = self
             .emitted_by
-            .map(|text| read("emitted_by", &text, step))
+            .map(|text| field("emitted_by", &text, step))
             .transpose()?;
         let original = self
             .original_id
             .or_else(|| emitted_by.map(|_| self.message_id.clone()));
         let original = original.map(|text| {
-            let original = OriginalRef::of(read("original_id", &text, id)?);
+            let original = OriginalRef::of(field("original_id", &text, str::parse::<MessageId>)?);
             Ok::<_, Problem>(Arc::new(OriginalRef {
                 time,
                 emitted_by,
@@ -197,16 +202,14 @@ impl ImportLine {
             let detail = "a text in MQTT has at most 65,535 bytes";
             return Err(Problem::new(ProblemKind::Invalid, detail).field("reason_string"));
         }
-        let reason = read("reason", &self.reason, |text| {
-            text.parse::<Reason>().map_err(|error| error.to_string())
-        })?;
+        let reason = field("reason", &self.reason, str::parse::<Reason>)?;
         Ok(DeadLetterImport {
             binding: BindingKey::new(
-                read("route", &self.route, name)?,
-                read("binding", &self.binding, name)?,
+                field("route", &self.route, name)?,
+                field("binding", &self.binding, name)?,
             ),
             stored: StoredMessage {
-                id: read("message_id", &self.message_id, id)?,
+                id: field("message_id", &self.message_id, str::parse::<MessageId>)?,
                 cause: cause.transpose()?,
                 original: original.transpose()?,
                 // Without the field, a message that has failed in a step must not be sent as it is.
@@ -215,29 +218,17 @@ impl ImportLine {
                     Reason::InvalidBundle => MessageStage::InvalidBundle,
                     _ => MessageStage::Ready,
                 }),
-                session: read("session", &self.session, name)?,
-                received: read("received", &self.received, moment)?,
+                session: field("session", &self.session, name)?,
+                received: field("received", &self.received, moment)?,
                 message,
             },
             info: DeadLetterInfo {
                 reason,
                 reason_string,
-                first_refusal: read("first_refusal", &self.first_refusal, moment)?,
-                last_refusal: read("last_refusal", &self.last_refusal, moment)?,
+                first_refusal: field("first_refusal", &self.first_refusal, moment)?,
+                last_refusal: field("last_refusal", &self.last_refusal, moment)?,
                 attempts: self.attempts,
             },
         })
     }
-}
-
-fn id(text: &str) -> Result<MessageId, String> {
-    text.parse::<MessageId>().map_err(|error| error.to_string())
-}
-
-fn read<T>(
-    field: &'static str,
-    text: &str,
-    parse: impl FnOnce(&str) -> Result<T, String>,
-) -> Result<T, Problem> {
-    parse(text).map_err(|detail| Problem::new(ProblemKind::Invalid, detail).field(field))
 }

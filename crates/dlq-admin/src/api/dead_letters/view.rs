@@ -2,11 +2,11 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use bridge_core::{BindingKey, MessageId, Properties, RedriveOrigin, Timestamp, Topic};
-use bridge_runtime::{
-    ArchivePolicy, DeadLetter, DeadLetterGroup, DeadLetterGroups, DeadLetterSummary, ListPage,
-    MatchCount,
+use bridge_control::{
+    DeadLetter, DeadLetterGroup, DeadLetterGroups, DeadLetterSummary, ListPage, MatchCount,
 };
+use bridge_core::{BindingKey, MessageId, Properties, RedriveOrigin, Timestamp, Topic};
+use bridge_runtime::ArchivePolicy;
 
 use crate::app::AppState;
 use crate::types::{

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use bridge_control::{EntryId, FoundMessage, MessageLocation};
 use bridge_core::{Reason, Timestamp};
-use bridge_runtime::{EntryId, FoundMessage, MessageLocation};
 use bridge_trail::OperatorAction;
 use tokio::time::timeout;
 

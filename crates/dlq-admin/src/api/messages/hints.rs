@@ -4,10 +4,9 @@
 use std::collections::HashMap;
 use std::mem::discriminant;
 
+use bridge_control::{ArchiveSearch, FoundPage, MessageFilter};
 use bridge_core::Topic;
-use bridge_runtime::{
-    ArchivePolicy, ArchiveSearch, FoundPage, GapCause, MessageFilter, RouteSpec, TrailGap,
-};
+use bridge_runtime::{ArchivePolicy, GapCause, RouteSpec, TrailGap};
 
 use crate::bridge::ManagedBridge;
 

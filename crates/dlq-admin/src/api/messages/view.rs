@@ -2,11 +2,9 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use bridge_control::{EntryId, FoundMessage, FoundPage, MessageLocation, RedriveVerdict};
 use bridge_core::StoredMessage;
-use bridge_runtime::{
-    ArchivedMessage, EntryId, FoundMessage, FoundPage, MessageLocation, MessageOutcome,
-    PayloadDigest, RedriveVerdict,
-};
+use bridge_runtime::{ArchivedMessage, MessageOutcome, PayloadDigest};
 use bridge_trail::ReceiveKind;
 
 use super::hints::gaps;

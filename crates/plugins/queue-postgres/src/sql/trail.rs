@@ -15,10 +15,7 @@ use tokio_postgres::{Error, Row};
 
 use super::message::{time, timestamp};
 use super::{PostgresDatabase, SqlParameter, signed, unsigned};
-
-/// The name of a process that writes its trail to the database ends with this. So the others know
-/// from its row in `bridge_owner` whether its records are missing.
-pub const TRAIL_WRITER_SUFFIX: &str = "-trail";
+use crate::TRAIL_WRITER_SUFFIX;
 
 const ARCHIVE_SUFFIX: &str = "/archive";
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, Clock, DeadLetterInfo, DeliveryStore as _, Message, MessageId, MessageStage, Move,
-    MoveResult, Name, Permission, Placement, PutTarget, Reason, Seq, Store, StoredMessage,
-    SystemClock, Timestamp, Topic,
+    MoveResult, Name, Permission, Placement, PutTarget, Reason, RetainedTimes, Seq, Store,
+    StoreResources, StoredMessage, SystemClock, Timestamp, Topic,
 };
 use bridge_postgres::{DatabasePassword, PostgresSettings};
 use bridge_queue_postgres::{PostgresDatabase, QueueOwner, SharedStore};
@@ -223,11 +223,11 @@ fn i07_what_has_left_the_queue_does_not_come_back() {
     block_on(test.store().apply(letter)).unwrap();
     let waiting = test.store().usage(&binding);
     assert_eq!(
-        test.store().indexed_entries(),
+        test.store().resources().indexed_entries(),
         waiting.queue.entries + waiting.deferred.entries
     );
     test.store().settle(&binding, &seqs);
-    assert_eq!(test.store().indexed_entries(), 0);
+    assert_eq!(test.store().resources().indexed_entries(), 0);
     block_on(test.store().flush()).unwrap();
     test.reopen();
     let usage = test.store().usage(&binding);
@@ -270,7 +270,10 @@ fn i08_who_adopts_a_queue_knows_which_retained_messages_are_old() {
     let topic = Topic::parse("t").unwrap();
     let (old, new) = (Timestamp::from_millis(1_000), Timestamp::from_millis(1_001));
     gone.put(&binding, &topic, old);
-    let known = next.store().retained(&binding, &topic, new);
+    let known = next
+        .store()
+        .retained_times()
+        .retained(&binding, &topic, new);
     block_on(known.unwrap()).unwrap();
     let mut third = UnderTest::new(&server, &runtime);
     third.owner.bridge.clone_from(&gone.owner.bridge);

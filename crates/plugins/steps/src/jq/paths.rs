@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 use std::mem::take;
-use std::ops::Range;
 
 use jaq_core::{Cv, ValR, ValT as _, ValX, ValXs};
 use jaq_json::{Map, Rc, Val};
@@ -12,7 +11,7 @@ use jaq_std::ValT as _;
 
 use super::value::{
     Metered, MeteredJq, charge_copy, charge_copy_if_shared, check_depth, error, index_error,
-    type_name,
+    slice_bounds, type_name,
 };
 use crate::failure::{Failure, MAX_DEPTH};
 use crate::guard::{charge, charge_bytes, charge_nested, stop};
@@ -106,28 +105,6 @@ pub(super) fn as_list(value: &Val) -> ValR<&[Val], Metered> {
             type_name(other)
         ))),
     }
-}
-
-/// The items that the key `{start, end}` means in a list of `length` items.
-#[allow(
-    clippy::cast_possible_truncation,
-    clippy::cast_precision_loss,
-    clippy::cast_sign_loss
-)]
-pub(super) fn slice_bounds(key: &Map, length: usize) -> ValR<Range<usize>, Metered> {
-    let bound = |name: &'static str, default: usize, round: fn(f64) -> f64| match key
-        .get(&Val::utf8_str(name))
-    {
-        Some(Val::Null) => Ok(default),
-        Some(number @ Val::Num(_)) => {
-            let at = Metered(number.clone()).as_float()?;
-            let at = if at < 0.0 { at + length as f64 } else { at };
-            Ok((round(at) as usize).min(length))
-        }
-        _ => Err(error("the bounds of a slice are numbers")),
-    };
-    let start = bound("start", 0, f64::floor)?;
-    Ok(start..bound("end", length, f64::ceil)?.max(start))
 }
 
 /// The position that `index` means in a list of `length` items; `None` if it is before the first one.

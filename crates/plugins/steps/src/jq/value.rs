@@ -18,7 +18,6 @@ use jaq_core::{DataT, Error, Lut, ValR, ValT, ValX};
 use jaq_json::{Num, Rc, Val};
 
 use super::order::{MAX_EXACT, compare, number_cost};
-use super::paths::slice_bounds;
 use crate::failure::{Failure, MAX_DEPTH, MAX_DIGITS};
 use crate::guard::{charge, charge_bytes, charge_item, charge_nested, stop};
 use crate::json;
@@ -481,4 +480,29 @@ impl ops::Neg for Metered {
     fn neg(self) -> ValR<Self> {
         Self::from(0_isize).calculate(Math::Sub, self)
     }
+}
+
+/// The items that the key `{start, end}` means in a list of `length` items.
+#[allow(
+    clippy::cast_possible_truncation,
+    clippy::cast_precision_loss,
+    clippy::cast_sign_loss
+)]
+pub(super) fn slice_bounds(
+    key: &jaq_json::Map,
+    length: usize,
+) -> ValR<std::ops::Range<usize>, Metered> {
+    let bound = |name: &'static str, default: usize, round: fn(f64) -> f64| match key
+        .get(&Val::utf8_str(name))
+    {
+        Some(Val::Null) => Ok(default),
+        Some(number @ Val::Num(_)) => {
+            let at = Metered(number.clone()).as_float()?;
+            let at = if at < 0.0 { at + length as f64 } else { at };
+            Ok((round(at) as usize).min(length))
+        }
+        _ => Err(error("the bounds of a slice are numbers")),
+    };
+    let start = bound("start", 0, f64::floor)?;
+    Ok(start..bound("end", length, f64::ceil)?.max(start))
 }

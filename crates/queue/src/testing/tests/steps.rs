@@ -322,7 +322,9 @@ fn i07_delayed_puts_and_settles_share_one_sync_and_are_answered_only_after_it() 
     let first = life.journal.put(message(0), vec![queue(0)]);
     let (first, session) = (life.hear(first).unwrap(), message(0).session.clone());
     let (before, delay) = (life.journal.stats().syncs, Duration::from_secs(1));
-    life.journal.delay_puts(&session, Some((id(1), delay)));
+    life.journal
+        .resources()
+        .delay_puts(&session, Some((id(1), delay)));
     life.journal.settle(&key(0), &[first]);
     let (mut puts, due) = (Vec::new(), life.now + delay);
     for number in 1..10 {
@@ -338,7 +340,9 @@ fn i07_delayed_puts_and_settles_share_one_sync_and_are_answered_only_after_it() 
 
     // The caller can end the wait, and so does every other request.
     let mut put = life.journal.put(message(10), vec![queue(0)]);
-    life.journal.delay_puts(&session, Some((id(11), delay)));
+    life.journal
+        .resources()
+        .delay_puts(&session, Some((id(11), delay)));
     life.settle_down();
     assert!(is_ready(&mut put));
     let mut put = life.journal.put(message(11), vec![queue(0)]);

@@ -6,22 +6,106 @@
 
 use std::sync::Arc;
 
-use bridge_core::{DeadLetterInfo, MessageId, Placement, PutTarget, Quantity, Seq, StoredMessage};
+use bridge_core::{
+    Acknowledge, DeadLetterInfo, DeferInfo, MessageId, Placement, PutTarget, Quantity, Receipt,
+    Seq, StoredMessage, Timestamp,
+};
+use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
-use super::{RunningBinding, put};
+use super::{RunningBinding, in_one_order, put};
 use crate::delivery::lane::WatchReceiver;
-use crate::settlement::SettlementToken;
+use crate::settlement::{self, SettlementToken, Urgency};
 
 /// Why a binding does not take a message from an operator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum InjectError {
+pub enum InjectError {
     /// There is no room for it, or other messages wait for room.
     Full,
     /// The store fails now.
     StoreFails,
 }
 
+/// Why a waiting message does not become a dead letter.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum GiveUpError {
+    /// There is no room for another dead letter.
+    DeadLettersFull,
+    /// The message is in flight, or the store is moving it.
+    BeingSent,
+}
+
+/// Signals that a message of an operator is stored.
+#[derive(Debug)]
+struct StoredSignal(oneshot::Sender<()>);
+
+impl Acknowledge for StoredSignal {
+    fn settled(self: Box<Self>) {
+        // The caller may have disconnected.
+        let _ = self.0.send(());
+    }
+
+    fn leave(self: Box<Self>) {}
+}
+
 impl RunningBinding {
+    /// Lets the worker look for work, for example because an operator has made room.
+    pub fn wake(&self) {
+        self.wake.notify_one();
+    }
+
+    /// Whether steps run before the binding gets a message.
+    pub fn has_steps(&self) -> bool {
+        self.steps().is_some()
+    }
+
+    /// Whether the expiry interval of a message is over. `expiry` is in seconds.
+    pub fn has_expired(&self, received: Timestamp, expiry: Option<u32>) -> bool {
+        self.lane().time().has_expired(received, expiry)
+    }
+
+    /// The undelivered messages that are only in memory, and whether each is in flight.
+    pub fn in_memory(&self) -> Vec<(Arc<StoredMessage>, bool)> {
+        self.lock().in_memory().collect()
+    }
+
+    /// Whether a stored message was sent and has no answer yet.
+    pub fn is_in_flight(&self, seq: Seq) -> bool {
+        self.lock().entries().is_in_flight(seq)
+    }
+
+    /// When the first deferred message with the key of `message` is retried.
+    pub fn next_try(&self, message: &StoredMessage) -> Option<Timestamp> {
+        self.lane().next_try(message)
+    }
+
+    /// Retries a stored message at once, or the messages that it waits behind.
+    pub fn try_now(&self, seq: Seq, message: &StoredMessage) {
+        self.lane().try_now(seq, message);
+        self.wake();
+    }
+
+    /// Begins to turn a stored message into a dead letter.
+    ///
+    /// # Errors
+    /// The message stays where it is.
+    pub fn give_up(
+        &self,
+        seq: Seq,
+        message: &Arc<StoredMessage>,
+        deferred: Option<&DeferInfo>,
+    ) -> Result<(), GiveUpError> {
+        let mut lane = self.lane();
+        let (bounds, size) = (lane.bounds(self.usage()), message.message.size());
+        if !bounds.fit_dead_letters(Quantity::default(), size) {
+            return Err(GiveUpError::DeadLettersFull);
+        }
+        if !lane.give_up_waiting(seq, message, deferred) {
+            return Err(GiveUpError::BeingSent);
+        }
+        self.wake();
+        Ok(())
+    }
+
     /// Pauses or resumes sending. Returns whether this changes anything.
     pub(crate) fn pause(&self, paused: bool) -> bool {
         let new = self
@@ -33,38 +117,41 @@ impl RunningBinding {
     }
 
     /// Whether the queue is being sent, so that it becomes shorter without help.
-    pub(crate) fn is_sending(&self) -> bool {
+    pub fn is_sending(&self) -> bool {
         self.lock().phase().sends()
     }
 
     /// Watches a message that is about to be stored, to learn what becomes of it.
-    pub(crate) fn watch(&self, id: MessageId) -> WatchReceiver {
+    pub fn watch(&self, id: MessageId) -> WatchReceiver {
         self.lock().watch(id)
     }
 
     /// Reserves room in the queue for a redrive of `size` bytes. Returns whether there was room.
-    pub(crate) fn reserve(&self, size: u64) -> bool {
+    pub fn reserve(&self, size: u64) -> bool {
         self.lock().reserve(size, &|| self.usage())
     }
 
     /// A redrive has ended. `moved` is the number of the message, if it is in the queue now.
-    pub(crate) fn redriven(&self, size: u64, moved: Option<Seq>) {
+    pub fn redriven(&self, size: u64, moved: Option<Seq>) {
         self.lock().redriven(size, moved);
         self.wake.notify_one();
     }
 
     /// Whether one more message of `size` bytes fits into the queue, with half of the bounds left
     /// for messages that arrive.
-    pub(crate) fn leaves_room(&self, size: u64) -> bool {
+    pub fn leaves_room(&self, size: u64) -> bool {
         let (lane, usage) = (self.lock(), self.usage());
         lane.has_room_for_operator(size, &|| usage) && lane.bounds(usage).leave_half(size)
     }
 
-    /// Stores a dead letter that was exported earlier.
-    pub(crate) fn import(
+    /// Stores a dead letter that was exported earlier. `share` is released when it is stored.
+    ///
+    /// # Errors
+    /// Nothing is stored.
+    pub fn import(
         self: &Arc<Self>,
         message: &Arc<StoredMessage>,
-        token: SettlementToken,
+        share: OwnedSemaphorePermit,
         info: DeadLetterInfo,
     ) -> Result<(), InjectError> {
         let size = message.message.size();
@@ -79,6 +166,9 @@ impl RunningBinding {
             return Err(InjectError::StoreFails);
         }
         lane.config().metrics.imported.inc();
+        // The caller watches the message itself, so nobody waits for this signal.
+        let (receipt, _) = stored_signal();
+        let token = SettlementToken::whole(receipt, share, Urgency::None);
         let handle = lane.add(message, token, Some(info.clone()));
         let placement = Placement::DeadLetter(info);
         let to = PutTarget {
@@ -90,12 +180,25 @@ impl RunningBinding {
     }
 }
 
-/// Puts one test message into the queues of `to`, as one record, if each queue has room for it.
-pub(crate) fn inject(
+/// A receipt for a message that has no source, and the signal that this message is stored.
+fn stored_signal() -> (Receipt, oneshot::Receiver<()>) {
+    let (sender, is_stored) = oneshot::channel();
+    (Receipt::new(StoredSignal(sender)), is_stored)
+}
+
+/// Puts one message of an operator into the queues of `bindings`, as one record. Returns the signal
+/// that it is stored; `share` is released then.
+///
+/// # Errors
+/// One of the bindings cannot take the message. Nothing is stored.
+pub fn inject(
     message: &Arc<StoredMessage>,
-    to: Vec<(Arc<RunningBinding>, SettlementToken)>,
-) -> Result<(), InjectError> {
-    let (bindings, tokens): (Vec<_>, Vec<_>) = to.into_iter().unzip();
+    mut bindings: Vec<Arc<RunningBinding>>,
+    share: OwnedSemaphorePermit,
+) -> Result<oneshot::Receiver<()>, InjectError> {
+    in_one_order(&mut bindings);
+    let (receipt, is_stored) = stored_signal();
+    let tokens = settlement::tokens(receipt, share, bindings.len(), &Urgency::None);
     // As with a message that arrives, all locks are held until the put is made, so that every queue
     // has the same order.
     let mut lanes = Vec::with_capacity(bindings.len());
@@ -120,5 +223,5 @@ pub(crate) fn inject(
         });
     }
     put(message, destinations, &parts);
-    Ok(())
+    Ok(is_stored)
 }

@@ -28,9 +28,10 @@ const ANNOTATION_HEADROOM: u64 = 1_024;
 
 /// The settings, metrics and back-off of a lane.
 #[derive(Debug, Clone)]
-pub(crate) struct LaneConfig {
+pub struct LaneConfig {
     pub(crate) key: BindingKey,
-    pub(crate) spec: BindingSpec,
+    /// What the configuration says about the binding.
+    pub spec: BindingSpec,
     pub(crate) mode: DeliveryMode,
     /// `None` if the route has no steps at all, or is not known.
     pub(crate) steps: Option<BindingSteps>,
@@ -53,7 +54,7 @@ pub(crate) struct LaneConfig {
 impl LaneConfig {
     /// The topic of a message at the destination, if it is valid.
     pub(super) fn destination_topic(&self, message: &StoredMessage) -> Option<Topic> {
-        mapping::topic(message, &self.key.route, &self.spec)
+        self.spec.destination_topic(message, &self.key.route)
     }
 
     /// Whether the destination keeps only the order of each key, and not that of all messages.

@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 
 /// What became of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum WatchResult {
+pub enum WatchResult {
     /// The destination accepted it.
     Delivered,
     /// It is a dead letter with this number.
@@ -22,7 +22,7 @@ pub(crate) enum WatchResult {
 }
 
 /// Receives what becomes of a message, or an error if this will never be known.
-pub(crate) type WatchReceiver = oneshot::Receiver<WatchResult>;
+pub type WatchReceiver = oneshot::Receiver<WatchResult>;
 
 /// The callers that wait for one message.
 #[derive(Debug, Default)]

@@ -124,8 +124,8 @@ impl QueueRecorder {
         self.is_shared
     }
 
-    /// Where the bridge keeps its records.
-    pub(crate) const fn state(&self) -> &Arc<dyn StateStore> {
+    /// The store that has the record.
+    pub const fn state(&self) -> &Arc<dyn StateStore> {
         &self.state
     }
 
@@ -157,7 +157,10 @@ impl QueueRecorder {
     }
 
     /// Saves the pause of `queue`, or its end. If that fails, each later write tries it again.
-    pub(crate) async fn save_pause(&self, queue: &BindingKey) -> Result<(), StoreError> {
+    ///
+    /// # Errors
+    /// The record cannot be written.
+    pub async fn save_pause(&self, queue: &BindingKey) -> Result<(), StoreError> {
         if let Some(pause) = self.unsaved_pauses.lock().get_mut(queue) {
             pause.should_save = true;
         }

@@ -170,7 +170,10 @@ impl<'a> Bundler<'a> {
     }
 
     fn owns_store(&self) -> bool {
-        self.binding.store.may_send(&self.binding.queue_key)
+        self.binding
+            .store
+            .queue_ownership()
+            .may_send(&self.binding.queue_key)
     }
 
     fn now(&self) -> Duration {

@@ -192,7 +192,7 @@ impl ConditionType {
     }
 
     /// Whether the condition says why a message that a binding already has is still waiting.
-    pub(crate) const fn delays_messages(self) -> bool {
+    pub const fn delays_messages(self) -> bool {
         matches!(
             self,
             Self::DiskFull

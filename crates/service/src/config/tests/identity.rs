@@ -181,7 +181,7 @@ impl Host for Odd {
         None
     }
 
-    fn hostname(&self) -> Result<String, String> {
+    fn hostname(&self) -> Result<String, bridge_config::HostnameError> {
         Ok(self.0.to_owned())
     }
 

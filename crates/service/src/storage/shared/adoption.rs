@@ -37,6 +37,19 @@ pub(super) struct Adopter {
     pub(super) symptoms: watch::Sender<Vec<Symptom>>,
 }
 
+/// Why the queues of another replica are left without an owner.
+#[derive(Debug, thiserror::Error)]
+enum AdoptionError {
+    #[error("{0} has not renewed its lease")]
+    Overdue(String),
+    #[error(transparent)]
+    Lease(#[from] AcquireError),
+    #[error(transparent)]
+    LeaseStore(#[from] LeaseStoreError),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
 impl Adopter {
     pub(super) async fn run(mut self) {
         let mut first_failure = None;
@@ -91,10 +104,7 @@ impl Adopter {
         let mut symptoms = Vec::new();
         for name in others {
             let problem = if name == self.redriven {
-                self.take_redriven()
-                    .await
-                    .err()
-                    .map(|failure| failure.to_string())
+                self.take_redriven().await.err().map(AdoptionError::from)
             } else if self.is_of_the_pair(&name) {
                 None
             } else {
@@ -127,7 +137,7 @@ impl Adopter {
 
     /// Takes over the queues of one replica if its lease has ended. Returns `None` if the database
     /// did not answer, and the cause for an operator if the queues are left without an owner.
-    async fn look_at(&mut self, name: String) -> Option<Result<(), String>> {
+    async fn look_at(&mut self, name: String) -> Option<Result<(), AdoptionError>> {
         let Ok(lease_name) = Name::parse(&name) else {
             return Some(Ok(()));
         };
@@ -143,9 +153,8 @@ impl Adopter {
         let token = match acquired {
             Ok(token) => token,
             Err(AcquireError::Held(holder)) if self.times.is_overdue(&holder) => {
-                return Some(Err(format!(
-                    "{} has not renewed its lease",
-                    holder.owner.instance()
+                return Some(Err(AdoptionError::Overdue(
+                    holder.owner.instance().to_owned(),
                 )));
             }
             Err(AcquireError::Held(_)) => return Some(Ok(())),
@@ -155,12 +164,12 @@ impl Adopter {
                 self.unreachable.insert(name, since);
                 let lasts = since.elapsed() > 2 * self.times.lease_ttl();
                 return Some(if lasts {
-                    Err(failure.to_string())
+                    Err(AdoptionError::from(failure))
                 } else {
                     Ok(())
                 });
             }
-            Err(failure) => return Some(Err(failure.to_string())),
+            Err(failure) => return Some(Err(AdoptionError::from(failure))),
         };
         if let Some(pair) = self.pair.as_ref().filter(|pair| pair.is_open()) {
             // A binding may have messages in both stores: see `ReplicaQueues::holding`.
@@ -183,7 +192,7 @@ impl Adopter {
                     Err(late) => log_unused_lease(&claim.name, &late),
                 }
             }
-            Err(failure) => return Some(Err(failure.to_string())),
+            Err(failure) => return Some(Err(AdoptionError::from(failure))),
         }
         Some(Ok(()))
     }

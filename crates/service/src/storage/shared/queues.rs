@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use bridge_core::{
     BindingKey, BoxFuture, DeadLetterSelector, DeliveryStore, Move, MoveResult, Name, PeerReplica,
-    PutTarget, ReadFrom, ReadLimit, Replicas, Seq, Store, StoreError, StoreFuture, StoreUsage,
-    StoredEntry, StoredMessage, Timestamp, Topic, View,
+    PutTarget, QueueOwnership, ReadFrom, ReadLimit, Replicas, RetainedTimes, Seq, Store,
+    StoreError, StoreFuture, StoreResources, StoreUsage, StoredEntry, StoredMessage, Timestamp,
+    Topic, View,
 };
 use bridge_queue_postgres::{QueueDatabase, QueueOwner, SharedStore};
 use bridge_runtime::{QueueNames, any_is_newer, merge_pages};
@@ -148,35 +149,32 @@ impl DeliveryStore for ReplicaQueues {
         all
     }
 
-    fn indexed_entries(&self) -> u64 {
-        self.stores().map(|store| store.indexed_entries()).sum()
+    fn flush(&self) -> StoreFuture<()> {
+        // On standby there is nothing to write.
+        let open = self.stores().filter(|store| store.is_open());
+        let all: Vec<_> = open.map(|store| store.flush()).collect();
+        Box::pin(async move {
+            for flushed in all {
+                flushed.await?;
+            }
+            Ok(())
+        })
     }
 
-    fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
-        let mut stores = self.stores();
-        stores.any(|store| store.has_newer(binding, topic, message))
+    fn retained_times(&self) -> &dyn RetainedTimes {
+        self
     }
 
-    fn look_up_newer(
-        &self,
-        binding: &BindingKey,
-        topic: &Topic,
-        message: &StoredMessage,
-    ) -> Option<StoreFuture<bool>> {
-        any_is_newer(
-            (self.stores()).filter_map(|store| store.look_up_newer(binding, topic, message)),
-        )
+    fn queue_ownership(&self) -> &dyn QueueOwnership {
+        self
     }
 
-    fn may_send(&self, binding: &BindingKey) -> bool {
-        let mut holding = self.holding(binding);
-        holding.all(|store| store.may_send(binding)) && !self.is_stale()
+    fn resources(&self) -> &dyn StoreResources {
+        self
     }
+}
 
-    fn sends(&self, binding: &BindingKey) -> bool {
-        !self.is_on_standby(binding)
-    }
-
+impl RetainedTimes for ReplicaQueues {
     fn retained(
         &self,
         binding: &BindingKey,
@@ -189,19 +187,44 @@ impl DeliveryStore for ReplicaQueues {
         } else {
             self.of(binding)
         };
-        store.retained(binding, topic, received)
+        store.retained_times().retained(binding, topic, received)
     }
 
-    fn flush(&self) -> StoreFuture<()> {
-        // On standby there is nothing to write.
-        let open = self.stores().filter(|store| store.is_open());
-        let all: Vec<_> = open.map(|store| store.flush()).collect();
-        Box::pin(async move {
-            for flushed in all {
-                flushed.await?;
-            }
-            Ok(())
-        })
+    fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
+        let mut stores = self.stores();
+        stores.any(|store| store.retained_times().has_newer(binding, topic, message))
+    }
+
+    fn look_up_newer(
+        &self,
+        binding: &BindingKey,
+        topic: &Topic,
+        message: &StoredMessage,
+    ) -> Option<StoreFuture<bool>> {
+        any_is_newer((self.stores()).filter_map(|store| {
+            store
+                .retained_times()
+                .look_up_newer(binding, topic, message)
+        }))
+    }
+}
+
+impl QueueOwnership for ReplicaQueues {
+    fn may_send(&self, binding: &BindingKey) -> bool {
+        let mut holding = self.holding(binding);
+        holding.all(|store| store.queue_ownership().may_send(binding)) && !self.is_stale()
+    }
+
+    fn sends(&self, binding: &BindingKey) -> bool {
+        !self.is_on_standby(binding)
+    }
+}
+
+impl StoreResources for ReplicaQueues {
+    fn indexed_entries(&self) -> u64 {
+        self.stores()
+            .map(|store| store.resources().indexed_entries())
+            .sum()
     }
 }
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::{Cursor, Schema};
+use bridge_control::InjectTarget;
 use bridge_core::{BoxFuture, DeliveryStore as _, Message, PluginSettings, Store, Topic};
-use bridge_runtime::InjectTarget;
 use bridge_service::{
     Environment, OpenStore, Registry, Samples, Service, ServiceError, StoreContext, StoreProvider,
 };

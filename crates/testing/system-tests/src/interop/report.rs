@@ -5,7 +5,8 @@ use std::fmt::{self, Write as _};
 
 use clap::ValueEnum as _;
 
-use crate::interop::trial::{Role, Trial};
+use crate::interop::trial::Trial;
+use crate::interop::trial_run::Role;
 
 const BEGIN: &str = "<!-- `cargo xtask brokers --write` writes this part. -->\n";
 const END: &str = "<!-- The written part ends here. -->\n";

@@ -9,7 +9,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::interop::broker::TestedBroker;
-use crate::interop::trial_run::{POLL, QUIET, TIMEOUT, TrialRun, label};
+use crate::interop::trial_run::{POLL, QUIET, Role, TIMEOUT, TrialRun, label};
 
 /// No Local in the options of a subscription (MQTT 5 §3.8.3.1).
 const NO_LOCAL: u8 = 0x04;
@@ -17,13 +17,6 @@ const NO_LOCAL: u8 = 0x04;
 const SESSION_TAKEN_OVER: u8 = 0x8E;
 /// How long a condition may take to appear: the 5 s of I32, and a margin.
 const REPORT: Duration = Duration::from_secs(10);
-
-/// Where the tested broker stands.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Role {
-    Source,
-    Destination,
-}
 
 /// One thing that users expect of a bridge. The book shows these descriptions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]

@@ -14,7 +14,6 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::interop::broker::TestedBroker;
 use crate::interop::forwarder::{ForwarderEnd, PlainRelay, TrialBridge};
-use crate::interop::trial::Role;
 
 /// How long something may take that has to happen. The bridge gives up a silent connection after 22 s.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(45);
@@ -34,6 +33,13 @@ pub(crate) struct Observations {
     /// How the broker behaves, if the trial passes.
     pub(crate) note: Option<String>,
     pub(crate) log: String,
+}
+
+/// Where the tested broker stands.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Role {
+    Source,
+    Destination,
 }
 
 pub(crate) struct TrialRun<'a> {

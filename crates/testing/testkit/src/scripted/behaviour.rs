@@ -6,22 +6,11 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-use super::connection::BrokerConnection;
+use super::connection::{BrokerConnection, ReceivedPublish};
 use crate::codec::{
     RawAckKind, RawConnAck, RawDisconnect, RawPacket, RawProperty, RawPublish, RawSubAck,
     RawSubscribe,
 };
-
-/// A received PUBLISH packet.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReceivedPublish {
-    /// The number of its connection, from 0.
-    pub connection: usize,
-    /// Its position among all PUBLISH packets that the broker has received, from 0.
-    pub nth: usize,
-    /// The packet.
-    pub publish: RawPublish,
-}
 
 /// The answer to a PUBLISH.
 #[derive(Debug, Clone, PartialEq, Eq)]

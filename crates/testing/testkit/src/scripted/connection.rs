@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
-use super::behaviour::ReceivedPublish;
 use super::{OpenConnection, ScriptedBrokerShared};
 use crate::codec::{
     ProtocolLevel, RawAck, RawAckKind, RawConnAck, RawConnect, RawDisconnect, RawPacket,
@@ -18,6 +17,17 @@ use crate::socket::SharedSocket;
 
 /// How long a script waits for a packet that it expects.
 const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// A received PUBLISH packet.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReceivedPublish {
+    /// The number of its connection, from 0.
+    pub connection: usize,
+    /// Its position among all PUBLISH packets that the broker has received, from 0.
+    pub nth: usize,
+    /// The packet.
+    pub publish: RawPublish,
+}
 
 /// One connection of a [`ScriptedBroker`](super::ScriptedBroker). Dropping it closes the socket.
 #[derive(Debug)]

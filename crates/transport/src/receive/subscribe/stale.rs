@@ -13,7 +13,7 @@ use super::known_filters::{FilterAudiences, KnownFilters};
 use super::planner::MAX_FILTERS_PER_REQUEST;
 use crate::connection::SubscribeError;
 use crate::receive::values::fetched::Fetch;
-use crate::receive::values::fetching::{MAX_FAILURES, ReplayPlan};
+use crate::receive::values::state::{MAX_FAILURES, ReplayPlan};
 use crate::receive::{DesiredSubscriptions, ReaderShared};
 use crate::session::ConnectedBroker;
 

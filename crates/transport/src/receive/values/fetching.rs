@@ -6,34 +6,30 @@
 //!        └─ impossible, refused, or no value ─► the live subscription is made again
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
 use std::num::NonZeroU32;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::{
-    Acknowledge, FilterTrie, Message, QoS, RetainedError, RetainedReplay, RetainedRequest,
-    SourceState, Subscription, TopicFilter,
+    Acknowledge, FilterTrie, QoS, RetainedError, RetainedRequest, SourceState, Subscription,
+    TopicFilter,
 };
-use bridge_mqtt::{ConnAck, Protocol, RetainHandling};
-use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot};
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
-use super::fetched::{FIRST_FETCH_IDENTIFIER, Fetch, respelled};
-use super::replays::{Receivers, ReplayTracker, USUAL_QUEUE_LIMIT};
-use crate::SessionConfig;
+use super::fetched::{Fetch, respelled};
+use super::replays::USUAL_QUEUE_LIMIT;
+use super::state::{DELAYS_AFTER_CLOSES, FetchReply, MAX_FAILURES, PAUSE, ReplayPlan};
 use crate::connection::SubscribeError;
 use crate::receive::subscribe::planner::MAX_FILTERS_PER_REQUEST;
+use crate::receive::subscribe::request::{subscribe, subscribe_each};
 use crate::receive::subscribe::stale::StaleSubscriptions;
-use crate::receive::subscribe::subscribing::{subscribe, subscribe_each};
 use crate::receive::{ReaderShared, backlog};
 
-/// A replay without a mark at its end counts as complete after a pause of this length.
-const PAUSE: Duration = Duration::from_millis(500);
-/// The same, while other messages keep the session busy.
+/// Like [`PAUSE`], while other messages keep the session busy.
 const BUSY_PAUSE: Duration = Duration::from_secs(5);
 /// The queue of a resumed session counts as sent after a pause of this length.
 const QUEUE_PAUSE: Duration = Duration::from_millis(100);
@@ -44,88 +40,8 @@ const MAX_QUEUE_PAUSES: usize = 10;
 pub(in crate::receive) const PING_TIMEOUT: Duration = Duration::from_secs(3);
 /// The smallest window that brokers have by default. A backlog waits only behind a full window.
 const SMALL_WINDOW: u64 = 20;
-/// How often in a row a fetch may fail in the same way. A single failure may be the line's.
-pub(in crate::receive) const MAX_FAILURES: u8 = 2;
-/// The longest delay before an interrupted fetch is retried.
-const MAX_RETRY_DELAY: Duration = Duration::from_secs(4);
-/// How long a connection has to last before a fetch, after so many closes on it. A line that breaks is
-/// unlikely to hit all three attempts. After them, the fetch counts as denied.
-const DELAYS_AFTER_CLOSES: [Duration; 3] = [
-    Duration::ZERO,
-    Duration::from_secs(1),
-    Duration::from_secs(5),
-];
-/// After this time, a fetch that counts as denied gets one more attempt.
-const DENIED_FOR: Duration = Duration::from_secs(600);
 /// Live messages wait behind the values. A fetch that takes longer than this is reported.
 const SLOW_FETCH: Duration = Duration::from_secs(3);
-
-type FetchReply = oneshot::Sender<Result<u64, RetainedError>>;
-
-/// What a SUBSCRIBE asks about retained values.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::receive) enum ReplayPlan {
-    /// The broker has the subscription, and sends no values.
-    Existing,
-    /// The subscription may be new, and then all bindings get its values.
-    New,
-    /// No binding wants the values, or a fetch brings them.
-    Never,
-    /// The broker sends the values on the live subscription.
-    Plain(Receivers),
-    /// Like [`Self::Plain`] for all bindings, in place of a fetch that leaves out known values.
-    Renewal,
-    /// The subscription exists only for the values.
-    Fetch,
-}
-
-/// The state of a session that concerns retained values.
-#[derive(Debug)]
-pub(in crate::receive) struct RetainedFetcher {
-    state: Mutex<FetcherState>,
-    /// Notified when a request has arrived.
-    due: Notify,
-}
-
-#[derive(Debug, Default)]
-pub(in crate::receive) struct FetcherState {
-    pub(in crate::receive) tracker: ReplayTracker,
-    requests: VecDeque<(RetainedRequest, FetchReply)>,
-    /// The subscriptions that the broker certainly has, if it resumes the session.
-    pub(in crate::receive) broker_subscriptions: Vec<Subscription>,
-    /// The same from the run before, until the first attempt to connect has ended.
-    pub(in crate::receive) subscriptions_at_stop: Vec<Subscription>,
-    /// The broker of this connection supports subscription identifiers and wildcards.
-    pub(in crate::receive) can_fetch: bool,
-    /// The latest replay is a [`ReplayPlan::Renewal`], so a value with our mark is only an echo.
-    pub(in crate::receive) skips_own_values: bool,
-    /// The queued messages of a resumed session may still come before a SUBACK.
-    is_resuming: bool,
-    /// The subscriptions of a fetch are ending. RabbitMQ still sends the copies that it had made for
-    /// them, but without their identifier.
-    pub(in crate::receive) is_unsubscribing: bool,
-    /// The fetches that are not over, by identifier.
-    fetches: BTreeMap<u32, Fetch>,
-    fetch_number: u8,
-    /// Each value of the running fetch gets a clone, see [`FetchedAckHandle`].
-    pub(in crate::receive) unsettled: Option<mpsc::Sender<()>>,
-    /// When the broker last began to send the values of a filter to all bindings.
-    pub(in crate::receive) sent_to_all: BTreeMap<TopicFilter, Duration>,
-    /// How many connections in a row have ended on a fetch that was not granted.
-    closes: usize,
-    /// How many connections in a row have ended on the UNSUBSCRIBE of a fetch.
-    pub(in crate::receive) unsubscribe_closes: u8,
-    /// When the latest fetch was requested.
-    requested_at: Duration,
-    /// How many fetches in a row have lost their PINGRESP.
-    stalls: u8,
-    /// How many fetches in a row have ended amid their values.
-    interruptions: u32,
-    /// A fetch on this connection has taken longer than [`SLOW_FETCH`].
-    pub(in crate::receive) was_slow: bool,
-    /// How many QoS 0 messages the reader had dropped when a fetch was last incomplete.
-    dropped_qos0: u64,
-}
 
 /// A fetch that is due.
 #[derive(Debug)]
@@ -162,154 +78,6 @@ impl Drop for FetchedAckHandle {
     }
 }
 
-// === impl ReplayPlan ===
-
-impl ReplayPlan {
-    /// Records that `request` is about to be sent, and returns its option.
-    pub(in crate::receive) fn begin(
-        &self,
-        shared: &ReaderShared,
-        request: &[Subscription],
-    ) -> RetainHandling {
-        let (handling, receivers) = match self {
-            Self::Existing => return RetainHandling::IfNew,
-            Self::Never => return RetainHandling::Never,
-            Self::Fetch => {
-                shared.writer.retained_echoes().fetching();
-                return RetainHandling::Fetch;
-            }
-            Self::New => (RetainHandling::IfNew, &None),
-            Self::Plain(receivers) => (RetainHandling::Always, receivers),
-            Self::Renewal => {
-                shared
-                    .writer
-                    .retained_echoes()
-                    .renewing(shared.clock.monotonic());
-                (RetainHandling::Always, &None)
-            }
-        };
-        let is_for_all = receivers.is_none() && !shared.writer.retained_echoes().expects_echoes();
-        let (mut state, now) = (shared.retained.lock(), shared.clock.monotonic());
-        state.skips_own_values = *self == Self::Renewal;
-        for asked in request {
-            state.tracker.request(&asked.filter, receivers.clone());
-            if is_for_all && !(state.is_resuming && *self == Self::New) {
-                state.sent_to_all.insert(asked.filter.clone(), now);
-            }
-        }
-        if !(state.is_resuming && state.tracker.flag_is_proof()) {
-            // A broker may send the values before the SUBACK (MQTT 3.1.1 §3.8.4).
-            state.tracker.begin(true, now);
-        }
-        handling
-    }
-}
-
-// === impl RetainedFetcher ===
-
-impl RetainedFetcher {
-    pub(in crate::receive) fn new(config: &SessionConfig) -> Self {
-        let tracker = ReplayTracker::new(config.protocol == Protocol::V311 && !config.bridge_bit);
-        let state = Mutex::new(FetcherState {
-            tracker,
-            ..FetcherState::default()
-        });
-        Self {
-            state,
-            due: Notify::new(),
-        }
-    }
-
-    pub(in crate::receive) fn lock(&self) -> MutexGuard<'_, FetcherState> {
-        self.state.lock()
-    }
-
-    /// The broker has accepted a connection.
-    pub(in crate::receive) fn connected(&self, connack: &ConnAck, repeats_all: bool) {
-        let mut state = self.lock();
-        let at_stop = std::mem::take(&mut state.subscriptions_at_stop);
-        if !connack.session_present {
-            state.broker_subscriptions.clear();
-        } else if repeats_all {
-            state.broker_subscriptions = at_stop;
-        }
-        state.is_resuming = connack.session_present;
-        state.can_fetch = connack.subscription_ids_available && connack.wildcards_available;
-    }
-
-    /// The connection has ended, or the attempt to connect.
-    pub(in crate::receive) fn disconnected(&self) {
-        let mut state = self.lock();
-        state.tracker.disconnected();
-        state.was_slow = false;
-        state.is_unsubscribing = false;
-        let is_interrupted = |fetch: &Fetch| fetch.ended.is_none() && fetch.values > 0;
-        state.interruptions += u32::from(state.fetches.values().any(is_interrupted));
-        state
-            .fetches
-            .retain(|_, fetch| fetch.ended.is_some() && fetch.needs_check());
-        for (_, done) in state.requests.drain(..) {
-            // The caller may have stopped waiting.
-            let _ = done.send(Err(RetainedError::Disconnected));
-        }
-    }
-}
-
-impl FetcherState {
-    /// Records a message of a live subscription. Returns who gets it, if it is known to be a replay.
-    pub(in crate::receive) fn live(
-        &mut self,
-        message: &Message,
-        now: Duration,
-    ) -> Option<RetainedReplay> {
-        self.fetches.retain(|_, fetch| !fetch.is_over(now));
-        for fetch in self.fetches.values_mut().filter(|_| message.retain) {
-            fetch.live(message);
-        }
-        self.tracker.classify(message, now)
-    }
-
-    /// Records a message that has only identifiers of fetches. If it is a value to forward, this
-    /// returns who gets it, and whether a known value of a two-way route is left out.
-    pub(in crate::receive) fn fetched(
-        &mut self,
-        message: &Message,
-        identifier: u32,
-    ) -> Option<(RetainedReplay, bool)> {
-        let fetch = self
-            .fetches
-            .get_mut(&identifier)
-            .filter(|_| message.retain)?;
-        let skips_known = !fetch.skips_known.matching(&message.topic).is_empty();
-        Some((fetch.value(message)?, skips_known))
-    }
-
-    /// Whether the inbox had no room for a fetch, and not for the first time. A reconnect would only
-    /// repeat that. `dropped` is the number of all dropped QoS 0 messages.
-    pub(in crate::receive) fn overflows_again(&mut self, dropped: u64) -> bool {
-        (1..dropped).contains(&std::mem::replace(&mut self.dropped_qos0, dropped))
-    }
-
-    /// How long the next fetch waits, because earlier ones have ended with their connections.
-    fn next_delay(&mut self, now: Duration) -> Duration {
-        if now >= self.requested_at + DENIED_FOR {
-            self.closes = self.closes.min(DELAYS_AFTER_CLOSES.len() - 1);
-        }
-        let after_closes = DELAYS_AFTER_CLOSES.get(self.closes).copied();
-        let after_interruptions = MAX_RETRY_DELAY.min(PAUSE * self.interruptions.saturating_sub(1));
-        after_closes.unwrap_or_default().max(after_interruptions)
-    }
-
-    fn identifier(&self) -> u32 {
-        FIRST_FETCH_IDENTIFIER + u32::from(self.fetch_number)
-    }
-
-    /// The latest fetch.
-    fn fetch(&mut self) -> &mut Fetch {
-        self.fetches.entry(self.identifier()).or_default()
-    }
-}
-
 /// The next job. The future can be dropped without missing one.
 pub(in crate::receive) async fn next_job(shared: &ReaderShared) -> FetchJob {
     loop {
@@ -336,7 +104,7 @@ pub(in crate::receive) async fn next_job(shared: &ReaderShared) -> FetchJob {
     }
 }
 
-/// See [`Source::fetch_retained`](bridge_core::Source::fetch_retained).
+/// See [`RetainedSource::fetch_retained`](bridge_core::RetainedSource::fetch_retained).
 pub(in crate::receive) async fn request(
     shared: &ReaderShared,
     request: RetainedRequest,
@@ -404,6 +172,11 @@ impl FetchRunner<'_, '_> {
     ) -> Result<(), SubscribeError> {
         let (shared, retained) = (self.shared, &self.shared.retained);
         let wanted: FilterTrie<()> = request.filters.iter().map(|it| (it, ())).collect();
+        if self.awaits_answer(&wanted) {
+            // The caller would take the values of the other filters for all. It may have stopped waiting.
+            let _ = done.send(Err(RetainedError::Disconnected));
+            return Ok(());
+        }
         let mut asked = self.granted.to_vec();
         asked.retain(|it| {
             it.filter.share_group().is_none() && !wanted.overlapping(&it.filter).is_empty()
@@ -441,6 +214,17 @@ impl FetchRunner<'_, '_> {
             Err(_) => Err(RetainedError::Interrupted),
         });
         result.map(drop)
+    }
+
+    /// Whether a subscription for these filters is neither granted nor refused yet.
+    fn awaits_answer(&self, filters: &FilterTrie<()>) -> bool {
+        let wanted = self.shared.wanted.borrow().clone();
+        let status = self.shared.subscription_status();
+        wanted.subscriptions.iter().any(|it| {
+            !filters.overlapping(&it.filter).is_empty()
+                && !self.granted.contains(it)
+                && status.refused.iter().all(|other| other.subscription != *it)
+        })
     }
 
     fn has_given_up(&self, result: Result<u64, SubscribeError>) -> bool {

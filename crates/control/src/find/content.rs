@@ -1,0 +1,365 @@
+//! Searching for what messages say.
+//!
+//! ```text
+//!   archive ─► some originals ─► their outcomes, by id ─┐
+//!      ▲                                                │
+//!      └────────────────────────────────────────────────┘
+//!   end of the archive ─► the payloads of waiting messages and dead letters
+//! ```
+//!
+//! Each page is short, so a client can show the progress, and cancels by not asking for the next one.
+
+use std::cell::Cell;
+use std::collections::HashMap;
+use std::io;
+use std::iter::successors;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bridge_core::{
+    Bytes, Message, Payload, Remembered, Step, StepArrivalKind, StepInput, StepOutput, StepState,
+    Timestamp,
+};
+use bridge_runtime::RouteSpec;
+use bridge_trail::{
+    ArchiveQuery, ArchivedMessage, PayloadDigest, TextSearch, TrailGap, TrailPosition, TrailQuery,
+};
+use parking_lot::Mutex;
+use tokio::runtime::Handle;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+
+use super::cursor::{ContentPosition, ContentStage, FindCursor, SearchProgress};
+use super::trail::SEARCH_LOCK_TIMEOUT;
+use super::{FoundMessage, FoundPage, MessageFilter};
+use crate::{Control, ControlError, ControlShared};
+
+/// How long one page reads the archive.
+const TIME_BUDGET: Duration = Duration::from_secs(1);
+/// The most originals of one page. The cursor has their ids.
+const MAX_ORIGINALS: usize = 50;
+/// A page ends early when its originals have this many bytes (I34).
+const MAX_ORIGINAL_BYTES: u64 = 1 << 20;
+
+/// Selects messages by what they say. The default selects all.
+#[derive(Debug, Clone, Default)]
+pub struct ContentFilter {
+    text: Option<TextSearch>,
+    condition: Option<Arc<dyn Step>>,
+    /// On how many messages the condition has failed, and its first error.
+    failures: Arc<Mutex<(u64, Option<String>)>>,
+}
+
+/// What one page of a search by content has found in the archive, and what it could not search.
+#[derive(Debug, Clone, Default)]
+pub struct ArchiveSearch {
+    /// The matching originals, the newest first. This page and the next ones have their outcomes.
+    pub originals: Vec<ArchivedMessage>,
+    /// How many archived messages the page has searched.
+    pub searched: u64,
+    /// How much of the archive is searched, from 0 to 100; `None` if the page has not read it.
+    pub percent: Option<u8>,
+    /// Whether the bridge has no archive.
+    pub is_off: bool,
+    /// When the archive begins; only the first page says this.
+    pub begins: Option<Timestamp>,
+    /// What the archive lacks.
+    pub gaps: Vec<TrailGap>,
+    /// Whether the latest messages may be missing, because they are not written yet.
+    pub is_late: bool,
+    /// Why the archive could not be searched.
+    pub problem: Option<String>,
+    /// On how many messages the condition has failed, and its first error.
+    pub failures: Option<(u64, String)>,
+}
+
+/// A condition remembers nothing.
+struct NoState;
+
+// === impl ContentFilter ===
+
+impl ContentFilter {
+    /// Selects the messages that contain `text`, and that the step `condition` lets pass.
+    pub fn new(text: Option<TextSearch>, condition: Option<Arc<dyn Step>>) -> Self {
+        Self {
+            text,
+            condition,
+            failures: Arc::default(),
+        }
+    }
+
+    /// Whether the filter selects all messages.
+    pub const fn is_empty(&self) -> bool {
+        self.text.is_none() && self.condition.is_none()
+    }
+
+    pub(super) fn matches(&self, message: &Message, received: Timestamp) -> bool {
+        self.has_text(message) && self.meets_condition(message, received)
+    }
+
+    pub(crate) fn has_text(&self, message: &Message) -> bool {
+        self.text.as_ref().is_none_or(|text| text.matches(message))
+    }
+
+    fn meets_condition(&self, message: &Message, received: Timestamp) -> bool {
+        let Some(condition) = &self.condition else {
+            return true;
+        };
+        let input = StepInput {
+            topic: &message.topic,
+            headers: &message.properties.user_properties,
+            received,
+            arrival: StepArrivalKind::First,
+            payload: &Payload::new(message.payload.clone()),
+            work: &Cell::new(0),
+        };
+        let output = condition.apply(&input, &mut NoState).inspect_err(|error| {
+            let (count, first) = &mut *self.failures.lock();
+            *count += 1;
+            first.get_or_insert_with(|| error.to_string());
+        });
+        matches!(output, Ok(StepOutput::Pass))
+    }
+
+    /// On how many messages the condition has failed since the last call, and its first error.
+    pub(crate) fn take_failures(&self) -> Option<(u64, String)> {
+        let (count, first) = std::mem::take(&mut *self.failures.lock());
+        Some((count, first?))
+    }
+}
+
+impl StepState for NoState {
+    fn recall(&mut self, _: &[u8]) -> Option<Remembered> {
+        None
+    }
+
+    fn remember(&mut self, _: &[u8], _: Bytes) {}
+}
+
+// === impl MessageFilter ===
+
+impl MessageFilter {
+    /// The part of the filter that a scan of the archive checks. [`selects_original`] checks the rest.
+    pub(crate) fn archive_query(&self) -> ArchiveQuery {
+        let last = self.which.ids.iter().map(|id| id.created_at()).max();
+        let after_last = last.map(|last| last.after(Duration::from_millis(1)));
+        ArchiveQuery {
+            since: self.which.begins(),
+            until: self.which.until.into_iter().chain(after_last).min(),
+            text: self.content.text.clone(),
+            ..ArchiveQuery::default()
+        }
+    }
+}
+
+/// Whether `filter` selects a message that its scan has found. `routes` say where its key is.
+pub(crate) fn selects_original<'a>(
+    filter: &MessageFilter,
+    routes: impl IntoIterator<Item = &'a RouteSpec>,
+    original: &ArchivedMessage,
+) -> bool {
+    let (which, message) = (&filter.which, &original.message);
+    let has_key = |route: &RouteSpec| {
+        let key = route
+            .trail_key
+            .as_ref()
+            .filter(|_| route.takes_archived(original));
+        key.is_some_and(|key| which.matches_key(key.of(message).as_deref()))
+    };
+    which.matches_message(original.id, original.id.created_at(), [None; 2])
+        && which.topics.matches_either(&message.topic, None)
+        && (which.key.is_none() || routes.into_iter().any(has_key))
+        && (which.digest).is_none_or(|digest| digest == PayloadDigest::of(&message.payload))
+        && filter.content.meets_condition(message, original.received)
+}
+
+// === impl Control ===
+
+impl Control {
+    /// Runs in a thread of its own, because an expression may take milliseconds for each message.
+    pub(super) async fn find_by_content(
+        &self,
+        filter: &MessageFilter,
+        limit: usize,
+        cursor: Option<&FindCursor>,
+    ) -> Result<FoundPage, ControlError> {
+        let turn = self.running()?.searching_content.clone().lock_owned();
+        let turn = timeout(SEARCH_LOCK_TIMEOUT, turn).await;
+        let turn = turn.map_err(|_| {
+            ControlError::Archive("other searches take too long; try again".to_owned())
+        })?;
+        let (control, filter, from) = (self.clone(), filter.clone(), cursor.cloned());
+        let page = spawn_blocking(move || {
+            let _turn = turn;
+            control.content_page(
+                &Handle::current(),
+                &filter,
+                limit.max(1),
+                from.unwrap_or_default(),
+            )
+        });
+        page.await
+            .map_err(|failure| ControlError::Failed(failure.to_string()))?
+    }
+
+    /// This call blocks the thread.
+    fn content_page(
+        &self,
+        runtime: &Handle,
+        filter: &MessageFilter,
+        limit: usize,
+        mut from: FindCursor,
+    ) -> Result<FoundPage, ControlError> {
+        let shared = self.running()?;
+        let (mut at, mut search) = (
+            from.content.take().unwrap_or_default(),
+            ArchiveSearch::default(),
+        );
+        if at.stage == ContentStage::Archive {
+            shared.search_archive(runtime, filter, limit, &mut at, &mut search);
+        }
+        // A stop does not wait for a search.
+        let locate = |filter: &MessageFilter, from: &FindCursor| {
+            let page =
+                shared
+                    .runtime
+                    .stopping
+                    .run_until_cancelled(self.locate(filter, limit, Some(from)));
+            runtime.block_on(page).ok_or(ControlError::Stopping)?
+        };
+        let mut page = match at.stage {
+            ContentStage::Archive => FoundPage::default(),
+            ContentStage::Outcomes => {
+                let outcomes = MessageFilter {
+                    which: TrailQuery {
+                        ids: at.originals.clone(),
+                        route: filter.which.route.clone(),
+                        binding: filter.which.binding.clone(),
+                        ..TrailQuery::default()
+                    },
+                    state: filter.state,
+                    content: ContentFilter::default(),
+                };
+                let mut page = locate(&outcomes, &from)?;
+                name_originals(&mut page.messages);
+                page
+            }
+            ContentStage::Waiting => {
+                from.left = SearchProgress::End;
+                locate(filter, &from)?
+            }
+        };
+        search.failures = filter.content.take_failures();
+        let next_stage = match (&page.next, at.stage, &at.archive) {
+            (Some(_), stage, _) => Some(stage),
+            (None, ContentStage::Waiting, _) => None,
+            (None, _, SearchProgress::End) => Some(ContentStage::Waiting),
+            (None, ..) => Some(ContentStage::Archive),
+        };
+        page.next = next_stage.map(|stage| FindCursor {
+            content: Some(ContentPosition { stage, ..at }),
+            ..page.next.take().unwrap_or_default()
+        });
+        page.archive = Some(search);
+        Ok(page)
+    }
+}
+
+// === impl ControlShared ===
+
+impl ControlShared {
+    /// Reads the archive from `at` for one page, and moves `at` on. This call blocks the thread.
+    fn search_archive(
+        &self,
+        runtime: &Handle,
+        filter: &MessageFilter,
+        limit: usize,
+        at: &mut ContentPosition,
+        search: &mut ArchiveSearch,
+    ) {
+        let archive = self.runtime.trail.archive();
+        let mut query = filter.archive_query();
+        if archive.is_off() {
+            search.problem = archive.problem();
+            search.is_off = search.problem.is_none();
+        }
+        let mut read = || match at.archive {
+            SearchProgress::End => Ok(None),
+            _ if archive.is_off() => Ok(None),
+            SearchProgress::Start => {
+                search.is_late = !runtime.block_on(self.flush_archive());
+                (search.begins, search.gaps) = archive.coverage(&query)?;
+                self.scan_archive(&query, filter, limit, search)
+            }
+            SearchProgress::After(position) => {
+                query.after = Some(position);
+                self.scan_archive(&query, filter, limit, search)
+            }
+        };
+        // The waiting messages are searched anyway.
+        let end = read().unwrap_or_else(|error| {
+            search.problem = Some(error.to_string());
+            None
+        });
+        at.archive = end.map_or(SearchProgress::End, SearchProgress::After);
+        if !search.originals.is_empty() {
+            at.originals = search.originals.iter().map(|it| it.id).collect();
+            at.stage = ContentStage::Outcomes;
+        } else if end.is_none() {
+            at.stage = ContentStage::Waiting;
+        }
+    }
+
+    /// Returns where the next page continues; `None` at the end of the archive.
+    fn scan_archive(
+        &self,
+        query: &ArchiveQuery,
+        filter: &MessageFilter,
+        limit: usize,
+        search: &mut ArchiveSearch,
+    ) -> io::Result<Option<TrailPosition>> {
+        let (topology, which) = (self.runtime.topology.current(), &filter.which);
+        let is_named = |route: &&RouteSpec| route.keys().any(|key| which.matches_binding(&key));
+        let routes: Vec<_> = topology.routes.iter().filter(is_named).collect();
+        // Of a route that is not in the file any more, nobody knows which messages it took.
+        let takes_all = routes.is_empty() || (which.route.is_none() && which.binding.is_none());
+        let (began, mut bytes) = (Instant::now(), 0);
+        let mut scan = self.runtime.trail.archive().scan(query)?;
+        while let Some(block) = scan.next_block()? {
+            (search.searched, search.percent) =
+                (search.searched + block.count, Some(scan.percent()));
+            search.gaps.extend(block.gap);
+            for (position, original) in block.messages {
+                if (takes_all || routes.iter().any(|route| route.takes_archived(&original)))
+                    && selects_original(filter, routes.iter().copied(), &original)
+                {
+                    bytes += original.message.size();
+                    search.originals.push(original);
+                }
+                if search.originals.len() >= limit.min(MAX_ORIGINALS)
+                    || bytes >= MAX_ORIGINAL_BYTES
+                    || began.elapsed() >= TIME_BUDGET
+                {
+                    return Ok(Some(position));
+                }
+            }
+            if began.elapsed() >= TIME_BUDGET {
+                return Ok(Some(block.end));
+            }
+        }
+        search.percent = Some(100);
+        Ok(None)
+    }
+}
+
+/// Names the original of each message that was only redriven, by the causes of the others.
+fn name_originals(messages: &mut [FoundMessage]) {
+    let causes: HashMap<_, _> = messages
+        .iter()
+        .filter_map(|it| Some((it.id, it.cause?)))
+        .collect();
+    for message in messages.iter_mut().filter(|it| it.original.is_none()) {
+        let earlier = successors(message.cause, |id| causes.get(id).copied());
+        message.original = earlier.take(causes.len()).last();
+    }
+}

@@ -1,0 +1,335 @@
+//! Redriving or deleting any number of dead letters, at a pace that leaves room for live traffic.
+//!
+//! A job handles only dead letters that existed when it began, so a message that is refused again
+//! is not redriven again. The bindings take turns. Each begins with its oldest entry, and none
+//! holds up another. The job keeps only a few numbers of each binding in memory, moves a few
+//! entries at a time, and after each turn rests as long as the turn has taken.
+//!
+//! A redrive keeps the queue short while the binding is sending, because new messages wait behind
+//! it. It fills no queue beyond half of its bounds, because new messages need room. If a queue has
+//! no room, or the store fails for a reason that may pass, the binding is *held up*: the job
+//! reports this, retries, and continues at other bindings. If nothing has moved at a binding for
+//! ten minutes, the job leaves its remaining entries there and counts them with the reason. If the
+//! bridge does not run, the job does this at once.
+//!
+//! If a job is cancelled or the bridge stops, the job begins nothing more. It waits only briefly
+//! for the answers of the store, so the outcome of the last moves may stay unknown. After a restart
+//! the bridge does not know its earlier jobs, but everything that they moved stays moved. Only a
+//! [resend](Control::resend) continues.
+
+mod outcomes;
+mod purge;
+mod resend;
+mod stall_timer;
+mod worker;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt;
+use std::sync::Arc;
+
+use bridge_core::{BindingKey, MessageId, Timestamp};
+use parking_lot::MutexGuard;
+use tokio_util::sync::CancellationToken;
+
+pub use self::outcomes::JobOutcomes;
+pub use self::resend::{InterruptedResend, Resend};
+use self::worker::JobWorker;
+use crate::{
+    Control, ControlError, ControlShared, DeadLetterFilter, EntryOutcome, EntryResult, JobKind,
+};
+
+/// How many jobs may run at a time, and how many are remembered.
+const MAX_RUNNING: usize = 4;
+const MAX_REMEMBERED: usize = 100;
+
+/// The id of a job. Ids stay unique across restarts.
+pub type JobId = MessageId;
+
+/// What a job does.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum JobTask {
+    /// It handles the dead letters that match the filter.
+    DeadLetters(JobKind, DeadLetterFilter),
+    /// It sends messages of the archive to a binding again.
+    Resend {
+        /// The binding.
+        binding: BindingKey,
+        /// The selected messages, in words.
+        about: String,
+        /// Whether it resends the originals of dead letters.
+        of_dead_letters: bool,
+        /// Whether the job only counts what it would do.
+        dry_run: bool,
+    },
+}
+
+/// The state of a job.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum JobState {
+    /// It is running.
+    Running,
+    /// It has handled everything that its filter matches. Failed entries are counted.
+    Done,
+    /// An operator or a stop of the bridge has cancelled it.
+    Cancelled,
+    /// A stop has interrupted a resend, which continues at the next start or at another replica.
+    Interrupted,
+    /// The store could not be read to the end, or the task has panicked.
+    Failed(ControlError),
+}
+
+impl JobState {
+    /// The name of the state in the API.
+    pub const fn as_str(&self) -> &'static str {
+        match self {
+            Self::Running => "running",
+            Self::Done => "done",
+            Self::Cancelled => "cancelled",
+            Self::Interrupted => "interrupted",
+            Self::Failed(_) => "failed",
+        }
+    }
+}
+
+/// Receives reports about jobs. `()` ignores them.
+pub trait JobObserver: fmt::Debug + Send + Sync + 'static {
+    /// The results of these entries.
+    fn on_results(&self, _job: JobId, _results: &[EntryResult]) {}
+    /// The job has ended in the state that `job` contains. This is called once for each job that
+    /// began.
+    fn ended(&self, _job: &JobStatus) {}
+}
+
+impl JobObserver for () {}
+
+/// A binding at which a job is held up.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct JobStall {
+    /// The reason: [`EntryOutcome::QueueFull`] if the job may not add more to the queue, or
+    /// [`EntryOutcome::StoreFailed`] if the store fails for a reason that may pass. A resend also
+    /// has [`EntryOutcome::DestinationBehind`].
+    pub by: EntryOutcome,
+    /// When something last moved there, or when the hold-up began.
+    pub since: Timestamp,
+}
+
+/// A job and its progress.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct JobStatus {
+    /// The id of the job.
+    pub id: JobId,
+    /// What it does.
+    pub task: JobTask,
+    /// Its state.
+    pub state: JobState,
+    /// How many entries it has to look at: the dead letters that existed when it began and that
+    /// match its bindings, its reason and its time. A resend estimates the archived messages.
+    pub among: u64,
+    /// How many of them it has looked at.
+    pub looked_at: u64,
+    /// How many of these match its filter.
+    pub matched: u64,
+    /// How many of these it has moved, deleted or resent.
+    pub done: u64,
+    /// The entries that failed, counted by outcome, with the same names as the results of single
+    /// entries. `unanswered` counts entries for which a cancelled job did not wait any longer.
+    pub failed: BTreeMap<&'static str, u64>,
+    /// What became of the messages that it has put into a queue.
+    pub outcomes: JobOutcomes,
+    /// What else an operator should know of a resend, such as gaps in the archive.
+    pub notes: Vec<String>,
+    /// The bindings at which it is held up now.
+    pub held_up: BTreeMap<BindingKey, JobStall>,
+    /// When it began.
+    pub started: Timestamp,
+    /// When it ended.
+    pub ended: Option<Timestamp>,
+}
+
+/// The remembered jobs, the newest last, each with the token that cancels it.
+pub(crate) type JobTable = VecDeque<(JobStatus, CancellationToken)>;
+
+impl JobStatus {
+    /// A job that began when it got its id.
+    fn new(id: JobId, task: JobTask) -> Self {
+        Self {
+            id,
+            task,
+            state: JobState::Running,
+            among: 0,
+            looked_at: 0,
+            matched: 0,
+            done: 0,
+            failed: BTreeMap::new(),
+            outcomes: JobOutcomes::default(),
+            notes: Vec::new(),
+            held_up: BTreeMap::new(),
+            started: id.created_at(),
+            ended: None,
+        }
+    }
+}
+
+impl ControlShared {
+    /// Adds a job to the list, and returns the token that cancels it.
+    fn add_job(&self, job: &JobStatus) -> Result<CancellationToken, ControlError> {
+        let mut jobs = self.jobs();
+        let is_running = |(job, _): &(JobStatus, _)| job.state == JobState::Running;
+        let mut running = jobs.iter().filter(|job| is_running(job));
+        // Two purges of one queue would count its messages twice.
+        let is_purge = matches!(job.task, JobTask::DeadLetters(JobKind::Purge, _));
+        if running.clone().count() >= MAX_RUNNING
+            || running.any(|(other, _)| other.id == job.id || is_purge && other.task == job.task)
+        {
+            return Err(ControlError::Busy);
+        }
+        // A resend may return from another replica.
+        jobs.retain(|(other, _)| other.id != job.id);
+        if jobs.len() >= MAX_REMEMBERED
+            && let Some(oldest) = jobs.iter().position(|job| !is_running(job))
+        {
+            jobs.remove(oldest);
+        }
+        let cancelled = self.runtime.stopping.child_token();
+        jobs.push_back((job.clone(), cancelled.clone()));
+        Ok(cancelled)
+    }
+
+    /// Does the work of a job of the list. The job also ends if the work panics.
+    fn run_job(
+        self: &Arc<Self>,
+        mut job: JobStatus,
+        observer: Arc<dyn JobObserver>,
+        work: impl Future<Output = JobState> + Send + 'static,
+    ) {
+        let shared = self.clone();
+        self.runtime.tasks.spawn(async move {
+            let state = tokio::spawn(work).await.unwrap_or_else(|failure| {
+                JobState::Failed(ControlError::Failed(failure.to_string()))
+            });
+            shared.change_job(job.id, |listed| {
+                listed.state = state;
+                listed.ended = Some(shared.runtime.clock.wall());
+                listed.held_up.clear();
+                job = listed.clone();
+            });
+            observer.ended(&job);
+        });
+    }
+
+    /// Reports that nothing moves at a binding. A binding that was already held up keeps its first time.
+    fn hold_up_job(&self, id: JobId, binding: &BindingKey, by: EntryOutcome) {
+        let now = self.runtime.clock.wall();
+        self.change_job(id, |job| {
+            let since = job
+                .held_up
+                .get(binding)
+                .map_or(now, |held_up| held_up.since);
+            job.held_up.insert(binding.clone(), JobStall { by, since });
+        });
+    }
+
+    fn jobs(&self) -> MutexGuard<'_, JobTable> {
+        self.jobs.lock()
+    }
+
+    /// Changes a running job. A running job is always remembered.
+    fn change_job(&self, id: JobId, change: impl FnOnce(&mut JobStatus)) {
+        let mut jobs = self.jobs();
+        let job = jobs.iter_mut().find(|(job, _)| job.id == id);
+        if let Some((job, _)) = job {
+            change(job);
+        }
+    }
+}
+
+impl Control {
+    /// Starts a job for everything that `filter` matches, and returns its state.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Busy`] if no further job may run, or [`ControlError::Stopping`] if
+    /// the bridge is stopping. A purge also fails with [`ControlError::NoSuchQueue`] or
+    /// [`ControlError::QueueInUse`].
+    pub fn start_job(
+        &self,
+        kind: JobKind,
+        filter: DeadLetterFilter,
+    ) -> Result<JobStatus, ControlError> {
+        self.start_observed_job(kind, filter, Arc::new(()))
+    }
+
+    /// Starts a job like [`Control::start_job`]. `observer` receives its reports.
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`Control::start_job`].
+    pub fn start_observed_job(
+        &self,
+        kind: JobKind,
+        filter: DeadLetterFilter,
+        observer: Arc<dyn JobObserver>,
+    ) -> Result<JobStatus, ControlError> {
+        let shared = self.running()?;
+        if kind == JobKind::Purge {
+            shared.require_unbound(&filter.whole_binding().ok_or(ControlError::NoSuchQueue)?)?;
+        }
+        let usage = |key| shared.runtime.store.usage(&key).dead_letters.entries;
+        let task = JobTask::DeadLetters(kind, filter.clone());
+        let job = JobStatus {
+            among: shared.bindings(&filter).into_iter().map(usage).sum(),
+            ..JobStatus::new(shared.new_id(), task)
+        };
+        let cancelled = shared.add_job(&job)?;
+        let worker = JobWorker {
+            shared: shared.clone(),
+            id: job.id,
+            kind,
+            filter,
+            cancelled,
+            observer: observer.clone(),
+            turn: tokio::sync::Mutex::default(),
+        };
+        shared.run_job(job.clone(), observer, worker.run());
+        Ok(job)
+    }
+
+    /// The latest jobs, the newest first.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping.
+    pub fn jobs(&self) -> Result<Vec<JobStatus>, ControlError> {
+        let shared = self.running()?;
+        let jobs = shared.jobs();
+        Ok(jobs.iter().rev().map(|(job, _)| job.clone()).collect())
+    }
+
+    /// The state of one job; `None` if it is not remembered, for example after a restart.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping.
+    pub fn job(&self, id: JobId) -> Result<Option<JobStatus>, ControlError> {
+        Ok(self.jobs()?.into_iter().find(|job| job.id == id))
+    }
+
+    /// Cancels a job, and returns its last state. Everything that it has moved stays moved.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::OnStandby`] if
+    /// another replica continues the job. An unknown `id` is not an error: the result is `None`.
+    pub fn cancel_job(&self, id: JobId) -> Result<Option<JobStatus>, ControlError> {
+        let shared = self.running()?;
+        let jobs = shared.jobs();
+        let found = jobs.iter().find(|(job, _)| job.id == id);
+        if found.is_some_and(|(job, _)| job.state == JobState::Interrupted) {
+            return Err(ControlError::OnStandby);
+        }
+        Ok(found.map(|(job, cancelled)| {
+            cancelled.cancel();
+            job.clone()
+        }))
+    }
+}

@@ -1,0 +1,376 @@
+//! What an operator can do with a bridge: find messages, look at dead letters, redrive, resend or
+//! delete them, and pause bindings.
+//!
+//! The crate delivers nothing. It reads the store and the trail, and asks the bindings of
+//! `bridge-runtime` for each change. A [`Controller`] owns the state of all calls, and gives out
+//! [`Control`]s.
+
+mod change;
+mod dead_letter;
+mod export;
+mod filter;
+mod find;
+mod groups;
+mod import;
+mod inject;
+mod job;
+mod list;
+mod moves;
+mod outcome;
+mod recent;
+mod reconnect;
+mod record;
+mod resync;
+mod scan;
+mod waiting;
+
+use std::sync::{Arc, OnceLock, Weak};
+
+use bridge_core::{
+    BindingKey, InvalidStep, MessageId, PeerQueues, ReadFrom, ReadLimit, RetainedError, Seq, Step,
+    StoreError,
+};
+use bridge_runtime::operator::{RuntimeHandle, TooManyTaps};
+use bridge_runtime::{TapFilter, TapReceiver};
+use bridge_trail::Trail;
+use futures_util::future::try_join_all;
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+
+pub use self::change::{JobKind, MAX_PER_CALL, RedriveOptions, Selection};
+pub use self::dead_letter::{DeadLetter, DeadLetterSummary, EntryId, InvalidEntryId};
+pub use self::export::{DeadLetterExport, Exported};
+pub use self::filter::DeadLetterFilter;
+pub use self::find::{
+    ArchiveSearch, ContentFilter, FindCursor, FoundMessage, FoundPage, InvalidCursor,
+    MessageFilter, MessageLocation, MessageState, UnknownState,
+};
+pub use self::groups::{DeadLetterGroup, DeadLetterGroups};
+use self::import::RecentImports;
+pub use self::import::{DeadLetterImport, Importer};
+pub use self::inject::{InjectReport, InjectTarget};
+use self::job::JobTable;
+pub use self::job::{
+    InterruptedResend, JobId, JobObserver, JobOutcomes, JobStall, JobState, JobStatus, JobTask,
+    Resend,
+};
+pub use self::list::{ListCursor, ListPage, MatchCount};
+use self::moves::MoveTracker;
+pub use self::outcome::{EntryOutcome, EntryResult, RedriveVerdict};
+
+/// How many entries all running calls together may have selected.
+const MAX_SELECTED: usize = 1_000_000;
+/// How many test messages may be unsettled.
+const MAX_INJECTED: usize = 64;
+
+/// Compiles an expression of a search into a step that passes the matching messages.
+pub type CompileFilter = fn(&str) -> Result<Arc<dyn Step>, InvalidStep>;
+
+/// Owns the state of all calls to one runtime. It keeps the store open until it is dropped.
+#[derive(Debug)]
+pub struct Controller(Arc<ControlShared>);
+
+/// Gives an operator control over running routes. It is cheap to clone, and may be kept while the
+/// routes stop: calls then fail with [`ControlError::Stopping`].
+#[derive(Debug, Clone)]
+pub struct Control {
+    /// Weak, so that a caller that still holds a `Control` does not keep the store open.
+    shared: Weak<ControlShared>,
+    compile_filter: Option<CompileFilter>,
+}
+
+/// Why a whole call failed. Errors that concern single entries are in the results.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ControlError {
+    /// The bridge is stopping.
+    #[error("the bridge is stopping; try again when it runs")]
+    Stopping,
+    /// The store could not be read.
+    #[error("the store cannot be read")]
+    Store(#[from] StoreError),
+    /// The call selects more entries than one call may.
+    #[error("{asked} dead letters are too many for one call, which takes {most}; use a job")]
+    TooMany {
+        /// How many entries the call selects.
+        asked: usize,
+        /// How many one call may select.
+        most: usize,
+    },
+    /// No route of the configuration uses such a session.
+    #[error("no route uses a session with this name")]
+    NoSuchSession,
+    /// The configuration has no such route.
+    #[error("there is no such route")]
+    NoSuchRoute,
+    /// The configuration has no such binding.
+    #[error("there is no such binding; `mqtt-bridge status` lists them")]
+    NoSuchBinding,
+    /// The queue is not one of messages.
+    #[error("this queue has the state of steps, and no messages; put the steps back, or purge it")]
+    StateQueue,
+    /// A removed binding waits for the answers to messages that it has sent.
+    #[error(
+        "the removed binding has stopped sending, and still waits for its destination; try again"
+    )]
+    StillSending,
+    /// The record of the queues could not be written.
+    #[error(
+        "this is not saved, so it would not last beyond a restart or reach other replicas: {0}"
+    )]
+    NotRecorded(StoreError),
+    /// No messages are stored under this name.
+    #[error("no messages are stored here under this name")]
+    NoSuchQueue,
+    /// The queue belongs to a binding of the configuration.
+    #[error(
+        "the configuration has this binding; only an orphaned queue can be reassigned or purged"
+    )]
+    QueueInUse,
+    /// Another replica serves the route.
+    #[error("this replica is on standby for the route; send the request to the active one")]
+    OnStandby,
+    /// The source of the route has not sent all its retained values.
+    #[error("cannot fetch the retained values of the route: {0}")]
+    NotResynced(RetainedError),
+    /// The route does not take messages of this topic.
+    #[error("no topic filter of the route matches this topic")]
+    TopicNotMatched,
+    /// No binding of the route can make a valid topic from this one.
+    #[error("no binding can publish this message: the topic at the destination would be invalid")]
+    TopicInvalid,
+    /// The queue of one of the bindings has no room. Nothing was stored.
+    #[error("the queue is full; make room first")]
+    QueueFull,
+    /// The store fails now. Nothing was stored.
+    #[error("the store fails now; see the log")]
+    StoreFails,
+    /// Other running calls have selected as many entries as fit into memory.
+    #[error("too many redrives and deletes are running; try again later")]
+    Busy,
+    /// Only one import can run at a time.
+    #[error("another import is running; try again when it has ended")]
+    ImportInProgress,
+    /// The highest number of taps is open.
+    #[error("{0} taps are open, and more are not possible; close one first")]
+    TooManyTaps(usize),
+    /// The configuration has no archive, or it could not be opened.
+    #[error(
+        "the bridge has no archive, so it has no originals; add `archive: {{ keep: 24h }}` to the file, and restart"
+    )]
+    NoArchive,
+    /// The archive cannot be read.
+    #[error("the archive cannot be read: {0}")]
+    Archive(String),
+    /// A resend selects too many messages by their state.
+    #[error("more than {0} messages have this state; narrow the selection, for example by time")]
+    TooManyOriginals(usize),
+    /// A task has panicked.
+    #[error("the call failed: {0}")]
+    Failed(String),
+}
+
+/// State that all calls share.
+#[derive(Debug)]
+struct ControlShared {
+    runtime: Arc<RuntimeHandle>,
+    compile_filter: OnceLock<CompileFilter>,
+    /// The messages that wait at other replicas.
+    peers: OnceLock<Arc<dyn PeerQueues>>,
+    moves: Mutex<MoveTracker>,
+    selection_permits: Arc<Semaphore>,
+    /// Limits the number of test messages that have not settled.
+    inject_permits: Arc<Semaphore>,
+    /// Locked by the import that runs.
+    imports: Arc<tokio::sync::Mutex<RecentImports>>,
+    jobs: Mutex<JobTable>,
+    /// Only one search reads the trail at a time.
+    searching: Arc<tokio::sync::Mutex<()>>,
+    /// Only one search reads payloads at a time.
+    searching_content: Arc<tokio::sync::Mutex<()>>,
+    /// Only one call at a time reads many messages to count them.
+    counting: tokio::sync::Mutex<()>,
+}
+
+impl Controller {
+    /// Prepares the calls to a running or an offline runtime.
+    pub fn new(runtime: Arc<RuntimeHandle>) -> Self {
+        Self(Arc::new(ControlShared {
+            runtime,
+            compile_filter: OnceLock::new(),
+            peers: OnceLock::new(),
+            moves: Mutex::default(),
+            selection_permits: Arc::new(Semaphore::new(MAX_SELECTED)),
+            inject_permits: Arc::new(Semaphore::new(MAX_INJECTED)),
+            imports: Arc::default(),
+            jobs: Mutex::default(),
+            searching: Arc::default(),
+            searching_content: Arc::default(),
+            counting: tokio::sync::Mutex::default(),
+        }))
+    }
+
+    /// Lets searches use expressions. Only the first call counts.
+    pub fn with_filters(self, compile: CompileFilter) -> Self {
+        self.0.compile_filter.get_or_init(|| compile);
+        self
+    }
+
+    /// A control for callers. It does not keep the store open.
+    pub fn control(&self) -> Control {
+        Control::of(&self.0)
+    }
+}
+
+impl ControlShared {
+    /// Every binding that matches `filter` and has dead letters, also if it is not in the
+    /// configuration.
+    fn bindings(&self, filter: &DeadLetterFilter) -> Vec<BindingKey> {
+        let mut bindings = self.runtime.store.bindings();
+        bindings.retain(|key| filter.matches_binding(key));
+        bindings.retain(|key| self.runtime.store.has_dead_letters(key));
+        bindings
+    }
+
+    /// Checks that messages are stored under `key`, and that the configuration has no such binding.
+    fn require_unbound(&self, key: &BindingKey) -> Result<(), ControlError> {
+        if self.runtime.topology.binding(key).is_some() {
+            return Err(ControlError::QueueInUse);
+        }
+        let name = self.runtime.name_of(&self.runtime.queue_key(key));
+        let is_stored = self.runtime.store.bindings().contains(&name);
+        is_stored.then_some(()).ok_or(ControlError::NoSuchQueue)
+    }
+
+    /// How many dead letters of `bindings` match the filter, as far as this is known without
+    /// reading the messages.
+    async fn count(
+        &self,
+        bindings: &[BindingKey],
+        filter: &DeadLetterFilter,
+    ) -> Result<u64, StoreError> {
+        let which = filter.given_up();
+        let counts = bindings
+            .iter()
+            .map(|key| self.runtime.store.count_dead_letters(key, which));
+        try_join_all(counts)
+            .await
+            .map(|counts| counts.into_iter().sum())
+    }
+
+    fn new_id(&self) -> MessageId {
+        MessageId::new(self.runtime.clock.wall(), rand::random())
+    }
+
+    /// Runs `work` in a task of its own, so that it continues when the caller disconnects.
+    async fn detached<T: Send + 'static>(
+        &self,
+        asked: usize,
+        work: impl Future<Output = Result<T, ControlError>> + Send + 'static,
+    ) -> Result<T, ControlError> {
+        if asked > MAX_PER_CALL {
+            return Err(ControlError::TooMany {
+                asked,
+                most: MAX_PER_CALL,
+            });
+        }
+        let share = u32::try_from(asked).unwrap_or(u32::MAX);
+        let share = self.selection_permits.clone().try_acquire_many_owned(share);
+        let share = share.map_err(|_| ControlError::Busy)?;
+        let task = self.runtime.tasks.spawn(async move {
+            let _share = share;
+            work.await
+        });
+        match task.await {
+            Ok(result) => result,
+            Err(failure) if failure.is_cancelled() => Err(ControlError::Stopping),
+            Err(failure) => Err(ControlError::Failed(failure.to_string())),
+        }
+    }
+
+    /// Reads one dead letter; `None` if there is none with this id.
+    async fn dead_letter(&self, id: &EntryId) -> Result<Option<DeadLetter>, StoreError> {
+        let (entries, bytes) = (1, 0);
+        let limit = ReadLimit { entries, bytes };
+        let from = ReadFrom::Before(Some(Seq::new(id.seq.get().saturating_add(1))));
+        let which = DeadLetterFilter::default().given_up();
+        let found = self
+            .runtime
+            .store
+            .read_dead_letters(&id.binding, which, from, limit);
+        let found = found.await?.pop().filter(|entry| entry.seq == id.seq);
+        found
+            .map(|entry| DeadLetter::of(&id.binding, entry))
+            .transpose()
+    }
+}
+
+impl Control {
+    fn of(shared: &Arc<ControlShared>) -> Self {
+        Self {
+            shared: Arc::downgrade(shared),
+            compile_filter: shared.compile_filter.get().copied(),
+        }
+    }
+
+    /// The condition for a [`ContentFilter`].
+    ///
+    /// # Errors
+    ///
+    /// The expression is invalid, or the controller has no [filters](Controller::with_filters).
+    pub fn compile_filter(&self, expression: &str) -> Result<Arc<dyn Step>, InvalidStep> {
+        let missing = || InvalidStep::new("this program has no expressions", "");
+        self.compile_filter.ok_or_else(missing)?(expression)
+    }
+
+    /// One complete dead letter; `None` if there is none with this id.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
+    /// the store or the entry cannot be read.
+    pub async fn get(&self, id: &EntryId) -> Result<Option<DeadLetter>, ControlError> {
+        Ok(self.running()?.dead_letter(id).await?)
+    }
+
+    /// Shows messages while they pass, at most `most` a second. Dropping the result closes the tap.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or
+    /// [`ControlError::TooManyTaps`] if no further tap may be opened.
+    pub fn tap(&self, filter: TapFilter, most: u32) -> Result<TapReceiver, ControlError> {
+        Ok(self.running()?.runtime.tap(filter, most)?)
+    }
+
+    /// Shows every message that a binding is done with, without its payload. At most `waiting` of them wait for the
+    /// reader, and further ones are left out. Dropping the receiver ends it.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or
+    /// [`ControlError::TooManyTaps`] if no further tap may be opened.
+    pub fn tap_outcomes(&self, waiting: usize) -> Result<TapReceiver, ControlError> {
+        Ok(self.running()?.runtime.tap_outcomes(waiting)?)
+    }
+
+    /// The trail, which also records what operators do. After a stop, this is one that is off.
+    pub fn trail(&self) -> Trail {
+        let shared = self.shared.upgrade();
+        shared
+            .map(|shared| shared.runtime.trail.clone())
+            .unwrap_or_default()
+    }
+
+    fn running(&self) -> Result<Arc<ControlShared>, ControlError> {
+        let shared = self.shared.upgrade();
+        shared
+            .filter(|shared| !shared.runtime.stopping.is_cancelled())
+            .ok_or(ControlError::Stopping)
+    }
+}
+
+impl From<TooManyTaps> for ControlError {
+    fn from(TooManyTaps(limit): TooManyTaps) -> Self {
+        Self::TooManyTaps(limit)
+    }
+}

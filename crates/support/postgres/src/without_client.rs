@@ -1,0 +1,22 @@
+//! Stands in for the settings in a program without PostgreSQL.
+
+use std::fmt;
+
+use bridge_net::keys::ClientCertificate;
+
+/// The settings of a database. This program cannot connect to one, so the type has no value.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PostgresSettings {}
+
+impl PostgresSettings {
+    /// The certificate with which the bridge logs in.
+    pub const fn client_certificate(&self) -> Option<&ClientCertificate> {
+        match *self {}
+    }
+}
+
+impl fmt::Display for PostgresSettings {
+    fn fmt(&self, _: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {}
+    }
+}
