@@ -15,12 +15,13 @@ pub(crate) fn check(
 ) -> Vec<Symptom> {
     const FETCHING: &str = "the retained values are being fetched";
     let (mut symptoms, standby) = (Vec::new(), &service.standby);
-    let is_uncertain = service.symptoms.iter().any(|it| {
-        matches!(
-            it.kind,
-            ConditionType::StoreFailing | ConditionType::QueueUnattended
-        )
-    });
+    let is_uncertain = service.is_store_unread
+        || service.symptoms.iter().any(|it| {
+            matches!(
+                it.kind,
+                ConditionType::StoreFailing | ConditionType::QueueUnattended
+            )
+        });
     let sessions = topology.sources.keys();
     for session in sessions.filter(|name| topology.routes.iter().any(|it| it.drains(name))) {
         let remaining = match topology.retirement.stage(session) {
