@@ -4,7 +4,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Clock, Outage};
+use bridge_core::{Backoff, Clock, Outage};
 use futures_util::FutureExt as _;
 use parking_lot::{Mutex, MutexGuard};
 use tracing::{info, warn};
@@ -107,6 +107,11 @@ impl Health {
             .map_or(0, |_| history.faults)
             .saturating_add(1);
         let mut delay = self.settings.backoff.delay(history.faults, rand::random());
+        if self.role == "reader" {
+            // A source may drop messages while the bridge is away (I37).
+            let first = |backoff: &Backoff| backoff.delay(1, rand::random());
+            delay = delay.min(first(&self.settings.backoff).max(first(&Backoff::default())));
+        }
         let mut reason = fault.to_string();
         shorten(&mut reason);
         let (session, role, address) = (
