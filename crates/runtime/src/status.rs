@@ -367,11 +367,11 @@ impl StatusReader {
     /// Updates the gauges. Call this before the metrics are read. `on_standby` says whether a
     /// session waits for its lease: then its queues are not blocked.
     pub fn refresh_metrics(&self, on_standby: &dyn Fn(&Name) -> bool) {
+        let mut memory = self.memory();
         let (topology, now) = (self.topology.current(), self.clock.wall());
         for binding in topology.bindings.values() {
             binding.refresh_metrics(now, on_standby);
         }
-        let mut memory = self.memory();
         memory.unbound.extend(self.store.bindings());
         memory
             .unbound
@@ -385,7 +385,6 @@ impl StatusReader {
         });
         self.metrics.set_unbound(unbound, now);
         self.metrics.set_step_state(self.store.memory.steps.keys());
-        drop(memory);
         for (session, (_, unsettled)) in &topology.sources {
             let held =
                 u64::from(UNSETTLED_PARTS).saturating_sub(unsettled.available_permits() as u64);
@@ -397,6 +396,12 @@ impl StatusReader {
     /// Lets the metrics show a queue without a binding, also if it is empty when they are read next.
     pub fn show_unbound(&self, key: &BindingKey) {
         self.memory().unbound.insert(key.clone());
+    }
+
+    /// Lets the status and the gauges wait until the result is dropped. In the middle of a change,
+    /// they would see a renamed queue as orphaned, and set gauges under a name that is gone.
+    pub(crate) fn suspend(&self) -> impl Drop {
+        self.memory.lock()
     }
 
     fn memory(&self) -> MutexGuard<'_, StatusMemory> {

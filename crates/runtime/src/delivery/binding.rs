@@ -146,10 +146,12 @@ impl RunningBinding {
     pub(crate) fn refresh_metrics(&self, now: Timestamp, on_standby: &dyn Fn(&Name) -> bool) {
         let (usage, lane) = (self.usage(), self.lock());
         if !self.has_ended() {
+            // After a rename, the lane keeps the old name while it waits for its new settings.
+            let next = self.next_config();
             let status = lane.status(&|| usage);
             let blocked = status.is_blocked(&usage) && !on_standby(&lane.config().spec.sink);
             let age = usage.oldest_age(now).as_secs();
-            let metrics = &lane.config().metrics;
+            let metrics = &next.as_ref().unwrap_or(lane.config()).metrics;
             let gauges = LaneGauges {
                 blocked,
                 paused: status.paused.is_some(),

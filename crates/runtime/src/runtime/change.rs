@@ -43,6 +43,8 @@ impl Runtime {
         sinks: Sinks,
     ) -> Result<(), RuntimeStartError> {
         check(&routes, sources, &sinks)?;
+        let overview = self.overview.clone();
+        let _suspended = overview.suspend();
         let before = self.overview.topology.current();
         let before_this = std::mem::take(&mut self.destinations);
         for (name, sink) in &sinks {

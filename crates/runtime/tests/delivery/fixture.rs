@@ -231,6 +231,15 @@ impl Fixture {
         self.controller.control()
     }
 
+    /// Changes to this route, with the same source and sinks.
+    pub(crate) fn reload(&mut self, route: &RouteSpec) {
+        let sources = BTreeMap::from([(name("source"), self.source.clone() as Arc<dyn Source>)]);
+        let sinks = (route.bindings.iter().zip(&self.sinks))
+            .map(|(binding, sink)| (binding.sink.clone(), sink.clone() as Arc<dyn Sink>));
+        let (routes, sinks) = (vec![route.clone()], sinks.collect());
+        self.runtime.change(routes, &sources, sinks).unwrap();
+    }
+
     pub(crate) fn sink(&self) -> &TestSink {
         &self.sinks[0]
     }

@@ -8,7 +8,7 @@ use bridge_core::{ManualClock, Message, Timestamp, Topic};
 use bridge_runtime::{DeliveryMode, OnFull};
 use tokio::time::Instant;
 
-use crate::fixture::{Setup, SinkReply, key, name, wait_until};
+use crate::fixture::{Fixture, Setup, SinkReply, key, name, wait_until};
 
 const LONG: Option<Duration> = Some(Duration::from_secs(20));
 
@@ -227,4 +227,21 @@ async fn i11_what_leaves_the_queue_hides_nothing_that_is_put_there_meanwhile() {
     fixture.waits(0, (0, 0, 1)).await;
     fixture.store.answer_moves(true);
     fixture.ledger_balances(0).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn i24_a_scrape_during_a_rename_leaves_no_gauge_under_the_old_name() {
+    let setup = Setup::new(DeliveryMode::Outbox);
+    let mut route = setup.route();
+    let mut fixture = setup.start();
+    fixture.source.arrive_many(3, "t");
+    fixture.waits(0, (3, 0, 0)).await;
+    route.bindings[0].name = name("b1");
+    fixture.reload(&route);
+    // The worker has not run since the reload, so the lane still has its old settings.
+    let depths = |fixture: &Fixture| [0, 1].map(|n| fixture.metric("queue_depth", n, None));
+    assert_eq!(depths(&fixture), [0, 3]);
+    fixture.sink().connect();
+    fixture.waits(0, (0, 0, 0)).await;
+    assert_eq!(depths(&fixture), [0, 0]);
 }

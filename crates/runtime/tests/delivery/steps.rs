@@ -1,6 +1,5 @@
 //! Steps: what the runtime does with their results, their failures and their state.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -9,8 +8,8 @@ use bridge_control::{
     DeadLetterFilter, EntryOutcome, InjectTarget, RedriveOptions, RedriveVerdict, Selection,
 };
 use bridge_core::{
-    Durability, Message, Payload, Reason, Sink, Source, Step, StepError, StepId, StepInput,
-    StepOutput, StepState, Topic, View,
+    Durability, Message, Payload, Reason, Step, StepError, StepId, StepInput, StepOutput,
+    StepState, Topic, View,
 };
 use bridge_runtime::{DeliveryMode, OnFull, RouteSpec, StepSpec, TapFilter, TrailQuery};
 
@@ -106,16 +105,8 @@ fn start(setup: Setup, route: Vec<TextStep>, own: Vec<TextStep>) -> (Fixture, Ro
     spec.steps = specs(false, route);
     spec.bindings.last_mut().unwrap().steps = specs(true, own);
     let mut fixture = setup.start();
-    reload(&mut fixture, &spec);
+    fixture.reload(&spec);
     (fixture, spec)
-}
-
-fn reload(fixture: &mut Fixture, route: &RouteSpec) {
-    let sources = BTreeMap::from([(name("source"), fixture.source.clone() as Arc<dyn Source>)]);
-    let sinks = (route.bindings.iter().zip(&fixture.sinks))
-        .map(|(binding, sink)| (binding.sink.clone(), sink.clone() as Arc<dyn Sink>));
-    let (routes, sinks) = (vec![route.clone()], sinks.collect());
-    fixture.runtime.change(routes, &sources, sinks).unwrap();
 }
 
 fn stores() -> Setup {
@@ -217,7 +208,7 @@ async fn i21_a_redrive_runs_the_present_steps_on_the_original_for_its_binding_on
     fixture.waits(1, (0, 0, 2)).await;
 
     route.bindings[1].steps = specs(true, [positive()]);
-    reload(&mut fixture, &route);
+    fixture.reload(&route);
     let verdicts = redrive(&fixture, WAIT).await;
     assert_eq!(verdicts, vec![Some(RedriveVerdict::Delivered); 2]);
     gets(&fixture, 1, &["3", "1", "x", "2", "!"]).await;
@@ -249,7 +240,7 @@ async fn i13_results_of_a_redrive_that_do_not_fit_into_the_queue_stay_a_dead_let
     arrive(&fixture, &["x,1,2"]);
     fixture.acknowledges(1).await;
     route.steps = specs(false, [TextStep::Split]);
-    reload(&mut fixture, &route);
+    fixture.reload(&route);
     redrive(&fixture, WAIT).await;
     let letters = fixture.view(0, View::DeadLetters).await;
     let why = letters[0]
@@ -270,7 +261,7 @@ async fn i21_redriven_failures_that_fill_the_queue_are_all_delivered() {
     arrive(&fixture, &["x1", "x2"]);
     fixture.acknowledges(2).await;
     route.steps = specs(false, [positive()]);
-    reload(&mut fixture, &route);
+    fixture.reload(&route);
     redrive(&fixture, None).await;
     fixture.waits(0, (2, 0, 0)).await;
     fixture.go_live().await;
@@ -374,7 +365,7 @@ async fn the_state_outlasts_a_reload_only_if_the_route_is_unchanged() {
         arrive(&fixture, &["1"]);
         fixture.acknowledges(round + 1).await;
         route.bindings[0].queue.max_entries += round as u64;
-        reload(&mut fixture, &route);
+        fixture.reload(&route);
     }
     arrive(&fixture, &["2"]);
     gets(&fixture, 0, &["1", "1", "2"]).await;

@@ -242,9 +242,12 @@ impl Plant {
         eventually(async || {
             let metrics = bridge.process.metrics().await;
             for name in ["bridge_queue_depth", "bridge_in_progress"] {
+                let samples = metrics.samples().iter();
+                let left: Vec<_> =
+                    (samples.filter(|it| it.name == name && it.value != 0.0)).collect();
                 require(
                     metrics.whole(name, &[]) == Some(0),
-                    format!("{name} is not 0"),
+                    format!("{name} is not 0: {left:?}"),
                 )?;
             }
             let all = values(recipient.broker.port()).await.into_iter();

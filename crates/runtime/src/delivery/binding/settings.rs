@@ -21,6 +21,11 @@ impl RunningBinding {
         self.outlets().now.clone()
     }
 
+    /// The settings that take effect when no message is being sent.
+    pub(super) fn next_config(&self) -> Option<Arc<LaneConfig>> {
+        (self.outlets().next.as_ref()).map(|(config, ..)| config.clone())
+    }
+
     /// Whether the worker of the binding has ended.
     pub(crate) fn has_ended(&self) -> bool {
         self.outlets().now.is_none()
