@@ -4,6 +4,7 @@ use bridge_core::{Answer, Outgoing, Refusal, Unanswered};
 use tokio_util::sync::CancellationToken;
 
 use crate::BatchSlot;
+use crate::transport::SizeEvidence;
 
 /// The requests for one batch, if the server gives one answer for all messages of a request.
 ///
@@ -23,6 +24,17 @@ use crate::BatchSlot;
 pub struct BatchParts<'a> {
     /// The parts that are still to be sent. The last one is next, and none is empty.
     parts: Vec<Vec<&'a mut BatchSlot>>,
+    /// The latest split, while none of its halves has failed.
+    split: Option<LatestSplit>,
+}
+
+/// If the server accepts both halves of a part, no message was the cause: the part was too large.
+#[derive(Debug)]
+struct LatestSplit {
+    unsent_halves: u8,
+    /// The messages in the larger half.
+    messages: usize,
+    evidence: SizeEvidence,
 }
 
 impl<'a> BatchParts<'a> {
@@ -33,6 +45,7 @@ impl<'a> BatchParts<'a> {
         let all = Some(slots).filter(|all| !all.is_empty());
         let mut parts = Self {
             parts: all.into_iter().collect(),
+            split: None,
         };
         if parts.is_closing() {
             parts.recall(|_| true);
@@ -61,8 +74,23 @@ impl<'a> BatchParts<'a> {
         );
         if blames_a_message && part.len() > 1 {
             let second = part.split_off(part.len() / 2);
+            let bytes = |half: &[&mut BatchSlot]| -> u64 {
+                half.iter().map(|slot| slot.outgoing.message.size()).sum()
+            };
+            self.split = Some(LatestSplit {
+                unsent_halves: 2,
+                messages: second.len(),
+                evidence: SizeEvidence {
+                    accepted_bytes: bytes(&part).max(bytes(&second)),
+                    is_stated: matches!(answer, Answer::Refused(Refusal::TooLarge, _)),
+                    is_repeated: self.split.is_some(),
+                },
+            });
             self.parts.extend([second, part]);
         } else {
+            if let Some((slot, evidence)) = part.first_mut().zip(self.end_half(&answer)) {
+                slot.size_evidence = Some(evidence);
+            }
             goes_on &= answer.is_final();
             let answers = std::iter::repeat_n(answer, part.len());
             for (slot, answer) in part.into_iter().zip(answers) {
@@ -77,16 +105,39 @@ impl<'a> BatchParts<'a> {
         }
     }
 
-    /// Like [`Self::answer`], for a request that was accepted, except for the messages that the
-    /// destination has skipped. `is_skipped` gets their positions in the request.
-    pub fn accept(&mut self, is_skipped: impl Fn(usize) -> bool) {
-        let mut position = 0..;
+    /// Like [`Self::answer`], for a request that was accepted, except for the messages to which the
+    /// destination gives an answer of their own. `exception` gets their positions in the request.
+    pub fn accept(&mut self, mut exception: impl FnMut(usize) -> Option<Answer>) {
+        let (mut position, mut goes_on) = (0.., true);
         if let Some(part) = self.parts.last_mut() {
-            for slot in part.extract_if(.., |_| position.next().is_some_and(&is_skipped)) {
-                slot.answer = Some(Answer::Skipped);
-            }
+            part.retain_mut(|slot| {
+                slot.answer = position.next().and_then(&mut exception);
+                goes_on &= slot.answer.as_ref().is_none_or(Answer::is_final);
+                slot.answer.is_none()
+            });
         }
         self.answer(Answer::Accepted);
+        if !goes_on {
+            self.recall(|_| true);
+        }
+    }
+
+    /// A part has got its answer. If this shows that the latest split part was only too large, the
+    /// other parts are cut to the size of its halves.
+    fn end_half(&mut self, answer: &Answer) -> Option<SizeEvidence> {
+        let mut split = self.split.take().filter(|_| *answer == Answer::Accepted)?;
+        split.unsent_halves -= 1;
+        if split.unsent_halves > 0 {
+            self.split = Some(split);
+            return None;
+        }
+        for mut part in std::mem::take(&mut self.parts) {
+            while part.len() > split.messages {
+                self.parts.push(part.split_off(part.len() - split.messages));
+            }
+            self.parts.push(part);
+        }
+        Some(split.evidence)
     }
 
     fn is_closing(&self) -> bool {
@@ -134,6 +185,7 @@ mod tests {
             });
             requests += 1;
         }
+        assert!(batch.iter().all(|slot| slot.size_evidence.is_none()));
         let answers = batch.into_iter().map(|slot| slot.answer.unwrap());
         (answers.collect(), requests)
     }
@@ -145,6 +197,25 @@ mod tests {
         assert_eq!(answers.remove(700), refused);
         assert!(answers.iter().all(|answer| *answer == Answer::Accepted));
         assert!(requests <= 21, "{requests}");
+    }
+
+    #[test]
+    fn i08_a_size_that_has_failed_is_not_tried_again_and_the_order_stays() {
+        let mut batch: Vec<_> = (0..1_000).map(slot).collect();
+        let (mut parts, mut failed, mut arrived) = (BatchParts::new(&mut batch), 0, Vec::new());
+        while let Some(part) = parts.next_part() {
+            if part.len() > 100 {
+                failed += 1;
+                parts.answer(Answer::Refused(Refusal::TooLarge, String::new()));
+            } else {
+                arrived.extend(part.iter().map(|one| one.message.payload.clone()));
+                parts.answer(Answer::Accepted);
+            }
+        }
+        assert_eq!(failed, 4);
+        assert!(arrived.into_iter().eq((0..1_000).map(|n| n.to_string())));
+        let evidence = batch.iter().find_map(|slot| slot.size_evidence);
+        assert!(evidence.unwrap().is_stated);
     }
 
     #[test]

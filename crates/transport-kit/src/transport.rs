@@ -207,8 +207,21 @@ pub struct BatchSlot {
     pub is_suspect: bool,
     /// The server has refused this message, or has failed on it, when it was sent alone.
     pub(crate) spoils_batch: bool,
+    /// Set at one message of a batch that has shown how large a request may be.
+    pub(crate) size_evidence: Option<SizeEvidence>,
     /// Cancelled when the session closes. No further request should begin then.
     pub(crate) closing: Option<CancellationToken>,
+}
+
+/// A request has failed, and the server has then accepted both of its halves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct SizeEvidence {
+    /// The size of the messages in the larger half.
+    pub(crate) accepted_bytes: u64,
+    /// The server has said that the request was too large.
+    pub(crate) is_stated: bool,
+    /// The request was itself the half of one that had failed.
+    pub(crate) is_repeated: bool,
 }
 
 impl From<Outgoing> for BatchSlot {
@@ -218,6 +231,7 @@ impl From<Outgoing> for BatchSlot {
             answer: None,
             is_suspect: false,
             spoils_batch: false,
+            size_evidence: None,
             closing: None,
         }
     }

@@ -168,7 +168,7 @@ impl RowConnection {
         connector: &Connector,
         settings: &Arc<SessionSettings<dyn Send + Sync>>,
     ) -> Result<Self, LinkFault> {
-        let connection = connector.connect(settings.connect_timeout, &()).await;
+        let connection = Box::pin(connector.connect(settings.connect_timeout, &())).await;
         Ok(Self {
             connection: connection.map_err(LinkFault::unavailable)?,
             settings: settings.clone(),
@@ -187,7 +187,9 @@ impl RowConnection {
         let mut parts = BatchParts::new(slots);
         while let Some(part) = parts.next_part() {
             match self.insert(&layout, &part, began).await? {
-                Ok(skipped) => parts.accept(|at| skipped.binary_search(&at).is_ok()),
+                Ok(skipped) => {
+                    parts.accept(|at| skipped.binary_search(&at).ok().map(|_| Answer::Skipped));
+                }
                 Err(answer) => parts.answer(answer),
             }
         }

@@ -210,12 +210,9 @@ impl Dispatcher {
 
     /// The link has failed during this call.
     pub(super) fn reduce(&mut self, batch: &OpenBatch) {
-        let configured = batch
-            .slots
-            .first()
-            .map_or(DEFAULT_BATCH, |slot| limits(self.batching, &slot.outgoing));
+        let bytes = batch.bytes();
         for queue in &mut self.queues {
-            queue.limits.link_failed(configured.max_bytes);
+            queue.limits.link_failed(bytes);
         }
     }
 
@@ -227,7 +224,14 @@ impl Dispatcher {
             // On a narrow line, batches must not grow until they time out again. Only calls of the same
             // binding count, because the others may be much faster.
             if self.is_open && !is_slow {
-                queue.limits.ended_in_time();
+                let first = batch.slots.first().map(|slot| &slot.outgoing);
+                let configured = first.map_or(DEFAULT_BATCH, |it| limits(self.batching, it));
+                (queue.limits).ended_in_time(batch.bytes(), configured.max_bytes, now);
+            }
+            // A request that fails quickly has other causes than its size, unless the server says so.
+            let evidence = batch.slots.iter().filter_map(|slot| slot.size_evidence);
+            for evidence in evidence.filter(|it| it.is_stated || is_slow) {
+                queue.limits.too_large(evidence, now);
             }
             queue.adapt(&batch, is_slow);
             queue.finish(batch, self.batching);
@@ -492,6 +496,11 @@ impl KeyTraffic {
 // === impl OpenBatch ===
 
 impl OpenBatch {
+    fn bytes(&self) -> u64 {
+        let sizes = self.slots.iter().map(|slot| slot.outgoing.message.size());
+        sizes.sum()
+    }
+
     fn pipeline(&self, batching: Batching) -> Option<Pipeline> {
         let first = self.slots.first()?;
         Pipeline::of(batching, &first.outgoing, first.is_suspect)

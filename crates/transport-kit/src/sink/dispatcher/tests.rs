@@ -212,3 +212,41 @@ fn i08_with_one_call_for_each_target_a_key_is_at_one_target_at_a_time() {
     finish(dispatcher, call, &Answer::Accepted);
     begins(dispatcher, &["a2"]);
 }
+
+/// Sends 4,000 messages to a server that fails on each request with more than 100, after `takes`.
+/// Returns the number of messages in each failed request.
+fn failed_requests(takes: Duration) -> Vec<usize> {
+    let mut dispatcher = Dispatcher::new(Batching::Parallel, Duration::from_secs(5));
+    dispatcher.open();
+    let mut outgoing = message("a");
+    outgoing.dispatch.as_mut().unwrap().batch = Some(BatchLimits {
+        max_messages: 1_000,
+        ..DEFAULT_BATCH
+    });
+    let offers = (0..4_000).map(|_| offer(&mut dispatcher, outgoing.clone()));
+    let _answers: Vec<_> = offers.collect();
+    let (mut now, mut failed) = (Instant::now(), Vec::new());
+    while let Ok(mut call) = dispatcher.next_call(now) {
+        let mut parts = crate::BatchParts::new(&mut call.slots);
+        while let Some(messages) = parts.next_part().map(|part| part.len()) {
+            if messages <= 100 {
+                parts.answer(Answer::Accepted);
+                continue;
+            }
+            now += takes;
+            failed.push(messages);
+            let (reason, detail) = (bridge_core::Reason::DestinationFailed, None);
+            parts.answer(Answer::Failed { reason, detail });
+        }
+        dispatcher.finish(call, now);
+    }
+    failed
+}
+
+#[test]
+fn the_size_of_a_batch_is_learnt_from_the_one_that_timed_out_and_is_kept() {
+    let timeouts = failed_requests(Duration::from_secs(10));
+    assert_eq!(timeouts, [1_000, 500, 250, 125]);
+    let quick_errors = failed_requests(Duration::ZERO);
+    assert_eq!(quick_errors, timeouts.repeat(4), "these show no limit");
+}
