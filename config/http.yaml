@@ -47,6 +47,7 @@ routes:
         # query: { sensor: "{topic[1]}" }
         # order_by: "{topic}"       # one request at a time for each key; "" keeps no order
         # on_status: { 409: accepted, 5xx: unavailable }
+        # on_body: 'if .ok then true else {status: 500} end'   # jq: what the body of a 2xx says
         # batch: { max_messages: 1000, max_bytes: 512 KiB, linger: 10ms }
         # body: lines               # with batch; or json_array
         # compression: gzip

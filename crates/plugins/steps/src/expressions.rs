@@ -1,7 +1,12 @@
 //! The steps that are one expression: `filter`, `transform` and `split`.
 
+use std::cell::Cell;
+
 use bridge_config::types::Expression;
-use bridge_core::{InvalidStep, Payload, Step, StepError, StepInput, StepOutput, StepState};
+use bridge_core::{
+    InvalidStep, Payload, Step, StepArrivalKind, StepError, StepInput, StepOutput, StepState,
+    Timestamp, Topic, UserProperties,
+};
 use bytes::Bytes;
 use jaq_json::Val;
 
@@ -20,6 +25,16 @@ pub struct Transform(Program);
 /// Makes one message of each output of the expression.
 #[derive(Debug)]
 pub struct Split(Program);
+
+/// An expression for a document that is no message, such as the response of a server. It has the
+/// limits of a step.
+#[derive(Debug)]
+pub struct Query(Program);
+
+/// Why a [`Query`] has no output.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+pub struct QueryError(Failure);
 
 // === impl Filter ===
 
@@ -71,6 +86,43 @@ impl Split {
 impl Step for Split {
     fn apply(&self, input: &StepInput<'_>, _: &mut dyn StepState) -> Result<StepOutput, StepError> {
         guard::run(input, || replace(self.0.outputs(input)?))
+    }
+}
+
+// === impl Query ===
+
+impl Query {
+    /// The expression fails on a larger document.
+    pub const MAX_INPUT_BYTES: usize = MAX_BYTES;
+
+    /// # Errors
+    /// The expression does not compile.
+    pub fn new(expression: &str) -> Result<Self, InvalidStep> {
+        Program::compile(expression).map(Self)
+    }
+
+    /// The only output for `document`, as JSON. `$topic` is `topic`, and there are no `$headers`.
+    ///
+    /// # Errors
+    /// The expression fails, exceeds a limit, or has no output or several.
+    pub fn run(&self, topic: &Topic, document: Bytes) -> Result<Vec<u8>, QueryError> {
+        let input = StepInput {
+            topic,
+            headers: &UserProperties::default(),
+            received: Timestamp::default(),
+            arrival: StepArrivalKind::First,
+            payload: &Payload::new(document),
+            work: &Cell::new(0),
+        };
+        let output = || Ok(json::to_vec(&self.0.output(&input)?));
+        guard::run_with_failure(&input, output).map_err(QueryError)
+    }
+}
+
+impl QueryError {
+    /// Whether the expression may work on a smaller document.
+    pub const fn is_too_large(&self) -> bool {
+        matches!(self.0, Failure::PayloadTooLarge(_) | Failure::OutOfFuel)
     }
 }
 

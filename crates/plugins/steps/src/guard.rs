@@ -40,18 +40,24 @@ pub(crate) fn run<T>(
     input: &StepInput<'_>,
     work: impl FnOnce() -> Result<T, Failure>,
 ) -> Result<T, StepError> {
+    run_with_failure(input, work).map_err(StepError::new)
+}
+
+/// Like [`run`], for a caller that tells failures apart.
+pub(crate) fn run_with_failure<T>(
+    input: &StepInput<'_>,
+    work: impl FnOnce() -> Result<T, Failure>,
+) -> Result<T, Failure> {
     FUEL_LEFT.set(FUEL.saturating_sub(input.work.get()));
     STACK_START.set(stack_address());
     PAYLOAD.set(Some(input.payload.clone()));
     let result = catch_unwind(AssertUnwindSafe(work));
     PAYLOAD.take();
     input.work.set(FUEL - FUEL_LEFT.get());
-    result
-        .unwrap_or_else(|cause| match cause.downcast() {
-            Ok(failure) => Err(*failure),
-            Err(panic) => resume_unwind(panic),
-        })
-        .map_err(StepError::new)
+    result.unwrap_or_else(|cause| match cause.downcast() {
+        Ok(failure) => Err(*failure),
+        Err(panic) => resume_unwind(panic),
+    })
 }
 
 /// The payload of the message that [`run`] works on.

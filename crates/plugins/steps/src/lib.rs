@@ -36,7 +36,7 @@ mod validate;
 pub use self::aggregate::{Aggregate, AggregateSettings, LatePolicy};
 pub use self::alarm::{Alarm, AlarmSettings};
 pub use self::decode::{Decode, DecodeSettings, DecodedFormat, RebirthSettings, SparkplugRebirth};
-pub use self::expressions::{Filter, Split, Transform};
+pub use self::expressions::{Filter, Query, QueryError, Split, Transform};
 pub use self::influx::{InfluxLine, InfluxSettings};
 pub use self::on_change::{OnChange, OnChangeSettings};
 pub use self::own_time::{OwnTime, TimeSettings, TimeUnit};

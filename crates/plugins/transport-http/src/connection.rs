@@ -41,9 +41,24 @@ impl PooledConnection {
                 .is_some_and(|since| since.elapsed() < LONGEST_IDLE)
     }
 
+    /// Whether the body of the latest response was read to its end.
+    pub(crate) const fn has_whole_body(&self) -> bool {
+        self.idle_since.is_some()
+    }
+
     /// Sends a request. If the body of the response breaks off, its status still counts.
     pub(crate) async fn exchange(
         &mut self,
+        settings: &HttpSettings,
+        request: Request<Bytes>,
+    ) -> Result<Response<Vec<u8>>, LinkFault> {
+        self.exchange_up_to(LONGEST_BODY, settings, request).await
+    }
+
+    /// Like [`Self::exchange`], for a response with up to `longest_body` bytes.
+    pub(crate) async fn exchange_up_to(
+        &mut self,
+        longest_body: usize,
         settings: &HttpSettings,
         request: Request<Bytes>,
     ) -> Result<Response<Vec<u8>>, LinkFault> {
@@ -51,7 +66,7 @@ impl PooledConnection {
         let (head, mut body) = self.connection.send(request, limit).await?.into_parts();
         let mut bytes = Vec::new();
         let read = settings
-            .with_timeout(read_body(&mut body, &mut bytes, LONGEST_BODY))
+            .with_timeout(read_body(&mut body, &mut bytes, longest_body))
             .await;
         self.idle_since = matches!(read, Ok(Ok(()))).then(Instant::now);
         Ok(Response::from_parts(head, bytes))

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | the fields and their checks | `settings` |
 //! | how a message becomes a request | `request`, `body` |
-//! | what a response means for the message | `response` |
+//! | what a response means for the message | `response`, `on_body` |
 //! | basic, bearer and OAuth 2 | `login` |
 //! | HMAC signatures, in both directions | `signature` |
 //! | sending, and requests without an answer | `sender`, `connection` |
@@ -20,6 +20,7 @@ mod idempotency;
 mod key_log;
 mod listener;
 mod login;
+mod on_body;
 mod renewal;
 mod request;
 mod response;

@@ -1,5 +1,7 @@
-//! What a response means for a message. Only the status and `Retry-After` decide this (I01).
+//! What a response means for a message. Only the status, `Retry-After` and the binding's `on_body`
+//! decide this (I01).
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bridge_config::types::Pairs;
@@ -9,20 +11,90 @@ use hyper::header::{DATE, LOCATION, RETRY_AFTER};
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
 
+use crate::on_body::{BodyRefusal, BodyRule, BodyVerdict};
 use crate::settings::{HttpBinding, StatusMeaning};
 
-/// The answer for the messages of a request. `outgoing` is one of them.
-pub(crate) fn answer(response: &Response<Vec<u8>>, outgoing: &Outgoing, now: Timestamp) -> Answer {
+/// Removes the secrets from a text of the server.
+pub(crate) type HideSecrets<'a> = &'a dyn Fn(&str) -> String;
+
+/// What a response says about the messages of its request.
+pub(crate) enum RequestAnswer {
+    /// One answer for the request as a whole.
+    Whole(Answer),
+    /// The answers for some messages, by their positions. The others are accepted.
+    AcceptedExcept(BTreeMap<usize, Answer>),
+}
+
+/// The answer that the status gives to the messages of a request. `outgoing` is one of them.
+pub(crate) fn answer(
+    response: &Response<Vec<u8>>,
+    outgoing: &Outgoing,
+    now: Timestamp,
+    hide: HideSecrets<'_>,
+) -> Answer {
     let (status, retry_after) = (response.status().as_u16(), retry_after(response, now));
+    answer_to_status(outgoing, status, retry_after, || describe(response, hide))
+}
+
+/// The expression `on_body` of the binding.
+pub(crate) fn body_rule(outgoing: &Outgoing) -> Option<&BodyRule> {
+    outgoing.settings.get::<HttpBinding>()?.on_body.as_ref()
+}
+
+/// The answer that `rule` reads from the response to a request with this many `messages`. If the body
+/// gives no verdict, nobody knows whether the server has them, so they are sent again.
+pub(crate) fn answer_of_body(
+    rule: &BodyRule,
+    (response, has_whole_body): (&Response<Vec<u8>>, bool),
+    (outgoing, messages): (&Outgoing, usize),
+    hide: HideSecrets<'_>,
+) -> RequestAnswer {
+    let detail = |why: &str| format!("HTTP {}: {}", response.status(), one_line(&hide(why)));
+    let answer = |BodyRefusal { status, reason }, otherwise: &dyn Fn() -> String| {
+        let detail = || reason.as_deref().map_or_else(otherwise, detail);
+        match status {
+            Some(status) => answer_to_status(outgoing, status, None, detail),
+            None => Answer::Refused(Refusal::Rejected, detail()),
+        }
+    };
+    let body = (response.body().as_slice(), has_whole_body);
+    RequestAnswer::Whole(match rule.read(&outgoing.message.topic, body, messages) {
+        Ok(BodyVerdict::AcceptedExcept(items)) => {
+            let no_reason = || detail("the server has refused this message of the request");
+            let items = items
+                .into_iter()
+                .map(|(index, it)| (index, answer(it, &no_reason)));
+            return RequestAnswer::AcceptedExcept(items.collect());
+        }
+        Ok(BodyVerdict::Refused(refusal)) => answer(refusal, &|| describe(response, hide)),
+        // The batch is split, and the next ones are smaller. No message is given up for this.
+        Err(error) if error.is_too_large() && messages > 1 => {
+            Answer::Refused(Refusal::TooLarge, error.to_string())
+        }
+        Err(error) => {
+            let (error, response) = (
+                one_line(&hide(&error.to_string())),
+                describe(response, hide),
+            );
+            failed(format!("{error}; the response is {response}"))
+        }
+    })
+}
+
+fn answer_to_status(
+    outgoing: &Outgoing,
+    status: u16,
+    retry_after: Option<Duration>,
+    detail: impl FnOnce() -> String,
+) -> Answer {
     let usual = || usual_meaning(status, retry_after.is_some());
     let refusal = match configured_meaning(outgoing, status).unwrap_or_else(usual) {
         StatusMeaning::Accepted => return Answer::Accepted,
-        StatusMeaning::Failed => return failed(describe(response)),
-        StatusMeaning::Unavailable => return Answer::Unavailable(describe(response)),
+        StatusMeaning::Failed => return failed(detail()),
+        StatusMeaning::Unavailable => return Answer::Unavailable(detail()),
         StatusMeaning::Overloaded => {
-            let detail = describe(response);
             return Answer::Overloaded {
-                detail,
+                detail: detail(),
                 retry_after,
             };
         }
@@ -31,7 +103,7 @@ pub(crate) fn answer(response: &Response<Vec<u8>>, outgoing: &Outgoing, now: Tim
         StatusMeaning::NotFound => Refusal::NotFound,
         StatusMeaning::Forbidden => Refusal::Forbidden,
     };
-    Answer::Refused(refusal, describe(response))
+    Answer::Refused(refusal, detail())
 }
 
 const fn usual_meaning(status: u16, has_retry_after: bool) -> StatusMeaning {
@@ -72,21 +144,20 @@ pub(crate) const fn failed(detail: String) -> Answer {
 }
 
 /// The status and the body, on one line.
-fn describe(response: &Response<Vec<u8>>) -> String {
+fn describe(response: &Response<Vec<u8>>, hide: HideSecrets<'_>) -> String {
     let status = response.status();
     if response.headers().contains_key(LOCATION) && status.is_redirection() {
         return format!("HTTP {status}: the bridge follows no redirects; correct `url` or `path`");
     }
-    let body = String::from_utf8_lossy(response.body()).replace(char::is_control, " ");
-    match body
-        .split_whitespace()
-        .collect::<Vec<_>>()
-        .join(" ")
-        .as_str()
-    {
+    match one_line(&hide(&String::from_utf8_lossy(response.body()))).as_str() {
         "" => format!("HTTP {status}"),
         body => format!("HTTP {status}: {body}"),
     }
+}
+
+fn one_line(text: &str) -> String {
+    let text = text.replace(char::is_control, " ");
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// Seconds or a date (RFC 9110 §10.2.3). A date counts from the server's own `Date`, because the
@@ -115,6 +186,7 @@ mod tests {
             &response.body(b"no\r\n\0way".to_vec()).unwrap(),
             &bridge_core::Message::new("t".parse().unwrap(), "").into(),
             Timestamp::UNIX_EPOCH,
+            &str::to_owned,
         )
     }
 

@@ -2,16 +2,11 @@
 
 use bridge_core::secrets::mask;
 use data_encoding::BASE64;
-use hyper::Response;
 use hyper::header::HeaderValue;
 
 use crate::settings::HttpSettings;
 
-pub(crate) fn hide(
-    response: &mut Response<Vec<u8>>,
-    settings: &HttpSettings,
-    login: Option<&HeaderValue>,
-) {
+pub(crate) fn hide(text: &str, settings: &HttpSettings, login: Option<&HeaderValue>) -> String {
     let login = login.and_then(|login| login.to_str().ok());
     let basic = login.and_then(|login| login.strip_prefix("Basic "));
     let basic = basic.and_then(|text| String::from_utf8(BASE64.decode(text.as_bytes()).ok()?).ok());
@@ -30,6 +25,5 @@ pub(crate) fn hide(
         .filter_map(|value| value.rsplit(' ').next());
     let of_url = settings.url.path.expose().split(['/', '?', '&', '=']);
     let secrets = of_headers.chain(tokens).chain(of_url).chain(password);
-    let body = String::from_utf8_lossy(response.body());
-    *response.body_mut() = mask(&body, secrets).into();
+    mask(text, secrets)
 }

@@ -14,9 +14,10 @@ use tokio::time::Instant;
 use crate::connection::PooledConnection;
 use crate::login::Authorization;
 use crate::renewal::READ_AGAIN;
+use crate::response::RequestAnswer;
 use crate::settings::HttpSettings;
 use crate::signature::HmacKey;
-use crate::{body, request, response, secrets};
+use crate::{body, on_body, request, response, secrets};
 
 pub(crate) struct HttpSender {
     settings: Arc<HttpSettings>,
@@ -58,11 +59,15 @@ impl HttpSender {
         idle
     }
 
-    /// Sends a message. After a 401 it is sent once more if there is a newer token, because the
-    /// server may have revoked the old one.
-    async fn deliver(&self, outgoing: &Outgoing) -> Result<Answer, LinkFault> {
+    /// Sends a request that has this many `messages`. After a 401 it is sent once more if there is a
+    /// newer token, because the server may have revoked the old one.
+    async fn deliver(
+        &self,
+        outgoing: &Outgoing,
+        messages: usize,
+    ) -> Result<RequestAnswer, LinkFault> {
         let login = self.authorization.get(&self.settings, None).await?;
-        let (answer, unauthorized) = self.attempt(outgoing, login.clone()).await?;
+        let (answer, unauthorized) = self.attempt(outgoing, messages, login.clone()).await?;
         let refused_at = || self.new_token_refused_at.lock();
         if !unauthorized || refused_at().is_some_and(|at| at.elapsed() < READ_AGAIN) {
             return Ok(answer);
@@ -74,7 +79,7 @@ impl HttpSender {
         if renewed == login {
             return Ok(answer);
         }
-        let (answer, unauthorized) = self.attempt(outgoing, renewed).await?;
+        let (answer, unauthorized) = self.attempt(outgoing, messages, renewed).await?;
         *refused_at() = unauthorized.then(Instant::now);
         Ok(answer)
     }
@@ -83,11 +88,13 @@ impl HttpSender {
     async fn attempt(
         &self,
         outgoing: &Outgoing,
+        messages: usize,
         login: Option<HeaderValue>,
-    ) -> Result<(Answer, bool), LinkFault> {
+    ) -> Result<(RequestAnswer, bool), LinkFault> {
+        let whole = |answer| (RequestAnswer::Whole(answer), false);
         let mut request = match request::of(&self.settings, outgoing) {
             Ok(request) => request,
-            Err(why) => return Ok((Answer::Refused(Refusal::Rejected, why.to_string()), false)),
+            Err(why) => return Ok(whole(Answer::Refused(Refusal::Rejected, why.to_string()))),
         };
         request
             .headers_mut()
@@ -102,26 +109,39 @@ impl HttpSender {
             Some(connection) => connection,
             None => match self.open().await {
                 Ok(connection) => connection,
-                Err(fault) => return self.without_connection(fault),
+                Err(fault) => return self.without_connection(fault).map(whole),
             },
         };
         let running = Arc::clone(&self.running);
-        let exchanged = connection.exchange(&self.settings, request).await;
+        let rule = response::body_rule(outgoing);
+        let exchanged = if rule.is_some() {
+            (connection.exchange_up_to(on_body::LONGEST_BODY, &self.settings, request)).await
+        } else {
+            connection.exchange(&self.settings, request).await
+        };
         drop(running);
         let failed = match exchanged {
-            Ok(mut response) => {
-                let status = response.status();
+            Ok(response) => {
+                let (status, has_whole_body) = (response.status(), connection.has_whole_body());
                 let configured = response::configured_meaning(outgoing, status.as_u16());
-                if !status.is_success() || configured.is_some() {
-                    secrets::hide(&mut response, &self.settings, login.as_ref());
-                }
                 self.idle().push(connection);
-                let answer = response::answer(&response, outgoing, Timestamp::now());
+                let hide = &|text: &str| secrets::hide(text, &self.settings, login.as_ref());
+                let answer = response::answer(&response, outgoing, Timestamp::now(), hide);
+                if let Some(rule) =
+                    rule.filter(|_| answer == Answer::Accepted && status.is_success())
+                {
+                    let (response, request) = ((&response, has_whole_body), (outgoing, messages));
+                    let answer = response::answer_of_body(rule, response, request, hide);
+                    return Ok((answer, false));
+                }
                 if !response::is_of_a_gateway(status.as_u16())
                     || !matches!(answer, Answer::Failed { .. })
                     || configured.is_some()
                 {
-                    return Ok((answer, status == StatusCode::UNAUTHORIZED));
+                    return Ok((
+                        RequestAnswer::Whole(answer),
+                        status == StatusCode::UNAUTHORIZED,
+                    ));
                 }
                 answer
             }
@@ -137,25 +157,24 @@ impl HttpSender {
         // Either the server is unavailable, or it fails on this message.
         let status = match self.ask_without_message(login).await {
             Ok(status) => status,
-            Err(fault) => return self.without_connection(fault),
+            Err(fault) => return self.without_connection(fault).map(whole),
         };
         if response::is_of_a_gateway(status.as_u16()) || status == StatusCode::SERVICE_UNAVAILABLE {
-            return Ok((Answer::Unavailable(format!("HTTP {status}")), false));
+            return Ok(whole(Answer::Unavailable(format!("HTTP {status}"))));
         }
-        Ok((failed, false))
+        Ok(whole(failed))
     }
 
     /// A new connection has failed. While others carry requests, the server may only limit their
     /// number. If it is away, the last of them reports that.
-    fn without_connection(&self, fault: LinkFault) -> Result<(Answer, bool), LinkFault> {
+    fn without_connection(&self, fault: LinkFault) -> Result<Answer, LinkFault> {
         if Arc::strong_count(&self.running) == 1 {
             return Err(fault);
         }
-        let answer = Answer::Overloaded {
+        Ok(Answer::Overloaded {
             detail: format!("the server takes no further connection: {fault}"),
             retry_after: None,
-        };
-        Ok((answer, false))
+        })
     }
 
     /// The status of a request that carries no message.
@@ -202,8 +221,11 @@ impl Sender for HttpSender {
                 && let [first, others @ ..] = part.as_slice()
             {
                 let merged = body::merged(first, others)?;
-                let answer = self.deliver(merged.as_ref().unwrap_or(first)).await?;
-                parts.answer(answer);
+                let request = merged.as_ref().unwrap_or(first);
+                match self.deliver(request, part.len()).await? {
+                    RequestAnswer::Whole(answer) => parts.answer(answer),
+                    RequestAnswer::AcceptedExcept(mut own) => parts.accept(|at| own.remove(&at)),
+                }
             }
             Ok(())
         })

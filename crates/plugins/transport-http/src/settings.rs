@@ -14,6 +14,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::headers;
+use crate::on_body::BodyRule;
 use crate::signature::SignatureSettings;
 
 pub(crate) type HttpSettings = bridge_transport_kit::SessionSettings<HttpOptions>;
@@ -108,6 +109,9 @@ pub struct HttpBinding {
     #[serde(default)]
     #[schemars(transform = at_least_one("status"))]
     pub(crate) on_status: Pairs<StatusMeaning>,
+    /// A jq expression that reads the body of a 2xx; it gives `true`, `false`, a
+    /// reason, an object with a status, or a list of the refused messages. Without it, the status alone decides.
+    pub(crate) on_body: Option<BodyRule>,
 }
 
 #[derive(Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
@@ -178,6 +182,17 @@ pub(crate) fn check_binding(section: &Cursor<'_>, envelope: &Envelope) {
             "body",
             "without `batch: {}`, the body is the payload of one message",
         );
+    }
+    let rule = (envelope.settings.get::<HttpBinding>()).and_then(|it| it.on_body.as_ref());
+    if let Some(Err(error)) = rule.map(BodyRule::query) {
+        let field = section.at("on_body");
+        if field.has_variable() {
+            let remedy = "to see why, write the text without the variable";
+            field.error("this is not valid with the value of its variable", remedy);
+        } else {
+            let place = error.range.clone().map(|range| field.within(range));
+            place.unwrap_or(field).error(&error.message, &error.remedy);
+        }
     }
     let statuses = section.at("on_status");
     for key in statuses.keys() {

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use bridge_testkit::systems::{HttpApp, InfluxDb};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{RawClient, RawPublish, wait_for};
+use serde_json::{Value, json};
 
 use crate::transports::PROGRAM;
 
@@ -157,6 +158,93 @@ async fn a_json_array_has_only_json_and_a_status_can_get_another_meaning() {
         bodies.try_iter().collect::<Vec<_>>(),
         [r#"application/json [{},"x",3]"#]
     );
+}
+
+/// The setting `on_body` from the book that has these words.
+fn on_body_with(words: &str) -> &'static str {
+    let page = include_str!("../../../../../docs/src/http.md");
+    let mut lines = page.lines().filter(|line| line.starts_with("on_body: "));
+    lines.find(|line| line.contains(words)).unwrap()
+}
+
+#[tokio::test]
+async fn i02_the_items_that_a_bulk_api_refuses_in_a_200_become_dead_letters_or_are_sent_again() {
+    let binding = format!("batch: {{}}, {}", on_body_with(".items"));
+    let (app, site) = to_app(&binding).await;
+    let ((stored, all_stored), mut is_busy) = (std::sync::mpsc::channel(), true);
+    app.answer(move |_, body| {
+        let item = |line: &str| {
+            let number: u64 = line.parse().unwrap();
+            let (status, error) = match number {
+                _ if number % 20 == 7 => (400, json!({ "reason": format!("{number} is no date") })),
+                500 if std::mem::take(&mut is_busy) => (429, json!({ "reason": "queue is full" })),
+                _ => (201, stored.send(number).map(|()| Value::Null).unwrap()),
+            };
+            let shards = json!({ "total": 2, "successful": 1, "failed": 0 });
+            json!({ "index": { "_index": "readings", "_id": format!("{number:020}"), "_version": 1,
+                "result": "created", "_shards": shards, "_seq_no": number, "_primary_term": 1,
+                "status": status, "error": error } })
+        };
+        let items: Vec<_> = body.lines().map(item).collect();
+        format!("200 OK\n\n{}", json!({ "took": 3, "items": items }))
+    });
+    site.pause(true).await;
+    site.publish(numbers(0..2_000, 100)).await;
+    site.until(|ledger| ledger.queued == 2_000).await;
+    site.pause(false).await;
+    site.until(|ledger| ledger.delivered == 1_900 && ledger.dead_letters == 100)
+        .await;
+    let mut stored: Vec<_> = all_stored.try_iter().collect();
+    stored.sort_unstable();
+    assert!(stored.into_iter().eq((0..2_000).filter(|it| it % 20 != 7)));
+    let letters = site.api("GET", "dead-letters").await.to_string();
+    assert!(letters.contains("7 is no date"), "{letters}");
+}
+
+#[tokio::test]
+async fn i35_ok_false_refuses_a_message_but_a_failed_login_holds_the_binding() {
+    let (app, site) = to_app(&format!("max_attempts: 1, {}", on_body_with(".ok"))).await;
+    app.answer(|_, _| "200 OK\n\n<html>Please log in</html>".to_owned());
+    site.publish(numbers(0..100, 10)).await;
+    shows(&site, "Please log in").await;
+    app.answer(|_, _| {
+        format!(
+            "200 OK\n\n{}",
+            json!({ "ok": false, "error": "invalid_auth" })
+        )
+    });
+    shows(&site, "invalid_auth").await;
+    let (stored, all_stored) = std::sync::mpsc::channel();
+    app.answer(move |_, body| {
+        let answer = match body {
+            "77" => json!({ "ok": false, "error": "msg_too_long" }),
+            _ => json!({ "ok": stored.send(body.to_owned()).is_ok() }),
+        };
+        format!("200 OK\n\n{answer}")
+    });
+    site.until(|ledger| ledger.delivered == 99 && ledger.dead_letters == 1)
+        .await;
+    assert_eq!(all_stored.try_iter().count(), 99);
+    let letters = site.api("GET", "dead-letters").await.to_string();
+    assert!(letters.contains("msg_too_long"), "{letters}");
+}
+
+#[tokio::test]
+async fn the_size_of_a_batch_is_learnt_from_the_one_that_was_too_large() {
+    let (app, site) = to_app("batch: {}").await;
+    let (refused, refusals) = std::sync::mpsc::channel();
+    app.answer(move |_, body| match body.lines().count() {
+        ..=100 => "200 OK".to_owned(),
+        lines => refused.send(lines).map(|()| "413 No".to_owned()).unwrap(),
+    });
+    site.pause(true).await;
+    site.publish(numbers(1_000..5_000, 1)).await;
+    site.until(|ledger| ledger.queued == 4_000).await;
+    site.pause(false).await;
+    site.until(|ledger| ledger.delivered == 4_000).await;
+    assert_in_order(&app, 1, 4_000);
+    let refusals: Vec<_> = refusals.try_iter().collect();
+    assert!((1..=8).contains(&refusals.len()), "{refusals:?}");
 }
 
 #[tokio::test]
