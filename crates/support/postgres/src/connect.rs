@@ -12,8 +12,9 @@ use tokio_postgres::{Config, NoTls};
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tracing::debug;
 
-use crate::connection::{Connection, hides_timeline};
+use crate::connection::{Connection, is_unavailable_feature};
 use crate::error::{ConnectError, tls_error};
+use crate::heartbeat::{GenerationTag, PingTarget};
 use crate::settings::{DatabasePassword, PostgresSettings};
 use crate::timeline::{KnownTimelines, TimelineReporter};
 
@@ -44,6 +45,12 @@ pub struct Connector {
     dialer: TcpDialer,
     /// The index of the host that the next connection tries first.
     begin_with: AtomicUsize,
+}
+
+/// The host to which a heartbeat sends its pings.
+struct PingedHost {
+    connector: Connector,
+    host: Config,
 }
 
 impl Connector {
@@ -100,11 +107,27 @@ impl Connector {
             // does not run.
             self.begin_with
                 .store((begin + step + 1) % count, Ordering::Relaxed);
+            let position = (begin + step) % count;
+            let generation = self
+                .settings
+                .heartbeats
+                .generation(position, &self.settings);
+            let target = PingedHost {
+                connector: Self::new(self.settings.clone()),
+                host: host.clone(),
+            };
             if let Some(password) = &password {
                 host.password(password.expose());
             }
             let opening = async {
-                let mut connection = self.open_host(host, tls.as_ref(), within, share).await?;
+                let connection = tokio::select! {
+                    opened = self.open_host(host, tls.as_ref(), within, share) => opened?,
+                    () = generation.ended() => return Err(ConnectError::Unreachable {
+                        why: "the connections to the database have fallen silent".to_owned(),
+                    }),
+                };
+                let pings = generation.keep_pinging(target);
+                let mut connection = connection.in_generation(generation, pings);
                 connection.track_timeline(timelines).await?;
                 timelines.all_asked().await;
                 connection.check_timeline()?;
@@ -113,8 +136,7 @@ impl Connector {
             };
             match tokio::time::timeout(share, opening).await {
                 Ok(Ok(connection)) => {
-                    self.begin_with
-                        .store((begin + step) % count, Ordering::Relaxed);
+                    self.begin_with.store(position, Ordering::Relaxed);
                     return Ok(connection);
                 }
                 // Prefer an error that a person has to correct over the timeout of another host.
@@ -130,6 +152,16 @@ impl Connector {
         Err(failed.unwrap_or(ConnectError::Unreachable {
             why: "the URL has no host".to_owned(),
         }))
+    }
+
+    /// Opens a connection that only observes `host`.
+    async fn open_for_monitor(&self, mut host: Config) -> Result<Connection, ConnectError> {
+        let tls = self.tls().await?;
+        if let Some(password) = read_password(&self.settings.password).await? {
+            host.password(password.expose());
+        }
+        let (within, share) = (MONITOR_TIMEOUT, MONITOR_TIMEOUT);
+        self.open_host(host, tls.as_ref(), within, share).await
     }
 
     async fn tls(&self) -> Result<Option<MakeRustlsConnect>, ConnectError> {
@@ -206,6 +238,24 @@ impl Connector {
     }
 }
 
+impl PingTarget for PingedHost {
+    type Connection = Connection;
+
+    async fn open(&self) -> Option<Connection> {
+        let opened = self.connector.open_for_monitor(self.host.clone()).await;
+        let opened = opened.inspect_err(|error| debug!(%error, "no connection for the heartbeat"));
+        let mut connection = opened.ok()?;
+        // This also finds out whether the server has the functions that end abandoned transactions.
+        let timelines = &self.connector.settings.timelines;
+        connection.track_timeline(timelines).await.ok()?;
+        Some(connection)
+    }
+
+    async fn ping(&self, connection: &Connection, abandoned: &[GenerationTag]) -> Option<bool> {
+        connection.ping(abandoned).await.ok()
+    }
+}
+
 /// Asks one host for its timeline again and again, also if it is a standby. So a promotion is
 /// noticed although the former primary still answers.
 async fn monitor(connector: Connector, mut host: Config, mut reporter: TimelineReporter) {
@@ -217,20 +267,13 @@ async fn monitor(connector: Connector, mut host: Config, mut reporter: TimelineR
             let connection = if let Some(connection) = kept.take() {
                 connection
             } else {
-                let (mut host, tls) = (host.clone(), connector.tls().await?);
-                if let Some(password) = read_password(&connector.settings.password).await? {
-                    host.password(password.expose());
-                }
-                let (within, share) = (MONITOR_TIMEOUT, MONITOR_TIMEOUT);
-                connector
-                    .open_host(host, tls.as_ref(), within, share)
-                    .await?
+                connector.open_for_monitor(host.clone()).await?
             };
             let timeline = connection.ask_timeline().await;
             if !connection.is_closed() {
                 kept = Some(connection);
             }
-            if timeline.as_ref().is_err_and(hides_timeline) {
+            if timeline.as_ref().is_err_and(is_unavailable_feature) {
                 // Each attempt is an error in the log of the server.
                 pause = REFUSED_MONITOR_INTERVAL;
             }

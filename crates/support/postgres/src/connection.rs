@@ -7,15 +7,16 @@
 use std::ops::Deref;
 use std::sync::Once;
 
-use futures_util::future::join3;
+use futures_util::future::{join, join3};
 use parking_lot::Mutex;
-use tokio::task::JoinHandle;
 use tokio_postgres::tls::TlsStream;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row, SimpleQueryMessage, Socket};
+use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, warn};
 
 use crate::error::{ConnectError, cause};
+use crate::heartbeat::{Generation, GenerationTag, PingGuard};
 use crate::timeline::{self, KnownTimelines, Timeline};
 
 /// The settings of every transaction. A stricter `synchronous_commit` of the server stays.
@@ -31,6 +32,19 @@ const SETTINGS: &str = "\
 /// that another client has created while the transaction waited for a lock.
 const TABLE: &str = "pg_class WHERE relname = $1 AND relnamespace IN \
                      (SELECT oid FROM pg_namespace WHERE nspname = ANY (current_schemas(false)))";
+
+/// The first key of the advisory lock that marks a transaction. The second key is the tag of its
+/// generation. The lock is shared, so nobody waits for it.
+const GENERATION_LOCK: i32 = i32::from_be_bytes(*b"mqtt");
+
+/// Has a row for each transaction of the generations `$2`, and ends those that wait for their client.
+/// The server has no timeout for a statement that has only partly arrived. A commit that waits for a
+/// standby must go on, or the next reader would take it for replicated.
+const END_ABANDONED: &str = "\
+    SELECT CASE wait_event_type WHEN 'Client' THEN pg_terminate_backend(pid) END \
+      FROM pg_locks JOIN pg_stat_activity USING (pid) \
+     WHERE locktype = 'advisory' AND objsubid = 2 AND classid = $1::oid \
+       AND objid = ANY ($2::oid[]) AND usename = session_user";
 
 /// A parameter of a statement.
 pub type SqlParameter<'a> = (&'a (dyn ToSql + Sync), Type);
@@ -48,7 +62,9 @@ pub enum TableRights {
 #[derive(Debug)]
 pub struct Connection {
     client: Client,
-    driver: JoinHandle<()>,
+    driver: AbortOnDropHandle<()>,
+    /// `None` if nothing notices that this connection is silent.
+    generation: Option<Generation>,
     /// `None` if the server does not tell its timeline.
     known: Option<KnownTimelines>,
     /// The timeline at the latest transaction.
@@ -73,10 +89,54 @@ impl Connection {
         });
         Self {
             client,
-            driver,
+            driver: AbortOnDropHandle::new(driver),
+            generation: None,
             known: None,
             timeline: Mutex::default(),
         }
+    }
+
+    /// Lets the connection close when `generation` ends. It keeps `pings` while it is open.
+    pub(crate) fn in_generation(self, generation: Generation, pings: PingGuard) -> Self {
+        let (driver, own) = (self.driver, generation.clone());
+        let driver = tokio::spawn(async move {
+            tokio::select! {
+                _ = driver => {}
+                () = own.ended() => {}
+            }
+            drop(pings);
+        });
+        Self {
+            driver: AbortOnDropHandle::new(driver),
+            generation: Some(generation),
+            ..self
+        }
+    }
+
+    /// See [`crate::heartbeat::PingTarget::ping`].
+    pub(crate) async fn ping(&self, abandoned: &[GenerationTag]) -> Result<bool, Error> {
+        if abandoned.is_empty() || self.known.is_none() {
+            return self.run("BEGIN", "SELECT 1", &[]).await.map(|_| false);
+        }
+        let parameters: [SqlParameter<'_>; 2] = [
+            (&GENERATION_LOCK, Type::INT4),
+            (&abandoned, Type::INT4_ARRAY),
+        ];
+        match self.run("BEGIN", END_ABANDONED, &parameters).await {
+            Err(error) if is_unavailable_feature(&error) => {
+                debug!(error = cause(&error), "cannot end abandoned transactions");
+                Ok(false)
+            }
+            rows => Ok(!rows?.is_empty()),
+        }
+    }
+
+    /// Marks the transaction with its generation, and asks for the timeline.
+    fn mark_and_ask_timeline(&self) -> String {
+        let tag = self.generation.as_ref().map(Generation::tag);
+        let mark = tag
+            .map(|tag| format!("SELECT pg_advisory_xact_lock_shared({GENERATION_LOCK}, {tag});"));
+        format!("{} {}", mark.unwrap_or_default(), timeline::QUERY)
     }
 
     /// Begins a transaction with the statements `begin`, of which the first one is a `BEGIN`.
@@ -85,9 +145,19 @@ impl Connection {
     /// # Errors
     /// A statement or the connection has failed.
     pub async fn begin(&self, begin: &str) -> Result<(), Error> {
-        let query = self.known.as_ref().map_or("", |_| timeline::QUERY);
-        let statements = format!("{begin}; {SETTINGS}; {query}");
-        self.remember(read_timeline(&self.simple_query(&statements).await?));
+        let query = self.known.as_ref().map(|_| self.mark_and_ask_timeline());
+        let (first, others) = begin.split_once(';').unwrap_or((begin, ""));
+        let others = format!("{others}; {SETTINGS}; {}", query.unwrap_or_default());
+        // The server answers the `BEGIN` at once, also if a later statement waits for a lock.
+        let first = async {
+            let request = self.batch_execute(first);
+            match &self.generation {
+                Some(generation) => generation.expect_quick(request).await,
+                None => request.await,
+            }
+        };
+        let (started, answer) = join(first, self.simple_query(&others)).await;
+        self.remember(read_timeline(&started.and(answer)?));
         Ok(())
     }
 
@@ -195,7 +265,8 @@ impl Connection {
     }
 
     pub(crate) async fn ask_timeline(&self) -> Result<Option<Timeline>, Error> {
-        Ok(read_timeline(&self.simple_query(timeline::QUERY).await?))
+        let query = self.mark_and_ask_timeline();
+        Ok(read_timeline(&self.simple_query(&query).await?))
     }
 
     /// From now on, the timeline of the server is compared with `known`.
@@ -206,7 +277,7 @@ impl Connection {
                 self.known = Some(known.clone());
                 self.remember(timeline);
             }
-            Err(error) if hides_timeline(&error) => WARNED.call_once(|| {
+            Err(error) if is_unavailable_feature(&error) => WARNED.call_once(|| {
                 warn!(
                     event = "timeline_unknown",
                     error = cause(&error),
@@ -234,20 +305,14 @@ impl Deref for Connection {
     }
 }
 
-impl Drop for Connection {
-    fn drop(&mut self) {
-        self.driver.abort();
-    }
-}
-
 fn is_of_class(error: &Error, classes: &[&str]) -> bool {
     let code = error.code().map_or("", |code| code.code());
     classes.iter().any(|class| code.starts_with(class))
 }
 
-/// Some hosted services do not have the functions that tell the timeline, or forbid them. The classes
+/// Some hosted services do not have the functions about the server, or forbid them. The classes
 /// are "feature not supported", "access rule violation" and "not in prerequisite state".
-pub(crate) fn hides_timeline(error: &Error) -> bool {
+pub(crate) fn is_unavailable_feature(error: &Error) -> bool {
     is_of_class(error, &["0A", "42", "55"])
 }
 

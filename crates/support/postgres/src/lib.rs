@@ -4,8 +4,8 @@
 //! [`PostgresSettings`] reads the URL, and refuses what would send a password to a server that
 //! nobody has verified. A [`Connector`] finds the host that accepts writes, and refuses a former
 //! primary. A [`Connection`] changes settings only for one transaction, so a pooler may give the
-//! connection to the server to another client afterwards. [`PostgresState`] keeps what a bridge
-//! knows about itself.
+//! connection to the server to another client afterwards. If one connection to a host falls silent,
+//! all are closed. [`PostgresState`] keeps what a bridge knows about itself.
 
 #[cfg(feature = "client")]
 mod connect;
@@ -13,6 +13,8 @@ mod connect;
 mod connection;
 #[cfg(feature = "client")]
 mod error;
+#[cfg(feature = "client")]
+mod heartbeat;
 mod section;
 #[cfg(feature = "client")]
 mod settings;

@@ -9,6 +9,7 @@ use tokio_postgres::Config;
 use tokio_postgres::config::{ChannelBinding, Host, SslMode, TargetSessionAttrs};
 
 use crate::error::cause;
+use crate::heartbeat::Heartbeats;
 use crate::timeline::KnownTimelines;
 
 /// Where the password of the database's user comes from.
@@ -40,6 +41,8 @@ pub struct PostgresSettings {
     pub(crate) tls: Tls,
     /// Clones share this, so the lease, the queue and the trail use the same primary.
     pub(crate) timelines: KnownTimelines,
+    /// Clones share this too, so their connections are replaced together.
+    pub(crate) heartbeats: Heartbeats,
 }
 
 /// Why a text is not a valid URL of a database. The messages do not repeat the text, because it may
@@ -139,6 +142,7 @@ impl PostgresSettings {
                 ..Tls::default()
             },
             timelines: KnownTimelines::default(),
+            heartbeats: Heartbeats::default(),
         })
     }
 

@@ -156,6 +156,53 @@ async fn ten_thousand_messages_become_one_row_each_although_answers_are_lost() {
 }
 
 #[tokio::test]
+async fn i11_a_connection_that_falls_silent_in_a_statement_is_replaced_and_ended_at_the_server() {
+    let database = PostgresTable::start().await;
+    let (url, proxy) = database.destination();
+    let session = format!("url: '{url}', answer_timeout: 10m");
+    let site = ConformanceSetup::sending(PROGRAM, &session, PostgresTable::BINDING).await;
+    let until_half_sent = async |count: &str| {
+        let half_sent = "SELECT count(*) FROM pg_stat_activity \
+            WHERE state = 'active' AND wait_event = 'ClientRead' AND query LIKE '%INSERT%'";
+        wait_for("the number of half sent statements", TIMEOUT, async || {
+            (database.server.sql(half_sent).await == count).then_some(())
+        })
+        .await;
+    };
+    site.publish([RawPublish::new("numbers", "1")]).await;
+    site.until(|ledger| ledger.delivered == 1).await;
+    proxy.bandwidth(Some(32_000));
+    let large = RawProperty::user("unit", &"x".repeat(60_000));
+    site.publish([RawPublish::new("numbers", "2").with(large)])
+        .await;
+    until_half_sent("1").await;
+    proxy.cut(CutMode::HalfOpen);
+    proxy.bandwidth(None);
+    site.until(|ledger| ledger.delivered == 2).await;
+    until_half_sent("0").await;
+    assert_eq!(database.stored().await, 2);
+}
+
+#[tokio::test]
+#[ignore = "long suite: its statement takes longer than the search for a silent connection"]
+async fn a_slow_statement_ends_no_connection() {
+    let server = Postgres::start().await;
+    let create = "SET ROLE bridge; CREATE TABLE slow (v int); \
+        CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS \
+        $$ BEGIN PERFORM pg_sleep(10); RETURN NEW; END $$; \
+        CREATE TRIGGER wait BEFORE INSERT ON slow EXECUTE FUNCTION wait()";
+    server.sql(create).await;
+    let url = server.socket_url(Postgres::USER);
+    let session = format!("url: '{url}', answer_timeout: 10m");
+    let binding = "table: slow, columns: { v: '{payload}' }";
+    let site = ConformanceSetup::sending(PROGRAM, &session, binding).await;
+    site.publish([RawPublish::new("a", "1")]).await;
+    site.until(|ledger| ledger.delivered == 1).await;
+    let log = site.bridge.output();
+    assert!(!log.contains("database_connections_replaced"), "{log}");
+}
+
+#[tokio::test]
 async fn i35_a_table_that_does_not_fit_holds_the_binding_and_the_check_says_what_to_do() {
     let server = Postgres::start().await;
     let binding = "table: readings, max_attempts: 1, deferred: { retry_interval: 1s }, \

@@ -57,7 +57,10 @@ pub(super) async fn check(client: &Connection) -> Result<(), ConnectError> {
 
 /// Checks the rights of a replica, and makes all tables that it needs.
 pub(super) async fn prepare_for_owner(client: &Connection) -> Result<(), ConnectError> {
+    // An idle connection may be silent, which only the beginning of a transaction notices.
+    client.begin(BEGIN).await?;
     client.check_rights(&RIGHTS, true).await?;
+    client.batch_execute("COMMIT").await?;
     create(client, true).await
 }
 
