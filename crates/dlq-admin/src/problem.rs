@@ -252,7 +252,7 @@ impl From<ControlError> for Problem {
             ControlError::NotRecorded(why) => {
                 // The error may contain paths of this machine, so the answer does not repeat it.
                 error!(event = "call_store_failed", error = %why, "the store failed on a call");
-                let detail = "the store has not saved this, so it does not last beyond a restart; see the log";
+                let detail = "the store has not saved this, so it does not last beyond a restart or reach other replicas; see the log";
                 Self::new(ProblemKind::StoreUnavailable, detail)
             }
             ControlError::QueueInUse => Self::new(ProblemKind::QueueInUse, error.to_string()),

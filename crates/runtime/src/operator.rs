@@ -100,6 +100,11 @@ impl RuntimeHandle {
     pub fn use_record(&self, recorder: &Arc<QueueRecorder>) {
         self.recorder.get_or_init(|| recorder.clone());
         self.use_names(&self.topology.current().routes);
+        self.follow_pauses();
+    }
+
+    /// Pauses or resumes each binding, as the recorder says.
+    pub fn follow_pauses(&self) {
         for binding in self.topology.current().bindings.values() {
             self.follow_pause(binding);
         }

@@ -1,3 +1,4 @@
 //! What replicas do together.
 
 pub(crate) mod lease;
+pub(crate) mod pauses;

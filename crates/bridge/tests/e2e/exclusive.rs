@@ -9,7 +9,7 @@ mod store;
 
 use std::time::Duration;
 
-use bridge_testkit::{numbered, wait_for, wait_until};
+use bridge_testkit::{BindingLedger, numbered, wait_for, wait_until};
 use tokio::time::Instant;
 
 use crate::setup::{TIMEOUT, publish};
@@ -141,6 +141,55 @@ async fn a_queue_that_waits_for_the_lease_is_not_blocked() {
         answer.status == 200 && answer.body.starts_with(waits),
         "{answer:?}"
     );
+}
+
+async fn a_pause_holds_for_the_pair(store: Store) {
+    let mut pair = Pair::with_lease(store, Destination::OfEach, LONG_TTL).await;
+    let until_queued = async |pair: &Pair, who| {
+        let has_all = |it: &BindingLedger| it.queued == 100;
+        let (bridge, binding) = (pair.bridge(who), ("all", "out"));
+        BindingLedger::until(bridge, binding, "all are queued", TIMEOUT, has_all).await;
+    };
+    // The active replica is told, and stops at once.
+    let (first, second) = (pair.active().await, pair.active().await.other());
+    let subscribed = some_more(&pair, 0).await;
+    pair.collector.until(subscribed, TIMEOUT).await;
+    assert_eq!(pair.order(first, "pause").await.status, 200);
+    pair.terminate(first).await;
+    let all = some_more(&pair, subscribed).await;
+    until_queued(&pair, second).await;
+    assert_eq!(pair.collector.distinct(), subscribed);
+    // The standby is told.
+    pair.bridge_mut(first).relaunch();
+    pair.bridge_mut(first).ready().await;
+    assert_eq!(pair.order(first, "resume").await.status, 200);
+    pair.collector.until(all, TIMEOUT).await;
+    assert_eq!(pair.order(first, "pause").await.status, 200);
+    pair.until_logged(second, "pause_followed", 3).await;
+    some_more(&pair, all).await;
+    until_queued(&pair, second).await;
+    assert_eq!(pair.collector.distinct(), all);
+    // A replica that cannot tell the other one says so.
+    pair.store.take_away(Away::Gone).await;
+    let answer = pair.order(first, "resume").await;
+    assert!(
+        answer.body.contains("has not saved this"),
+        "{}",
+        answer.body
+    );
+    pair.store.bring_back(Away::Gone).await;
+    pair.collector.until(all + 100, TIMEOUT).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_pause_holds_whichever_replica_is_told_or_becomes_active_with_a_file() {
+    a_pause_holds_for_the_pair(Store::file()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: the gate has the same with a file"]
+async fn a_pause_holds_whichever_replica_is_told_or_becomes_active_with_postgresql() {
+    a_pause_holds_for_the_pair(Store::postgres().await).await;
 }
 
 async fn halted_past_its_lease(store: Store) {

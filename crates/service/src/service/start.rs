@@ -24,6 +24,7 @@ use super::checkpoints::CheckpointTask;
 use super::listener::ListenerTask;
 use super::{CLOSE_TIMEOUT, FolderWriters, REFRESH_INTERVAL, Service, recording};
 use crate::cluster::lease::{Lease, term, term_changed};
+use crate::cluster::pauses::PausesPermit;
 use crate::config::Config;
 use crate::environment::Environment;
 use crate::error::ServiceError;
@@ -113,8 +114,11 @@ impl Service {
         let clock_recorder = time.record_in(&config.data_dir).await?;
         let (trail, trail_threads) = recording::open(config, &*storage, clock).await?;
         storage.use_trail(&trail);
-        let sessions = no_sessions_yet(config, &*storage, lease.as_deref());
-        let recorder = read_queue_record(config, &*storage, &sessions.state).await;
+        let mut sessions = no_sessions_yet(config, &*storage, lease.as_deref());
+        // A shared queue has the pauses itself.
+        let pair_state = (sessions.lease_state.clone()).filter(|_| storage.replica().is_none());
+        let pauses = wait_for_pauses(&mut sessions, pair_state.is_some());
+        let recorder = read_queue_record(config, &*storage, &sessions.state, pair_state).await;
 
         let metrics = metrics::new_registry();
         let runtime = idle_runtime(config, &environment, &*storage, clock, trail, &metrics)?;
@@ -159,6 +163,11 @@ impl Service {
             },
         };
         service.begin(config, listeners)?;
+        if let Some(pauses) = pauses {
+            let runtime = service.runtime.handle().clone();
+            let following = pauses.follow(service.recorder.clone(), runtime);
+            (service.background).spawn(process_task(clock.clone(), following));
+        }
         Ok(service)
     }
 
@@ -335,13 +344,23 @@ fn no_sessions_yet(config: &Config, storage: &dyn OpenStore, lease: Option<&Leas
     }
 }
 
+/// Lets the exclusive sessions of a pair wait until the pauses beside the lease are read.
+fn wait_for_pauses(sessions: &mut Sessions, is_pair: bool) -> Option<Arc<PausesPermit>> {
+    let lease = sessions.exclusive_permit.as_mut().filter(|_| is_pair)?;
+    let pauses = Arc::new(PausesPermit::new(lease.clone()));
+    *lease = pauses.clone();
+    Some(pauses)
+}
+
 /// Reads which bindings are paused, and which queues were reassigned. A failure does not stop the start.
 async fn read_queue_record(
     config: &Config,
     storage: &dyn OpenStore,
     state: &Arc<dyn StateStore>,
+    pair_state: Option<Arc<dyn StateStore>>,
 ) -> Arc<QueueRecorder> {
     let recorder = QueueRecorder::new(state.clone(), storage.replica().is_some());
+    let recorder = recorder.with_pauses_in(pair_state);
     let stored = storage.store().bindings();
     if let Err(error) = recorder.refresh(&config.routes, &stored).await {
         warn!(
@@ -350,6 +369,8 @@ async fn read_queue_record(
             "cannot read or write the record of the queues; retrying; until then, paused bindings may send, and reassigned queues may wait"
         );
     }
+    // The other replica may have paused a binding meanwhile. `PausesPermit` retries, and logs a failure.
+    drop(recorder.share_pauses(false).await);
     Arc::new(recorder)
 }
 

@@ -30,6 +30,12 @@ async fn i18_a_pair_loses_nothing_when_the_active_is_killed_or_the_api_server_is
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it needs Kubernetes"]
+async fn a_pause_holds_whichever_replica_is_told_or_becomes_active() {
+    super::a_pause_holds_for_the_pair(Store::kubernetes().await).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it needs Kubernetes"]
 async fn a_pod_with_an_empty_data_folder_knows_the_subscriptions_by_the_lease() {
     let store = Store::kubernetes().await;
     let (source, destination) = (Mosquitto::start().await, Mosquitto::start().await);

@@ -152,6 +152,16 @@ impl Pair {
         assert_eq!(answer.status, 200, "{}", answer.body);
     }
 
+    /// Tells the replica to `pause` or to `resume` the binding, and returns its answer.
+    pub(crate) async fn order(&self, who: Who, order: &str) -> http::Response {
+        let bearer = format!("Bearer {TOKEN}");
+        let headers = [("authorization", bearer.as_str())];
+        let port = self.instances[&who].admin.port();
+        let path = format!("/api/v1/bindings/all/out/{order}");
+        let asked = http::request(port, "POST", &path, &headers, "").await;
+        asked.unwrap()
+    }
+
     pub(crate) async fn until_active(&self, who: Who) {
         wait_for("it is active", TIMEOUT, async || {
             self.is_active(who).await.then_some(())

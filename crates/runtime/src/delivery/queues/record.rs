@@ -14,6 +14,8 @@ use crate::RouteSpec;
 
 /// The name of the record in a [`StateStore`].
 const DOCUMENT: &str = "queues.json";
+/// The name of the pauses beside the lease. They are a [`QueueRecord`] without reassigned queues.
+const PAIR_DOCUMENT: &str = "pauses.json";
 /// How long a call waits for the store.
 const STORE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a start waits for a local disk. Only the record knows which bindings are paused.
@@ -36,6 +38,18 @@ pub struct QueueRecorder {
     /// The pauses and resumes of this process that the store does not have yet.
     unsaved_pauses: parking_lot::Mutex<BTreeMap<BindingKey, LocalPause>>,
     /// Held during each call, so that an older result never replaces a newer one.
+    calling: Mutex<()>,
+    pair: Option<PairPauses>,
+}
+
+/// The pauses of replicas that share only a lease. The record of each replica has a copy, for a start
+/// at which the store of the lease is away.
+#[derive(Debug)]
+struct PairPauses {
+    state: Arc<dyn StateStore>,
+    /// `None` until they have been read.
+    known: parking_lot::Mutex<Option<BTreeSet<String>>>,
+    /// Like [`QueueRecorder::calling`].
     calling: Mutex<()>,
 }
 
@@ -94,7 +108,7 @@ impl QueueRecord {
             error!(
                 event = "queue_record_damaged",
                 %error,
-                "{DOCUMENT} is damaged: pauses have ended, and reassigned queues are orphaned again"
+                "{DOCUMENT} or {PAIR_DOCUMENT} is damaged: pauses have ended, and reassigned queues are orphaned again"
             );
             Self::default()
         })
@@ -116,7 +130,18 @@ impl QueueRecorder {
             known: watch::Sender::default(),
             unsaved_pauses: parking_lot::Mutex::default(),
             calling: Mutex::default(),
+            pair: None,
         }
+    }
+
+    /// Keeps the pauses in the store of a lease too, where the other replica reads them.
+    pub fn with_pauses_in(self, lease_state: Option<Arc<dyn StateStore>>) -> Self {
+        let pair = lease_state.map(|state| PairPauses {
+            state,
+            known: parking_lot::Mutex::default(),
+            calling: Mutex::default(),
+        });
+        Self { pair, ..self }
     }
 
     /// Whether replicas share the record.
@@ -152,8 +177,63 @@ impl QueueRecorder {
                 },
             )
         }));
-        let recorded = || self.known.borrow().paused.contains(&queue.to_string());
+        let recorded = || self.recorded_pauses().contains(&queue.to_string());
         apply(unsaved.get(queue).map_or_else(recorded, |it| it.paused))
+    }
+
+    fn recorded_pauses(&self) -> BTreeSet<String> {
+        let of_pair = self.pair.as_ref().and_then(|it| it.known.lock().clone());
+        of_pair.unwrap_or_else(|| self.known.borrow().paused.clone())
+    }
+
+    fn pauses_to_save(&self) -> BTreeMap<BindingKey, LocalPause> {
+        let mut pauses = self.unsaved_pauses.lock().clone();
+        pauses.retain(|_, it| it.should_save);
+        pauses
+    }
+
+    /// Writes the pauses of this process to the store of the lease, and reads those of the other replica.
+    /// Does nothing without [`Self::with_pauses_in`]. If the store has no pauses yet, it gets those of
+    /// the replica that `is_active`: version 0.1.0 has kept them only in the record of each replica.
+    ///
+    /// # Errors
+    /// The store of the lease or of the record has failed, or has not answered.
+    pub async fn share_pauses(&self, is_active: bool) -> Result<(), StoreError> {
+        let Some(pair) = &self.pair else {
+            return Ok(());
+        };
+        let sharing = async {
+            let _one = pair.calling.lock().await;
+            let pauses = self.pauses_to_save();
+            let update = pair.state.update(PAIR_DOCUMENT, |text| {
+                let mut record = QueueRecord::parse(text);
+                if text.is_none() {
+                    record.paused = self.recorded_pauses();
+                }
+                for (queue, pause) in &pauses {
+                    record.set_paused(queue, pause.paused);
+                }
+                // An empty document stays, or the next replica would fill it with its old pauses.
+                let is_needed = text.is_some()
+                    || !pauses.is_empty()
+                    || (is_active && !record.paused.is_empty());
+                let text = is_needed.then(|| serde_json::json!(record).to_string());
+                (text, record.paused)
+            });
+            let of_pair = update.await?;
+            let mut unsaved = self.unsaved_pauses.lock();
+            *pair.known.lock() = Some(of_pair);
+            unsaved.retain(|queue, pause| pauses.get(queue) != Some(pause));
+            Ok(())
+        };
+        let after = STORE_TIMEOUT;
+        let shared = timeout(after, sharing).await;
+        shared.unwrap_or(Err(StoreError::Unanswered { after }))?;
+        if self.recorded_pauses() == self.record().paused {
+            return Ok(());
+        }
+        self.edit(&|record| record.paused = self.recorded_pauses())
+            .await
     }
 
     /// Saves the pause of `queue`, or its end. If that fails, each later write tries it again.
@@ -164,7 +244,8 @@ impl QueueRecorder {
         if let Some(pause) = self.unsaved_pauses.lock().get_mut(queue) {
             pause.should_save = true;
         }
-        self.edit(&|_| {}).await
+        let own = self.edit(&|_| {}).await;
+        self.share_pauses(false).await.and(own)
     }
 
     /// Reads the record and gives the bindings of `routes` their queues, but writes nothing.
@@ -227,8 +308,7 @@ impl QueueRecorder {
         &self,
         edit: &(dyn Fn(&mut QueueRecord) + Sync),
     ) -> Result<QueueRecord, StoreError> {
-        let mut pauses = self.unsaved_pauses.lock().clone();
-        pauses.retain(|_, it| it.should_save);
+        let pauses = self.pauses_to_save();
         let update = self.state.update(DOCUMENT, |text| {
             let mut record = QueueRecord::parse(text);
             for (queue, pause) in &pauses {
@@ -240,7 +320,10 @@ impl QueueRecorder {
         let record = update.await?;
         let mut unsaved = self.unsaved_pauses.lock();
         self.known.send_replace(record.clone());
-        unsaved.retain(|queue, pause| pauses.get(queue) != Some(pause));
+        // The pauses of a pair are saved when the store of the lease has them.
+        if self.pair.is_none() {
+            unsaved.retain(|queue, pause| pauses.get(queue) != Some(pause));
+        }
         Ok(record)
     }
 
