@@ -149,7 +149,10 @@ async fn messages_cross_by_ipv6() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn messages_cross_by_mqtt_3_1_1() {
-    let source = Mosquitto::start().await;
+    // If QoS 1 and 2 are mixed, Mosquitto 2.0.11 can send a new message before those in its queue.
+    // With this window, it has no queue.
+    let source = Mosquitto::builder().max_inflight_messages(1_000);
+    let source = source.start().await;
     let destination = Mosquitto::start().await;
     let lines = ["protocol: 3.1.1".to_owned()];
     let (_installation, bridge) = bridge(source.url(), destination.url(), &lines).await;
