@@ -88,7 +88,7 @@ impl ConnectArgs {
             let probes = session.probe(&usage, &tests, options).await;
             probes.into_iter().map(|probe| SessionReport {
                 session: name.clone(),
-                probe: without_made_up_tables(probe),
+                probe: without_secrets(without_made_up_tables(probe), config),
                 tried_topics: self.publish,
             })
         });
@@ -111,6 +111,16 @@ fn without_made_up_tables(mut probe: ProbeReport) -> ProbeReport {
         if table.definition.is_some() {
             table.problem = None;
         }
+    }
+    probe
+}
+
+/// Many servers repeat the request in a refusal, with the headers and the query of its binding.
+fn without_secrets(mut probe: ProbeReport, config: &Config) -> ProbeReport {
+    let bindings = config.routes.iter().flat_map(|route| &route.bindings);
+    let secrets = bindings.flat_map(|binding| &binding.envelope.secrets);
+    for why in probe.topics.iter_mut().filter_map(|(_, why)| why.as_mut()) {
+        *why = bridge_core::secrets::mask(why, secrets.clone().map(String::as_str));
     }
     probe
 }

@@ -339,6 +339,8 @@ async fn a_secret_of_a_binding_is_masked_where_a_server_repeats_it() {
     assert!(letters.contains(masked), "{letters}");
     let log = site.bridge.output();
     assert!(log.contains(masked) && !log.contains(&secret), "{log}");
+    let (_, checked) = command(&site, "check --connect --publish").await;
+    assert!(checked.contains("code=•••&db=telemetry"), "{checked}");
 }
 
 #[tokio::test]
