@@ -9,7 +9,29 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde::de::IgnoredAny;
 
+use crate::on_body::{PayloadShape, RequestContent};
 use crate::settings::{BodyFormat, HttpBinding};
+
+/// What the server finds in a request with these messages.
+pub(crate) fn content(messages: &[&Outgoing]) -> RequestContent {
+    let shapes = messages.iter().map(|outgoing| {
+        let payload = &outgoing.message.payload;
+        let lines = payload.strip_suffix(b"\n").unwrap_or(payload);
+        if is_json_array(outgoing) {
+            PayloadShape::OneItem
+        } else if lines.trim_ascii().is_empty() {
+            PayloadShape::Blank
+        } else if lines.contains(&b'\n') {
+            PayloadShape::SeveralLines
+        } else {
+            PayloadShape::OneItem
+        }
+    });
+    RequestContent {
+        messages: messages.len(),
+        shape: shapes.max().unwrap_or(PayloadShape::Blank),
+    }
+}
 
 fn is_json_array(outgoing: &Outgoing) -> bool {
     outgoing

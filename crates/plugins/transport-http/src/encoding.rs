@@ -1,4 +1,4 @@
-//! The `Content-Encoding` of a request to a source (RFC 9110 §8.4).
+//! The `Content-Encoding` of a request to a source, or of a response (RFC 9110 §8.4).
 
 use std::io::{self, Read};
 
@@ -13,7 +13,7 @@ pub(crate) enum ContentCoding {
     Deflate,
 }
 
-/// The request has another coding, or several.
+/// The body has another coding, or several.
 pub(crate) struct UnknownCoding;
 
 impl ContentCoding {

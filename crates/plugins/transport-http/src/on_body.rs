@@ -1,15 +1,19 @@
 //! Reads the verdicts from the body of a response with a status 2xx (decision 68).
 
 use std::fmt;
+use std::io::ErrorKind;
 use std::sync::OnceLock;
 
 use bridge_config::types::Expression;
 use bridge_core::{InvalidStep, Topic};
 use bridge_steps::{Query, QueryError};
 use bytes::Bytes;
+use hyper::Response;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+
+use crate::encoding::ContentCoding;
 
 /// The longest body that an expression reads.
 pub(crate) const LONGEST_BODY: usize = Query::MAX_INPUT_BYTES;
@@ -25,6 +29,23 @@ pub(crate) struct BodyRule {
     query: OnceLock<Result<Query, InvalidStep>>,
 }
 
+/// The messages in a request, as far as it matters for the positions that a server names.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RequestContent {
+    pub(crate) messages: usize,
+    /// That of the payload with the least certain number of items.
+    pub(crate) shape: PayloadShape,
+}
+/// How many items a server can see in a payload.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum PayloadShape {
+    /// One line, or an element of an array.
+    OneItem,
+    /// Several lines. They can be one item, as for Elasticsearch, or several.
+    SeveralLines,
+    /// Only white space, which a server may skip.
+    Blank,
+}
 /// What the body says about a request.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum BodyVerdict {
@@ -32,6 +53,8 @@ pub(crate) enum BodyVerdict {
     Refused(BodyRefusal),
     /// The server has accepted all messages except these, by their positions in the request.
     AcceptedExcept(Vec<(usize, BodyRefusal)>),
+    /// The server has accepted all items except these, but it is not known to which messages they belong.
+    Unassigned(Vec<BodyRefusal>),
 }
 
 /// What the server says about a request or a message that it has not taken.
@@ -70,32 +93,41 @@ pub(crate) enum BodyError {
     TooLong,
     #[error("the body for `on_body` has broken off")]
     BrokenOff,
+    #[error("the body for `on_body` is neither plain nor valid gzip or deflate")]
+    Encoding,
     #[error(
         "`on_body` must give true, false, a text, {{status, reason}}, or a list of {{index, status, reason}}: {0}"
     )]
     Output(#[from] serde_json::Error),
+    #[error("`on_body` gives {0}, which is no verdict")]
+    NoVerdict(Value),
     #[error("`on_body` names the index {index}, but the request has {messages} messages")]
     Index { index: usize, messages: usize },
 }
 
+impl RequestContent {
+    /// Whether the positions in a list of this many `items` are those of the messages.
+    const fn matches(self, items: usize) -> bool {
+        match self.shape {
+            PayloadShape::OneItem => true,
+            PayloadShape::SeveralLines => items == self.messages,
+            PayloadShape::Blank => false,
+        }
+    }
+}
 impl BodyRule {
     /// Compiles the expression at the first call.
     pub(crate) fn query(&self) -> Result<&Query, &InvalidStep> {
         self.query.get_or_init(|| Query::new(&self.source)).as_ref()
     }
 
-    /// Reads the response to a request with this many `messages`, which went to `path`.
+    /// Reads the [decoded](decode) body of the response to a request that went to `path`.
     pub(crate) fn read(
         &self,
         path: &Topic,
-        (body, is_whole): (&[u8], bool),
-        messages: usize,
+        body: &[u8],
+        content: RequestContent,
     ) -> Result<BodyVerdict, BodyError> {
-        if body.len() > LONGEST_BODY {
-            return Err(BodyError::TooLong);
-        } else if !is_whole {
-            return Err(BodyError::BrokenOff);
-        }
         let query = self.query().map_err(|_| BodyError::Invalid)?;
         let output = query.run(path, Bytes::copy_from_slice(body));
         let refused = |status, reason| Ok(BodyVerdict::Refused(BodyRefusal { status, reason }));
@@ -108,22 +140,45 @@ impl BodyRule {
                     let RefusedRequest { status, reason } = serde_json::from_value(object)?;
                     return refused(Some(status), reason);
                 }
-                list => serde_json::from_value(list)?,
+                list @ Value::Array(_) => serde_json::from_value(list)?,
+                other => return Err(BodyError::NoVerdict(other)),
             };
-        let checked = items.into_iter().map(
-            |RefusedItem {
-                 index,
-                 status,
-                 reason,
-             }| {
-                let item = (index < messages).then_some((index, BodyRefusal { status, reason }));
-                item.ok_or(BodyError::Index { index, messages })
-            },
-        );
+        let (messages, has_positions) = (content.messages, content.matches(items.len()));
+        let items = items.into_iter().map(|item| {
+            let (status, reason) = (item.status, item.reason);
+            (item.index, BodyRefusal { status, reason })
+        });
+        if !has_positions {
+            return Ok(BodyVerdict::Unassigned(items.map(|(_, it)| it).collect()));
+        }
+        let checked = items.map(|(index, refusal)| {
+            let item = (index < messages).then_some((index, refusal));
+            item.ok_or(BodyError::Index { index, messages })
+        });
         checked
             .collect::<Result<_, _>>()
             .map(BodyVerdict::AcceptedExcept)
     }
+}
+
+/// Removes the content coding from a body. `is_whole` says whether the body was read to its end.
+pub(crate) fn decode(response: &mut Response<Vec<u8>>, is_whole: bool) -> Result<(), BodyError> {
+    if response.body().len() > LONGEST_BODY {
+        return Err(BodyError::TooLong);
+    } else if !is_whole {
+        return Err(BodyError::BrokenOff);
+    }
+    let coding = ContentCoding::take_from(response.headers_mut());
+    if let Some(coding) = coding.map_err(|_| BodyError::Encoding)? {
+        *response.body_mut() = match coding.decode(response.body(), LONGEST_BODY as u64) {
+            Ok(body) => body.into(),
+            Err(error) if error.kind() == ErrorKind::FileTooLarge => {
+                return Err(BodyError::TooLong);
+            }
+            Err(_) => return Err(BodyError::Encoding),
+        };
+    }
+    Ok(())
 }
 
 impl BodyError {
@@ -153,11 +208,35 @@ impl fmt::Debug for BodyRule {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Write as _;
+
+    use flate2::Compression;
+    use flate2::write::GzEncoder;
+
     use super::*;
 
     fn read(expression: &str, body: &str) -> Result<BodyVerdict, BodyError> {
         let rule: BodyRule = serde_json::from_value(expression.into()).unwrap();
-        rule.read(&"bulk".parse().unwrap(), (body.as_bytes(), true), 2)
+        let content = RequestContent {
+            messages: 2,
+            shape: PayloadShape::OneItem,
+        };
+        rule.read(&"bulk".parse().unwrap(), body.as_bytes(), content)
+    }
+
+    #[test]
+    fn the_expression_never_sees_a_compressed_body() {
+        let decoded = |coding, text: &str| {
+            let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+            encoder.write_all(text.as_bytes()).unwrap();
+            let response = Response::builder().header("content-encoding", coding);
+            let mut response = response.body(encoder.finish().unwrap()).unwrap();
+            decode(&mut response, true).map(|()| response.into_body())
+        };
+        assert_eq!(decoded("gzip", "ERROR").unwrap(), b"ERROR");
+        assert!(matches!(decoded("br", "ERROR"), Err(BodyError::Encoding)));
+        let long = decoded("gzip", &" ".repeat(LONGEST_BODY + 1));
+        assert!(long.unwrap_err().is_too_large());
     }
 
     #[test]
@@ -166,6 +245,7 @@ mod tests {
         assert_eq!(read(".ok", r#"{"ok":true}"#).unwrap(), all);
         assert_eq!(read(r#"$text == "OK""#, "OK").unwrap(), all);
         assert_eq!(read(".errors", r#"{"errors":[]}"#).unwrap(), all);
+        assert_eq!(read(r#"$text == "" or .ok"#, "").unwrap(), all);
         let refused = read(".ok", r#"{"ok":"true"}"#).unwrap();
         assert!(matches!(refused, BodyVerdict::Refused(_)));
         for (expression, body) in [
@@ -187,16 +267,11 @@ mod tests {
 
     #[test]
     fn a_body_that_is_too_long_or_too_much_work_asks_for_a_smaller_batch() {
-        let items = |count| format!("[{}0]", "0,".repeat(count));
-        for (expression, body) in [
-            ("true", items(600_000)),
-            ("map(range(99)) | true", items(99_000)),
-        ] {
-            assert!(
-                read(expression, &body).unwrap_err().is_too_large(),
-                "{expression}"
-            );
-        }
+        let mut long = Response::new(vec![b' '; LONGEST_BODY + 1]);
+        assert!(decode(&mut long, false).unwrap_err().is_too_large());
+        let items = format!("[{}0]", "0,".repeat(99_000));
+        let work = read("map(range(99)) | true", &items);
+        assert!(work.unwrap_err().is_too_large());
         assert!(!read(".ok", "<html>").unwrap_err().is_too_large());
     }
 }

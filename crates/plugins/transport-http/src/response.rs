@@ -11,7 +11,7 @@ use hyper::header::{DATE, LOCATION, RETRY_AFTER};
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
 
-use crate::on_body::{BodyRefusal, BodyRule, BodyVerdict};
+use crate::on_body::{self, BodyRefusal, BodyRule, BodyVerdict, RequestContent};
 use crate::settings::{HttpBinding, StatusMeaning};
 
 /// Removes the secrets from a text of the server.
@@ -41,14 +41,17 @@ pub(crate) fn body_rule(outgoing: &Outgoing) -> Option<&BodyRule> {
     outgoing.settings.get::<HttpBinding>()?.on_body.as_ref()
 }
 
-/// The answer that `rule` reads from the response to a request with this many `messages`. If the body
-/// gives no verdict, nobody knows whether the server has them, so they are sent again.
+/// The answer that `rule` reads from the response. If the body gives no verdict, nobody knows whether
+/// the server has the messages, so they are sent again.
 pub(crate) fn answer_of_body(
     rule: &BodyRule,
-    (response, has_whole_body): (&Response<Vec<u8>>, bool),
-    (outgoing, messages): (&Outgoing, usize),
+    (mut response, has_whole_body): (Response<Vec<u8>>, bool),
+    (outgoing, content): (&Outgoing, RequestContent),
     hide: HideSecrets<'_>,
 ) -> RequestAnswer {
+    let verdict = on_body::decode(&mut response, has_whole_body)
+        .and_then(|()| rule.read(&outgoing.message.topic, response.body(), content));
+    let response = &response;
     let detail = |why: &str| format!("HTTP {}: {}", response.status(), one_line(&hide(why)));
     let answer = |BodyRefusal { status, reason }, otherwise: &dyn Fn() -> String| {
         let detail = || reason.as_deref().map_or_else(otherwise, detail);
@@ -57,10 +60,14 @@ pub(crate) fn answer_of_body(
             None => Answer::Refused(Refusal::Rejected, detail()),
         }
     };
-    let body = (response.body().as_slice(), has_whole_body);
-    RequestAnswer::Whole(match rule.read(&outgoing.message.topic, body, messages) {
+    let no_reason = || detail("the server has refused this message of the request");
+    RequestAnswer::Whole(match verdict {
+        // A refusal of the whole request splits it, until the message with this item is alone.
+        Ok(BodyVerdict::Unassigned(items)) => (items.into_iter())
+            .map(|it| answer(it, &no_reason))
+            .find(|it| *it != Answer::Accepted)
+            .unwrap_or(Answer::Accepted),
         Ok(BodyVerdict::AcceptedExcept(items)) => {
-            let no_reason = || detail("the server has refused this message of the request");
             let items = items
                 .into_iter()
                 .map(|(index, it)| (index, answer(it, &no_reason)));
@@ -68,7 +75,7 @@ pub(crate) fn answer_of_body(
         }
         Ok(BodyVerdict::Refused(refusal)) => answer(refusal, &|| describe(response, hide)),
         // The batch is split, and the next ones are smaller. No message is given up for this.
-        Err(error) if error.is_too_large() && messages > 1 => {
+        Err(error) if error.is_too_large() && content.messages > 1 => {
             Answer::Refused(Refusal::TooLarge, error.to_string())
         }
         Err(error) => {

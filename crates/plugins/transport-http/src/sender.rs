@@ -13,6 +13,7 @@ use tokio::time::Instant;
 
 use crate::connection::PooledConnection;
 use crate::login::Authorization;
+use crate::on_body::RequestContent;
 use crate::renewal::READ_AGAIN;
 use crate::response::RequestAnswer;
 use crate::settings::HttpSettings;
@@ -59,15 +60,15 @@ impl HttpSender {
         idle
     }
 
-    /// Sends a request that has this many `messages`. After a 401 it is sent once more if there is a
-    /// newer token, because the server may have revoked the old one.
+    /// Sends a request. After a 401 it is sent once more if there is a newer token,
+    /// because the server may have revoked the old one.
     async fn deliver(
         &self,
         outgoing: &Outgoing,
-        messages: usize,
+        content: RequestContent,
     ) -> Result<RequestAnswer, LinkFault> {
         let login = self.authorization.get(&self.settings, None).await?;
-        let (answer, unauthorized) = self.attempt(outgoing, messages, login.clone()).await?;
+        let (answer, unauthorized) = self.attempt(outgoing, content, login.clone()).await?;
         let refused_at = || self.new_token_refused_at.lock();
         if !unauthorized || refused_at().is_some_and(|at| at.elapsed() < READ_AGAIN) {
             return Ok(answer);
@@ -79,7 +80,7 @@ impl HttpSender {
         if renewed == login {
             return Ok(answer);
         }
-        let (answer, unauthorized) = self.attempt(outgoing, messages, renewed).await?;
+        let (answer, unauthorized) = self.attempt(outgoing, content, renewed).await?;
         *refused_at() = unauthorized.then(Instant::now);
         Ok(answer)
     }
@@ -88,7 +89,7 @@ impl HttpSender {
     async fn attempt(
         &self,
         outgoing: &Outgoing,
-        messages: usize,
+        content: RequestContent,
         login: Option<HeaderValue>,
     ) -> Result<(RequestAnswer, bool), LinkFault> {
         let whole = |answer| (RequestAnswer::Whole(answer), false);
@@ -130,7 +131,7 @@ impl HttpSender {
                 if let Some(rule) =
                     rule.filter(|_| answer == Answer::Accepted && status.is_success())
                 {
-                    let (response, request) = ((&response, has_whole_body), (outgoing, messages));
+                    let (response, request) = ((response, has_whole_body), (outgoing, content));
                     let answer = response::answer_of_body(rule, response, request, hide);
                     return Ok((answer, false));
                 }
@@ -222,7 +223,7 @@ impl Sender for HttpSender {
             {
                 let merged = body::merged(first, others)?;
                 let request = merged.as_ref().unwrap_or(first);
-                match self.deliver(request, part.len()).await? {
+                match self.deliver(request, body::content(&part)).await? {
                     RequestAnswer::Whole(answer) => parts.answer(answer),
                     RequestAnswer::AcceptedExcept(mut own) => parts.accept(|at| own.remove(&at)),
                 }

@@ -202,6 +202,41 @@ async fn i02_the_items_that_a_bulk_api_refuses_in_a_200_become_dead_letters_or_a
 }
 
 #[tokio::test]
+async fn i02_a_payload_with_more_or_fewer_items_than_one_shifts_no_refusal_to_another_message() {
+    let (app, site) = to_app(&format!("batch: {{}}, {}", on_body_with(".items"))).await;
+    app.answer(|_, body| {
+        let statuses = (body.lines().filter(|line| !line.is_empty()))
+            .map(|line| if line.starts_with("bad") { 400 } else { 201 });
+        let items = statuses.map(|status| json!({ "index": { "status": status } }));
+        format!(
+            "200 OK\n\n{}",
+            json!({ "items": items.collect::<Vec<_>>() })
+        )
+    });
+    // The second batch has as many items as messages, but not at their positions.
+    let batches = [
+        ["a\nb", "bad1", "c", "d\nbad2", "e"],
+        ["f\ng", "bad3", "h", "", "i"],
+    ];
+    for (done, payloads) in (1..).zip(batches) {
+        site.pause(true).await;
+        site.publish(payloads.map(|it| RawPublish::new("t", it.to_owned())))
+            .await;
+        site.until(|ledger| ledger.queued == 5).await;
+        site.pause(false).await;
+        site.until(|ledger| ledger.delivered + ledger.dead_letters == done * 5)
+            .await;
+    }
+    let letters = site.api("GET", "dead-letters").await;
+    let sizes = letters["items"].as_array().unwrap().iter();
+    let mut sizes: Vec<_> = sizes
+        .map(|it| it["payload_bytes"].as_u64().unwrap())
+        .collect();
+    sizes.sort_unstable();
+    assert_eq!(sizes, [4, 4, 6], "{letters}");
+}
+
+#[tokio::test]
 async fn i35_ok_false_refuses_a_message_but_a_failed_login_holds_the_binding() {
     let (app, site) = to_app(&format!("max_attempts: 1, {}", on_body_with(".ok"))).await;
     app.answer(|_, _| "200 OK\n\n<html>Please log in</html>".to_owned());
