@@ -143,8 +143,8 @@ async fn a_queue_that_waits_for_the_lease_is_not_blocked() {
     );
 }
 
-async fn a_pause_holds_for_the_pair(store: Store) {
-    let mut pair = Pair::with_lease(store, Destination::OfEach, LONG_TTL).await;
+async fn a_pause_holds_for_the_pair(store: Store, ttl: Duration) {
+    let mut pair = Pair::with_lease(store, Destination::OfEach, ttl).await;
     let until_queued = async |pair: &Pair, who| {
         let has_all = |it: &BindingLedger| it.queued == 100;
         let (bridge, binding) = (pair.bridge(who), ("all", "out"));
@@ -183,13 +183,13 @@ async fn a_pause_holds_for_the_pair(store: Store) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_pause_holds_whichever_replica_is_told_or_becomes_active_with_a_file() {
-    a_pause_holds_for_the_pair(Store::file()).await;
+    a_pause_holds_for_the_pair(Store::file(), LONG_TTL).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: the gate has the same with a file"]
 async fn a_pause_holds_whichever_replica_is_told_or_becomes_active_with_postgresql() {
-    a_pause_holds_for_the_pair(Store::postgres().await).await;
+    a_pause_holds_for_the_pair(Store::postgres().await, LONG_TTL).await;
 }
 
 async fn halted_past_its_lease(store: Store) {

@@ -31,7 +31,9 @@ async fn i18_a_pair_loses_nothing_when_the_active_is_killed_or_the_api_server_is
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long suite: it needs Kubernetes"]
 async fn a_pause_holds_whichever_replica_is_told_or_becomes_active() {
-    super::a_pause_holds_for_the_pair(Store::kubernetes().await).await;
+    // No replica gets a new Lease before this time has passed.
+    let ttl = std::time::Duration::from_secs(20);
+    super::a_pause_holds_for_the_pair(Store::kubernetes().await, ttl).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
