@@ -233,6 +233,9 @@ impl ImportedRoute<'_> {
                 let text = "on a two-way route, the older retained value can come back if a topic changes just before \
                             a crash of the bridge, and again before its start; after a crash, publish such values again";
                 notes.limit(line, text);
+                let text = "on a two-way route, the retained values that the bridge sends again to a broker without its session \
+                            can replace one that is published there at the same time; to prevent that, set `restore_retained: false`";
+                notes.limit(line, text);
             }
             if !self.always_replays() {
                 let text = "on a two-way route, a retained value that is published with QoS 0 while the bridge is \

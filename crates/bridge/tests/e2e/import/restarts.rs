@@ -74,6 +74,8 @@ async fn assert_never_silently_worse(connections: &'static [&'static str], persi
     let case = BridgeCase {
         connections,
         persistence,
+        // The report advises this. A restore would race with the values of the next phase.
+        without_restores: true,
         topics: &[
             &["l/up/1", "l/both/1", "zero/1"],
             &["r/down/2", "r/both/2", "zero/2"],
@@ -82,6 +84,7 @@ async fn assert_never_silently_worse(connections: &'static [&'static str], persi
     };
     let ((theirs, _), (ours, report)) = tokio::join!(observe(&case, false), observe(&case, true));
     assert!(theirs.len() > 100, "{theirs:#?}");
+    assert!(report.contains("set `restore_retained: false`"), "{report}");
     let missing = theirs.keys().filter(|seen| !ours.contains_key(*seen));
     let missing = missing.map(|seen| (seen, warning_of(seen)));
     let doubled = ours

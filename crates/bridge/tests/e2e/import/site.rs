@@ -35,6 +35,8 @@ pub(super) struct BridgeCase {
     pub(super) two_way: bool,
     /// Whether the brokers keep their data over a restart.
     pub(super) persistence: bool,
+    /// Whether the imported sessions get `restore_retained: false`.
+    pub(super) without_restores: bool,
     /// The topics at the local broker, and then those at each remote broker.
     pub(super) topics: &'static [&'static [&'static str]],
 }
@@ -58,6 +60,14 @@ pub(super) struct BridgedSite {
 
 /// Runs a command that writes `bridge.yaml` into `folder`, and then the bridge, with a monitor.
 pub(super) async fn run_result_of(command: &[&str], folder: &Path) -> (BridgeProcess, PortLease) {
+    run_edited_result_of(command, folder, |config| config).await
+}
+
+async fn run_edited_result_of(
+    command: &[&str],
+    folder: &Path,
+    edit: impl FnOnce(String) -> String,
+) -> (BridgeProcess, PortLease) {
     let mut program = std::process::Command::new(BRIDGE);
     program.args(command).current_dir(folder);
     let output = tokio::task::spawn_blocking(move || program.output());
@@ -70,7 +80,7 @@ pub(super) async fn run_result_of(command: &[&str], folder: &Path) -> (BridgePro
     );
     fs::write(folder.join("report"), said).unwrap();
     let (file, monitor) = (folder.join("bridge.yaml"), PortLease::take());
-    let mut config = fs::read_to_string(&file).unwrap();
+    let mut config = edit(fs::read_to_string(&file).unwrap());
     writeln!(
         config,
         "monitor: {{ listen: \"127.0.0.1:{}\" }}",
@@ -136,7 +146,16 @@ impl BridgedSite {
             );
             let conf = format!("{head}\n{}\n{conf}", case.broker);
             fs::write(folder.path().join("mosquitto.conf"), conf).unwrap();
-            bridge = Some(run_result_of(&["import", "mosquitto.conf"], folder.path()).await);
+            let edit = |config: String| {
+                let without = "\n    restore_retained: false\n    client_id:";
+                if case.without_restores {
+                    config.replace("\n    client_id:", without)
+                } else {
+                    config
+                }
+            };
+            let command = ["import", "mosquitto.conf"];
+            bridge = Some(run_edited_result_of(&command, folder.path(), edit).await);
         }
         brokers.insert(0, WatchedBroker::new("local".to_owned(), local).await);
         Self {

@@ -95,6 +95,32 @@ async fn ordered_brokers_end_equal_after_the_first_start_and_after_an_outage() {
     }
 }
 
+/// The book lists this under "Known failures". When it is corrected, both brokers have `new`.
+#[tokio::test]
+async fn known_failure_a_restore_replaces_a_newer_value_of_the_destination() {
+    let mut site = Site::start("session_mode: ephemeral", BOTH).await;
+    site.write(PLANT, "a", "old").await;
+    assert_eq!(site.equal_values().await.len(), TOPICS);
+    let config = site.installation.config_path();
+    let order = |order: &str| format!("bindings {order} xyz/out --config {}", config.display());
+    // After a failed attempt to connect, the cloud may have restarted without its values.
+    site.cut().await;
+    wait_until("an attempt fails", TIMEOUT, || {
+        site.bridge.stderr().contains("session_connect_failed")
+    })
+    .await;
+    // The pause stands for the time that the restored values need to reach the cloud.
+    said(&site.installation, &order("pause")).await;
+    site.line.accept().await;
+    site.until_queued(("xyz", "out"), TOPICS as u64).await;
+    site.write(CLOUD, "a", "new").await;
+    said(&site.installation, &order("resume")).await;
+    site.seen().await;
+    let at = |side: usize| values_below(site.brokers[side].port(), site.prefixes[side]);
+    assert_eq!(at(PLANT).await, all("a", "new"));
+    assert_eq!(at(CLOUD).await, all("a", "old"));
+}
+
 /// The fetch at the empty hub ends after the bridge has begun to publish there.
 #[tokio::test]
 #[ignore = "long suite: it publishes at a fixed rate for seconds"]
