@@ -225,7 +225,17 @@ impl Stage {
         let ledger = wait_until_settled(service, |now| now.refused() >= audits).await?;
         self.refused = ledger.refused();
         self.cloud.allow_all();
-        operator::redrive(&service.control()).await
+        // The ledger may count a dead letter before the store has it, and a redrive then misses it.
+        let deadline = Instant::now() + READY_WITHIN;
+        let mut looks = tokio::time::interval(LOOK_EVERY);
+        loop {
+            looks.tick().await;
+            operator::redrive(&service.control()).await?;
+            let ledger = Ledger::read(&service.observer().metrics());
+            if ledger.dead_lettered == 0 || Instant::now() >= deadline {
+                return Ok(());
+            }
+        }
     }
 
     /// Stops the bridge, and starts it again with the same data folder. The sensors pause during
