@@ -42,9 +42,11 @@ impl Judge<'_> {
     }
 
     pub(super) fn protocol(&self) -> ProtocolLevel {
-        let at = DESTINATIONS
-            .iter()
-            .position(|host| *host == self.binding.host);
+        self.protocol_at(self.binding.host)
+    }
+
+    fn protocol_at(&self, host: &str) -> ProtocolLevel {
+        let at = DESTINATIONS.iter().position(|it| *it == host);
         self.plan.protocols[at.unwrap_or(0)]
     }
 
@@ -231,7 +233,14 @@ impl Judge<'_> {
             && (binding.max_entries < plan.messages.len() as u64 || plan.disk_budget.is_some());
         let closes = plan.has(|trouble| match trouble {
             Trouble::Denied(host, rule) | Trouble::DeniedForGood(host, rule) => {
-                *host == binding.host && rule.refusal == BrokerRefusal::Close
+                // MQTT 3.1.1 has no reason codes, so only the close is left.
+                let is_bare = match rule.refusal {
+                    BrokerRefusal::CodeThenClose(_) => {
+                        self.protocol_at(host) == ProtocolLevel::V311
+                    }
+                    refusal => refusal == BrokerRefusal::Close,
+                };
+                *host == binding.host && is_bare
             }
             _ => false,
         });

@@ -28,6 +28,14 @@ pub(super) struct AcceptedCopy {
     pub(super) is_overwritten: bool,
 }
 
+/// Whether a stop began while a slow destination had not answered this message. A binding does not
+/// wait for such an answer, even if the connection stays open for another binding.
+pub(super) fn is_answered_during_a_stop(plan: &Plan, begun: Instant, arrival: &Arrival) -> bool {
+    let mut stops = plan.faults.iter().filter(|it| it.trouble == Trouble::Stop);
+    arrival.answered > arrival.at + AT_ONCE
+        && stops.any(|stop| (arrival.at..arrival.answered).contains(&(begun + stop.at)))
+}
+
 /// Explains the duplicates of a world.
 pub(super) struct DuplicateJudge<'a> {
     plan: &'a Plan,
@@ -139,6 +147,7 @@ impl<'a> DuplicateJudge<'a> {
         let ended = broker.ended.get(&arrival.connection);
         ended.is_some_and(|ended| *ended <= due || is_held_up)
             || is_late && faults().any(|trouble| matches!(trouble, Trouble::BindingChanges(_)))
+            || is_answered_during_a_stop(self.plan, self.begun, arrival)
     }
 
     /// Whether the store may not know of a delivery at this time when another process reads it.

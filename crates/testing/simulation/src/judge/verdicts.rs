@@ -7,6 +7,7 @@ use bridge_core::Reason;
 use bridge_runtime::{DeliveryMode, OnExpired};
 use bridge_testkit::{Exception, ProtocolLevel};
 
+use super::duplicates::is_answered_during_a_stop;
 use super::{AT_ONCE, Judge, MessageHistory};
 use crate::bridge::{Bridge, RETRY_INTERVAL, WINDOW};
 use crate::broker::{Arrival, BrokerRefusal, NOT_AUTHORIZED, QUOTA_EXCEEDED};
@@ -345,7 +346,8 @@ impl Judge<'_> {
         let broker = &self.around.brokers[self.binding.host];
         let ended = broker.with_record(|record| record.ended.get(&offer.connection).copied());
         let lasted = ended.is_none_or(|ended| ended > offer.answered + AT_ONCE);
-        offer.code().filter(|_| lasted)
+        let is_ignored = is_answered_during_a_stop(self.plan, self.times.begun, offer);
+        offer.code().filter(|_| lasted && !is_ignored)
     }
 
     /// Whether an offer was certainly on the replay path: the message was stored before.

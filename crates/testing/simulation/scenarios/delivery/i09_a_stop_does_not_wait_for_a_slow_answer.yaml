@@ -1,4 +1,4 @@
-# The bridge stops while a slow destination has taken a message of QoS 2, and its exchange is not complete.
+# A slow destination answers after a stop has begun. These messages arrive twice, and no others.
 bindings:
 - {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":50,"name":"one","on_expired":"dead_letter","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
 - {"host":"east","max_dead_letters":10000,"max_deferred":3,"max_entries":5,"max_in_flight":1,"name":"two","on_expired":"drop","on_full":"backpressure","own_session":true,"qos":null,"route":"route"}
