@@ -168,6 +168,9 @@ pub trait StoreResources: Send + Sync {
     /// puts of older messages: the source may have no window left for newer ones. Any other change
     /// ends the wait too. A put still completes only when it is durable.
     fn delay_puts(&self, _session: &Name, _delay: Option<(MessageId, Duration)>) {}
+
+    /// Replaces the time of [`Self::delay_puts`]: the puts of `session` wait for `delay` from now on.
+    fn reschedule_puts(&self, _session: &Name, _delay: Duration) {}
 }
 
 impl StoreResources for () {}

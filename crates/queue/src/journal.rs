@@ -465,6 +465,12 @@ impl StoreResources for Journal {
             self.shared.wake();
         }
     }
+
+    fn reschedule_puts(&self, session: &Name, delay: Duration) {
+        if self.shared.lock().reschedule_puts(session, delay) {
+            self.shared.wake();
+        }
+    }
 }
 
 impl Store for Journal {

@@ -96,10 +96,8 @@ pub(crate) struct PendingWrites {
 #[derive(Debug, Default)]
 pub(crate) struct DelayedPuts {
     pub(crate) count: usize,
-    /// The shortest of their delays.
-    delay: Option<Duration>,
-    /// When the writer first saw one of them.
-    since: Option<Duration>,
+    /// For each of their source sessions: the delay, and when the writer first saw it.
+    waits: BTreeMap<Name, (Duration, Option<Duration>)>,
 }
 
 #[derive(Debug)]
@@ -267,18 +265,32 @@ impl JournalState {
             return true;
         };
         self.delayed.count += 1;
-        let is_earlier = self.delayed.delay.is_none_or(|known| delay < known);
-        if is_earlier {
-            self.delayed.delay = Some(delay);
+        let waits = &mut self.delayed.waits;
+        let is_first = !waits.contains_key(&message.session);
+        if is_first {
+            waits.insert(message.session.clone(), (delay, None));
         }
-        is_earlier
+        is_first
+    }
+
+    /// Lets the delayed puts of `session` wait for `delay` from now on. Returns whether the writer
+    /// has to learn of it now.
+    pub(crate) fn reschedule_puts(&mut self, session: &Name, delay: Duration) -> bool {
+        if let Some((_, of_later_puts)) = self.put_delays.get_mut(session) {
+            *of_later_puts = delay;
+        }
+        let wait = self.delayed.waits.get_mut(session);
+        wait.map(|wait| *wait = (delay, None)).is_some()
     }
 
     /// Until when the requests may wait, if all of them are delayed puts.
     pub(crate) fn delayed_until(&mut self, now: Duration) -> Option<Duration> {
-        let delayed = &mut self.delayed;
-        let delay = (delayed.delay).filter(|_| delayed.count == self.requests.len())?;
-        Some(delayed.since.get_or_insert(now).saturating_add(delay))
+        if self.delayed.count != self.requests.len() {
+            return None;
+        }
+        let waits = self.delayed.waits.values_mut();
+        let ends = waits.map(|(delay, since)| since.get_or_insert(now).saturating_add(*delay));
+        ends.min()
     }
 
     /// The latest time at which the pending settles have to be written, if there are any.

@@ -33,7 +33,7 @@ use crate::RouteSpec;
 use crate::delivery::binding;
 use crate::delivery::binding::RunningBinding;
 use crate::memory::{ENTRY_OVERHEAD, RuntimeMemory};
-use crate::settlement::window::WindowTracker;
+use crate::settlement::window::{SyncDelay, WindowTracker};
 use crate::settlement::{self, SettlementToken, Urgency};
 use crate::telemetry::ages::ClockReading;
 use crate::telemetry::metrics::SourceMetrics;
@@ -482,9 +482,12 @@ impl Intake {
         let (urgency, delay) = state
             .window
             .arrive(message, (source, is_short), is_urgent, time);
-        if let Some(delay) = delay {
-            let delay = (!delay.is_zero()).then_some((id, delay));
-            self.store.resources().delay_puts(&self.session, delay);
+        let (store, session) = (self.store.resources(), &self.session);
+        match delay {
+            SyncDelay::Unchanged => {}
+            SyncDelay::End => store.delay_puts(session, None),
+            SyncDelay::Begin(delay) => store.delay_puts(session, Some((id, delay))),
+            SyncDelay::Reschedule(delay) => store.reschedule_puts(session, delay),
         }
         urgency
     }

@@ -17,6 +17,7 @@ use bridge_core::{Clock, Message, QoS, SourceWindow};
 use parking_lot::{Mutex, MutexGuard};
 
 use self::estimate::WindowEstimate;
+pub(crate) use self::sync_pacer::SyncDelay;
 use self::sync_pacer::SyncPacer;
 use crate::settlement::Urgency;
 
@@ -74,7 +75,7 @@ impl WindowTracker {
         (source, lacks_memory): (SourceWindow, bool),
         is_urgent: impl Fn() -> bool,
         (clock, now): (&Arc<dyn Clock>, Duration),
-    ) -> (Urgency, Option<Duration>) {
+    ) -> (Urgency, SyncDelay) {
         let bytes = message.size();
         let (places, urgency) = if message.qos == QoS::AtMostOnce {
             self.estimate.observe(source, now);

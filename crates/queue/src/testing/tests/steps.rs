@@ -317,6 +317,24 @@ fn many_lives(runs: u64) {
 }
 
 #[test]
+fn the_time_of_delayed_puts_can_be_changed_in_both_directions() {
+    let (mut life, _) = Life::with(&SimDisk::default(), JournalOptions::default());
+    let (session, second) = (message(0).session.clone(), Duration::from_secs(1));
+    let delay = Some((id(0), second));
+    life.journal.resources().delay_puts(&session, delay);
+    let mut put = life.journal.put(message(0), vec![queue(0)]);
+    for delay in [second / 10, second * 2, second / 10] {
+        life.now += second / 20;
+        life.journal.resources().reschedule_puts(&session, delay);
+        assert_eq!(life.settle_down(), NextWake::Until(Some(life.now + delay)));
+        assert!(!is_ready(&mut put));
+    }
+    life.now += second / 10;
+    life.settle_down();
+    assert!(is_ready(&mut put));
+}
+
+#[test]
 fn i07_delayed_puts_and_settles_share_one_sync_and_are_answered_only_after_it() {
     let (mut life, _) = Life::with(&SimDisk::default(), JournalOptions::default());
     let first = life.journal.put(message(0), vec![queue(0)]);

@@ -6,6 +6,8 @@
 //!
 //! - A group has at most half of the largest possible window, and twice the estimate. So the estimate
 //!   grows with the groups.
+//! - A group that has reached the estimate may have filled the window. It goes on only as long as each
+//!   next message comes within a tenth of a second.
 //! - A group ends after twice its usual time. If the source has fallen silent, its window may be full,
 //!   and the next groups have half the size.
 //! - Nothing is delayed while the source has a backlog. Its messages then come in a rush, or the last
@@ -17,6 +19,8 @@ use super::estimate::WindowEstimate;
 
 /// No message waits longer for its sync.
 const MAX_DELAY: Duration = Duration::from_secs(1);
+/// A group that may have filled the window waits this long for its next message.
+const MAX_TRIAL: Duration = Duration::from_millis(100);
 /// After a longer pause the traffic is not steady, and few syncs can be saved.
 const MAX_PAUSE: Duration = Duration::from_millis(1_500);
 /// The rate is measured over this time. Groups stay small for as long after one silence.
@@ -30,6 +34,18 @@ const RUSH_GAP: Duration = Duration::from_micros(500);
 const MAX_GROUP_BYTES: u64 = 256 << 10;
 /// The smallest message counts as this much, which limits the number of QoS 0 messages in a group.
 const MIN_MESSAGE_BYTES: u64 = 256;
+
+/// What a new message means for the puts of its source.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SyncDelay {
+    Unchanged,
+    /// The group before it is synced now, and nothing is delayed.
+    End,
+    /// The group before it is synced now. It begins a group that may wait this long.
+    Begin(Duration),
+    /// It joins a group, which may wait this long from now on.
+    Reschedule(Duration),
+}
 
 /// The groups of one source. Times are monotonic.
 #[derive(Debug, Default)]
@@ -57,6 +73,8 @@ struct SourceSilence {
 struct SyncGroup {
     began: Duration,
     delay: Duration,
+    /// When it is synced: after `delay`, or earlier if it may have filled the window.
+    due: Duration,
     /// When the latest place was taken.
     grew: Duration,
     places: u32,
@@ -65,22 +83,25 @@ struct SyncGroup {
 }
 
 impl SyncPacer {
-    /// A message has arrived that takes 0 or 1 `places` in the window. A result ends the group before
-    /// this message, and says how long this message and the next ones may wait.
+    /// A message has arrived that takes 0 or 1 `places` in the window.
     pub(super) fn arrive(
         &mut self,
         (places, bytes): (u32, u64),
         window: &WindowEstimate,
         is_urgent: impl Fn() -> bool,
         now: Duration,
-    ) -> Option<Duration> {
+    ) -> SyncDelay {
         let bytes = bytes.max(MIN_MESSAGE_BYTES);
         let max_bytes = window.max_delayed_bytes().min(MAX_GROUP_BYTES);
-        let ended = self.group.is_some().then_some(Duration::ZERO);
+        let ended = if self.group.is_some() {
+            SyncDelay::End
+        } else {
+            SyncDelay::Unchanged
+        };
         self.measure(places, now);
         if let Some(mut group) = self.group.take() {
             self.silence.take_if(|it| group.places > it.places + 1);
-            if now >= group.began + group.delay {
+            if now >= group.due {
                 self.timed_out(&group, window.source.is_declared, now);
             } else if group.places + places > group.max_places || group.bytes + bytes > max_bytes {
                 let took = now.saturating_sub(group.began);
@@ -91,8 +112,16 @@ impl SyncPacer {
             } else if !is_urgent() {
                 (group.places, group.bytes) = (group.places + places, group.bytes + bytes);
                 group.grew = if places > 0 { now } else { group.grew };
+                let before = group.due;
+                group.due = group.deadline(window);
+                let delay = group.due.saturating_sub(now);
+                let is_moved = group.due != before;
                 self.group = Some(group);
-                return None;
+                return if is_moved {
+                    SyncDelay::Reschedule(delay)
+                } else {
+                    SyncDelay::Unchanged
+                };
             }
         }
         let Some(gap) = self.gap.filter(|_| now >= self.no_delay_before) else {
@@ -107,15 +136,17 @@ impl SyncPacer {
             return ended;
         }
         let delay = gap.saturating_mul(2 * max_places + 2).min(MAX_DELAY);
-        self.group = Some(SyncGroup {
+        let mut group = SyncGroup {
             began: now,
             delay,
+            due: now,
             grew: now,
             places,
             max_places,
             bytes,
-        });
-        Some(delay)
+        };
+        group.due = group.deadline(window);
+        SyncDelay::Begin(self.group.insert(group).due.saturating_sub(now))
     }
 
     fn measure(&mut self, places: u32, now: Duration) {
@@ -132,7 +163,8 @@ impl SyncPacer {
 
     /// The source had nothing more to send, or its window was full.
     fn timed_out(&mut self, group: &SyncGroup, is_declared: bool, now: Duration) {
-        if group.places > 0 && group.grew < group.began + group.delay / 2 {
+        let has_failed_a_trial = group.due < group.began + group.delay;
+        if has_failed_a_trial || (group.places > 0 && group.grew < group.began + group.delay / 2) {
             // The first message of a group may have shared the previous sync, and left its place.
             let is_same = |it: &SourceSilence| it.places.abs_diff(group.places) <= 1;
             let is_again = !is_declared && self.silence.as_ref().is_some_and(is_same);
@@ -142,6 +174,19 @@ impl SyncPacer {
                 gap: self.gap.unwrap_or(MAX_DELAY),
             });
         }
+    }
+}
+
+impl SyncGroup {
+    /// When the group has to be synced, unless another message comes.
+    fn deadline(&self, window: &WindowEstimate) -> Duration {
+        let end = self.began + self.delay;
+        let is_trial =
+            !window.source.is_declared && u64::from(self.places) >= window.messages().max(1);
+        if is_trial {
+            return end.min(self.grew + MAX_TRIAL);
+        }
+        end
     }
 }
 
@@ -173,10 +218,18 @@ mod tests {
         backlog: u64,
         /// The latest second in which a message has waited there.
         last_wait: u64,
+        /// The longest time for which the window was full while its messages waited for their sync.
+        longest_hold: u64,
     }
 
     /// A publisher at `rate`, and a store that takes all messages and syncs one group at a time.
     fn run(source: TestSource, rate: u64) -> PacedRun {
+        run_with(source, |now| now * rate / 1_000_000)
+    }
+
+    /// Like [`run`]. `published_by` gives the number of messages up to a time.
+    fn run_with(source: TestSource, published_by: impl Fn(u64) -> u64) -> PacedRun {
+        let mut held = 0;
         let (mut pacer, mut window) = (SyncPacer::default(), WindowEstimate::default());
         let mut run = PacedRun::default();
         // When each place of the window becomes free, for the messages whose sync has begun.
@@ -186,17 +239,20 @@ mod tests {
             while free_at.front().is_some_and(|at| *at <= now) {
                 free_at.pop_front();
             }
-            let published = now * rate / 1_000_000;
+            let published = published_by(now);
             while run.received < published && free_at.len() + unsynced < source.window {
                 let syncing = free_at.iter().filter(|at| **at > now + source.round_trip);
                 let (mut seen, at) = (source.expected, Duration::from_micros(now));
                 seen.in_use = (syncing.count() + unsynced + 1) as u64;
                 window.observe(seen, at);
-                if let Some(new) = pacer.arrive((1, 100), &window, || false, at) {
-                    delay = u64::try_from(new.as_micros()).unwrap();
-                    if unsynced > 0 {
-                        due = now;
-                    }
+                let micros = |time: Duration| u64::try_from(time.as_micros()).unwrap();
+                match pacer.arrive((1, 100), &window, || false, at) {
+                    SyncDelay::Unchanged => {}
+                    SyncDelay::End => (delay, due) = (0, now),
+                    SyncDelay::Begin(new) if unsynced == 0 => delay = micros(new),
+                    SyncDelay::Begin(new) => (delay, due) = (micros(new), now),
+                    SyncDelay::Reschedule(new) if due <= now => delay = micros(new),
+                    SyncDelay::Reschedule(new) => (delay, due) = (micros(new), u64::MAX),
                 }
                 (run.received, unsynced) = (run.received + 1, unsynced + 1);
                 due = due.min(now + delay);
@@ -205,6 +261,12 @@ mod tests {
             if published > run.received {
                 run.last_wait = now / 1_000_000;
             }
+            held = if unsynced == source.window {
+                held + 250
+            } else {
+                0
+            };
+            run.longest_hold = run.longest_hold.max(held);
             if due <= now && busy_until <= now {
                 busy_until = now + SYNC;
                 free_at.extend(vec![busy_until + source.round_trip; unsynced]);
@@ -229,8 +291,18 @@ mod tests {
 
     #[test]
     fn steady_traffic_shares_its_syncs() {
-        for (window, rate, most) in [(256, 10, 2), (256, 100, 2), (20, 10, 2), (20, 100, 11)] {
-            let run = run(source(window, window as u64, 500), rate);
+        for (window, is_declared, rate, most) in [
+            (256, false, 12, 2),
+            (256, false, 100, 2),
+            (20, false, 12, 2),
+            (20, false, 100, 11),
+            // Slower messages cannot show the window within a tenth of a second.
+            (256, true, 5, 2),
+            (20, true, 5, 2),
+        ] {
+            let mut source = source(window, window as u64, 500);
+            source.expected.is_declared = is_declared;
+            let run = run(source, rate);
             let at_the_start = rate * PERIOD.as_secs();
             let per_second = (run.syncs - at_the_start).div_ceil(SECONDS);
             assert!(per_second <= most, "{window} at {rate}/s: {run:?}");
@@ -283,6 +355,28 @@ mod tests {
     }
 
     #[test]
+    fn i31_trying_an_unknown_window_holds_the_source_for_a_tenth_of_a_second_at_most() {
+        for window in [1, 2, 5, 10] {
+            for (rate, burst_at) in [
+                (5, 6_100_000),
+                (5, 60_100_000),
+                (20, 5_300_000),
+                (50, 31_000_000),
+            ] {
+                // 3,000 more messages come at 2,000 a second.
+                let published = |now: u64| {
+                    now * rate / 1_000_000 + (now.saturating_sub(burst_at) / 500).min(3_000)
+                };
+                let run = run_with(source(window, 20, 500), published);
+                assert!(
+                    run.longest_hold <= 100_000 + SYNC,
+                    "{window} at {rate}/s: {run:?}"
+                );
+            }
+        }
+    }
+
+    #[test]
     fn i36_a_wrong_window_never_keeps_a_message_at_the_source_for_two_seconds() {
         for (window, rate) in [(1, 3), (2, 3), (8, 20), (20, 100), (32, 150), (95, 100)] {
             for (round_trip, is_declared) in [(500, false), (100_000, false), (500, true)] {
@@ -303,7 +397,12 @@ mod tests {
 
     #[test]
     fn the_pauses_of_irregular_traffic_are_not_taken_for_a_full_window() {
-        for (rate, most_percent) in [(5.0, 75), (10.0, 20), (100.0, 3)] {
+        for (rate, is_declared, most_percent) in [
+            (5.0, true, 75),
+            (10.0, true, 20),
+            (30.0, false, 20),
+            (100.0, false, 3),
+        ] {
             let (mut pacer, mut seconds, mut random) = (SyncPacer::default(), 1_000.0, 1_u32);
             let (mut syncs, mut window) = (0, WindowEstimate::default());
             for _ in 0..100_000 {
@@ -313,10 +412,12 @@ mod tests {
                     source(256, 256, 0).expected,
                     Duration::from_secs_f64(seconds),
                 );
-                let waiting = pacer.group.as_ref().filter(|it| now < it.began + it.delay);
+                let waiting = pacer.group.as_ref().filter(|it| now < it.due);
+                seen.is_declared = is_declared;
                 seen.in_use = waiting.map_or(0, |it| u64::from(it.places)) + 1;
                 window.observe(seen, now);
-                let begins = pacer.arrive((1, 100), &window, || false, now).is_some();
+                let delay = pacer.arrive((1, 100), &window, || false, now);
+                let begins = matches!(delay, SyncDelay::Begin(_));
                 syncs += u32::from(begins || pacer.group.is_none());
             }
             assert!(syncs <= most_percent * 1_000, "{syncs} syncs at {rate}/s");
