@@ -211,10 +211,14 @@ fn many_spilled_keys_share_their_reads() {
     assert!(read < 20 * 20_000, "{read} entries were read");
 }
 
-#[test]
-fn i35_a_key_that_has_failed_for_the_whole_window_gets_one_attempt_for_each_message() {
+/// The key `bad` has a backlog of 999 messages, and another key sends one message a second. `answer`
+/// gets the second and the number of a message. Returns the seconds in which each message of the
+/// backlog was offered.
+fn offers_of_a_bad_key(
+    answer: impl Fn(u64, u64) -> Answer,
+) -> std::collections::BTreeMap<u64, Vec<u64>> {
     let mut table = mostly_bad(999);
-    let mut attempts = std::collections::BTreeMap::<u64, Vec<u64>>::new();
+    let mut offers = std::collections::BTreeMap::<u64, Vec<u64>>::new();
     for second in 2..1_200 {
         table.lane.advance_time(at(second), ClockJumps::default);
         let token = token(&table.heard);
@@ -223,24 +227,40 @@ fn i35_a_key_that_has_failed_for_the_whole_window_gets_one_attempt_for_each_mess
             .arrive(&message(1_000, "good"), token, &|| usage(0));
         while let Some(handle) = offer_after_reads(&mut table) {
             let number = table.number(handle);
-            attempts.entry(number).or_default().push(second);
-            let answer = if number == 1_000 {
-                Answer::Accepted
-            } else {
-                FAILED
-            };
-            table.lane.answered(handle, Ok(answer));
+            offers.entry(number).or_default().push(second);
+            table.lane.answered(handle, Ok(answer(second, number)));
         }
     }
-    attempts.remove(&1_000);
-    attempts.pop_last();
-    let within = attempts.values().filter(|times| times[0] < 900);
-    assert!(within.map(Vec::len).all(|count| count >= 3));
-    let after: Vec<_> = attempts.values().filter(|times| times[0] > 1_000).collect();
+    offers.remove(&1_000);
+    offers
+}
+
+#[test]
+fn i35_a_key_that_has_used_up_its_window_is_given_up_at_the_full_rate() {
+    let is_good = |number| number >= 999;
+    let offers = offers_of_a_bad_key(|_, n| if is_good(n) { Answer::Accepted } else { FAILED });
+    let (within, after): (Vec<_>, Vec<_>) = offers.values().partition(|times| times[0] < 900);
+    assert!(within.iter().all(|times| times.len() >= 3));
+    assert!(after.len() > 500, "{} were left for the end", after.len());
     assert!(
-        after.len() > 100 && after.iter().all(|times| times.len() <= 2),
+        after.iter().skip(1).all(|times| times.len() == 1),
         "{after:?}"
     );
+    assert!(offers[&999][0] < 960, "the good message waits for long");
+}
+
+#[test]
+fn i35_a_backlog_is_not_given_up_while_the_destination_fails_for_all_keys() {
+    let works = |second, number| second < 800 && number == 1_000;
+    let offers = offers_of_a_bad_key(|at, n| {
+        if works(at, n) {
+            Answer::Accepted
+        } else {
+            FAILED
+        }
+    });
+    let late = offers.values().filter(|times| times[0] > 810).count();
+    assert!(late < 10, "{late} messages were given up or bypassed");
 }
 
 #[test]
