@@ -286,15 +286,18 @@ pub enum DiscardReason {
     InvalidTopic,
     /// A text in its properties is invalid.
     InvalidProperties,
+    /// The source has sent it once for each of several filters, and another copy is forwarded.
+    OverlapCopy,
 }
 
 impl DiscardReason {
     /// All reasons.
-    pub const ALL: [Self; 4] = [
+    pub const ALL: [Self; 5] = [
         Self::Unrouted,
         Self::TooLarge,
         Self::InvalidTopic,
         Self::InvalidProperties,
+        Self::OverlapCopy,
     ];
 
     /// The name that the API and the trail use.
@@ -304,6 +307,7 @@ impl DiscardReason {
             Self::TooLarge => "too_large_to_receive",
             Self::InvalidTopic => "invalid_topic",
             Self::InvalidProperties => "invalid_properties",
+            Self::OverlapCopy => "overlap_copy",
         }
     }
 
@@ -314,6 +318,7 @@ impl DiscardReason {
             Self::TooLarge => "it was larger than max_packet_size of its session",
             Self::InvalidTopic => "its topic was invalid",
             Self::InvalidProperties => "a text in its properties was invalid",
+            Self::OverlapCopy => "it was a second copy for an overlapping filter",
         }
     }
 }

@@ -2,13 +2,13 @@
 
 use std::collections::VecDeque;
 
-use bridge_core::{DiscardReason, DiscardedMessage, Timestamp, Topic};
+use bridge_core::{DiscardReason, DiscardedMessage, Message, Timestamp, Topic};
 use bridge_mqtt::UnusableMessage;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 /// How many may wait. When there are more, the oldest one is only counted.
-const MAX_WAITING: usize = 256;
+const MAX_WAITING: usize = 4096;
 
 #[derive(Debug, Default)]
 pub(super) struct DiscardQueue {
@@ -29,11 +29,26 @@ impl DiscardQueue {
                 (DiscardReason::TooLarge, Topic::parse(topic).ok(), *size)
             }
         };
+        self.add(reason, topic, size as u64, received);
+    }
+
+    /// Adds a second copy of a message.
+    pub(super) fn push_copy(&self, message: Message, received: Timestamp) {
+        let size = message.payload.len() as u64;
+        self.add(
+            DiscardReason::OverlapCopy,
+            Some(message.topic),
+            size,
+            received,
+        );
+    }
+
+    fn add(&self, reason: DiscardReason, topic: Option<Topic>, size: u64, received: Timestamp) {
         let mut waiting = self.lock();
         let oldest = (waiting.len() >= MAX_WAITING).then(|| waiting.pop_front());
         waiting.push_back(DiscardedMessage {
             topic,
-            size: size as u64,
+            size,
             received,
             reason,
             unreported: oldest.flatten().map_or(0, |oldest| oldest.unreported + 1),

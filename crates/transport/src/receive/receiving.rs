@@ -38,6 +38,7 @@ pub(super) struct DeliveryHandler {
     /// The bytes of the latest read have no room in the inbox.
     overflows: bool,
     has_sent_connect: bool,
+    has_seen_identifier: bool,
     logged_overflow: bool,
     logged_invalid_topic: bool,
     logged_invalid_properties: bool,
@@ -53,6 +54,7 @@ impl DeliveryHandler {
             answer_delay: None,
             overflows: false,
             has_sent_connect: false,
+            has_seen_identifier: false,
             logged_overflow: false,
             logged_invalid_topic: false,
             logged_invalid_properties: false,
@@ -112,18 +114,23 @@ impl DeliveryHandler {
     }
 
     /// Whether the bridge has this message anyway, from an overlapping subscription.
-    fn is_redundant(&self, message: &Message, identifiers: &[u32]) -> bool {
-        !identifiers.is_empty()
-            && self
-                .shared
-                .overlaps()
-                .is_redundant(&message.topic, identifiers)
+    fn is_copy(&self, message: &Message, identifiers: &[u32]) -> bool {
+        !identifiers.is_empty() && self.shared.overlaps().is_copy(message, identifiers)
+    }
+
+    /// Counts a second copy of a message, and gives it to the trail (I30).
+    fn discard_copy(&self, message: Message) {
+        let shared = &self.shared;
+        shared.counters.overlap_copies.add(1);
+        shared.discards.push_copy(message, shared.clock.wall());
     }
 
     /// Whether a message without identifiers is a copy for a fetch that is ending. Each live
-    /// subscription has an identifier, which the broker has to send (MQTT 5 §3.3.4).
+    /// subscription has an identifier, which the broker has to send (MQTT 5 §3.3.4). A broker that has
+    /// not sent one yet may never do so.
     fn is_late_fetch_copy(&self, message: &Message) -> bool {
-        message.qos == QoS::AtMostOnce
+        self.has_seen_identifier
+            && message.qos == QoS::AtMostOnce
             && !message.retain
             && self.shared.retained.lock().is_unsubscribing
     }
@@ -238,7 +245,7 @@ impl MessageHandler for DeliveryHandler {
             || (self.shared.config.bridge_bit && retained.lock().broker_subscriptions.is_empty());
         self.shared
             .overlaps()
-            .connected(connack.subscription_ids_available);
+            .connected(connack.subscription_ids_available, connack.session_present);
         let mut echoes = self.shared.writer.retained_echoes();
         echoes.connected(connack.session_present, now);
         if connack.session_present && always_replays {
@@ -319,8 +326,9 @@ impl MessageHandler for DeliveryHandler {
             return receipt.settled();
         }
         if publish.subscription_ids.is_empty() && self.is_late_fetch_copy(&message) {
-            return self.shared.counters.overlap_copies.add(1);
+            return self.discard_copy(message);
         }
+        self.has_seen_identifier |= !publish.subscription_ids.is_empty();
         let is_own = self.shared.writer.order().unmark(&mut message);
         // Without a fetch, a replay of our own value looks like an echo. A restore needs it.
         let replays = || self.shared.retained.lock().tracker.arrived();
@@ -330,8 +338,8 @@ impl MessageHandler for DeliveryHandler {
         let identifiers = &mut publish.subscription_ids;
         let fetch = identifiers.iter().copied().max();
         identifiers.retain(|identifier| *identifier < FIRST_FETCH_IDENTIFIER);
-        if self.is_redundant(&message, identifiers) {
-            self.shared.counters.overlap_copies.add(1);
+        if self.is_copy(&message, identifiers) {
+            self.discard_copy(message);
             return receipt.settled();
         }
         let replay =

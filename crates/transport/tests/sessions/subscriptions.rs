@@ -240,6 +240,9 @@ async fn a_copy_for_a_fetch_that_comes_after_its_unsuback_is_not_forwarded() {
                         properties: Vec::new(),
                         codes: vec![0; it.filters.len()],
                     };
+                    let mut first = RawPublish::new("t", "first").qos(0);
+                    first.properties.push(RawProperty::SubscriptionId(1));
+                    connection.publish(first).await;
                     connection.send_packet(&RawPacket::UnsubAck(answer)).await;
                     connection
                         .publish(RawPublish::new("t", "copy").qos(0))
@@ -253,7 +256,10 @@ async fn a_copy_for_a_fetch_that_comes_after_its_unsuback_is_not_forwarded() {
         }
     });
     let reader = reader(config(broker.port(), "r"), "t");
+    assert_eq!(take(&reader).await.payload, "first");
     assert_eq!(take(&reader).await.payload, "live");
+    let copy = within("the copy is reported", reader.discarded()).await;
+    assert_eq!(copy.reason, bridge_core::DiscardReason::OverlapCopy);
 }
 
 #[tokio::test(start_paused = true)]

@@ -7,17 +7,25 @@
 //! A persistent session may hold messages from the time of another configuration. So an identifier
 //! is a checksum of the filter and of the earlier filters that the broker had granted at that time.
 //! It always means the same, and a copy with an unknown identifier, or with none, is taken.
+//!
+//! Some brokers send one copy, but name only one subscription in it. There, a redundant copy is the
+//! only one. So the order counts only when the broker has been seen to send several copies. Until
+//! then, a copy is dropped only if it directly follows another copy of the same message.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::num::NonZeroU32;
 
-use bridge_core::{FilterTrie, Subscription, Topic, TopicFilter};
+use bridge_core::{FilterTrie, Message, QoS, Subscription, Topic, TopicFilter};
 
 use crate::receive::values::fetched::FIRST_FETCH_IDENTIFIER;
 
 /// The largest subscription identifier, MQTT 5 §3.8.2.1.2.
 const MAX_IDENTIFIER: u32 = 268_435_455;
+
+/// So many messages have to come in several copies. One is not enough: two equal messages have
+/// different identifiers at any broker if a filter is added between them.
+const ENOUGH_EVIDENCE: u8 = 2;
 
 /// The overlapping subscriptions of a session, and their identifiers.
 #[derive(Debug, Default)]
@@ -33,13 +41,32 @@ pub(in crate::receive) struct Overlaps {
     unidentified: String,
     /// The wanted subscriptions that the broker has granted on this connection.
     granted: HashMap<TopicFilter, (Subscription, Option<NonZeroU32>)>,
+    /// How many messages the broker has sent in several copies, up to [`ENOUGH_EVIDENCE`].
+    evidence: u8,
+    /// The latest message with one identifier, while evidence is collected.
+    latest: Option<ReceivedCopies>,
+}
+
+/// The copies of one message that have arrived in a row.
+#[derive(Debug)]
+struct ReceivedCopies {
+    digest: blake3::Hash,
+    identifiers: Vec<u32>,
+    /// Whether the first copy was redundant by its identifier.
+    was_redundant: bool,
+    /// The highest QoS of the copies that were taken.
+    qos: QoS,
 }
 
 impl Overlaps {
-    /// A connection begins.
-    pub(in crate::receive) fn connected(&mut self, identifiers_available: bool) {
+    /// A connection begins. A broker that has not `resumed` the session may be another one.
+    pub(in crate::receive) fn connected(&mut self, identifiers_available: bool, resumed: bool) {
         self.available = identifiers_available;
         self.granted.clear();
+        self.latest = None;
+        if !resumed {
+            self.evidence = 0;
+        }
     }
 
     /// Sets the subscriptions that the session should have. The broker may still have the `stale`
@@ -135,6 +162,9 @@ impl Overlaps {
         is_granted: bool,
     ) {
         let filter = subscription.filter.clone();
+        if self.evidence < ENOUGH_EVIDENCE {
+            self.evidence = 0;
+        }
         if is_granted {
             self.granted
                 .insert(filter, (subscription.clone(), identifier));
@@ -153,14 +183,57 @@ impl Overlaps {
         outdated.map(|(asked, _)| asked)
     }
 
-    /// Whether the broker sends another copy of this message, which the reader takes.
-    pub(in crate::receive) fn is_redundant(&self, topic: &Topic, identifiers: &[u32]) -> bool {
+    /// Whether the reader takes another copy of this message, before or after this one.
+    pub(in crate::receive) fn is_copy(&mut self, message: &Message, identifiers: &[u32]) -> bool {
+        let is_redundant = self.is_redundant(&message.topic, identifiers);
+        let is_proved = self.evidence >= ENOUGH_EVIDENCE;
+        let identifier = match *identifiers {
+            _ if is_proved && self.latest.is_none() => return is_redundant,
+            [identifier] if self.earlier.contains_key(&identifier) => identifier,
+            _ => return false,
+        };
+        let digest = digest(message);
+        let same = self.latest.as_mut().filter(|latest| {
+            latest.digest == digest
+                && !latest.identifiers.contains(&identifier)
+                && (latest.was_redundant || is_redundant)
+        });
+        let Some(same) = same else {
+            self.latest = (!is_proved).then(|| ReceivedCopies {
+                digest,
+                identifiers: vec![identifier],
+                was_redundant: is_redundant,
+                qos: message.qos,
+            });
+            return is_proved && is_redundant;
+        };
+        self.evidence = self
+            .evidence
+            .saturating_add((same.identifiers.len() == 1).into());
+        same.identifiers.push(identifier);
+        // A copy of QoS 0 may still be dropped on its way, so it does not stand in for a safer one.
+        let is_safer = same.qos == QoS::AtMostOnce && message.qos != QoS::AtMostOnce;
+        same.qos = same.qos.max(message.qos);
+        !is_safer
+    }
+
+    /// Whether an earlier subscription gets this message too.
+    fn is_redundant(&self, topic: &Topic, identifiers: &[u32]) -> bool {
         let has_earlier = |identifier| {
             let mut earlier = self.earlier.get(identifier).into_iter().flatten();
             earlier.any(|filter| filter.matches(topic))
         };
         !identifiers.is_empty() && identifiers.iter().all(has_earlier)
     }
+}
+
+/// The same value for all copies of a message.
+fn digest(message: &Message) -> blake3::Hash {
+    let mut hasher = blake3::Hasher::new();
+    // No topic has a NUL.
+    hasher.update(message.topic.as_str().as_bytes());
+    hasher.update(&[0, message.retain.into()]);
+    hasher.update(&message.payload).finalize()
 }
 
 /// Whether `first` gets each message that matches both subscriptions and that `second` gets.
@@ -174,7 +247,6 @@ fn replaces(first: &Subscription, second: &Subscription) -> bool {
 mod tests {
     use std::collections::BTreeMap;
 
-    use bridge_core::QoS;
     use rand::rngs::StdRng;
     use rand::{RngExt as _, SeedableRng as _};
 
@@ -238,7 +310,7 @@ mod tests {
         for seed in 0..500 {
             let mut random = StdRng::seed_from_u64(seed);
             let (mut broker, mut overlaps) = (Broker::default(), Overlaps::default());
-            overlaps.connected(true);
+            overlaps.connected(true, false);
             for _ in 0..6 {
                 let wanted: Vec<_> = FILTERS
                     .iter()
@@ -253,7 +325,7 @@ mod tests {
                 if random.random() {
                     // A restart.
                     overlaps = Overlaps::default();
-                    overlaps.connected(true);
+                    overlaps.connected(true, false);
                 }
                 let is_wanted = |filter: &TopicFilter| wanted.iter().any(|w| w.filter == *filter);
                 let stale = broker
@@ -285,6 +357,69 @@ mod tests {
         }
     }
 
+    /// Three subscriptions that all match `a/b/c`, and their identifiers in the order of their ranks.
+    fn three_subscriptions() -> (Overlaps, Vec<u32>) {
+        let wanted = ["+/+/c", "+/b/+", "a/+/+"].map(|filter| Subscription {
+            filter: TopicFilter::parse(filter).unwrap(),
+            qos: QoS::AtLeastOnce,
+            no_local: false,
+        });
+        let mut overlaps = Overlaps::default();
+        overlaps.connected(true, false);
+        overlaps.set_wanted(&wanted, &[]);
+        let identifiers = wanted.iter().map(|asked| {
+            let identifier = overlaps.identifier(asked);
+            overlaps.answered(asked, identifier, true);
+            identifier.unwrap().get()
+        });
+        let identifiers = identifiers.collect();
+        (overlaps, identifiers)
+    }
+
+    fn message(qos: QoS) -> Message {
+        let mut message = Message::new(Topic::parse("a/b/c").unwrap(), "ON");
+        message.qos = qos;
+        message
+    }
+
+    #[test]
+    fn i36_the_only_copy_of_a_message_is_taken_whichever_identifier_it_has() {
+        for named in 0..3 {
+            let (mut overlaps, identifiers) = three_subscriptions();
+            for _ in 0..40 {
+                assert!(!overlaps.is_copy(&message(QoS::AtLeastOnce), &[identifiers[named]]));
+            }
+        }
+    }
+
+    #[test]
+    fn one_copy_is_taken_from_the_first_message_on_in_whatever_order_the_copies_come() {
+        for order in [
+            [0, 1, 2],
+            [0, 2, 1],
+            [1, 0, 2],
+            [1, 2, 0],
+            [2, 0, 1],
+            [2, 1, 0],
+        ] {
+            let (mut overlaps, identifiers) = three_subscriptions();
+            for number in 0..5 {
+                let is_taken = |rank: &&usize| {
+                    !overlaps.is_copy(&message(QoS::AtLeastOnce), &[identifiers[**rank]])
+                };
+                let taken = order.iter().filter(is_taken).count();
+                assert_eq!(taken, 1, "message {number} of {order:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn i07_a_copy_of_qos_0_does_not_stand_in_for_one_of_qos_1() {
+        let (mut overlaps, identifiers) = three_subscriptions();
+        assert!(!overlaps.is_copy(&message(QoS::AtMostOnce), &[identifiers[1]]));
+        assert!(!overlaps.is_copy(&message(QoS::AtLeastOnce), &[identifiers[0]]));
+    }
+
     #[test]
     fn a_subscription_that_may_miss_a_message_makes_no_copy_redundant() {
         let topic = Topic::parse("a/b").unwrap();
@@ -306,7 +441,7 @@ mod tests {
                 no_local,
             });
             let mut overlaps = Overlaps::default();
-            overlaps.connected(true);
+            overlaps.connected(true, false);
             overlaps.set_wanted(&wanted, &[]);
             let identifier = overlaps.identifier(&wanted[0]);
             overlaps.answered(&wanted[0], identifier, true);
