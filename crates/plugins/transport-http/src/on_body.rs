@@ -106,11 +106,13 @@ pub(crate) enum BodyError {
 }
 
 impl RequestContent {
-    /// Whether the positions in a list of this many `items` are those of the messages.
-    const fn matches(self, items: usize) -> bool {
+    /// Whether the positions in this list are those of the messages.
+    fn matches(self, items: &[RefusedItem]) -> bool {
+        // Only a list with an accepted item is certain to have all items.
+        let is_complete = items.iter().any(|it| matches!(it.status, Some(200..300)));
         match self.shape {
             PayloadShape::OneItem => true,
-            PayloadShape::SeveralLines => items == self.messages,
+            PayloadShape::SeveralLines => is_complete && items.len() == self.messages,
             PayloadShape::Blank => false,
         }
     }
@@ -143,7 +145,7 @@ impl BodyRule {
                 list @ Value::Array(_) => serde_json::from_value(list)?,
                 other => return Err(BodyError::NoVerdict(other)),
             };
-        let (messages, has_positions) = (content.messages, content.matches(items.len()));
+        let (messages, has_positions) = (content.messages, content.matches(&items));
         let items = items.into_iter().map(|item| {
             let (status, reason) = (item.status, item.reason);
             (item.index, BodyRefusal { status, reason })
@@ -263,6 +265,23 @@ mod tests {
         ] {
             assert!(read(expression, body).is_err(), "{expression} on {body}");
         }
+    }
+
+    #[test]
+    fn refused_lines_are_not_taken_for_messages_only_because_they_are_as_many() {
+        let rule: BodyRule = serde_json::from_value(".".into()).unwrap();
+        let content = RequestContent {
+            messages: 2,
+            shape: PayloadShape::SeveralLines,
+        };
+        let read = |body: &str| rule.read(&"bulk".parse().unwrap(), body.as_bytes(), content);
+        let both_lines_of_the_first = read(r#"[{"index":0},{"index":1}]"#).unwrap();
+        assert!(matches!(
+            both_lines_of_the_first,
+            BodyVerdict::Unassigned(_)
+        ));
+        let all_items = read(r#"[{"index":0,"status":400},{"index":1,"status":201}]"#).unwrap();
+        assert!(matches!(all_items, BodyVerdict::AcceptedExcept(_)));
     }
 
     #[test]
