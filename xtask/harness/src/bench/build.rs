@@ -16,7 +16,7 @@ const TMPFS_MAGIC: u64 = 0x0102_1994;
 pub(crate) fn again_in_release() -> Result<()> {
     // Keep the working directory, because arguments may contain relative paths.
     let status = cargo()
-        .args(["run", "--quiet", "--release", "--package", "bridge-harness"])
+        .args(["run", "--release", "--package", "bridge-harness"])
         .args(["--locked", "--"])
         .args(std::env::args_os().skip(1))
         .status()
