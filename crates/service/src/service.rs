@@ -177,9 +177,8 @@ impl Service {
     fn start_drains(&mut self, config: &Config) {
         for name in config.sessions.keys() {
             if let Some(drain) = SourceDrain::new(config, &self.sessions, name) {
-                let (client_ids, name) = (self.observer.client_ids.clone(), name.clone());
-                let draining =
-                    drain.run(self.runtime.retirements(), move || client_ids.forget(&name));
+                let client_ids = self.observer.client_ids.clone();
+                let draining = drain.run(self.runtime.retirements(), client_ids);
                 self.drains
                     .spawn(process_task(self.clock.clone(), draining));
             }

@@ -95,7 +95,13 @@ impl Sessions {
                     Some(lease) if config.is_exclusive(name) => (lease, Some(self.state.clone())),
                     lease => (self.state.clone(), lease),
                 };
-                let state = SessionState { own, other };
+                let is_shared = config.shared_queue().is_some()
+                    || (config.is_exclusive(name) && self.lease_state.is_some());
+                let state = SessionState {
+                    own,
+                    other,
+                    is_shared,
+                };
                 let reader = match session.downcast_ref::<EventSession>() {
                     Some(session) => Some(session.start(events, &usage, clock.clone())),
                     None => session.start_reader(&usage, clock.clone(), permit.clone(), state),

@@ -94,6 +94,8 @@ pub struct SessionState {
     pub own: Arc<dyn StateStore>,
     /// The store that the session would have in the other mode. A record there moves to `own`.
     pub other: Option<Arc<dyn StateStore>>,
+    /// Whether replicas share `own`. Then a reader subscribes to a filter only after it is recorded.
+    pub is_shared: bool,
 }
 
 impl Default for SessionState {
@@ -102,6 +104,7 @@ impl Default for SessionState {
         Self {
             own: Arc::new(MemoryState::default()),
             other: None,
+            is_shared: false,
         }
     }
 }

@@ -26,9 +26,11 @@ pub(crate) fn check(
     for session in sessions.filter(|name| topology.routes.iter().any(|it| it.drains(name))) {
         let remaining = match topology.retirement.stage(session) {
             _ if standby.contains(session) => None,
-            DrainStage::Subscribed => {
-                Some("it stays subscribed until the new session has subscribed")
-            }
+            DrainStage::Subscribed => Some(
+                "it stays subscribed until the new session has subscribed, and both are connected at \
+                 the same time; if the broker allows one connection for each login, give the new \
+                 session another login",
+            ),
             DrainStage::Draining => Some("its broker may still have messages"),
             DrainStage::Fetching => Some(FETCHING),
             DrainStage::Drained => None,

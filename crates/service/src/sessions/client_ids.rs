@@ -20,6 +20,9 @@ use crate::sessions::{Sessions, roles};
 const DOCUMENT: &str = "client-ids.json";
 /// How long a call to the store may take, and the time until the next one.
 const INTERVAL: Duration = Duration::from_secs(5);
+/// The time until a failed call is repeated. A reader that waits for the same store takes longer, so
+/// that its client id is recorded before it subscribes.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// In a shared record, a replica with another file has this long to say that it uses a client id.
 const CLAIM_TIME: Duration = Duration::from_secs(15);
 
@@ -30,6 +33,7 @@ pub(crate) struct ClientIdRecorder {
     lease_state: Option<Arc<dyn StateStore>>,
     permit: Option<Arc<dyn Permit>>,
     input: watch::Sender<RecorderInput>,
+    /// Gets a new value after each successful update of the record.
     symptoms: watch::Sender<Vec<Symptom>>,
 }
 
@@ -89,15 +93,22 @@ impl ClientIdRecorder {
         });
     }
 
-    /// The broker has neither subscriptions nor messages for this session any more.
-    pub(crate) fn forget(&self, session: &Name) {
+    /// The broker has neither subscriptions nor messages for this session any more. Completes when
+    /// the record says so: a later process without the session would report it as left behind.
+    pub(crate) async fn forget(&self, session: &Name) {
+        let Some(client) = RecordedClient::of(&self.input.borrow().config, session) else {
+            return;
+        };
+        let (change, mut updates) = ((client.clone(), false), self.symptoms.subscribe());
         self.input.send_modify(|input| {
-            let client = RecordedClient::of(&input.config, session);
-            input
-                .drained
-                .extend(client.clone().zip(term(self.permit.as_ref())));
-            input.unsaved.extend(client.map(|client| (client, false)));
+            let drained = term(self.permit.as_ref()).map(|term| (client, term));
+            input.drained.extend(drained);
+            input.unsaved.push(change.clone());
         });
+        while self.input.borrow().unsaved.contains(&change) {
+            // The sender is a field of `self`, so this cannot fail.
+            let _ = updates.changed().await;
+        }
     }
 
     /// The sessions that were left behind.
@@ -128,6 +139,7 @@ impl ClientIdRecorder {
                         now.unsaved.drain(..input.unsaved.len());
                         false
                     });
+                    self.symptoms.send_modify(|_| {});
                 }
                 Err(_) if has_failed => {}
                 Err(error) => warn!(
@@ -139,11 +151,12 @@ impl ClientIdRecorder {
             has_failed = saved.is_err();
             let may_change =
                 has_failed || input.config.shared_queue().is_some() || !self.symptoms().is_empty();
+            let pause = if has_failed { RETRY_INTERVAL } else { INTERVAL };
             tokio::select! {
                 biased;
                 _ = changes.changed() => {}
                 () = term_changed(self.permit.as_ref(), seen) => {}
-                () = sleep(INTERVAL), if may_change => {}
+                () = sleep(pause), if may_change => {}
             }
         }
     }

@@ -11,6 +11,7 @@ use tracing::info;
 
 use crate::cluster::lease::{term, term_changed};
 use crate::config::Config;
+use crate::sessions::client_ids::ClientIdRecorder;
 use crate::sessions::{Sessions, wanted};
 
 /// How often the new sessions are asked whether they have subscribed.
@@ -44,28 +45,29 @@ impl SourceDrain {
         })
     }
 
-    /// Drains the session, and calls `on_empty` if its broker then has no subscription for it. Begins
-    /// again in each term of the lease, because another replica may have subscribed. Never returns.
-    pub(crate) async fn run(self, progress: Retirements, on_empty: impl Fn() + Sync) {
+    /// Drains the session, and removes it from `client_ids` if its broker then has no subscription
+    /// for it. Begins again in each term of the lease, because another replica may have subscribed.
+    /// Never returns.
+    pub(crate) async fn run(self, progress: Retirements, client_ids: Arc<ClientIdRecorder>) {
         loop {
             let permit = self.permit.as_ref();
             tokio::select! {
                 biased;
                 () = term_changed(permit, term(permit)) => {}
-                () = self.drain(&progress, &on_empty) => {}
+                () = self.drain(&progress, &client_ids) => {}
             }
         }
     }
 
-    async fn drain(&self, progress: &Retirements, on_empty: &(impl Fn() + Sync)) {
+    async fn drain(&self, progress: &Retirements, client_ids: &ClientIdRecorder) {
         progress.set_stage(&self.session, DrainStage::Subscribed);
         drop(self.reader.resubscribe(self.wanted.clone()));
-        while !self
-            .moved
-            .iter()
-            .all(|(route, new)| has_subscribed(route, &**new))
-        {
-            sleep(POLL_INTERVAL).await;
+        for (route, new) in &self.moved {
+            while !(has_subscribed(route, &**new)
+                && are_both_connected(&*self.reader, &**new).await)
+            {
+                sleep(POLL_INTERVAL).await;
+            }
         }
         progress.set_stage(&self.session, DrainStage::Draining);
         drop(self.reader.resubscribe(DesiredSubscriptions {
@@ -74,7 +76,7 @@ impl SourceDrain {
         }));
         self.reader.backlog_settled().await;
         if self.wanted.subscriptions.is_empty() {
-            on_empty();
+            client_ids.forget(&self.session).await;
         }
         progress.set_stage(&self.session, DrainStage::Fetching);
         progress.fetch_moved_values(&self.session).await;
@@ -86,6 +88,28 @@ impl SourceDrain {
         );
         std::future::pending::<()>().await;
     }
+}
+
+/// Whether two sessions are connected at the same time. A broker that goes by the user name takes
+/// them for one session. There, an UNSUBSCRIBE of the old one would end the new one's subscription.
+async fn are_both_connected(old: &dyn SessionReader, new: &dyn SessionReader) -> bool {
+    let connections = || {
+        [old, new].map(|reader| {
+            let stats = reader.stats();
+            stats.connected.then_some(stats.connects)
+        })
+    };
+    let before = connections();
+    if before.contains(&None) {
+        return false;
+    }
+    // The broker may have closed one of the connections a moment ago.
+    for reader in [old, new, old] {
+        reader.connection().round_trip().await;
+    }
+    // A session needs a moment to count a connection as lost.
+    sleep(POLL_INTERVAL).await;
+    connections() == before
 }
 
 /// Whether the broker has granted the subscriptions of `route`, even if it refuses others.

@@ -63,8 +63,6 @@ pub enum Exception {
     TrailAfterKill,
     TrailOnFullDisk,
     ConditionLate,
-
-    KnownUnrecorded,
 }
 
 /// How often a judge has used each exception.

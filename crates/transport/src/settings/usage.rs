@@ -107,6 +107,7 @@ impl CheckedSession {
                 base_client_id: self.base_client_id.clone(),
                 client_id: config.client_id.clone(),
                 publisher_client_id: publisher.cloned(),
+                login: login(config),
             }),
             servers,
             default_window: config.max_in_flight,
@@ -286,6 +287,16 @@ impl CheckedSession {
             );
         }
     }
+}
+
+/// See [`Identity::login`].
+fn login(config: &SessionConfig) -> Option<String> {
+    let username = config.credentials.as_ref().map(|it| it.username.clone());
+    username.or_else(|| {
+        let mut brokers = config.brokers.iter();
+        let client = brokers.find_map(|broker| broker.tls.as_ref()?.client.as_ref())?;
+        Some(client.certificate.display().to_string())
+    })
 }
 
 /// In MQTT 3.1.1 a broker only has to accept 23 letters and digits (§3.1.3.1). No broker is known

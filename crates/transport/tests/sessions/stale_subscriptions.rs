@@ -101,8 +101,11 @@ impl StateStore for FailingState {
 async fn i33_a_start_without_the_record_ends_old_filters_when_the_store_returns() {
     let broker = resuming();
     let store = Arc::new(FailingState::default());
-    let (own, other) = (store.clone(), None);
-    let settings = (config(broker.port(), "r"), SessionState { own, other });
+    let state = SessionState {
+        own: store.clone(),
+        ..SessionState::default()
+    };
+    let settings = (config(broker.port(), "r"), state);
     let first = reading(settings.clone(), &["old"]);
     subscribed(&first).await;
     within("close", first.close()).await;
@@ -121,6 +124,50 @@ async fn i33_a_start_without_the_record_ends_old_filters_when_the_store_returns(
     let third = reading(settings, &["newest"]);
     subscribed(&third).await;
     assert_eq!(third.stats().leftover_subscriptions, 1);
+}
+
+/// Connects with a shared store that is away.
+async fn reading_while_away(
+    broker: &ScriptedBroker,
+    store: &Arc<FailingState>,
+    filter: &str,
+) -> MqttReader {
+    store.is_away.store(true, Ordering::SeqCst);
+    let state = SessionState {
+        own: store.clone(),
+        other: None,
+        is_shared: true,
+    };
+    let reader = reading((config(broker.port(), "r"), state), &[filter]);
+    wait_until("the reader connects", DEADLINE, || reader.stats().connected).await;
+    reader
+}
+
+#[tokio::test(start_paused = true)]
+async fn i33_a_new_filter_waits_until_a_shared_store_has_it() {
+    let (broker, store) = (resuming(), Arc::new(FailingState::default()));
+    let reader = reading_while_away(&broker, &store, "new").await;
+    let answered = tokio::time::timeout(10 * DEADLINE, reader.answered());
+    assert!(answered.await.is_err(), "the reader has subscribed");
+    store.is_away.store(false, Ordering::SeqCst);
+    subscribed(&reader).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn i07_a_recorded_filter_does_not_wait_for_the_shared_store() {
+    let (broker, store) = (accepting(), Arc::new(FailingState::default()));
+    let reader = reading_while_away(&broker, &store, "t").await;
+    store.is_away.store(false, Ordering::SeqCst);
+    subscribed(&reader).await;
+    store.is_away.store(true, Ordering::SeqCst);
+    let more = ["t", "new"]
+        .map(|it| subscription(it, QoS::AtLeastOnce))
+        .to_vec();
+    reader.set_subscriptions(more.into());
+    let answered = tokio::time::timeout(DEADLINE, reader.answered());
+    assert!(answered.await.is_err(), "the reader has subscribed");
+    reader.set_subscriptions(vec![subscription("t", QoS::AtLeastOnce)].into());
+    within("the recorded filter needs no store", reader.answered()).await;
 }
 
 #[tokio::test(start_paused = true)]

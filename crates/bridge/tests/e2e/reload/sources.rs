@@ -11,7 +11,7 @@ use bridge_testkit::{
 
 use super::plant::{By, File, Plant, Replica};
 use super::traffic::Traffic;
-use crate::setup::{TIMEOUT, publish};
+use crate::setup::{BRIDGE, TIMEOUT, publish};
 
 const MOVE: &str = "sessions.new.url: SOURCE
     routes.r.from: { session: new, moved_from: plant, topics: [t/#] }";
@@ -148,7 +148,8 @@ async fn i33_a_start_without_the_database_drops_nothing_of_a_route_that_moves() 
     database.stop().await;
     traffic.send(200).await;
     bridge.start_with(&first.edit(MOVE)).await;
-    plant.until_subscribed("new", "t/#", true).await;
+    let has_connected = || super::connects(&plant.source, "new") > 0;
+    wait_until("the new session connects", TIMEOUT, has_connected).await;
     database.restart().await;
     until_moved(&bridge).await;
     check(&plant, &bridge, &mut traffic).await;
@@ -190,6 +191,42 @@ async fn i33_a_new_client_id_loses_nothing_where_the_broker_goes_by_the_user_nam
     bridge
         .until_no_condition(&["session_left_behind", "client_id_taken"])
         .await;
+}
+
+/// The broker takes both sessions for one. The test follows the advice of `check` and of the reload.
+#[tokio::test]
+async fn i33_a_move_loses_nothing_where_the_broker_goes_by_the_user_name() {
+    for protocol in ["5", "3.1.1\nevery_session.bridge_bit: true"] {
+        let plant = Plant::with_source_setting("use_username_as_clientid true").await;
+        let first = File::with_one_route().edit(&format!(
+            "sessions.plant.url: SOURCE
+             sessions.plant.username: bridge
+             every_session.protocol: {protocol}"
+        ));
+        let mut bridge = plant.replica(&first).await;
+        bridge.until_ready("full").await;
+        let mut traffic = Traffic::to(&plant.source, &["t"]).await;
+        let moving = first.edit(MOVE).edit("sessions.new.username: bridge");
+        let path = bridge.write_as("moving.yaml", &moving);
+        let said = Command::new(BRIDGE)
+            .args(["check", "--config", &path])
+            .output()
+            .unwrap();
+        let said = String::from_utf8([said.stdout, said.stderr].concat()).unwrap();
+        assert!(said.contains("the same login at the same broker"), "{said}");
+
+        let corrected = first.edit("sessions.plant.client_id: next");
+        let change = async || {
+            bridge.apply(By::Reload, &moving).await;
+            let has_turns = || super::connects(&plant.source, "bridge") > 4;
+            wait_until("the sessions take turns", TIMEOUT, has_turns).await;
+            bridge.until_condition("retiring", "another login").await;
+            bridge.apply(By::Force, &corrected).await;
+            bridge.until_ready("full").await;
+        };
+        traffic.during(change).await;
+        check(&plant, &bridge, &mut traffic).await;
+    }
 }
 
 #[tokio::test]

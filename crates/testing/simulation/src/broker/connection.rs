@@ -453,8 +453,6 @@ impl SimClient {
                 .filters
                 .insert(filter.clone(), subscription)
                 .is_some();
-            let new = (!known).then(|| ((self.id.clone(), filter.clone()), Instant::now()));
-            state.record.subscribed.extend(new);
             // Retain handling (MQTT 5 §3.8.3.1).
             let reminds = match options >> 4 & 0x03 {
                 0 => true,

@@ -21,8 +21,6 @@ pub struct Record {
     pub transfers: BTreeMap<u64, Vec<Transfer>>,
     /// The subscriptions that a message has matched when it was published: client ids and filters.
     pub matched: BTreeMap<u64, Vec<(String, String)>>,
-    /// When a session last got a subscription that it did not have, by client id and filter.
-    pub subscribed: BTreeMap<(String, String), Instant>,
     /// How often a subscription has caused the replay of a retained message.
     pub replayed: BTreeMap<u64, usize>,
     /// When a client connected, and its client id.

@@ -21,8 +21,6 @@ use crate::surroundings::Surroundings;
 const REPEATS: usize = 20;
 /// How long a process may need to show a condition.
 const CONDITION_DELAY: Duration = Duration::from_secs(6);
-/// How long a process may need to write its records after their store has returned.
-const RECORD_RETRY: Duration = Duration::from_secs(10);
 /// The conditions for things that the file does not claim.
 const LEFT_BEHIND: [ConditionType; 2] = [
     ConditionType::QueueOrphaned,
@@ -36,8 +34,6 @@ struct ChangeJudge<'a> {
     timeline: Timeline<'a>,
     begun: Instant,
     source: Record,
-    /// When the shared records could not be written.
-    outages: Vec<Range<Instant>>,
 }
 
 /// The messages of one topic on their way to one receiver.
@@ -64,7 +60,6 @@ pub fn judge_changes(
         bridges,
         timeline: Timeline::new(operator, &around.network.connects()),
         begun: times.begun,
-        outages: around.leases.outages(),
         source: around.brokers[SOURCE].with_record(Record::clone),
     };
     let mut findings = world.nothing_is_left(around);
@@ -131,32 +126,6 @@ impl ChangeJudge<'_> {
             .any(|end| time.contains(end))
     }
 
-    /// The client ids of the subscriptions for a message that the bridge cannot know: a process or a
-    /// session has made them and ended while it could not record them, and no later file has them.
-    fn unrecorded(&self, number: u64) -> impl Iterator<Item = &String> {
-        let matched = self.source.matched.get(&number).into_iter().flatten();
-        let unrecorded = matched.filter(|subscription @ (client_id, filter)| {
-            let at = self.source.subscribed[subscription];
-            self.outages.iter().any(|outage| {
-                let end = outage.end + RECORD_RETRY;
-                let later = self
-                    .timeline
-                    .files(end..Instant::now())
-                    .flat_map(|file| &file.routes);
-                let later: Vec<_> = later.filter(|one| one.reads(client_id)).collect();
-                // A process that goes on still has to report the client id, so a later file has it.
-                let lacks_it = |file: &Layout| !file.routes.iter().any(|one| one.reads(client_id));
-                let was_closed = !later.is_empty() && self.timeline.files(at..end).any(lacks_it);
-                (outage.start..end).contains(&at)
-                    && (was_closed || self.process_has_ended(at..end))
-                    && !later
-                        .iter()
-                        .any(|one| one.filters.contains(&filter.as_str()))
-            })
-        });
-        unrecorded.map(|(client_id, _)| client_id)
-    }
-
     /// When a replica has shown such a condition.
     fn times_of(&self, kind: ConditionType) -> BTreeSet<Instant> {
         let all = self.bridges.iter().flat_map(Bridge::conditions);
@@ -198,13 +167,9 @@ impl ChangeJudge<'_> {
             .map(|seen| Finding::new("I33", seen))
             .collect();
         for (client_id, left) in around.brokers[SOURCE].unacknowledged() {
-            if let Some(newest) = left.last().filter(|_| !last.removed.contains(&client_id)) {
+            if !left.is_empty() && !last.removed.contains(&client_id) {
                 let seen = format!("the source still has these for {client_id}: {}", few(&left));
-                let is_known = self.unrecorded(*newest).any(|id| *id == client_id);
-                findings.push(
-                    Finding::new("I33", seen)
-                        .unless(is_known.then_some(Exception::KnownUnrecorded)),
-                );
+                findings.push(Finding::new("I33", seen));
             }
         }
         findings
@@ -452,11 +417,7 @@ impl<'a> TopicJudge<'a> {
         let expected = usize::from(last.route_for(self.receiver, self.topic).is_some());
         let count = self.arrivals_of(number).count();
         let seen = format!("in the end, a message arrives {count} times, not {expected}");
-        let most = expected * (1 + self.world.unrecorded(number).count());
-        let excuse = (expected..=most)
-            .contains(&count)
-            .then_some(Exception::KnownUnrecorded);
-        (count != expected).then(|| self.finding("I33", seen).unless(excuse))
+        (count != expected).then(|| self.finding("I33", seen))
     }
 
     /// Rule 7: order holds within one queue and one source session. Only the first arrival counts.

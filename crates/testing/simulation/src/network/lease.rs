@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -40,8 +39,6 @@ struct LeaseTable {
     documents: BTreeMap<Name, Arc<MemoryState>>,
     /// The first process that wrote to a broker without the lease of the pair, and when.
     unleased_write: Option<(u32, Instant)>,
-    /// When the store became unreachable, and when it returned, in turn.
-    turns: Vec<Instant>,
 }
 
 #[derive(Debug)]
@@ -56,21 +53,7 @@ struct HeldLease {
 impl SimLeases {
     /// Makes the lease store unreachable, or reachable again.
     pub fn set_away(&self, away: bool) {
-        if self.away.swap(away, Ordering::Relaxed) != away {
-            self.state().turns.push(Instant::now());
-        }
-    }
-
-    /// The past outages of the lease store. Each outage of the database is one of them.
-    pub fn outages(&self) -> Vec<Range<Instant>> {
-        let state = self.state();
-        state
-            .turns
-            .as_chunks()
-            .0
-            .iter()
-            .map(|&[from, to]| from..to)
-            .collect()
+        self.away.store(away, Ordering::Relaxed);
     }
 
     fn state(&self) -> MutexGuard<'_, LeaseTable> {

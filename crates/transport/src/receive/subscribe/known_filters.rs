@@ -17,7 +17,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{StateStore, StoreError};
+use bridge_core::{StateStore, StoreError, Subscription};
 use bridge_transport_kit::SessionState;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
@@ -61,6 +61,8 @@ pub(in crate::receive) struct KnownFilters {
 #[derive(Debug, Default)]
 struct FilterCache {
     by_broker: FiltersByBroker,
+    /// The filters that the store is known to have.
+    stored: FiltersByBroker,
     /// Nobody else can have changed the record since it was loaded.
     is_current: bool,
     /// The brokers whose filters have changed since the last successful write.
@@ -88,7 +90,9 @@ impl KnownFilters {
 
     /// Another replica may have changed the record.
     pub(in crate::receive) fn mark_outdated(&self) {
-        self.cache().is_current = false;
+        let mut cache = self.cache();
+        cache.is_current = false;
+        cache.stored.clear();
     }
 
     /// Reads the record, unless it is current. If the store fails, the next call tries again.
@@ -105,6 +109,7 @@ impl KnownFilters {
             Ok(by_broker) if by_broker.is_empty() => self.adopt().await,
             Ok(mut by_broker) => {
                 let mut cache = self.cache();
+                cache.stored.clone_from(&by_broker);
                 // The broker may also have the filters that were requested while the store failed.
                 for broker in &cache.unsaved {
                     let ours = cache.by_broker.get(broker).cloned().unwrap_or_default();
@@ -135,6 +140,23 @@ impl KnownFilters {
             }
         }
         pending::<()>().await;
+    }
+
+    /// Completes when a shared store has all of `wanted`, which were given to [`Self::save`].
+    ///
+    /// No other replica and no later process could end a subscription that only this process knows.
+    /// A local disk is not waited for, because a full disk must not prevent a subscription.
+    pub(in crate::receive) async fn until_stored(&self, broker: &str, wanted: &[Subscription]) {
+        let is_stored = |asked: &Subscription| {
+            let cache = self.cache();
+            let stored = cache.stored.get(broker);
+            stored.is_some_and(|stored| stored.contains_key(asked.filter.as_str()))
+        };
+        while self.state.is_shared && !wanted.iter().all(is_stored) {
+            sleep(RETRY_INTERVAL).await;
+            self.cache().unsaved.insert(broker.to_owned());
+            self.save_all(FiltersByBroker::new()).await;
+        }
     }
 
     /// Adds unsaved filters to the record while no connection runs [`Self::retry`]. Never completes.
@@ -209,7 +231,7 @@ impl KnownFilters {
     /// are stored.
     ///
     /// If the store fails, the filters are kept in memory for [`Self::retry`], and the error is logged
-    /// once: a full disk must not prevent a subscription.
+    /// once.
     pub(in crate::receive) async fn save(&self, broker: &str, filters: FilterAudiences) {
         self.save_all([(broker.to_owned(), filters)].into()).await;
     }
@@ -232,9 +254,17 @@ impl KnownFilters {
             }
         }
         let (store, unsaved) = (&*self.state.own, self.unsaved());
+        // A write that fails may still have removed filters.
+        for (broker, filters) in &unsaved {
+            if let Some(stored) = self.cache().stored.get_mut(broker) {
+                stored.retain(|filter, _| filters.contains_key(filter));
+            }
+        }
         let is_saved = unsaved.is_empty() || self.write(store, &unsaved, Recorded::Replace).await;
         if is_saved {
-            self.cache().unsaved.clear();
+            let mut cache = self.cache();
+            cache.unsaved.clear();
+            cache.stored.extend(unsaved);
         }
         is_saved
     }
@@ -276,8 +306,13 @@ impl KnownFilters {
                 event = "filters_not_remembered",
                 session = %self.config.name,
                 %error,
-                "cannot save the list of subscribed filters; retrying; if the bridge stops before \
-                 that and starts without one of them, the broker keeps its subscription"
+                "cannot save the list of subscribed filters; retrying; {}",
+                if self.state.is_shared {
+                    "until then, the session subscribes to no new filter"
+                } else {
+                    "if the bridge stops before that and starts without one of them, the broker \
+                     keeps its subscription"
+                }
             );
         }
         written.is_ok()

@@ -184,6 +184,14 @@ impl<'a> StaleSubscriptions<'a> {
         self.save(shared).await;
     }
 
+    /// Completes when the reader may subscribe to the filters of the latest [`Self::find`].
+    pub(in crate::receive) async fn until_recorded(&self, shared: &ReaderShared) {
+        if shared.session_expiry().is_some() {
+            let wanted = &self.wanted.subscriptions;
+            self.known_filters.until_stored(&self.broker, wanted).await;
+        }
+    }
+
     /// The filters that the broker still has from an earlier connection.
     fn of_an_earlier_connection(&self, shared: &ReaderShared) -> FilterAudiences {
         let known_filters = self.known_filters.at(&self.broker);

@@ -1,4 +1,4 @@
-# A client id is replaced while the database is away. Its messages stay at the source, and no condition says so.
+# A client id is used only while the database is away. It must not keep messages at the source.
 bindings: []
 changes: {"first":[{"filters":["t/b/#"],"receivers":["one"],"source":"in2"}],"max_in_flight":5,"overlap":"One"}
 ephemeral: false

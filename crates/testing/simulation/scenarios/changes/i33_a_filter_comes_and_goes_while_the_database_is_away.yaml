@@ -1,4 +1,4 @@
-# A subscription that was made and removed while the database was away stays at the source.
+# A filter is added and removed while the database is away. It must not stay at the source.
 bindings: []
 changes: {"first":[{"source":"in1","filters":["t/a/#"],"receivers":["one"]},{"source":"in2","filters":["t/a/#"],"receivers":["two"]}],"max_in_flight":1,"overlap":"Each"}
 ephemeral: false

@@ -1,4 +1,4 @@
-# A drained session is removed while the store of the lease is away, and is then reported as left behind.
+# A session is drained while the store of the lease is away. It must not be reported as left behind.
 bindings: []
 changes: {"first":[{"filters":["t/a/#","t/b/x"],"receivers":["one","two"],"source":"in2"},{"filters":["t/#"],"receivers":["three"],"source":"in1"}],"max_in_flight":20,"overlap":"Each"}
 ephemeral: false

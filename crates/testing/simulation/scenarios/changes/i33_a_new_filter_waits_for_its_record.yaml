@@ -1,4 +1,4 @@
-# The bridge subscribed while the store of its lease was away, and was killed. After a wider filter, the old one doubles each message.
+# A filter is added while the store of the lease is away, and the bridge is killed. A wider filter follows.
 bindings: []
 changes: {"first":[{"filters":["t/+/y"],"receivers":["one","two"],"source":"in1"}],"max_in_flight":5,"overlap":"Each"}
 ephemeral: false

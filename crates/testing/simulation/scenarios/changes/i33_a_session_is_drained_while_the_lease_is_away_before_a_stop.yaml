@@ -1,4 +1,4 @@
-# A drained session is reported as left behind, after an outage of the store of the lease and a stop.
+# A session is drained during an outage of the store of the lease. A stop follows.
 bindings: []
 changes: {"first":[{"filters":["t/+/y"],"receivers":["one"],"source":"in2"}],"max_in_flight":5,"overlap":"Each"}
 ephemeral: false
