@@ -110,7 +110,10 @@ async fn one_destination_dead_one_slow_one_healthy_each_has_its_own_pace_and_pol
 
     far.delay(Duration::ZERO);
     dead.restart().await;
-    at_slow.until(SENT, TIMEOUT).await;
+    // Each message needs a round trip of its own, which takes long on a busy machine.
+    for hundreds in 1..=SENT / 100 {
+        at_slow.until(hundreds * 100, TIMEOUT).await;
+    }
     at_dead.until(ROOM, TIMEOUT).await;
     for (binding, collector, delivered) in [
         ("slow", &at_slow, SENT),
