@@ -138,6 +138,15 @@ fn the_report_names_the_fault_that_explains_more_losses_than_the_plain_subscribe
 }
 
 #[test]
+fn a_line_that_flaps_explains_only_the_losses_just_before_a_kill_of_the_source() {
+    let kill = "at 36s for 1s kill plant";
+    let scenario = format!("source prepared\nat 10s for 30s flap plant 2000ms\n{kill}");
+    assert_eq!(failures(&scenario, lose(34..35, 0..0)), []);
+    assert_eq!(failures(&scenario, lose(32..33, 0..0)), [Anomaly::Lost]);
+    assert_eq!(failures(kill, lose(34..35, 0..0)), [Anomaly::Lost]);
+}
+
+#[test]
 fn nothing_excuses_the_loss_of_a_message_that_the_bridge_has_acknowledged() {
     let found = failures("at 30s for 1s kill plant", |history| {
         lose(30..31, 30..31)(history);

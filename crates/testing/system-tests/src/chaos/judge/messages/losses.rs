@@ -20,6 +20,9 @@ const TRANSIT: Duration = Duration::from_millis(500);
 /// How long a silent line may keep the bridge from its source: the default of `connect_timeout`,
 /// and two seconds until the next attempt.
 const SILENT_SOURCE: Duration = Duration::from_secs(12);
+/// How long a line that flaps may keep the bridge from its source: the two seconds of I17, and the
+/// time to connect and to read the backlog.
+const FLAPPING_SOURCE: Duration = Duration::from_secs(3);
 
 impl FlowJudge<'_> {
     pub(super) fn check_losses(&self, judgement: &mut Judgement) {
@@ -96,7 +99,15 @@ impl FlowJudge<'_> {
         let kill = kills().find(|kill| is_within(kill, TRANSIT));
         // Only open connections fall silent, and the plain subscriber may have had none just then.
         let mut silences = self.faults_of(FaultKind::HalfOpen, self.flow.from);
-        kill.or_else(|| {
+        // The plain subscriber reconnects at once, and so has less waiting at the source when it is killed.
+        let flap = self
+            .faults_of(FaultKind::Flap, self.flow.from)
+            .find(|flap| {
+                let is_fatal =
+                    |kill: &TimedFault| (sent.at..sent.at + FLAPPING_SOURCE).contains(&kill.start);
+                is_within(flap, flap.length() + FLAPPING_SOURCE) && kills().any(is_fatal)
+            });
+        kill.or(flap).or_else(|| {
             silences.find(|silence| {
                 let is_fatal = |kill: &TimedFault| {
                     sent.at <= kill.end && kill.start < silence.start + SILENT_SOURCE
