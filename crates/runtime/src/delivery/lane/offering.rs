@@ -426,8 +426,13 @@ impl Lane {
                 next.kind = OfferKind::Pipelined;
             }
             attempt.offer.kind = next.kind;
-            attempt.failures =
-                (attempt.failures).or(self.scheduler.take_inherited_failures(&next.key));
+            let inherited = self
+                .scheduler
+                .take_inherited_failures(&next.key, self.time.now().wall);
+            attempt.failures = match (attempt.failures, inherited) {
+                (Some(own), Some(inherited)) => Some(own.with_inherited(inherited)),
+                (own, inherited) => own.or(inherited),
+            };
             attempt.evidence =
                 self.scheduler
                     .offered(&next, handle, now, self.settings.retry_interval);

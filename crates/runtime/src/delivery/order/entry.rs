@@ -219,6 +219,18 @@ impl FailedAttempts {
         }
     }
 
+    /// The failures of a message that has failed by itself before it inherits those of its key.
+    pub(crate) fn with_inherited(self, inherited: Self) -> Self {
+        if self.kind != inherited.kind {
+            return self;
+        }
+        Self {
+            spent: self.spent.max(inherited.spent),
+            since: self.since.min(inherited.since),
+            ..self
+        }
+    }
+
     /// Adds a failure. If other messages were accepted since the one before, it counts, and so does
     /// the one before if it has the same kind (I35).
     pub(crate) fn add(

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use bridge_core::{Reason, Seq, Topic};
+use bridge_core::{Reason, Seq, Timestamp, Topic};
 
 use super::entries::EntryHandle;
 use super::entry::{FailedAttempts, OfferKind, SendOrder};
@@ -23,6 +23,10 @@ use crate::delivery::poison::PoisonEvidence;
 const PARKED_BYTES: u64 = 130;
 /// The time between two retries of [`KeyClass::Closing`] keys, however many there are.
 const CLOSING_RETRY_INTERVAL: Duration = Duration::from_secs(5);
+
+/// For so long, all offered messages of a key inherit its failures, and not only the next one. So a
+/// good message among bad ones does not begin the window of its key again.
+const INHERITANCE_LASTS: Duration = Duration::from_secs(10);
 
 /// A spilled key is read again when it has fewer parked messages before its range. A
 /// [bypass](OfferKind::Bypass) needs that many.
@@ -115,7 +119,7 @@ struct KeyQueue {
     queued: BTreeMap<SendOrder, ParkedMessage>,
     /// The part of the queue with the messages of the key that wait and are not in `queued`.
     spilled: Option<RangeInclusive<Seq>>,
-    /// The failures with which the next offered message begins.
+    /// The failures with which the next offered messages begin.
     inherited: Option<Box<FailedAttempts>>,
     /// The place of the key in [`Scheduler::ranks`].
     turn: Option<(KeyClass, Rank)>,
@@ -403,8 +407,16 @@ impl Scheduler {
         }
     }
 
-    pub(crate) fn take_inherited_failures(&mut self, key: &Topic) -> Option<FailedAttempts> {
-        Some(*self.keys.get_mut(key)?.inherited.take()?)
+    /// The failures with which a message of this key begins that is offered `now`.
+    pub(crate) fn take_inherited_failures(
+        &mut self,
+        key: &Topic,
+        now: Timestamp,
+    ) -> Option<FailedAttempts> {
+        let inherited = &mut self.keys.get_mut(key)?.inherited;
+        let failures = **inherited.as_ref()?;
+        inherited.take_if(|_| now.since(failures.first) >= INHERITANCE_LASTS);
+        Some(failures)
     }
 
     /// Keeps the failures of a parked message whose entry leaves the memory.

@@ -25,8 +25,8 @@ const MAX_RETRY_AFTER: Duration = Duration::from_secs(3_600);
 const MIN_FAILURES_TO_BYPASS: u32 = 3;
 /// Faults count as a hold after this time. The first retry, or the next message, is usually accepted.
 const MIN_HOLD: Duration = Duration::from_secs(1);
-/// For so long, evidence that the destination works also holds for the next messages of a key that
-/// has used up its window.
+/// For so long after an accepted message, a key that has used up its window needs no new evidence that
+/// the destination works.
 const EVIDENCE_LASTS: Duration = Duration::from_secs(10);
 
 /// The faults of one binding.
@@ -88,15 +88,15 @@ impl RequestBlame {
             && failures.count >= max_attempts
             && offer.kind != OfferKind::Bypass
             && is_over;
-        let is_proved = failures.spent >= max_attempts;
-        if is_proved && is_over {
-            self.evidence_until = now + EVIDENCE_LASTS;
+        if failures.count == 1 && failures.spent == 0 && !is_over {
+            // A healthy key has begun to fail, so the destination may be at fault now.
+            self.evidence_until = Duration::ZERO;
         }
-        // Only a message that has inherited the failures of its key can begin like this.
-        let follows_a_proved_one =
-            failures.count == 1 && is_exhausted && is_over && now < self.evidence_until;
-        if is_proved || follows_a_proved_one || (is_overdue && self.breaker.gives_up(window, now)) {
-            if failures.spent > 0 || follows_a_proved_one {
+        let is_last_attempt = is_over && failures.spent.saturating_add(1) >= max_attempts;
+        let is_proved =
+            failures.spent >= max_attempts || (is_last_attempt && now < self.evidence_until);
+        if is_proved || (is_overdue && self.breaker.gives_up(window, now)) {
+            if failures.spent > 0 || is_proved {
                 // A key that has failed for the whole window spends only one attempt on each further message.
                 let spent = if is_over { max_attempts - 1 } else { 0 };
                 let next = failures.of_next_message(spent, cx.time.now().wall);
@@ -225,6 +225,7 @@ impl Blame for RequestBlame {
 
     fn accepted(&mut self, attempt: &OfferAttempt, _is_proof: bool, cx: &mut BlameContext<'_>) {
         self.breaker.accepted(&attempt.offer);
+        self.evidence_until = cx.now() + EVIDENCE_LASTS;
         self.destination_works(cx);
     }
 

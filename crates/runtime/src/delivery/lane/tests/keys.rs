@@ -211,20 +211,21 @@ fn many_spilled_keys_share_their_reads() {
     assert!(read < 20 * 20_000, "{read} entries were read");
 }
 
-/// The key `bad` has a backlog of 999 messages, and another key sends one message a second. `answer`
+/// The key `bad` has a backlog of 999 messages, and another key sends a message each `pause` seconds. `answer`
 /// gets the second and the number of a message. Returns the seconds in which each message of the
 /// backlog was offered.
 fn offers_of_a_bad_key(
+    pause: u64,
     answer: impl Fn(u64, u64) -> Answer,
 ) -> std::collections::BTreeMap<u64, Vec<u64>> {
     let mut table = mostly_bad(999);
     let mut offers = std::collections::BTreeMap::<u64, Vec<u64>>::new();
     for second in 2..1_200 {
         table.lane.advance_time(at(second), ClockJumps::default);
-        let token = token(&table.heard);
-        table
-            .lane
-            .arrive(&message(1_000, "good"), token, &|| usage(0));
+        if second % pause == 0 {
+            let (good, token) = (message(1_000, "good"), token(&table.heard));
+            table.lane.arrive(&good, token, &|| usage(0));
+        }
         while let Some(handle) = offer_after_reads(&mut table) {
             let number = table.number(handle);
             offers.entry(number).or_default().push(second);
@@ -238,7 +239,7 @@ fn offers_of_a_bad_key(
 #[test]
 fn i35_a_key_that_has_used_up_its_window_is_given_up_at_the_full_rate() {
     let is_good = |number| number >= 999;
-    let offers = offers_of_a_bad_key(|_, n| if is_good(n) { Answer::Accepted } else { FAILED });
+    let offers = offers_of_a_bad_key(1, |_, n| if is_good(n) { Answer::Accepted } else { FAILED });
     let (within, after): (Vec<_>, Vec<_>) = offers.values().partition(|times| times[0] < 900);
     assert!(within.iter().all(|times| times.len() >= 3));
     assert!(after.len() > 500, "{} were left for the end", after.len());
@@ -250,9 +251,29 @@ fn i35_a_key_that_has_used_up_its_window_is_given_up_at_the_full_rate() {
 }
 
 #[test]
+fn i35_rare_evidence_and_good_messages_in_between_do_not_begin_the_window_of_a_key_again() {
+    for (pause, every) in [(1, 50), (30, 50), (30, 999)] {
+        let is_good = |number: u64| number >= 999 || number.is_multiple_of(every);
+        let answer = |_, number| {
+            if is_good(number) {
+                Answer::Accepted
+            } else {
+                FAILED
+            }
+        };
+        let offers = offers_of_a_bad_key(pause, answer);
+        assert!(
+            offers.contains_key(&999),
+            "{pause} s, {every}: {:?}",
+            offers.last_key_value()
+        );
+    }
+}
+
+#[test]
 fn i35_a_backlog_is_not_given_up_while_the_destination_fails_for_all_keys() {
     let works = |second, number| second < 800 && number == 1_000;
-    let offers = offers_of_a_bad_key(|at, n| {
+    let offers = offers_of_a_bad_key(1, |at, n| {
         if works(at, n) {
             Answer::Accepted
         } else {
