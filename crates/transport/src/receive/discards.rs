@@ -9,15 +9,36 @@ use tokio::sync::Notify;
 
 /// How many may wait. When there are more, the oldest one is only counted.
 const MAX_WAITING: usize = 4096;
+/// The same limit for the bytes of their topics (I34).
+const MAX_TOPIC_BYTES: usize = 4 << 20;
 
 #[derive(Debug, Default)]
 pub(super) struct DiscardQueue {
-    waiting: Mutex<VecDeque<DiscardedMessage>>,
+    waiting: Mutex<WaitingDiscards>,
     added: Notify,
 }
 
+#[derive(Debug, Default)]
+struct WaitingDiscards {
+    messages: VecDeque<DiscardedMessage>,
+    /// The length of their topics.
+    bytes: usize,
+}
+
+impl WaitingDiscards {
+    fn pop(&mut self) -> Option<DiscardedMessage> {
+        let oldest = self.messages.pop_front()?;
+        self.bytes -= topic_bytes(oldest.topic.as_ref());
+        Some(oldest)
+    }
+}
+
+fn topic_bytes(topic: Option<&Topic>) -> usize {
+    topic.map_or(0, |topic| topic.as_str().len())
+}
+
 impl DiscardQueue {
-    fn lock(&self) -> MutexGuard<'_, VecDeque<DiscardedMessage>> {
+    fn lock(&self) -> MutexGuard<'_, WaitingDiscards> {
         self.waiting.lock()
     }
 
@@ -45,20 +66,26 @@ impl DiscardQueue {
 
     fn add(&self, reason: DiscardReason, topic: Option<Topic>, size: u64, received: Timestamp) {
         let mut waiting = self.lock();
-        let oldest = (waiting.len() >= MAX_WAITING).then(|| waiting.pop_front());
-        waiting.push_back(DiscardedMessage {
+        let (mut unreported, bytes) = (0, topic_bytes(topic.as_ref()));
+        while (waiting.messages.len() >= MAX_WAITING || waiting.bytes + bytes > MAX_TOPIC_BYTES)
+            && let Some(oldest) = waiting.pop()
+        {
+            unreported += oldest.unreported + 1;
+        }
+        waiting.bytes += bytes;
+        waiting.messages.push_back(DiscardedMessage {
             topic,
             size,
             received,
             reason,
-            unreported: oldest.flatten().map_or(0, |oldest| oldest.unreported + 1),
+            unreported,
         });
         self.added.notify_one();
     }
 
     pub(super) async fn next(&self) -> DiscardedMessage {
         loop {
-            if let Some(next) = self.lock().pop_front() {
+            if let Some(next) = self.lock().pop() {
                 return next;
             }
             self.added.notified().await;

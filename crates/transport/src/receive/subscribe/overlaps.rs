@@ -10,7 +10,8 @@
 //!
 //! Some brokers send one copy, but name only one subscription in it. There, a redundant copy is the
 //! only one. So the order counts only when the broker has been seen to send several copies. Until
-//! then, a copy is dropped only if it directly follows another copy of the same message.
+//! then, a copy is dropped only if it directly follows an equal one with another identifier, and
+//! only as long as no redundant copy has come alone.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -23,9 +24,9 @@ use crate::receive::values::fetched::FIRST_FETCH_IDENTIFIER;
 /// The largest subscription identifier, MQTT 5 §3.8.2.1.2.
 const MAX_IDENTIFIER: u32 = 268_435_455;
 
-/// So many messages have to come in several copies. One is not enough: two equal messages have
-/// different identifiers at any broker if a filter is added between them.
-const ENOUGH_EVIDENCE: u8 = 2;
+/// The number of messages in a row that must arrive in several copies. Fewer could be equal messages
+/// of a broker that names one subscription at random.
+const ENOUGH_EVIDENCE: u8 = 128;
 
 /// The overlapping subscriptions of a session, and their identifiers.
 #[derive(Debug, Default)]
@@ -41,9 +42,21 @@ pub(in crate::receive) struct Overlaps {
     unidentified: String,
     /// The wanted subscriptions that the broker has granted on this connection.
     granted: HashMap<TopicFilter, (Subscription, Option<NonZeroU32>)>,
-    /// How many messages the broker has sent in several copies, up to [`ENOUGH_EVIDENCE`].
-    evidence: u8,
-    /// The latest message with one identifier, while evidence is collected.
+    evidence: CopyEvidence,
+}
+
+/// What the received messages say about the broker.
+#[derive(Debug, Default)]
+struct CopyEvidence {
+    /// For each identifier, how many of its redundant copies in a row have arrived beside another
+    /// copy. A broker may send copies of their own only for some subscriptions, such as shared ones.
+    in_a_row: HashMap<u32, u8>,
+    /// A copy that was redundant by its identifier has arrived alone.
+    has_doubt: bool,
+    /// Whether this connection has brought a message before `latest`. The other copy of its first
+    /// message may have arrived on the previous connection.
+    is_past_first: bool,
+    /// The latest message, if it had one known identifier.
     latest: Option<ReceivedCopies>,
 }
 
@@ -54,6 +67,8 @@ struct ReceivedCopies {
     identifiers: Vec<u32>,
     /// Whether the first copy was redundant by its identifier.
     was_redundant: bool,
+    /// Whether the broker may have a reason to send only one copy.
+    may_be_alone: bool,
     /// The highest QoS of the copies that were taken.
     qos: QoS,
 }
@@ -63,9 +78,9 @@ impl Overlaps {
     pub(in crate::receive) fn connected(&mut self, identifiers_available: bool, resumed: bool) {
         self.available = identifiers_available;
         self.granted.clear();
-        self.latest = None;
+        (self.evidence.latest, self.evidence.is_past_first) = (None, false);
         if !resumed {
-            self.evidence = 0;
+            self.evidence = CopyEvidence::default();
         }
     }
 
@@ -96,7 +111,7 @@ impl Overlaps {
             }
         };
         let overlapping: Vec<_> = sorted.iter().copied().filter(overlaps).collect();
-        self.ranked.clear();
+        let before = std::mem::take(&mut self.ranked);
         for (rank, &asked) in overlapping.iter().enumerate() {
             let earlier = overlapping.iter().take(rank);
             let earlier = earlier.filter(|first| overlap(first, asked) && replaces(first, asked));
@@ -104,6 +119,10 @@ impl Overlaps {
             // Messages that have waited at the broker arrive before the reader has subscribed.
             self.register(&asked.filter, earlier.clone());
             self.ranked.push((asked.clone(), earlier));
+        }
+        if self.ranked != before {
+            // An equal message may come for a new filter.
+            self.evidence.latest = None;
         }
     }
 
@@ -162,9 +181,6 @@ impl Overlaps {
         is_granted: bool,
     ) {
         let filter = subscription.filter.clone();
-        if self.evidence < ENOUGH_EVIDENCE {
-            self.evidence = 0;
-        }
         if is_granted {
             self.granted
                 .insert(filter, (subscription.clone(), identifier));
@@ -186,35 +202,11 @@ impl Overlaps {
     /// Whether the reader takes another copy of this message, before or after this one.
     pub(in crate::receive) fn is_copy(&mut self, message: &Message, identifiers: &[u32]) -> bool {
         let is_redundant = self.is_redundant(&message.topic, identifiers);
-        let is_proved = self.evidence >= ENOUGH_EVIDENCE;
         let identifier = match *identifiers {
-            _ if is_proved && self.latest.is_none() => return is_redundant,
-            [identifier] if self.earlier.contains_key(&identifier) => identifier,
-            _ => return false,
+            [identifier] if self.earlier.contains_key(&identifier) => Some(identifier),
+            _ => None,
         };
-        let digest = digest(message);
-        let same = self.latest.as_mut().filter(|latest| {
-            latest.digest == digest
-                && !latest.identifiers.contains(&identifier)
-                && (latest.was_redundant || is_redundant)
-        });
-        let Some(same) = same else {
-            self.latest = (!is_proved).then(|| ReceivedCopies {
-                digest,
-                identifiers: vec![identifier],
-                was_redundant: is_redundant,
-                qos: message.qos,
-            });
-            return is_proved && is_redundant;
-        };
-        self.evidence = self
-            .evidence
-            .saturating_add((same.identifiers.len() == 1).into());
-        same.identifiers.push(identifier);
-        // A copy of QoS 0 may still be dropped on its way, so it does not stand in for a safer one.
-        let is_safer = same.qos == QoS::AtMostOnce && message.qos != QoS::AtMostOnce;
-        same.qos = same.qos.max(message.qos);
-        !is_safer
+        self.evidence.is_copy(message, identifier, is_redundant)
     }
 
     /// Whether an earlier subscription gets this message too.
@@ -224,6 +216,58 @@ impl Overlaps {
             earlier.any(|filter| filter.matches(topic))
         };
         !identifiers.is_empty() && identifiers.iter().all(has_earlier)
+    }
+}
+
+impl CopyEvidence {
+    /// `identifier` is set if the message has one known identifier, and no other.
+    fn is_copy(&mut self, message: &Message, identifier: Option<u32>, is_redundant: bool) -> bool {
+        let count = identifier.and_then(|identifier| self.in_a_row.get(&identifier));
+        if is_redundant && count.is_some_and(|count| *count >= ENOUGH_EVIDENCE) {
+            return true;
+        }
+        let copy = identifier.map(|identifier| (identifier, digest(message)));
+        if let Some(((identifier, digest), latest)) = copy.zip(self.latest.as_mut())
+            && latest.digest == digest
+            && !latest.identifiers.contains(&identifier)
+            && (latest.was_redundant || is_redundant)
+        {
+            let first = latest.lone_identifier();
+            for paired in first.into_iter().chain(is_redundant.then_some(identifier)) {
+                let count = self.in_a_row.entry(paired).or_default();
+                *count = count.saturating_add(1);
+            }
+            latest.identifiers.push(identifier);
+            // A copy of QoS 0 may still be dropped on its way, so it does not stand in for a safer one.
+            let is_safer = latest.qos == QoS::AtMostOnce && message.qos != QoS::AtMostOnce;
+            latest.qos = latest.qos.max(message.qos);
+            return !is_safer && !self.has_doubt;
+        }
+        let previous = self.latest.take().filter(|it| !it.may_be_alone);
+        if let Some(alone) = previous.and_then(|it| it.lone_identifier()) {
+            self.in_a_row.remove(&alone);
+            self.has_doubt = true;
+        }
+        let is_first = !std::mem::replace(&mut self.is_past_first, true);
+        self.latest = copy.map(|(identifier, digest)| ReceivedCopies {
+            digest,
+            identifiers: vec![identifier],
+            was_redundant: is_redundant,
+            // A SUBSCRIBE brings the retained messages of only one filter.
+            may_be_alone: is_first || message.retain,
+            qos: message.qos,
+        });
+        false
+    }
+}
+
+impl ReceivedCopies {
+    /// The identifier of the only copy so far, if that is redundant.
+    fn lone_identifier(&self) -> Option<u32> {
+        match *self.identifiers {
+            [identifier] if self.was_redundant => Some(identifier),
+            _ => None,
+        }
     }
 }
 
@@ -393,6 +437,40 @@ mod tests {
     }
 
     #[test]
+    fn a_broker_that_names_one_subscription_at_random_is_soon_found_out() {
+        let mut lost = 0;
+        for seed in 0..100 {
+            let mut random = StdRng::seed_from_u64(seed);
+            let (mut overlaps, identifiers) = three_subscriptions();
+            for number in 0..1_000 {
+                let named = identifiers[random.random_range(0..2)];
+                let is_lost = overlaps.is_copy(&message(QoS::AtLeastOnce), &[named]);
+                assert!(
+                    !is_lost || number < 100,
+                    "seed {seed} loses message {number}"
+                );
+                lost += u32::from(is_lost);
+            }
+        }
+        assert!(lost < 400, "{lost} of 100,000 equal messages are lost");
+    }
+
+    #[test]
+    fn i36_copies_for_one_subscription_are_no_evidence_for_another_one() {
+        let (mut overlaps, identifiers) = three_subscriptions();
+        let mut is_copy = |rank: usize, payload: String| {
+            let mut message = message(QoS::AtLeastOnce);
+            message.payload = payload.into();
+            overlaps.is_copy(&message, &[identifiers[rank]])
+        };
+        for number in 0..300 {
+            assert!(!is_copy(0, format!("twice {number}")));
+            assert!(is_copy(2, format!("twice {number}")));
+        }
+        assert!((0..100).all(|number| !is_copy(1, format!("once {number}"))));
+    }
+
+    #[test]
     fn one_copy_is_taken_from_the_first_message_on_in_whatever_order_the_copies_come() {
         for order in [
             [0, 1, 2],
@@ -403,7 +481,7 @@ mod tests {
             [2, 1, 0],
         ] {
             let (mut overlaps, identifiers) = three_subscriptions();
-            for number in 0..5 {
+            for number in 0..300 {
                 let is_taken = |rank: &&usize| {
                     !overlaps.is_copy(&message(QoS::AtLeastOnce), &[identifiers[**rank]])
                 };
