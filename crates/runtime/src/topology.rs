@@ -44,6 +44,8 @@ pub enum DrainStage {
     Draining,
     /// The new sessions fetch the retained values.
     Fetching,
+    /// The session is empty, and the record of client ids does not say so yet.
+    Recording,
     /// Nothing is left to do.
     Drained,
 }

@@ -7,6 +7,7 @@ pub(crate) mod value_recorder;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use bridge_core::{
@@ -20,6 +21,7 @@ use bridge_transport_kit::{
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
+use self::client_ids::AfterClientIds;
 use crate::config::Config;
 use crate::events::EventSession;
 
@@ -37,6 +39,8 @@ pub(crate) struct Sessions {
     pub(crate) lease_state: Option<Arc<dyn StateStore>>,
     /// The permit that exclusive sessions need before they connect.
     pub(crate) exclusive_permit: Option<Arc<dyn Permit>>,
+    /// Whether the latest attempt to record the client ids in a shared store has failed.
+    pub(crate) client_ids_are_behind: Arc<AtomicBool>,
 }
 
 impl Sessions {
@@ -91,12 +95,19 @@ impl Sessions {
         for (name, session) in &config.sessions {
             let (usage, permit) = (session_use(config, name), self.permit(config, name));
             if usage.roles.source && !self.readers.contains_key(name) {
-                let (own, other) = match self.lease_state.clone() {
+                let (mut own, other) = match self.lease_state.clone() {
                     Some(lease) if config.is_exclusive(name) => (lease, Some(self.state.clone())),
                     lease => (self.state.clone(), lease),
                 };
                 let is_shared = config.shared_queue().is_some()
                     || (config.is_exclusive(name) && self.lease_state.is_some());
+                if is_shared {
+                    let is_behind = self.client_ids_are_behind.clone();
+                    own = Arc::new(AfterClientIds {
+                        store: own,
+                        is_behind,
+                    });
+                }
                 let state = SessionState {
                     own,
                     other,

@@ -60,6 +60,4 @@ pub struct Identity {
     pub base_client_id: String,
     /// The client id of the connection that writes, if the session has two connections.
     pub publisher_client_id: Option<String>,
-    /// The user name, or else the file of the client certificate. Some brokers use it as the client id.
-    pub login: Option<String>,
 }

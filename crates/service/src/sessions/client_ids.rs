@@ -2,13 +2,14 @@
 //! longer has. The bridge never connects with a client id from this record (I33).
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{Clock, Name, Permit, StateStore, StoreError, Timestamp};
+use bridge_core::{BoxFuture, Clock, Name, Permit, StateStore, StoreError, Timestamp};
 use bridge_runtime::{ConditionType, Symptom};
 use bridge_transport_kit::Roles;
 use serde::{Deserialize, Serialize};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
@@ -20,8 +21,7 @@ use crate::sessions::{Sessions, roles};
 const DOCUMENT: &str = "client-ids.json";
 /// How long a call to the store may take, and the time until the next one.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// The time until a failed call is repeated. A reader that waits for the same store takes longer, so
-/// that its client id is recorded before it subscribes.
+/// The time until a failed call is repeated. New filters wait for it: see [`AfterClientIds`].
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// In a shared record, a replica with another file has this long to say that it uses a client id.
 const CLAIM_TIME: Duration = Duration::from_secs(15);
@@ -33,8 +33,19 @@ pub(crate) struct ClientIdRecorder {
     lease_state: Option<Arc<dyn StateStore>>,
     permit: Option<Arc<dyn Permit>>,
     input: watch::Sender<RecorderInput>,
-    /// Gets a new value after each successful update of the record.
     symptoms: watch::Sender<Vec<Symptom>>,
+    /// Notified after each successful update of the record.
+    saved: Notify,
+    is_behind: Arc<AtomicBool>,
+}
+
+/// A shared store as a reader sees it: it takes no write while the record of client ids is behind.
+/// A reader records each filter before it subscribes, so its client id is then recorded too.
+#[derive(Debug)]
+pub(crate) struct AfterClientIds {
+    pub(crate) store: Arc<dyn StateStore>,
+    /// See [`Sessions::client_ids_are_behind`].
+    pub(crate) is_behind: Arc<AtomicBool>,
 }
 
 #[derive(Debug, Clone)]
@@ -76,6 +87,8 @@ impl ClientIdRecorder {
                 drained: Vec::new(),
             }),
             symptoms: watch::Sender::default(),
+            saved: Notify::new(),
+            is_behind: sessions.client_ids_are_behind.clone(),
         }
     }
 
@@ -93,21 +106,26 @@ impl ClientIdRecorder {
         });
     }
 
-    /// The broker has neither subscriptions nor messages for this session any more. Completes when
-    /// the record says so: a later process without the session would report it as left behind.
-    pub(crate) async fn forget(&self, session: &Name) {
-        let Some(client) = RecordedClient::of(&self.input.borrow().config, session) else {
-            return;
-        };
-        let (change, mut updates) = ((client.clone(), false), self.symptoms.subscribe());
+    /// The broker has neither subscriptions nor messages for this session any more. The future only
+    /// waits until the record says so. Before that, a later process would report the session as left behind.
+    pub(crate) fn forget(&self, session: &Name) -> impl Future<Output = ()> {
+        let client = RecordedClient::of(&self.input.borrow().config, session);
+        let change = client.clone().map(|client| (client, false));
         self.input.send_modify(|input| {
-            let drained = term(self.permit.as_ref()).map(|term| (client, term));
-            input.drained.extend(drained);
-            input.unsaved.push(change.clone());
+            input.drained.extend(client.zip(term(self.permit.as_ref())));
+            input.unsaved.extend(change.clone());
         });
-        while self.input.borrow().unsaved.contains(&change) {
-            // The sender is a field of `self`, so this cannot fail.
-            let _ = updates.changed().await;
+        async move {
+            loop {
+                let saved = self.saved.notified();
+                if change
+                    .as_ref()
+                    .is_none_or(|it| !self.input.borrow().unsaved.contains(it))
+                {
+                    return;
+                }
+                saved.await;
+            }
         }
     }
 
@@ -132,14 +150,17 @@ impl ClientIdRecorder {
                 term(self.permit.as_ref()),
             );
             let saved = timeout(INTERVAL, self.update(&input, clock.wall())).await;
-            let saved = saved.unwrap_or(Err(StoreError::Unanswered { after: INTERVAL }));
+            let saved = saved.unwrap_or_else(|_| {
+                self.is_behind.store(true, Ordering::Relaxed);
+                Err(StoreError::Unanswered { after: INTERVAL })
+            });
             match &saved {
                 Ok(()) => {
                     self.input.send_if_modified(|now| {
                         now.unsaved.drain(..input.unsaved.len());
                         false
                     });
-                    self.symptoms.send_modify(|_| {});
+                    self.saved.notify_waiters();
                 }
                 Err(_) if has_failed => {}
                 Err(error) => warn!(
@@ -170,7 +191,7 @@ impl ClientIdRecorder {
             .map(|it| (it, true))
             .chain([(&self.state, false)])
             .collect();
-        let (mut symptoms, mut result) = (Vec::new(), Ok(()));
+        let (mut symptoms, mut result, mut is_behind) = (Vec::new(), Ok(()), false);
         for (store, is_of_lease) in stores {
             let mut left = Vec::new();
             let update = store.update(DOCUMENT, |text| {
@@ -190,9 +211,12 @@ impl ClientIdRecorder {
                     (),
                 )
             });
-            result = update.await.and(result);
+            let updated = update.await;
+            is_behind |= updated.is_err() && (is_of_lease || config.shared_queue().is_some());
+            result = updated.and(result);
             symptoms.append(&mut left);
         }
+        self.is_behind.store(is_behind, Ordering::Relaxed);
         if result.is_ok() || !symptoms.is_empty() {
             self.symptoms.send_replace(symptoms);
         }
@@ -208,6 +232,26 @@ impl ClientIdRecorder {
         clients
             .map(|it| (it.clone(), it.expiry.is_some()))
             .collect()
+    }
+}
+
+// === impl AfterClientIds ===
+
+impl StateStore for AfterClientIds {
+    fn load<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Option<String>, StoreError>> {
+        self.store.load(name)
+    }
+
+    fn replace<'a>(
+        &'a self,
+        name: &'a str,
+        old: Option<&'a str>,
+        new: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<bool, StoreError>> {
+        if self.is_behind.load(Ordering::Relaxed) {
+            return Box::pin(async { Err(StoreError::Unanswered { after: INTERVAL }) });
+        }
+        self.store.replace(name, old, new)
     }
 }
 

@@ -75,11 +75,14 @@ impl SourceDrain {
             ..self.wanted.clone()
         }));
         self.reader.backlog_settled().await;
-        if self.wanted.subscriptions.is_empty() {
-            client_ids.forget(&self.session).await;
-        }
+        let is_empty = self.wanted.subscriptions.is_empty();
+        let forgotten = is_empty.then(|| client_ids.forget(&self.session));
         progress.set_stage(&self.session, DrainStage::Fetching);
         progress.fetch_moved_values(&self.session).await;
+        if let Some(forgotten) = forgotten {
+            progress.set_stage(&self.session, DrainStage::Recording);
+            forgotten.await;
+        }
         progress.set_stage(&self.session, DrainStage::Drained);
         info!(
             event = "source_drained",
@@ -90,8 +93,9 @@ impl SourceDrain {
     }
 }
 
-/// Whether two sessions are connected at the same time. A broker that goes by the user name takes
-/// them for one session. There, an UNSUBSCRIBE of the old one would end the new one's subscription.
+/// Whether two sessions are connected at the same time. A broker that uses the login as the client
+/// id takes them for one session.
+/// There, an UNSUBSCRIBE of the old one would end the new one's subscription.
 async fn are_both_connected(old: &dyn SessionReader, new: &dyn SessionReader) -> bool {
     let connections = || {
         [old, new].map(|reader| {

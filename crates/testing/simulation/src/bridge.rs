@@ -481,7 +481,6 @@ impl Bridge {
             .filter(|one| self.server.is_none() || one.name.as_str() == READER);
         let identities = brokers.map(|session| {
             let identity = Identity {
-                login: None,
                 mode: match session.kind {
                     _ if self.pair => Mode::Exclusive,
                     SessionKind::Ephemeral => Mode::Ephemeral,

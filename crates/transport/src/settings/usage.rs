@@ -24,10 +24,12 @@ pub(super) struct CheckedSession {
     pub(super) base_client_id: String,
 }
 
-/// The client ids and the status topics of the sessions so far.
+/// The client ids, logins and status topics of the sessions so far.
 #[derive(Default)]
 pub(super) struct TakenNames {
     client_ids: NameOwners,
+    /// Only those of sources.
+    logins: NameOwners,
     status_topics: NameOwners,
 }
 
@@ -82,6 +84,18 @@ impl CheckedSession {
                 warn_of_unportable_id(&section.key(name), id);
             }
         }
+        if let Some(login) = login(config).filter(|_| roles.source)
+            && let Some((other, _)) = taken.logins.claim(&config.name, &servers, &login)
+        {
+            section.key("client_id").warn(
+                format_args!(
+                    "the source `{other}` has the same login at the same broker; most brokers allow this, but one that \
+                     uses the login as the client id takes both for one session, and then messages can be lost"
+                ),
+                "at such a broker, give each session its own login; to change a client id there, keep one session, change its \
+                 `client_id`, and list the old one in `removed`",
+            );
+        }
         if let Some(status) = &config.status
             && let Some((other, _)) =
                 taken
@@ -107,7 +121,6 @@ impl CheckedSession {
                 base_client_id: self.base_client_id.clone(),
                 client_id: config.client_id.clone(),
                 publisher_client_id: publisher.cloned(),
-                login: login(config),
             }),
             servers,
             default_window: config.max_in_flight,
@@ -289,7 +302,7 @@ impl CheckedSession {
     }
 }
 
-/// See [`Identity::login`].
+/// The user name, or else the file of the client certificate.
 fn login(config: &SessionConfig) -> Option<String> {
     let username = config.credentials.as_ref().map(|it| it.username.clone());
     username.or_else(|| {

@@ -155,19 +155,48 @@ async fn i33_a_new_filter_waits_until_a_shared_store_has_it() {
 
 #[tokio::test(start_paused = true)]
 async fn i07_a_recorded_filter_does_not_wait_for_the_shared_store() {
-    let (broker, store) = (accepting(), Arc::new(FailingState::default()));
-    let reader = reading_while_away(&broker, &store, "t").await;
+    static CLOSES: AtomicBool = AtomicBool::new(false);
+    // The broker keeps no session. It answers each subscription with a message on that topic.
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
+        connection.accept(&[]).await;
+        while let Some(packet) = connection.read_packet().await {
+            match packet {
+                RawPacket::Subscribe(it) => {
+                    connection.suback(it.id, &vec![1; it.filters.len()]).await;
+                    for (filter, _) in it.filters.iter().filter(|it| !it.0.contains('#')) {
+                        connection
+                            .publish(RawPublish::new(filter, filter.clone()).qos(0))
+                            .await;
+                    }
+                }
+                RawPacket::PingReq if CLOSES.swap(false, Ordering::SeqCst) => return,
+                RawPacket::PingReq => connection.send_packet(&RawPacket::PingResp).await,
+                RawPacket::Unsubscribe(it) => {
+                    let (id, codes) = (it.id, vec![0; it.filters.len()]);
+                    let answer = RawSubAck {
+                        id,
+                        properties: Vec::new(),
+                        codes,
+                    };
+                    connection.send_packet(&RawPacket::UnsubAck(answer)).await;
+                }
+                _ => {}
+            }
+        }
+    });
+    let store = Arc::new(FailingState::default());
+    let reader = reading_while_away(&broker, &store, "old").await;
     store.is_away.store(false, Ordering::SeqCst);
-    subscribed(&reader).await;
+    assert_eq!(take(&reader).await.payload, "old");
+
     store.is_away.store(true, Ordering::SeqCst);
-    let more = ["t", "new"]
-        .map(|it| subscription(it, QoS::AtLeastOnce))
-        .to_vec();
-    reader.set_subscriptions(more.into());
-    let answered = tokio::time::timeout(DEADLINE, reader.answered());
-    assert!(answered.await.is_err(), "the reader has subscribed");
-    reader.set_subscriptions(vec![subscription("t", QoS::AtLeastOnce)].into());
-    within("the recorded filter needs no store", reader.answered()).await;
+    let both = ["new", "old"].map(|it| subscription(it, QoS::AtLeastOnce));
+    reader.set_subscriptions(both.to_vec().into());
+    CLOSES.store(true, Ordering::SeqCst);
+    reader.connection().round_trip().await;
+    assert_eq!(take(&reader).await.payload, "old");
+    store.is_away.store(false, Ordering::SeqCst);
+    assert_eq!(take(&reader).await.payload, "new");
 }
 
 #[tokio::test(start_paused = true)]

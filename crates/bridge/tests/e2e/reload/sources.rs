@@ -193,7 +193,8 @@ async fn i33_a_new_client_id_loses_nothing_where_the_broker_goes_by_the_user_nam
         .await;
 }
 
-/// The broker takes both sessions for one. The test follows the advice of `check` and of the reload.
+/// The broker takes both sessions for one. The test tries the move all the same, and then follows
+/// the advice of the book.
 #[tokio::test]
 async fn i33_a_move_loses_nothing_where_the_broker_goes_by_the_user_name() {
     for protocol in ["5", "3.1.1\nevery_session.bridge_bit: true"] {
@@ -215,14 +216,15 @@ async fn i33_a_move_loses_nothing_where_the_broker_goes_by_the_user_name() {
         let said = String::from_utf8([said.stdout, said.stderr].concat()).unwrap();
         assert!(said.contains("the same login at the same broker"), "{said}");
 
-        let corrected = first.edit("sessions.plant.client_id: next");
+        let corrected = first.edit("sessions.plant.client_id: next\nremoved: [plant, new]");
         let change = async || {
             bridge.apply(By::Reload, &moving).await;
             let has_turns = || super::connects(&plant.source, "bridge") > 4;
             wait_until("the sessions take turns", TIMEOUT, has_turns).await;
             bridge.until_condition("retiring", "another login").await;
-            bridge.apply(By::Force, &corrected).await;
+            bridge.apply(By::Reload, &corrected).await;
             bridge.until_ready("full").await;
+            bridge.run("resync r").await;
         };
         traffic.during(change).await;
         check(&plant, &bridge, &mut traffic).await;

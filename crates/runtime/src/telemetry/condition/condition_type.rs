@@ -76,7 +76,7 @@ condition_types! {
         "check the server, the network and the login with `mqtt-bridge check --connect`; a broker keeps only so many messages meanwhile";
     /// A source has not answered the subscriptions yet.
     SourceNotSubscribed "source_not_subscribed", Critical, "BridgeSubscriptionRefused",
-        "if this lasts, look at the log of the server";
+        "if this lasts, look at the log of the server; replicas also wait until their database or lease has recorded a new filter";
     /// A source refuses topic filters.
     FilterDenied "filter_denied", Critical, "BridgeSubscriptionRefused",
         "remove the cause at the source, most often an access rule or a missing queue or stream; the bridge asks again by itself";

@@ -93,22 +93,8 @@ impl PendingRoute<'_> {
                 "only one of the two sessions is exclusive, so a standby could not finish the move",
                 "give both `session_mode: exclusive`, or neither",
             ),
-            Some(_) => {
-                self.warn_of_one_login(sessions.get(old)?, sessions.get(new)?);
-                return Some(());
-            }
+            Some(_) => return Some(()),
         };
         self.source.at("moved_from").reject(message, remedy)
-    }
-
-    fn warn_of_one_login(&self, old: &ConfiguredSession, new: &ConfiguredSession) {
-        let login = |session: &ConfiguredSession| session.identity.as_ref()?.login.clone();
-        let is_same_broker = old.servers.iter().any(|it| new.servers.contains(it));
-        if is_same_broker && login(old).is_some() && login(old) == login(new) {
-            self.source.at("moved_from").warn(
-                "both sessions have the same login at the same broker; if the broker allows only one connection for it, the move never ends",
-                "give the new session another login; if the broker uses the login as the client id, only change `client_id` of the old session",
-            );
-        }
     }
 }

@@ -17,7 +17,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{StateStore, StoreError, Subscription};
+use bridge_core::{StateStore, StoreError};
 use bridge_transport_kit::SessionState;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
@@ -126,12 +126,15 @@ impl KnownFilters {
         self.cache().is_current
     }
 
-    /// Repeats a read or a write that has failed. Completes only when the record has been read late.
+    /// Repeats a read or a write that has failed. Completes only when the record has been read late,
+    /// or when a shared store has been written late.
     pub(in crate::receive) async fn retry(&self) {
         while !self.is_current() || !self.cache().unsaved.is_empty() {
             sleep(RETRY_INTERVAL).await;
             if self.is_current() {
-                self.save_all(FiltersByBroker::new()).await;
+                if self.save_all(FiltersByBroker::new()).await && self.state.is_shared {
+                    return;
+                }
             } else {
                 self.load().await;
                 if self.is_current() {
@@ -142,21 +145,19 @@ impl KnownFilters {
         pending::<()>().await;
     }
 
-    /// Completes when a shared store has all of `wanted`, which were given to [`Self::save`].
+    /// Whether the reader may subscribe to a filter that was given to [`Self::save`]. If not,
+    /// [`Self::retry`] completes when it may.
     ///
     /// No other replica and no later process could end a subscription that only this process knows.
     /// A local disk is not waited for, because a full disk must not prevent a subscription.
-    pub(in crate::receive) async fn until_stored(&self, broker: &str, wanted: &[Subscription]) {
-        let is_stored = |asked: &Subscription| {
-            let cache = self.cache();
-            let stored = cache.stored.get(broker);
-            stored.is_some_and(|stored| stored.contains_key(asked.filter.as_str()))
-        };
-        while self.state.is_shared && !wanted.iter().all(is_stored) {
-            sleep(RETRY_INTERVAL).await;
-            self.cache().unsaved.insert(broker.to_owned());
-            self.save_all(FiltersByBroker::new()).await;
+    pub(in crate::receive) fn permits(&self, broker: &str, filter: &str) -> bool {
+        let mut cache = self.cache();
+        let stored = cache.stored.get(broker);
+        if !self.state.is_shared || stored.is_some_and(|stored| stored.contains_key(filter)) {
+            return true;
         }
+        cache.unsaved.insert(broker.to_owned());
+        false
     }
 
     /// Adds unsaved filters to the record while no connection runs [`Self::retry`]. Never completes.
@@ -264,6 +265,7 @@ impl KnownFilters {
         if is_saved {
             let mut cache = self.cache();
             cache.unsaved.clear();
+            cache.logged_unsaved = false;
             cache.stored.extend(unsaved);
         }
         is_saved

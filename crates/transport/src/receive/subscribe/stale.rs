@@ -56,6 +56,8 @@ pub(in crate::receive) struct StaleSubscriptions<'a> {
     fetched: BTreeSet<TopicFilter>,
     /// The session is new or unknown, so a new filter does not mean new receivers.
     is_fresh: bool,
+    /// The session was fresh, and its filters had to wait for their record.
+    stays_fresh: bool,
     /// Filters that the broker may have with another No Local option than the wanted one.
     changed: BTreeSet<String>,
     /// The broker supports shared subscriptions.
@@ -84,6 +86,7 @@ impl<'a> StaleSubscriptions<'a> {
             to_fetch: BTreeSet::new(),
             fetched: BTreeSet::new(),
             is_fresh: false,
+            stays_fresh: false,
             changed: BTreeSet::new(),
             shared_available: broker.connack.shared_available,
             logged_refusal: false,
@@ -137,6 +140,7 @@ impl<'a> StaleSubscriptions<'a> {
         known_filters.retain(|_, audience| audience != TEMPORARY);
         self.is_fresh = is_first && known_filters.is_empty();
         let is_unknown = self.is_fresh && self.resumed;
+        self.is_fresh |= self.stays_fresh;
         if is_unknown {
             shared
                 .writer
@@ -184,12 +188,27 @@ impl<'a> StaleSubscriptions<'a> {
         self.save(shared).await;
     }
 
-    /// Completes when the reader may subscribe to the filters of the latest [`Self::find`].
-    pub(in crate::receive) async fn until_recorded(&self, shared: &ReaderShared) {
-        if shared.session_expiry().is_some() {
-            let wanted = &self.wanted.subscriptions;
-            self.known_filters.until_stored(&self.broker, wanted).await;
+    /// The subscriptions of the latest [`Self::find`] that the reader may make now. If some have to
+    /// wait for their record, the old ones stay.
+    pub(in crate::receive) fn permitted(
+        &mut self,
+        shared: &ReaderShared,
+    ) -> Arc<DesiredSubscriptions> {
+        let is_permitted = |asked: &Subscription| {
+            shared.session_expiry().is_none()
+                || self
+                    .known_filters
+                    .permits(&self.broker, asked.filter.as_str())
+        };
+        let is_complete = self.wanted.subscriptions.iter().all(is_permitted);
+        self.stays_fresh = self.is_fresh && !is_complete;
+        if is_complete {
+            return Arc::clone(&self.wanted);
         }
+        let mut part = DesiredSubscriptions::clone(&self.wanted);
+        part.subscriptions.retain(is_permitted);
+        part.keeps_others = true;
+        Arc::new(part)
     }
 
     /// The filters that the broker still has from an earlier connection.

@@ -76,11 +76,7 @@ pub(in crate::receive) async fn keep_subscribed(
         stale.find(shared, Arc::clone(&wanted)).await;
         shared.writer.retained_echoes().set_wanted(&wanted);
         set_wanted(shared, &wanted.subscriptions, &stale.filters());
-        tokio::select! {
-            biased;
-            () = stale.until_recorded(shared) => {}
-            _ = changes.changed() => continue,
-        }
+        let wanted = stale.permitted(shared);
         let planner = serve(shared, connack, stale, &wanted, &mut granted, &mut changes);
         if let Some(disconnect_reason) = planner.await {
             return disconnect_reason;
