@@ -276,6 +276,8 @@ pub async fn i07_a_bridge_that_is_killed_while_sending_loses_nothing<S: SystemUn
     // The kill may come before the broker has read the acknowledgements. It then marks these
     // messages as sent again.
     let metrics = site.bridge.metrics().await;
-    let sent_again = metrics.whole("bridge_source_redelivered_total", &[]).unwrap();
+    let sent_again = metrics
+        .whole("bridge_source_redelivered_total", &[])
+        .unwrap();
     judge(&arrivals, 2 * ROUND, ROUND + sent_again);
 }

@@ -21,7 +21,7 @@ use bridge_core::{StateStore, StoreError};
 use bridge_transport_kit::SessionState;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::warn;
 
 use crate::{SessionConfig, SessionKind};
@@ -67,6 +67,9 @@ struct FilterCache {
     is_current: bool,
     /// The brokers whose filters have changed since the last successful write.
     unsaved: BTreeSet<String>,
+    /// A subscription waits for a write.
+    is_awaited: bool,
+    next_retry: Option<Instant>,
     logged_unread: bool,
     logged_unsaved: bool,
 }
@@ -127,22 +130,33 @@ impl KnownFilters {
     }
 
     /// Repeats a read or a write that has failed. Completes only when the record has been read late,
-    /// or when a shared store has been written late.
+    /// or when it has got a filter that was not [permitted](Self::permits).
+    ///
+    /// The caller may drop the future and call again, however often: that does not delay the next attempt.
     pub(in crate::receive) async fn retry(&self) {
-        while !self.is_current() || !self.cache().unsaved.is_empty() {
-            sleep(RETRY_INTERVAL).await;
-            if self.is_current() {
-                if self.save_all(FiltersByBroker::new()).await && self.state.is_shared {
-                    return;
-                }
+        loop {
+            let due = {
+                let mut cache = self.cache();
+                let has_work = !cache.is_current || !cache.unsaved.is_empty() || cache.is_awaited;
+                let first = || Instant::now() + RETRY_INTERVAL;
+                has_work.then(|| *cache.next_retry.get_or_insert_with(first))
+            };
+            let Some(due) = due else {
+                return pending().await;
+            };
+            sleep_until(due).await;
+            let is_done = if self.is_current() {
+                self.save_all(FiltersByBroker::new()).await
+                    && std::mem::take(&mut self.cache().is_awaited)
             } else {
                 self.load().await;
-                if self.is_current() {
-                    return;
-                }
+                self.is_current()
+            };
+            self.cache().next_retry = None;
+            if is_done {
+                return;
             }
         }
-        pending::<()>().await;
     }
 
     /// Whether the reader may subscribe to a filter that was given to [`Self::save`]. If not,
@@ -157,6 +171,7 @@ impl KnownFilters {
             return true;
         }
         cache.unsaved.insert(broker.to_owned());
+        cache.is_awaited = true;
         false
     }
 
