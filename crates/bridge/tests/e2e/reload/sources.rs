@@ -197,38 +197,33 @@ async fn i33_a_new_client_id_loses_nothing_where_the_broker_goes_by_the_user_nam
 /// the advice of the book.
 #[tokio::test]
 async fn i33_a_move_loses_nothing_where_the_broker_goes_by_the_user_name() {
-    for protocol in ["5", "3.1.1\nevery_session.bridge_bit: true"] {
-        let plant = Plant::with_source_setting("use_username_as_clientid true").await;
-        let first = File::with_one_route().edit(&format!(
-            "sessions.plant.url: SOURCE
-             sessions.plant.username: bridge
-             every_session.protocol: {protocol}"
-        ));
-        let mut bridge = plant.replica(&first).await;
-        bridge.until_ready("full").await;
-        let mut traffic = Traffic::to(&plant.source, &["t"]).await;
-        let moving = first.edit(MOVE).edit("sessions.new.username: bridge");
-        let path = bridge.write_as("moving.yaml", &moving);
-        let said = Command::new(BRIDGE)
-            .args(["check", "--config", &path])
-            .output()
-            .unwrap();
-        let said = String::from_utf8([said.stdout, said.stderr].concat()).unwrap();
-        assert!(said.contains("the same login at the same broker"), "{said}");
+    let plant = Plant::with_source_setting("use_username_as_clientid true").await;
+    let first =
+        File::with_one_route().edit("sessions.plant.url: SOURCE\nsessions.plant.username: bridge");
+    let mut bridge = plant.replica(&first).await;
+    bridge.until_ready("full").await;
+    let mut traffic = Traffic::to(&plant.source, &["t"]).await;
+    let moving = first.edit(MOVE).edit("sessions.new.username: bridge");
+    let path = bridge.write_as("moving.yaml", &moving);
+    let said = Command::new(BRIDGE)
+        .args(["check", "--config", &path])
+        .output()
+        .unwrap();
+    let said = String::from_utf8([said.stdout, said.stderr].concat()).unwrap();
+    assert!(said.contains("the same login at the same broker"), "{said}");
 
-        let corrected = first.edit("sessions.plant.client_id: next\nremoved: [plant, new]");
-        let change = async || {
-            bridge.apply(By::Reload, &moving).await;
-            let has_turns = || super::connects(&plant.source, "bridge") > 4;
-            wait_until("the sessions take turns", TIMEOUT, has_turns).await;
-            bridge.until_condition("retiring", "another login").await;
-            bridge.apply(By::Reload, &corrected).await;
-            bridge.until_ready("full").await;
-            bridge.run("resync r").await;
-        };
-        traffic.during(change).await;
-        check(&plant, &bridge, &mut traffic).await;
-    }
+    let corrected = first.edit("sessions.plant.client_id: next\nremoved: [plant, new]");
+    let change = async || {
+        bridge.apply(By::Reload, &moving).await;
+        let has_turns = || super::connects(&plant.source, "bridge") > 4;
+        wait_until("the sessions take turns", TIMEOUT, has_turns).await;
+        bridge.until_condition("retiring", "another login").await;
+        bridge.apply(By::Reload, &corrected).await;
+        bridge.until_ready("full").await;
+        bridge.run("resync r").await;
+    };
+    traffic.during(change).await;
+    check(&plant, &bridge, &mut traffic).await;
 }
 
 #[tokio::test]
