@@ -264,7 +264,10 @@ impl<'a> FlowJudge<'a> {
                 FaultKind::Kill | FaultKind::Stop if fault.node.is_bridge() => {
                     let since = self.unwritten_since(fault);
                     let margin = MARGIN + Duration::from_secs(1) + self.plan.slack;
-                    let arrived = self.arrived_by(*number, receipt);
+                    // If the answer to the first copy was lost, the bridge records a later one.
+                    let mut copies = self.arrivals.iter().filter(|(other, _)| other == number);
+                    let again = copies.rfind(|(_, it)| it.at.is_some_and(|at| at <= fault.start));
+                    let arrived = self.arrived_by(*number, again.map_or(receipt, |(_, it)| it));
                     let is_recent = arrived.is_none_or(|at| since <= at + margin);
                     let is_abrupt = fault.kind == FaultKind::Kill || since < fault.start;
                     (sent.at <= fault.end && is_recent && is_abrupt)

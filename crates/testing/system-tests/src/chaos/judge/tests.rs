@@ -247,6 +247,17 @@ fn a_kill_explains_only_the_last_seconds_of_the_trail() {
     }
     let narrow = format!("at 5s for 25s narrow cloud 64kbit/s\n{kill}");
     assert_eq!(failures(&narrow, forget(10, true)), [Anomaly::NotInTrail]);
+
+    let arrives_again_at = |at| {
+        let found = failures(&format!("at 10s for 19s stop cloud\n{kill}"), |history| {
+            forget(10, true)(history);
+            let mut again = receipts(history)[10].clone();
+            again.at = Some(second(at));
+            receipts(history).insert(at + 1, again);
+        });
+        found.contains(&Anomaly::NotInTrail)
+    };
+    assert!(!arrives_again_at(29) && arrives_again_at(33));
 }
 
 #[test]
