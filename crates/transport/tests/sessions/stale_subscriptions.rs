@@ -58,6 +58,35 @@ async fn i36_an_old_filter_stays_while_its_replacement_only_seems_refused() {
     assert!(!UNSUBSCRIBED.load(Ordering::SeqCst));
 }
 
+/// The book lists this under "Known failures". When it is corrected, the second connection subscribes to
+/// the shared filter before it ends the old subscription.
+#[tokio::test(start_paused = true)]
+async fn known_failure_a_cut_leaves_a_gap_in_the_replacement_of_a_subscription() {
+    static UNSUBSCRIBES_FIRST: AtomicBool = AtomicBool::new(false);
+    let broker = ScriptedBroker::in_memory(|mut connection| async move {
+        connection.read_packet().await;
+        let resumed = RawPacket::ConnAck(RawConnAck::with_session(true));
+        connection.send_packet(&resumed).await;
+        // The first connection ends before the broker has taken its SUBSCRIBE.
+        let request = connection.read_packet().await;
+        if connection.number() == 1 {
+            let ends_it =
+                matches!(request, Some(RawPacket::Unsubscribe(it)) if it.filters == ["t"]);
+            UNSUBSCRIBES_FIRST.store(ends_it, Ordering::SeqCst);
+        }
+    });
+    let (config, state) = remembering(config(broker.port(), "r"));
+    let mut wanted = subscription("t", QoS::AtLeastOnce);
+    wanted.no_local = true;
+    let (wanted, tuning) = (vec![wanted].into(), ReaderTuning::default());
+    let reader = MqttReader::start_with_state(config, wanted, clock(), tuning, None, state);
+    wait_until("two connections have ended", DEADLINE, || {
+        reader.stats().connection_losses >= 2
+    })
+    .await;
+    assert!(UNSUBSCRIBES_FIRST.load(Ordering::SeqCst));
+}
+
 /// A broker that has a session for every connection but the first.
 fn resuming() -> ScriptedBroker {
     behaving(Behaviour::new().connacks(|connection| RawConnAck::with_session(connection > 0)))
