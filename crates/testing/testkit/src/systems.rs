@@ -67,6 +67,8 @@ pub trait SystemUnderTest {
     const WHEN_FULL: &[&str] = &["overloaded"];
     /// How many settled messages a source may not have acknowledged yet, with `receive_maximum: 20`.
     const UNACKNOWLEDGED: u64;
+    /// Whether a kill makes the server forget the acknowledgements that it has just received.
+    const FORGETS_ACKNOWLEDGEMENTS: bool = false;
     /// Whether the server, after a kill, hands out its unacknowledged messages before the newer ones.
     const KEEPS_ORDER_AFTER_KILL: bool = true;
 

@@ -79,6 +79,8 @@ impl SystemUnderTest for JetStream {
     const REFUSAL: (&str, &str) = ("too_large", "message size exceeds maximum");
     const WHEN_FULL: &[&str] = &["overloaded", "retrying"];
     const UNACKNOWLEDGED: u64 = 40;
+    /// It saves the position of a consumer a moment later. A plain client sees this too.
+    const FORGETS_ACKNOWLEDGEMENTS: bool = true;
 
     fn session(url: &str) -> String {
         format!("url: '{url}', ack_wait: 1s")

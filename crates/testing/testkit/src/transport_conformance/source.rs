@@ -140,7 +140,13 @@ pub async fn i07_a_source_that_is_killed_loses_nothing<S: SystemUnderTest>(progr
     if !S::KEEPS_ORDER_AFTER_KILL {
         run.receive_in_any_order().await;
     }
-    run.finish(S::UNACKNOWLEDGED).await;
+    // The whole round may have been delivered just before the kill.
+    let allowed = if S::FORGETS_ACKNOWLEDGEMENTS {
+        ROUND
+    } else {
+        S::UNACKNOWLEDGED
+    };
+    run.finish(allowed).await;
 }
 
 pub async fn i07_a_cut_at_any_byte_from_the_source_loses_nothing<S: SystemUnderTest>(
