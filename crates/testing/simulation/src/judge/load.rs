@@ -44,7 +44,9 @@ pub(super) fn the_source_never_waits(plan: &Plan, source: &Record, begun: Instan
             return Some(finding(published, seen));
         }
         let sent = *source.sent.get(&number)?.first().filter(|_| !disturbed)?;
-        let acknowledged = *source.acknowledged.get(&number)?;
+        // A fetch may send the message again later. That copy counts as acknowledged when it is sent.
+        let first = source.transfers.get(&number)?.first()?.acknowledged;
+        let acknowledged = first.or_else(|| source.acknowledged.get(&number).copied())?;
         let (queued, in_flight) = (sent - published, acknowledged - sent);
         if keeps_up && queued > AT_ONCE {
             Some(finding(
