@@ -146,8 +146,9 @@ impl Runtime {
     /// Another replica may have read the sources of these routes. Their messages that are only in
     /// memory are left to the source, so that they do not arrive again behind newer ones.
     pub fn leave_unstored(&self, routes: &BTreeSet<Name>) {
-        for (key, binding) in &self.overview.topology.current().bindings {
-            if routes.contains(&key.route) {
+        let topology = self.overview.topology.current();
+        for binding in topology.bindings.values().chain(&topology.removed) {
+            if routes.contains(&binding.key().route) {
                 binding.lane().supersede_arrivals();
                 binding.wake.notify_one();
             }

@@ -1,4 +1,4 @@
-# A replica loses its queue while the database is silent. On standby, it still counts a message there.
+# A binding is removed while the database is silent, and its replica then loses the queue.
 bindings: []
 changes: {"first":[{"filters":["t/b/#"],"receivers":["one"],"source":"in2"},{"filters":["t/+/+"],"receivers":["two"],"source":"in2"}],"max_in_flight":20,"overlap":"Each"}
 ephemeral: false
