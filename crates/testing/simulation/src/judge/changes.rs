@@ -289,15 +289,17 @@ impl<'a> TopicJudge<'a> {
                 || plan.has(|trouble| *trouble == Trouble::LeaseAway))
     }
 
-    /// Whether a message first came while the file had no binding to the receiver, and came again
-    /// because it was not acknowledged.
+    /// Whether a message first came while the file had no binding from its session to the receiver, and
+    /// came again through that session because it was not acknowledged.
     fn is_routed_by_its_repeat(&self, number: u64) -> bool {
-        let mut transfers = self.world.transfers(number);
-        let first = transfers.next().filter(|_| transfers.next().is_some());
-        first.is_some_and(|first| {
-            let mut files = self.world.files_for(first);
+        let mut firsts = BTreeMap::new();
+        self.world.transfers(number).any(|transfer| {
+            let first = *firsts.entry(&transfer.client).or_insert(transfer);
+            let has_queue = |file| !self.queues(file, &first.client).is_empty();
             first.acknowledged.is_none()
-                && files.any(|file| self.queues(file, &first.client).is_empty())
+                && first.sent < transfer.sent
+                && !self.world.files_for(first).all(has_queue)
+                && self.world.files_for(transfer).any(has_queue)
         })
     }
 
