@@ -12,7 +12,7 @@ use tokio_postgres::{Config, NoTls};
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tracing::debug;
 
-use crate::connection::{Connection, is_unavailable_feature};
+use crate::connection::{Connection, is_unavailable_feature, tagged};
 use crate::error::{ConnectError, tls_error};
 use crate::heartbeat::{GenerationTag, PingTarget};
 use crate::settings::{DatabasePassword, PostgresSettings};
@@ -119,6 +119,7 @@ impl Connector {
             if let Some(password) = &password {
                 host.password(password.expose());
             }
+            let host = tagged(host, generation.tag());
             let opening = async {
                 let connection = tokio::select! {
                     opened = self.open_host(host, tls.as_ref(), within, share) => opened?,
@@ -241,8 +242,9 @@ impl Connector {
 impl PingTarget for PingedHost {
     type Connection = Connection;
 
-    async fn open(&self) -> Option<Connection> {
-        let opened = self.connector.open_for_monitor(self.host.clone()).await;
+    async fn open(&self, tag: GenerationTag) -> Option<Connection> {
+        let host = tagged(self.host.clone(), tag);
+        let opened = self.connector.open_for_monitor(host).await;
         let opened = opened.inspect_err(|error| debug!(%error, "no connection for the heartbeat"));
         let mut connection = opened.ok()?;
         // This also finds out whether the server has the functions that end abandoned transactions.

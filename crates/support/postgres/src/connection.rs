@@ -11,7 +11,7 @@ use futures_util::future::{join, join3};
 use parking_lot::Mutex;
 use tokio_postgres::tls::TlsStream;
 use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{Client, Error, Row, SimpleQueryMessage, Socket};
+use tokio_postgres::{Client, Config, Error, Row, SimpleQueryMessage, Socket};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, warn};
 
@@ -37,14 +37,28 @@ const TABLE: &str = "pg_class WHERE relname = $1 AND relnamespace IN \
 /// generation. The lock is shared, so nobody waits for it.
 const GENERATION_LOCK: i32 = i32::from_be_bytes(*b"mqtt");
 
-/// Has a row for each transaction of the generations `$2`, and ends those that wait for their client.
-/// The server has no timeout for a statement that has only partly arrived. A commit that waits for a
-/// standby must go on, or the next reader would take it for replicated.
+/// Has a row for each connection of the generations `$2`, and ends those that wait for their client.
+///
+/// The server has no timeout for a statement that has only partly arrived, and idle connections count
+/// towards its `max_connections`. A commit that waits for a standby must go on, or the next reader
+/// would take it for replicated. The lock finds a transaction also if a pooler hides the name.
 const END_ABANDONED: &str = "\
     SELECT CASE wait_event_type WHEN 'Client' THEN pg_terminate_backend(pid) END \
-      FROM pg_locks JOIN pg_stat_activity USING (pid) \
-     WHERE locktype = 'advisory' AND objsubid = 2 AND classid = $1::oid \
-       AND objid = ANY ($2::oid[]) AND usename = session_user";
+      FROM pg_stat_activity \
+     WHERE usename = session_user AND pid <> pg_backend_pid() \
+       AND (split_part(application_name, ' #', 2) = ANY ($2::text[]) \
+            OR pid IN (SELECT pid FROM pg_locks \
+                        WHERE locktype = 'advisory' AND objsubid = 2 \
+                          AND classid = $1::oid AND objid = ANY ($2::oid[])))";
+
+/// Adds `tag` to the `application_name` of a connection, so that [`END_ABANDONED`] finds it. The
+/// server keeps only 63 bytes of a name.
+pub(crate) fn tagged(mut config: Config, tag: GenerationTag) -> Config {
+    let name = config.get_application_name().unwrap_or_default();
+    let name = name.replace(|c: char| c == '#' || !c.is_ascii(), "?");
+    config.application_name(format!("{name:.51} #{tag}"));
+    config
+}
 
 /// A parameter of a statement.
 pub type SqlParameter<'a> = (&'a (dyn ToSql + Sync), Type);

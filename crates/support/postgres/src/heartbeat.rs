@@ -36,11 +36,11 @@ const CAUTION_PERIOD: Duration = Duration::from_secs(600);
 pub(crate) trait PingTarget: Send + Sync + 'static {
     type Connection: Send + Sync;
 
-    /// `None` if the connection fails.
-    fn open(&self) -> impl Future<Output = Option<Self::Connection>> + Send;
+    /// Opens a connection that is marked with `tag`. `None` if this fails.
+    fn open(&self, tag: GenerationTag) -> impl Future<Output = Option<Self::Connection>> + Send;
 
-    /// Runs an empty transaction, and ends the transactions of these generations that wait for their
-    /// client. Returns whether these generations had a transaction; `None` if the connection has ended.
+    /// Runs an empty transaction, and ends the connections of these generations that wait for their
+    /// client. Returns whether these generations had a connection; `None` if this one has ended.
     fn ping(
         &self,
         connection: &Self::Connection,
@@ -60,7 +60,8 @@ pub(crate) struct Generation {
     ended: CancellationToken,
 }
 
-/// A random number that is not negative. It marks the transactions of a generation at the server.
+/// A random number that is not negative. It marks the connections of a generation at the server.
+/// A connection for pings outlives generations, so it has a number of its own.
 pub(crate) type GenerationTag = i32;
 
 /// The pings go on until the last one of these is dropped.
@@ -78,7 +79,7 @@ struct Heartbeat {
 struct HeartbeatState {
     tag: GenerationTag,
     ended: CancellationToken,
-    /// The ended generations whose transactions may still hold locks at the server.
+    /// The ended generations whose connections may still be open at the server.
     abandoned: Vec<GenerationTag>,
     task: Weak<AbortOnDropHandle<()>>,
     /// The raised number of [`PINGS_UNTIL_SILENT`], and until when it holds.
@@ -176,7 +177,7 @@ impl Heartbeat {
     }
 
     async fn run<Host: PingTarget>(self: Arc<Self>, host: Host) {
-        let mut connection = self.open(&host).await;
+        let (mut connection, mut own) = self.open(&host).await;
         loop {
             self.answered_pings.send_modify(|count| *count += 1);
             sleep(INTERVAL).await;
@@ -190,29 +191,37 @@ impl Heartbeat {
             };
             let next = tokio::select! {
                 biased;
-                answered = self.ping(&host, connection) => answered,
+                answered = self.ping(&host, connection) => answered.map(|old| (old, own)),
                 new = replacement => Some(new),
             };
-            connection = match next {
+            let before = own;
+            (connection, own) = match next {
                 Some(next) => next,
                 None => self.open(&host).await,
             };
+            if own != before {
+                self.state.lock().abandoned.push(before);
+            }
         }
     }
 
     /// Tries until a new connection has answered a ping.
-    async fn open<Host: PingTarget>(&self, host: &Host) -> Host::Connection {
+    async fn open<Host: PingTarget>(&self, host: &Host) -> (Host::Connection, GenerationTag) {
         let (mut pause, mut limit) = (GRACE, OPEN_TIMEOUT);
         loop {
-            let attempt = async { self.ping(host, host.open().await?).await };
+            let tag = new_tag();
+            let attempt = async { self.ping(host, host.open(tag).await?).await };
             // The requests of the bridge report it if the database cannot be used.
             match timeout(limit, attempt).await {
-                Ok(Some(connection)) => return connection,
+                Ok(Some(connection)) => return (connection, tag),
                 Ok(None) => {
                     sleep(pause).await;
                     pause = MAX_RETRY_PAUSE.min(pause * 2);
                 }
-                Err(_) => limit = MAX_RETRY_PAUSE.min(limit * 2),
+                Err(_) => {
+                    self.state.lock().abandoned.push(tag);
+                    limit = MAX_RETRY_PAUSE.min(limit * 2);
+                }
             }
         }
     }
@@ -271,14 +280,16 @@ mod tests {
         forgotten_at: Option<Instant>,
         refuses: bool,
         logins: u32,
+        first_tag: Option<GenerationTag>,
         terminated: Vec<GenerationTag>,
     }
 
     impl PingTarget for Host {
         type Connection = Instant;
 
-        async fn open(&self) -> Option<Instant> {
+        async fn open(&self, tag: GenerationTag) -> Option<Instant> {
             let mut state = self.0.lock();
+            state.first_tag.get_or_insert(tag);
             state.logins += 1;
             (!state.refuses).then(Instant::now)
         }
@@ -313,7 +324,8 @@ mod tests {
         let next = all.generation(0, &"test");
         assert!(timeout(LONG, next.ended()).await.is_err());
         assert!(!other_host.ended.is_cancelled());
-        assert_eq!(host.0.lock().terminated, [generation.tag()]);
+        let host = host.0.lock();
+        assert_eq!(host.terminated, [generation.tag(), host.first_tag.unwrap()]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -176,10 +176,19 @@ async fn i11_a_connection_that_falls_silent_in_a_statement_is_replaced_and_ended
     site.publish([RawPublish::new("numbers", "2").with(large)])
         .await;
     until_half_sent("1").await;
+    let connections = "SELECT string_agg(pid::text, ',') FROM pg_stat_activity \
+        WHERE application_name LIKE 'bridge%'";
+    let old = database.server.sql(connections).await;
     proxy.cut(CutMode::HalfOpen);
     proxy.bandwidth(None);
     site.until(|ledger| ledger.delivered == 2).await;
     until_half_sent("0").await;
+    // Idle connections count towards `max_connections`, so they have to end too.
+    let left = format!("SELECT count(*) FROM pg_stat_activity WHERE pid IN ({old})");
+    wait_for("the end of the old connections", TIMEOUT, async || {
+        (database.server.sql(&left).await == "0").then_some(())
+    })
+    .await;
     assert_eq!(database.stored().await, 2);
 }
 
