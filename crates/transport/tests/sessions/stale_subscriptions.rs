@@ -58,21 +58,32 @@ async fn i36_an_old_filter_stays_while_its_replacement_only_seems_refused() {
     assert!(!UNSUBSCRIBED.load(Ordering::SeqCst));
 }
 
-/// The book lists this under "Known failures". When it is corrected, the second connection subscribes to
-/// the shared filter before it ends the old subscription.
-#[tokio::test(start_paused = true)]
-async fn known_failure_a_cut_leaves_a_gap_in_the_replacement_of_a_subscription() {
-    static UNSUBSCRIBES_FIRST: AtomicBool = AtomicBool::new(false);
-    let broker = ScriptedBroker::in_memory(|mut connection| async move {
+/// Lets the first `closes` connections end on the shared subscription that stands in for `t`. Returns
+/// the requests of all connections, until the reader has subscribed to `t` with No Local.
+async fn requests_to_replace_a_subscription(closes: usize) -> Vec<&'static str> {
+    let broker = ScriptedBroker::in_memory(move |mut connection| async move {
         connection.read_packet().await;
         let resumed = RawPacket::ConnAck(RawConnAck::with_session(true));
         connection.send_packet(&resumed).await;
-        // The first connection ends before the broker has taken its SUBSCRIBE.
-        let request = connection.read_packet().await;
-        if connection.number() == 1 {
-            let ends_it =
-                matches!(request, Some(RawPacket::Unsubscribe(it)) if it.filters == ["t"]);
-            UNSUBSCRIBES_FIRST.store(ends_it, Ordering::SeqCst);
+        while let Some(packet) = connection.read_packet().await {
+            match packet {
+                RawPacket::Subscribe(it) => {
+                    if it.filters[0].0.starts_with("$share") && connection.number() < closes {
+                        return;
+                    }
+                    connection.suback(it.id, &[1]).await;
+                }
+                RawPacket::Unsubscribe(it) => {
+                    let answer = RawSubAck {
+                        id: it.id,
+                        properties: Vec::new(),
+                        codes: vec![0],
+                    };
+                    connection.send_packet(&RawPacket::UnsubAck(answer)).await;
+                }
+                RawPacket::PingReq => connection.send_packet(&RawPacket::PingResp).await,
+                _ => {}
+            }
         }
     });
     let (config, state) = remembering(config(broker.port(), "r"));
@@ -80,11 +91,31 @@ async fn known_failure_a_cut_leaves_a_gap_in_the_replacement_of_a_subscription()
     wanted.no_local = true;
     let (wanted, tuning) = (vec![wanted].into(), ReaderTuning::default());
     let reader = MqttReader::start_with_state(config, wanted, clock(), tuning, None, state);
-    wait_until("two connections have ended", DEADLINE, || {
-        reader.stats().connection_losses >= 2
-    })
-    .await;
-    assert!(UNSUBSCRIBES_FIRST.load(Ordering::SeqCst));
+    subscribed(&reader).await;
+    let requests = broker.packets().into_iter();
+    let requests = requests.filter_map(|(_, packet)| match packet {
+        RawPacket::Subscribe(it) if it.filters[0].0 == "t" => Some("subscribe"),
+        RawPacket::Subscribe(it) if it.filters[0].0.starts_with("$share") => Some("share"),
+        RawPacket::Unsubscribe(it) if it.filters == ["t"] => Some("unsubscribe"),
+        _ => None,
+    });
+    requests.collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn i36_a_cut_leaves_no_gap_in_the_replacement_of_a_subscription() {
+    assert_eq!(
+        requests_to_replace_a_subscription(1).await,
+        ["share", "share", "unsubscribe", "subscribe"]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn i27_a_subscription_is_replaced_at_a_broker_that_closes_on_each_shared_one() {
+    assert_eq!(
+        requests_to_replace_a_subscription(usize::MAX).await,
+        ["share", "share", "unsubscribe", "subscribe"]
+    );
 }
 
 /// A broker that has a session for every connection but the first.

@@ -239,7 +239,7 @@ impl<'a> StaleSubscriptions<'a> {
                  remember: if the session has topic filters that are not configured, their \
                  messages are acknowledged and dropped, and a message that also matches a configured \
                  filter may arrive twice; after a switch from a bridge with the same filters, this is \
-                 harmless; otherwise use a new client id"
+                 harmless; otherwise move the routes to a session with a new client id, with `from.moved_from`"
             ),
             (true, false) => return known_filters,
             (false, true) => {}
@@ -472,28 +472,32 @@ impl<'a> StaleSubscriptions<'a> {
             }
             let group = crc32c::crc32c(self.client_id.as_bytes());
             let substitute = format!("$share/bridge-{group:08x}/{filter}");
-            // One attempt is made, because a broker may refuse by closing the connection.
+            // The planner blames this filter if the connection ends now, and gives it up like any other.
             if self.shared_available
-                && !self.filters.contains(&substitute)
                 && let Ok(parsed) = TopicFilter::parse(&substitute)
+                && !shared.planner(|planner| planner.refuses(&parsed))
             {
-                self.filters.push(substitute);
-                self.save(shared).await;
-                let substitute = Subscription {
+                if !self.filters.contains(&substitute) {
+                    self.filters.push(substitute);
+                    self.save(shared).await;
+                }
+                let substitute = [Subscription {
                     filter: parsed,
                     qos: asked.qos.min(shared.config.limits.highest_qos()),
                     no_local: false,
-                };
+                }];
                 line.limiter.request_turn().await;
                 // Mosquitto 2.0.11 would send retained values for a shared subscription too.
                 if shared.config.protocol == Protocol::V311 {
                     shared.writer.retained_echoes().expect_twice();
                 }
-                answered(
-                    "SUBSCRIBE",
-                    line.subscribe(&[substitute], RetainHandling::Never, None),
-                )
-                .await?;
+                shared.planner(|planner| planner.sent(&substitute, shared.clock.monotonic()));
+                let answer = line.subscribe(&substitute, RetainHandling::Never, None);
+                let code = answered("SUBSCRIBE", answer).await?;
+                shared.planner(|planner| {
+                    planner.answered(code.is_some_and(|code| !code.is_refusal()));
+                    planner.sent(request, shared.clock.monotonic());
+                });
             }
             let session = &shared.config.name;
             line.limiter.request_turn().await;
@@ -507,7 +511,7 @@ impl<'a> StaleSubscriptions<'a> {
                     filter,
                     reason = %code,
                     "the broker does not end a subscription whose No Local option has to change; \
-                     if it keeps the old option, give the session a new client_id"
+                     if it keeps the old option, give the session a new client_id while its topics are quiet"
                 ),
                 _ => info!(
                     event = "subscription_replaced",
