@@ -29,7 +29,7 @@ use crate::telemetry::ages::ClockReading;
 use crate::telemetry::condition::{Condition, ConditionChange, ConditionList, Severity, Symptom};
 use crate::telemetry::events::EventHub;
 use crate::telemetry::metrics::RuntimeMetrics;
-use crate::topology::{SharedTopology, Topology};
+use crate::topology::{DrainStage, SharedTopology, Topology};
 
 /// Reads the status of running routes. It may be kept while they change and stop.
 #[derive(Clone)]
@@ -76,7 +76,7 @@ pub struct Budgets {
 pub struct RuntimeStatus {
     /// What is wrong now, the most severe condition first.
     pub conditions: Vec<Condition>,
-    /// The source sessions, without those that wait for the lease.
+    /// The source sessions, without those that wait for the lease, or are drained and closed.
     pub sources: BTreeMap<Name, SourceState>,
     /// The topic filters of each route that the source refuses, each with the reason.
     pub refused: BTreeMap<Name, Vec<(TopicFilter, String)>>,
@@ -162,6 +162,11 @@ impl StatusReader {
     /// The sources of the bridge's own events. [`Self::check`] feeds them.
     pub const fn events(&self) -> &EventHub {
         &self.events
+    }
+
+    /// Whether a source is drained, and has disconnected on purpose.
+    pub fn is_closed(&self, session: &Name) -> bool {
+        self.topology.current().retirement.stage(session) == DrainStage::Closed
     }
 
     /// The current status.
@@ -419,12 +424,11 @@ impl fmt::Debug for StatusReader {
     }
 }
 
-/// The status with only the sessions, without those on `standby`.
+/// The status with only the sessions that should be connected.
 fn sessions(topology: &Topology, standby: &BTreeSet<Name>) -> RuntimeStatus {
-    let sources = topology
-        .sources
-        .iter()
-        .filter(|(name, _)| !standby.contains(*name));
+    let sources = topology.sources.iter().filter(|(name, _)| {
+        !standby.contains(*name) && topology.retirement.stage(name) != DrainStage::Closed
+    });
     let sinks = topology
         .sinks
         .iter()

@@ -46,8 +46,10 @@ pub enum DrainStage {
     Fetching,
     /// The session is empty, and the record of client ids does not say so yet.
     Recording,
-    /// Nothing is left to do.
+    /// Nothing is left to do. The session still takes messages that come late.
     Drained,
+    /// The session has no other use, and has disconnected.
+    Closed,
 }
 
 /// The progress since the last change of the routes.

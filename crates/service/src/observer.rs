@@ -206,7 +206,10 @@ impl Observer {
             samples.extend(self.metrics.gather());
         }
         for (session, role, stats) in applied.connections() {
-            samples.session(session, role, &stats);
+            // The alert `BridgeSessionDown` would fire for it.
+            if !self.overview.is_closed(session) {
+                samples.session(session, role, &stats);
+            }
         }
         samples.build_info(&applied.config.bridge_id);
         self.storage.metrics(&mut samples);

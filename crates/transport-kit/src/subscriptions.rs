@@ -27,6 +27,9 @@ pub struct DesiredSubscriptions {
     pub keeps_others: bool,
     /// The filters of routes that are retired or have moved. They end even if no record has them.
     pub retired: Vec<TopicFilter>,
+    /// The session has nothing more to read or to publish. It disconnects, and does not connect again
+    /// until other subscriptions are wanted.
+    pub is_closed: bool,
 }
 
 /// Which of the routes behind a filter skip the retained values that a subscription causes.

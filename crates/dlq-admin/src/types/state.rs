@@ -150,8 +150,8 @@ pub struct SessionView {
     /// What the broker keeps while the bridge is disconnected: `ephemeral` or `persistent`.
     /// Empty for other transports than MQTT.
     pub mode: String,
-    /// The connection that reads. Absent if nothing is read, and for an exclusive session on
-    /// standby.
+    /// The connection that reads. Absent if nothing is read any more, and for an exclusive session
+    /// on standby.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub source: Option<ConnectionView>,
     /// The connection that writes. Absent if nothing is written, and for an exclusive session on

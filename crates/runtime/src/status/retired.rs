@@ -34,7 +34,7 @@ pub(crate) fn check(
             DrainStage::Draining => Some("its broker may still have messages"),
             DrainStage::Fetching => Some(FETCHING),
             DrainStage::Recording => Some("it is empty, but the store has not recorded that yet"),
-            DrainStage::Drained => None,
+            DrainStage::Drained | DrainStage::Closed => None,
         };
         status
             .draining_sources

@@ -12,10 +12,13 @@ use tracing::info;
 use crate::cluster::lease::{term, term_changed};
 use crate::config::Config;
 use crate::sessions::client_ids::ClientIdRecorder;
-use crate::sessions::{Sessions, wanted};
+use crate::sessions::{Sessions, roles, wanted};
 
 /// How often the new sessions are asked whether they have subscribed.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// A drained session disconnects when it has received nothing for this long. MQTT has no mark for the
+/// end of a backlog, and some brokers send theirs slowly (I36).
+const QUIET_TIME: Duration = Duration::from_secs(10);
 
 /// The drain of one session, under one configuration.
 pub(crate) struct SourceDrain {
@@ -23,6 +26,8 @@ pub(crate) struct SourceDrain {
     reader: Arc<dyn SessionReader>,
     permit: Option<Arc<dyn Permit>>,
     wanted: DesiredSubscriptions,
+    /// Whether a binding sends with this session.
+    publishes: bool,
     /// The routes that have moved away, each with its new session.
     moved: Vec<(RouteSpec, Arc<dyn SessionReader>)>,
 }
@@ -41,6 +46,7 @@ impl SourceDrain {
             reader: sessions.readers.get(session)?.clone(),
             permit: sessions.permit(config, session),
             wanted: wanted(config, session),
+            publishes: roles(config, session).destination,
             moved: moved.collect(),
         })
     }
@@ -89,7 +95,33 @@ impl SourceDrain {
             session = %self.session,
             "the broker has no more messages for the routes that are retired or have moved"
         );
+        if is_empty && !self.publishes {
+            self.until_quiet().await;
+            progress.set_stage(&self.session, DrainStage::Closed);
+            drop(self.reader.resubscribe(DesiredSubscriptions {
+                keeps_others: false,
+                is_closed: true,
+                ..self.wanted.clone()
+            }));
+        }
         std::future::pending::<()>().await;
+    }
+
+    /// Waits until all messages have settled, and one connection has then brought none for [`QUIET_TIME`].
+    async fn until_quiet(&self) {
+        let activity = || {
+            let stats = self.reader.stats();
+            (stats.connected, stats.connects, stats.received)
+        };
+        loop {
+            self.reader.backlog_settled().await;
+            let before = activity();
+            sleep(QUIET_TIME).await;
+            self.reader.backlog_settled().await;
+            if activity() == before {
+                return;
+            }
+        }
     }
 }
 

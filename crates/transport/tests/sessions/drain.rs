@@ -1,13 +1,18 @@
 //! The orderly end of a session that the broker does not keep.
 
-use bridge_core::{Source, UnsettledMessages};
+use std::time::Duration;
+
+use bridge_core::{QoS, Source, UnsettledMessages};
 use bridge_testkit::{
     BrokerConnection, RawPacket, RawPublish, RawSubAck, RawUnsubscribe, ScriptedBroker, wait_until,
 };
+use bridge_transport::DesiredSubscriptions;
 
 use crate::common::{
-    DEADLINE, config, ephemeral, next, reader, receive, subscribed, take, take_the_rest, within,
+    DEADLINE, config, ephemeral, next, reader, receive, subscribed, subscription, take,
+    take_the_rest, within,
 };
+use crate::world::accepting;
 
 const SHARED: &str = "$share/g/t";
 
@@ -211,4 +216,21 @@ async fn what_is_left_with_the_broker_is_not_waited_for() {
     within("it closes", reader.close()).await;
     goodbye(&broker).await;
     assert!(!said(&broker).iter().any(|said| said.starts_with("PubAck")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_session_that_is_closed_connects_again_only_when_it_is_wanted_again() {
+    let broker = accepting();
+    let reader = reader(config(broker.port(), "r"), "t");
+    subscribed(&reader).await;
+    reader.set_subscriptions(DesiredSubscriptions {
+        is_closed: true,
+        ..DesiredSubscriptions::default()
+    });
+    goodbye(&broker).await;
+    tokio::time::sleep(Duration::from_secs(3_600)).await;
+    assert_eq!(broker.connections(), 1);
+    reader.set_subscriptions(vec![subscription("t", QoS::AtLeastOnce)].into());
+    subscribed(&reader).await;
+    assert_eq!(broker.connections(), 2);
 }

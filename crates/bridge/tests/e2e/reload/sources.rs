@@ -60,6 +60,36 @@ async fn i33_a_route_moves_with_its_backlog_from_a_session_that_stays_busy() {
     }
 }
 
+#[tokio::test]
+#[ignore = "long suite: a drained session disconnects after ten quiet seconds"]
+async fn i33_a_drained_session_closes_for_good_and_a_revert_opens_it_again() {
+    let first = File::with_one_route();
+    let (mut plant, mut bridge, mut traffic) = Plant::running(&first).await;
+    let change = async || {
+        bridge.apply(By::Reload, &first.edit(MOVE)).await;
+        let has_closed = || bridge.process.stderr().contains("session_closed");
+        wait_until("the old session disconnects", TIMEOUT, has_closed).await;
+    };
+    traffic.during(change).await;
+    // Nobody is called because the old broker is switched off now.
+    plant.close_gate().await;
+    bridge.until_ready("full").await;
+    bridge.until_no_condition(&["source_down"]).await;
+    let (metrics, old) = (bridge.process.metrics().await, [("session", "plant")]);
+    assert_eq!(metrics.whole("bridge_session_connected", &old), None);
+    plant.gate.accept().await;
+    check(&plant, &bridge, &mut traffic).await;
+    assert_eq!(super::connects(&plant.source, "plant"), 1);
+
+    let back = "routes.r.from: { session: plant, moved_from: new, topics: [t/#] }";
+    let revert = async || {
+        bridge.apply(By::Reload, &first.edit(MOVE).edit(back)).await;
+        bridge.until_condition("removable", "source new").await;
+    };
+    traffic.during(revert).await;
+    check(&plant, &bridge, &mut traffic).await;
+}
+
 /// The old broker is another one, so only the old session can bring the late messages.
 #[tokio::test]
 async fn i36_a_moved_route_takes_a_backlog_that_comes_after_its_guessed_end() {
