@@ -24,7 +24,8 @@ use crate::{answer, row};
 
 /// How long the columns of a table are remembered. After an error they are read again at once.
 const TABLE_AGE: Duration = Duration::from_secs(60);
-/// How long it is remembered that a table takes no rows, so that it does not occupy the connection.
+/// How long it is remembered that a table takes no rows, or that a failure is not due to a changed table.
+/// Otherwise reading the table would occupy the connection.
 const REFUSAL_AGE: Duration = Duration::from_secs(2);
 /// Publishers may choose the names of tables, so the number that is remembered has a limit.
 const MAX_TABLES: usize = 1_024;
@@ -54,6 +55,8 @@ struct RowConnection {
     settings: Arc<SessionSettings<dyn Send + Sync>>,
     /// Each state, and when it was read.
     tables: HashMap<RowLayout, (Instant, TableState)>,
+    /// The latest failure after which its table was found unchanged.
+    known_failure: Option<(Arc<InsertStatement>, Answer)>,
 }
 
 impl RowSender {
@@ -173,6 +176,7 @@ impl RowConnection {
             connection: connection.map_err(LinkFault::unavailable)?,
             settings: settings.clone(),
             tables: HashMap::new(),
+            known_failure: None,
         })
     }
 
@@ -212,6 +216,7 @@ impl RowConnection {
             };
             let is_second = failed.is_some();
             if let Some((_, answer)) = failed.filter(|(before, _)| *before == insert) {
+                self.known_failure = Some((insert, answer.clone()));
                 return Ok(Err(answer));
             }
             let answer = if let Some(column) = row::local_time(rows, &insert.time_columns) {
@@ -229,12 +234,15 @@ impl RowConnection {
                     Err(error) => answer::of_rows(&error, layout, &insert, rows.len())?,
                 }
             };
+            let is_known = read_at.elapsed() < REFUSAL_AGE
+                && (self.known_failure.as_ref()).is_some_and(|it| it.0 == insert && it.1 == answer);
             match answer {
                 answer @ Answer::Unavailable(_) => {
                     self.remember(layout, Err(answer.clone()));
                     return Ok(Err(answer));
                 }
                 answer @ Answer::Refused(..) if read_at > began => return Ok(Err(answer)),
+                answer @ Answer::Failed { .. } if is_known => return Ok(Err(answer)),
                 answer if is_second => return Ok(Err(answer)),
                 answer => failed = Some((insert, answer)),
             }

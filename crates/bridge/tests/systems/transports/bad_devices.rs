@@ -12,6 +12,10 @@ use crate::transports::PROGRAM;
 const DEVICES: u64 = 100;
 /// The messages of one measurement.
 const BACKLOG: u64 = 200_000;
+/// A table without a partition for negative numbers.
+const PARTITIONS: &str = "SET ROLE bridge; \
+    CREATE TABLE parts (n bigserial, payload integer) PARTITION BY RANGE (payload); \
+    CREATE TABLE recent PARTITION OF parts FOR VALUES FROM (0) TO (MAXVALUE)";
 
 /// The first `bad` devices send a text, and the others the number of the message.
 fn readings(numbers: Range<u64>, bad: u64) -> impl Iterator<Item = RawPublish> {
@@ -108,10 +112,7 @@ async fn i35_good_devices_keep_half_their_rate_with_http_batches() {
 async fn i35_rows_without_a_partition_wait_on_disk_and_arrive_in_order_when_it_exists() {
     const OLD: u64 = 150_000;
     let database = PostgresTable::start().await;
-    let create = "SET ROLE bridge; \
-        CREATE TABLE parts (n bigserial, payload integer) PARTITION BY RANGE (payload); \
-        CREATE TABLE recent PARTITION OF parts FOR VALUES FROM (0) TO (MAXVALUE)";
-    database.server.sql(create).await;
+    database.server.sql(PARTITIONS).await;
     let site = to_table(&database, "parts").await;
     site.publish((1..=OLD).map(|number| RawPublish::new("old", format!("-{number}"))))
         .await;
@@ -127,4 +128,30 @@ async fn i35_rows_without_a_partition_wait_on_disk_and_arrive_in_order_when_it_e
         FROM (SELECT payload, lag(payload) OVER (ORDER BY n) AS before FROM old) AS rows";
     let expected = format!("{}|0", OLD - ledger.dead_letters);
     assert_eq!(database.server.sql(unordered).await, expected);
+}
+
+#[tokio::test]
+#[ignore = "long suite: it measures a time"]
+async fn i35_a_good_row_behind_36000_bad_ones_arrives_within_a_minute_after_the_window() {
+    const BAD: u64 = 36_000;
+    let database = PostgresTable::start().await;
+    database.server.sql(PARTITIONS).await;
+    let session = format!("url: '{}'", database.destination().0);
+    let binding = "table: parts, columns: { payload: '{payload}' }, deferred: { window: 10s }";
+    let site = ConformanceSetup::sending(PROGRAM, &session, binding).await;
+    let began = Instant::now();
+    site.publish((1..=BAD).map(|number| RawPublish::new("old", format!("-{number}"))))
+        .await;
+    site.publish([RawPublish::new("old", "7")]).await;
+    wait_for("the good row arrives", TIMEOUT * 3, async || {
+        site.publish([RawPublish::new("other", "1")]).await;
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        let found = "SELECT count(*) FROM parts WHERE payload = 7";
+        (database.server.sql(found).await == "1").then_some(())
+    })
+    .await;
+    let took = began.elapsed();
+    println!("the good row has arrived after {took:.1?}");
+    assert!(took < Duration::from_secs(10 + 60), "{took:?}");
+    site.until(|ledger| ledger.dead_letters == BAD).await;
 }
