@@ -23,6 +23,8 @@ pub enum Anomaly {
     Slow,
     /// The bridge had no condition during an outage (I32).
     Unreported,
+    /// A binding has delivered messages while it was paused.
+    PauseIgnored,
     /// The bridge has crashed, hung, or ended with a ledger that does not balance (I24).
     Malfunction,
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::ops::Range;
 use std::time::Duration;
 
 use crate::chaos::plan::TimedFault;
@@ -23,6 +24,8 @@ pub(crate) struct RunHistory {
     pub(crate) dead_letters: Vec<ExportedLetter>,
     /// The binding, as `route/binding`, and the [`digest`] of each delivery in the trail.
     pub(crate) trail: BTreeSet<(String, String)>,
+    /// Each time from the confirmation of a pause until the order to resume.
+    pub(crate) pauses: Vec<Range<Duration>>,
     /// When new messages arrived without delay again.
     pub(crate) recovered: Option<Duration>,
     /// Other failures that an operator has seen, such as a crash.

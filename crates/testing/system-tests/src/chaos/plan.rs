@@ -72,6 +72,14 @@ pub enum FaultKind {
     DiskFull,
     /// The server answers, but stores nothing: a memory alarm, a subject without a stream, a read-only bucket
     Refuse,
+    /// An operator pauses the binding at one replica, and resumes it at the other
+    Pause,
+    /// An operator moves the route to another client id, with `moved_from`
+    Move,
+    /// An operator renames the binding, and keeps its `id`
+    Rename,
+    /// An operator retires the binding, and adds a successor
+    Replace,
 }
 
 /// A line of a scenario that cannot be used.
@@ -97,6 +105,16 @@ impl FaultKind {
         matches!(self, Self::Kill | Self::Stop | Self::Halt | Self::Cut)
     }
 
+    /// Whether an operator does this to [`OPERATED_BINDING`](crate::chaos::profile::OPERATED_BINDING) or its route.
+    pub(crate) const fn is_operation(self) -> bool {
+        matches!(self, Self::Pause) || self.is_edit()
+    }
+
+    /// Whether this is a declared change of the configuration.
+    pub(crate) const fn is_edit(self) -> bool {
+        matches!(self, Self::Move | Self::Rename | Self::Replace)
+    }
+
     const fn needs_process(self) -> bool {
         matches!(
             self,
@@ -109,6 +127,13 @@ impl FaultKind {
         let is_receiver = profile.flows().iter().any(|flow| flow.to == node);
         let possible = match self {
             Self::Reload => node.is_bridge(),
+            Self::Pause => {
+                node == Node::Bridge || (node, profile) == (Node::Peer, Profile::Replicas)
+            }
+            // Both replicas get the edit. A two-way route cannot move, and no receiver sees the bundles.
+            Self::Move | Self::Rename | Self::Replace => {
+                node == Node::Bridge && !matches!(profile, Profile::TwoWay | Profile::Bundles)
+            }
             Self::DiskFull => node == Node::Bridge && profile != Profile::Replicas,
             // The nginx of the tests takes only small requests.
             Self::Large => node == Node::Plant && profile != Profile::Http,
@@ -136,7 +161,8 @@ impl TimedFault {
     /// Whether one of the two faults has to wait for the end of the other one.
     pub(crate) fn excludes(&self, other: &Self) -> bool {
         let both_need_process = self.kind.needs_process() && other.kind.needs_process();
-        self.node == other.node && (self.kind == other.kind || both_need_process)
+        self.kind.is_operation() && other.kind.is_operation()
+            || self.node == other.node && (self.kind == other.kind || both_need_process)
     }
 
     pub(crate) fn length(&self) -> Duration {
@@ -331,6 +357,24 @@ mod tests {
         for kind in FaultKind::value_variants() {
             assert!(kinds.contains(kind), "no plan has {kind:?}");
         }
+    }
+
+    #[test]
+    fn random_plans_have_a_destination_that_flaps_for_minutes_and_a_pause_during_a_failover() {
+        let minute = Duration::from_secs(60);
+        let plan = |seed| ChaosPlan::random(Profile::Replicas, seed, minute, &[]).faults;
+        let plans: Vec<_> = (0..200).map(plan).collect();
+        assert!(plans.iter().flatten().any(|it| {
+            (it.kind, it.node) == (FaultKind::Flap, Node::Cloud) && it.length() >= 2 * minute
+        }));
+        assert!(plans.iter().any(|faults| {
+            let pauses = faults.iter().filter(|it| it.kind == FaultKind::Pause);
+            let kills = faults
+                .iter()
+                .filter(|it| it.kind == FaultKind::Kill && it.node.is_bridge());
+            let mut pairs = pauses.flat_map(|pause| kills.clone().map(move |kill| (pause, kill)));
+            pairs.any(|(pause, kill)| (pause.start..pause.end).contains(&kill.start))
+        }));
     }
 
     #[test]

@@ -7,6 +7,9 @@ use serde_json::{Value, json};
 /// The largest number of messages in a bundle. This carries 100 a second over a line of 600 ms,
 /// with room to catch up.
 const BUNDLE: u64 = 1_000;
+/// The route and the binding that an operator pauses and edits. An edit adds `-N` to the name of the
+/// binding; the history has the name without it.
+pub(crate) const OPERATED_BINDING: (&str, &str) = ("up", "cloud");
 
 /// A configuration of the bridge. Every setting that a profile does not need has its default.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

@@ -2,6 +2,7 @@
 
 mod bridge;
 mod clients;
+mod operations;
 mod operator;
 mod server;
 
@@ -16,6 +17,7 @@ use tokio::time::sleep;
 
 use self::bridge::BridgeNode;
 use self::clients::HistoryWriter;
+use self::operations::Operation;
 use self::server::ServerNode;
 use crate::chaos::anomaly::Anomaly;
 use crate::chaos::history::{RunHistory, number_in};
@@ -41,6 +43,8 @@ struct ChaosWorld<'a> {
     servers: BTreeMap<Node, ServerNode>,
     /// The faults that have begun and not ended, and how often each has cut its line.
     active: Vec<(TimedFault, u32)>,
+    /// The pause or the edit that is going on. There is at most one.
+    operation: JoinSet<()>,
     _watchers: JoinSet<()>,
     _http_source: PortLease,
 }
@@ -104,6 +108,7 @@ impl<'a> ChaosWorld<'a> {
             bridges,
             servers,
             active: Vec::new(),
+            operation: JoinSet::new(),
             _watchers: watchers,
             _http_source: http_source,
         }
@@ -121,16 +126,7 @@ impl<'a> ChaosWorld<'a> {
                 };
                 self.active.push((fault, 0));
                 self.supervise().await;
-                match self.bridges.get_mut(&fault.node) {
-                    Some(bridge) => bridge.begin(&fault).await,
-                    None => {
-                        self.servers
-                            .get_mut(&fault.node)
-                            .unwrap()
-                            .begin(&fault)
-                            .await;
-                    }
-                }
+                self.begin(fault).await;
             }
             for (fault, mut cuts) in std::mem::take(&mut self.active) {
                 let now = self.history.now();
@@ -156,7 +152,37 @@ impl<'a> ChaosWorld<'a> {
             && !self.active.iter().any(|(other, _)| other.excludes(fault))
     }
 
+    async fn begin(&mut self, fault: TimedFault) {
+        if fault.kind.is_operation() {
+            let is_replica =
+                |node: &&Node| **node != fault.node && self.plan.profile == Profile::Replicas;
+            let others = self.bridges.keys().filter(is_replica);
+            let nodes = [&fault.node].into_iter().chain(others);
+            let ends = self.plan.faults.iter().map(|it| it.end);
+            let operation = Operation {
+                fault,
+                replicas: nodes.map(|node| self.bridges[node].access()).collect(),
+                history: self.history.clone(),
+                deadline: ends.fold(fault.end, Duration::max) + 2 * TIMEOUT,
+            };
+            self.operation.spawn(operation.run());
+        } else if let Some(bridge) = self.bridges.get_mut(&fault.node) {
+            bridge.begin(&fault).await;
+        } else {
+            let server = self.servers.get_mut(&fault.node).unwrap();
+            server.begin(&fault).await;
+        }
+    }
+
     async fn try_end(&mut self, fault: &TimedFault) -> bool {
+        if fault.kind.is_operation() {
+            return self
+                .operation
+                .try_join_next()
+                .transpose()
+                .unwrap()
+                .is_some();
+        }
         if let Some(bridge) = self.bridges.get_mut(&fault.node) {
             return bridge.try_end(fault, &self.history).await;
         }

@@ -15,7 +15,7 @@ use crate::chaos::history::{
     digest, number_in,
 };
 use crate::chaos::plan::{ChaosPlan, FaultKind, TimedFault};
-use crate::chaos::profile::{MessageFlow, Node, Profile, name};
+use crate::chaos::profile::{MessageFlow, Node, OPERATED_BINDING, Profile, name};
 
 /// Two observations of one event may be this far apart on a busy machine.
 const MARGIN: Duration = Duration::from_secs(2);
@@ -27,6 +27,8 @@ const HEALTHY_LATENCY: Duration = Duration::from_secs(5);
 const SOURCE_WINDOW: u64 = 256;
 /// The time to restore the retained values of a destination, while no fault disturbs it.
 const RESTORE: Duration = Duration::from_secs(15);
+/// The time until each replica knows of a pause, while no fault disturbs it. They read it every 2 s.
+const PAUSE_DELAY: Duration = Duration::from_secs(4);
 /// Only the fault `large` makes a payload above this many bytes.
 const LARGE: usize = 1_000;
 
@@ -93,6 +95,7 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
         flow.check_order(judgement);
         flow.check_retained(judgement);
         flow.check_deliveries(judgement);
+        flow.check_pauses(judgement);
     }
     for letter in &history.dead_letters {
         if !flows.iter().any(|flow| flow.was_refused(letter)) {
@@ -108,6 +111,11 @@ impl<'a> FlowJudge<'a> {
                 && matches!(node, Node::Cloud | Node::Mirror)
                 && node != flow.to
         };
+        let is_of_another_binding = |kind: FaultKind| match kind {
+            FaultKind::Move => flow.binding.0 != OPERATED_BINDING.0,
+            FaultKind::Rename | FaultKind::Replace => flow.binding != OPERATED_BINDING,
+            _ => false,
+        };
         Self {
             plan,
             history,
@@ -116,7 +124,7 @@ impl<'a> FlowJudge<'a> {
             faults: history
                 .faults
                 .iter()
-                .filter(|fault| !is_beside(fault.node))
+                .filter(|fault| !is_beside(fault.node) && !is_of_another_binding(fault.kind))
                 .copied()
                 .collect(),
             arrivals: Vec::new(),
@@ -171,6 +179,12 @@ impl<'a> FlowJudge<'a> {
                 () if redriven.contains(number) => Some(Exception::OrderRedriven),
                 () if self.is_denied(*number, receipt.at) => Some(Exception::OrderDeferred),
                 () if may_be_replay => Some(Exception::OrderRetainedReplay),
+                () if self.changes().any(|change| {
+                    sent.at <= change.end && receipt.at.is_none_or(|at| change.start <= at)
+                }) =>
+                {
+                    Some(Exception::OrderAcrossChange)
+                }
                 () if !self.plan.profile.is_mqtt(self.flow.to) => {
                     (!is_late_in_topic).then_some(Exception::OrderByKey)
                 }
@@ -282,6 +296,37 @@ impl<'a> FlowJudge<'a> {
         }
     }
 
+    /// No message that is published during a pause arrives before its end, whichever replica is active.
+    fn check_pauses(&self, judgement: &mut Judgement) {
+        let pauses = self.history.pauses.iter();
+        for pause in pauses.filter(|_| self.flow.binding == OPERATED_BINDING) {
+            let mut since = pause.start;
+            if self.plan.profile == Profile::Replicas {
+                // The active replica may be the other one, which has to read the pause first.
+                let delay = PAUSE_DELAY + self.plan.short_slack();
+                let unread = self.faults.iter().filter(|it| {
+                    let keeps_from_reading = it.node == Node::Database
+                        || (it.node.is_bridge() && it.kind == FaultKind::Halt);
+                    keeps_from_reading && it.start <= pause.start + delay
+                });
+                let ends = unread.map(|it| it.end + lingers(it));
+                since = ends.fold(pause.start, Duration::max) + delay;
+            }
+            for (number, receipt) in &self.first {
+                if since < self.published[*number].at && receipt.at.is_some_and(|at| at < pause.end)
+                {
+                    judgement.record(Anomaly::PauseIgnored, None, self.describe(*number));
+                }
+            }
+        }
+    }
+
+    /// The edits during which the flow has an old and a new session or queue.
+    fn changes(&self) -> impl Iterator<Item = &TimedFault> {
+        let faults = self.faults.iter();
+        faults.filter(|fault| matches!(fault.kind, FaultKind::Move | FaultKind::Replace))
+    }
+
     fn was_refused(&self, letter: &ExportedLetter) -> bool {
         (&*letter.route, &*letter.binding) == self.flow.binding
             && letter.reason == "not_authorized"
@@ -348,14 +393,16 @@ impl<'a> FlowJudge<'a> {
     }
 
     /// Whether the bridge may have asked for the retained values before `receipt`: a broker had lost
-    /// its data.
+    /// its data, or the flow had got a new session or queue.
     fn may_replay(&self, sent: &PublishRecord, receipt: &ObservedMessage) -> bool {
-        let causes_replay = |fault: &TimedFault| {
-            fault.kind == FaultKind::Kill
-                && self.plan.profile.is_mqtt(fault.node)
-                && receipt.at.is_none_or(|at| fault.start <= at)
-        };
-        sent.retain && !self.flow.skips_replays && self.faults.iter().any(causes_replay)
+        let kills = self
+            .faults
+            .iter()
+            .filter(|fault| fault.kind == FaultKind::Kill && self.plan.profile.is_mqtt(fault.node));
+        let mut causes = kills.chain(self.changes());
+        sent.retain
+            && !self.flow.skips_replays
+            && causes.any(|fault| receipt.at.is_none_or(|at| fault.start <= at))
     }
 
     /// The faults that can break a connection to an MQTT destination of this flow.
@@ -406,8 +453,15 @@ fn interruptions(fault: &TimedFault) -> u64 {
         | FaultKind::Cut
         | FaultKind::HalfOpen
         | FaultKind::Refuse
-        | FaultKind::Reload => 1,
-        FaultKind::Narrow | FaultKind::Large | FaultKind::Deny | FaultKind::DiskFull => 0,
+        | FaultKind::Reload
+        | FaultKind::Rename => 1,
+        // Each of these has two reloads.
+        FaultKind::Move | FaultKind::Replace => 2,
+        FaultKind::Narrow
+        | FaultKind::Large
+        | FaultKind::Deny
+        | FaultKind::DiskFull
+        | FaultKind::Pause => 0,
     }
 }
 

@@ -383,3 +383,27 @@ fn an_outage_has_to_be_reported_and_a_slow_recovery_announced() {
     let flapping = "at 1s for 20s flap cloud 2000ms";
     assert_eq!(failures(flapping, announce(59)), [Anomaly::Slow]);
 }
+
+#[test]
+fn a_message_that_is_published_and_delivered_during_a_pause_is_a_failure() {
+    let paused = |until, resumed| {
+        move |history: &mut RunHistory| {
+            history.pauses.push(second(10)..second(until));
+            for receipt in &mut receipts(history)[11..resumed] {
+                receipt.at = Some(second(resumed));
+            }
+        }
+    };
+    let scenario = "at 10s for 10s pause bridge";
+    assert_eq!(failures(scenario, paused(20, 20)), []);
+    assert_eq!(failures(scenario, paused(20, 18)), [Anomaly::PauseIgnored]);
+}
+
+#[test]
+fn a_move_excuses_only_duplicates_of_its_own_time() {
+    let scenario = "at 10s for 10s move bridge";
+    let repeat = |numbers| repeat_all(numbers, SourceTransfer::default());
+    assert_eq!(failures(scenario, repeat(10..20)), []);
+    assert_eq!(failures(scenario, repeat(2..3)), [Anomaly::Doubled]);
+    assert_eq!(failures(scenario, repeat(30..31)), [Anomaly::Doubled]);
+}

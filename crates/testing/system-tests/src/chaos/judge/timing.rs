@@ -28,6 +28,8 @@ pub(super) const PAST_EVENTS: [&str; 7] = [
     "source_loss",
     "trail_incomplete",
 ];
+/// These conditions tell what an operator has done, and do not report an outage either.
+const OPERATIONS: [&str; 3] = ["binding_paused", "removable", "retiring"];
 
 /// The latest time at which any exception allows the bridge to recover.
 pub(crate) fn recovery_deadline(plan: &ChaosPlan, history: &RunHistory) -> Duration {
@@ -70,6 +72,7 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
         let until = from + Duration::from_secs(3);
         let away = |fault: &TimedFault| {
             (fault.node.is_bridge() || fault.node == Node::Database && fault != outage)
+                && !fault.kind.is_operation()
                 && fault.start < until
                 && outage.start < fault.end + REPORT
         };
@@ -79,7 +82,7 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
             .filter(|status| (from..outage.end).contains(&status.at));
         let is_silent = statuses
             .flat_map(|status| &status.conditions)
-            .all(|(kind, _)| PAST_EVENTS.contains(&kind.as_str()));
+            .all(|(kind, _)| PAST_EVENTS.iter().chain(&OPERATIONS).any(|it| it == kind));
         if until < outage.end && is_silent && !history.faults.iter().any(away) {
             judgement.record(
                 Anomaly::Unreported,

@@ -9,7 +9,8 @@ use super::{ChaosPlan, FaultKind, TimedFault};
 use crate::chaos::profile::{Node, Profile};
 
 impl ChaosPlan {
-    /// A plan with faults for `length`, of all kinds except those in `without`.
+    /// A plan with faults for `length`, of all kinds except those in `without`. Now and then, the line
+    /// to the destination flaps three times as long.
     ///
     /// Each plan repeats only a few kinds of faults (swarm testing). With all kinds in each plan,
     /// restarts would hide what a long-running bridge has learnt wrongly.
@@ -40,10 +41,16 @@ impl ChaosPlan {
                     (FaultKind::HalfOpen | FaultKind::Large | FaultKind::Reload, _) => {
                         Duration::ZERO
                     }
-                    (FaultKind::Flap, _) | (_, 0) => up_to(rng, length),
+                    _ if kind.is_edit() => Duration::ZERO,
+                    (FaultKind::Flap | FaultKind::Pause, _) | (_, 0) => up_to(rng, length),
                     _ => up_to(rng, Duration::from_secs(5)),
                 };
-                let end = length.min(start + lasts);
+                let is_long = (kind, node) == (FaultKind::Flap, Node::Cloud) && rng.below(8) == 0;
+                let end = if is_long {
+                    3 * length
+                } else {
+                    length.min(start + lasts)
+                };
                 plan.add(
                     rng,
                     TimedFault {
@@ -118,6 +125,18 @@ impl ChaosPlan {
                         },
                     );
                 }
+            }
+            // An order or an edit matters most while another replica takes over.
+            kind if kind.is_operation() && self.profile == Profile::Replicas => {
+                let start = fault.start + up_to(rng, Duration::from_secs(2));
+                let failover = TimedFault {
+                    start,
+                    end: start + Duration::from_secs(2) + fault.length() / 2,
+                    kind: pick(rng, &[FaultKind::Stop, FaultKind::Kill, FaultKind::Halt]),
+                    node: pick(rng, &[Node::Bridge, Node::Peer]),
+                    amount: 0,
+                };
+                self.add(rng, failover);
             }
             _ => {}
         }

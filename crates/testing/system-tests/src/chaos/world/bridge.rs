@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use tokio::process::Child;
 
 use super::clients::HistoryWriter;
+use super::operations::{ReplicaAccess, SharedFile};
 use super::operator::{OperatorApi, TOKEN, text};
 use crate::chaos::plan::{ChaosPlan, FaultKind, TimedFault};
 use crate::chaos::profile::{Node, name};
@@ -23,7 +24,9 @@ pub(super) struct BridgeNode {
     pub(super) process: BridgeProcess,
     /// Whether the process was told to end, and has not been started again.
     ending: bool,
-    config: Value,
+    file: SharedFile,
+    /// The main route before any edit.
+    first_route: Value,
     reloads: usize,
     admin: PortLease,
     filler: Option<File>,
@@ -55,11 +58,13 @@ impl BridgeNode {
         {
             volume = Some(installation.mount_volume(VOLUME_MIB).await);
         }
+        let routes = &config["routes"];
         Self {
             node,
+            first_route: routes.get("up").unwrap_or(&routes["unpack"]).clone(),
             process: installation.bridge(program).start().await,
             ending: false,
-            config,
+            file: SharedFile::new(installation.config_path(), config),
             reloads: 0,
             admin,
             filler: None,
@@ -139,7 +144,7 @@ impl BridgeNode {
     /// Fails unless the bridge runs its latest file, each ledger balances (I24), and nothing waits.
     pub(super) async fn check_idle(&self) -> io::Result<()> {
         let routes = self.api().list("routes").await?;
-        for route in self.config["routes"].as_object().unwrap().keys() {
+        for route in self.file.content()["routes"].as_object().unwrap().keys() {
             if routes.iter().all(|running| running["name"] != **route) {
                 return Err(io::Error::other(format!(
                     "the route {route} of the file does not run"
@@ -169,32 +174,34 @@ impl BridgeNode {
         history.lock().incidents.push(incident);
     }
 
+    /// What an operator needs to work with this bridge.
+    pub(super) fn access(&self) -> ReplicaAccess {
+        ReplicaAccess {
+            api: self.api(),
+            file: self.file.clone(),
+        }
+    }
+
     /// Adds a route without traffic, and changes the sessions in turn so that they connect again.
     fn reload(&mut self) {
         self.reloads += 1;
-        let sessions = self.config["sessions"].as_object_mut().unwrap();
-        let mqtt = sessions
-            .iter_mut()
-            .filter(|(_, session)| session["client_id"].is_string());
-        let mut mqtt: Vec<_> = mqtt.collect();
-        let (_, changed) = mqtt.swap_remove(self.reloads % mqtt.len());
-        changed["keep_alive"] = json!(if changed["keep_alive"] == "29s" {
-            "30s"
-        } else {
-            "29s"
+        self.file.edit(|config| {
+            let sessions = config["sessions"].as_object_mut().unwrap();
+            let mqtt = sessions
+                .iter_mut()
+                .filter(|(_, session)| session["client_id"].is_string());
+            let mut mqtt: Vec<_> = mqtt.collect();
+            let (_, changed) = mqtt.swap_remove(self.reloads % mqtt.len());
+            changed["keep_alive"] = json!(if changed["keep_alive"] == "29s" {
+                "30s"
+            } else {
+                "29s"
+            });
+
+            let (main, added) = (&self.first_route, format!("added-{}", self.reloads));
+            let from = json!({ "session": main["from"]["session"], "topics": [added] });
+            config["routes"][&added] = json!({ "from": from, "bindings": main["bindings"] });
         });
-
-        let routes = self.config["routes"].as_object_mut().unwrap();
-        let main = routes.get("up").unwrap_or_else(|| &routes["unpack"]);
-        let added = format!("added-{}", self.reloads);
-        let from = json!({ "session": main["from"]["session"], "topics": [added] });
-        let route = json!({ "from": from, "bindings": main["bindings"] });
-        routes.insert(added, route);
-
-        let path = self.installation.config_path();
-        let new = path.with_extension("new");
-        fs::write(&new, format!("{:#}", self.config)).unwrap();
-        fs::rename(new, path).unwrap();
         self.process.sighup();
     }
 }

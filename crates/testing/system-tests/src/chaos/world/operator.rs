@@ -67,7 +67,7 @@ impl OperatorApi {
             ids.push(text(&letter, "id"));
             letters.push(ExportedLetter {
                 route: text(&letter, "route"),
-                binding: text(&letter, "binding"),
+                binding: first_name(&letter),
                 reason: text(&letter, "reason"),
                 number: number_in(&String::from_utf8_lossy(
                     &payload.map_err(io::Error::other)?,
@@ -102,7 +102,7 @@ impl OperatorApi {
     /// The binding and the digest of each delivery in the trail.
     pub(super) async fn trail(self) -> io::Result<Vec<(String, String)>> {
         let delivery = |message: &Value| {
-            let binding = format!("{}/{}", text(message, "route"), text(message, "binding"));
+            let binding = format!("{}/{}", text(message, "route"), first_name(message));
             (binding, text(message, "payload_b3sum_start"))
         };
         Ok(self
@@ -113,7 +113,7 @@ impl OperatorApi {
             .collect())
     }
 
-    async fn call(self, method: &str, path: &str, body: &str) -> io::Result<String> {
+    pub(super) async fn call(self, method: &str, path: &str, body: &str) -> io::Result<String> {
         let (bearer, path) = (format!("Bearer {TOKEN}"), format!("/api/v1/{path}"));
         let headers = [
             ("authorization", &*bearer),
@@ -133,4 +133,10 @@ impl OperatorApi {
 
 pub(super) fn text(object: &Value, field: &str) -> String {
     object[field].as_str().unwrap_or_default().to_owned()
+}
+
+/// The name of the binding of `object` before any edit.
+fn first_name(object: &Value) -> String {
+    let name = text(object, "binding");
+    name.split('-').next().unwrap_or_default().to_owned()
 }

@@ -142,7 +142,8 @@ impl ServerNode {
                 self.set_acl(&acl(&denied)).await;
             }
             FaultKind::Refuse => self.program.set_refusing(true).await,
-            FaultKind::Flap | FaultKind::Reload | FaultKind::DiskFull => {}
+            FaultKind::Flap => {}
+            other => unreachable!("a server has no fault {other:?}"),
         }
     }
 

@@ -11,6 +11,7 @@ use bridge_testkit::Exception;
 
 use super::{FlowJudge, MARGIN, SOURCE_WINDOW, interruptions, lingers};
 use crate::chaos::anomaly::Anomaly;
+use crate::chaos::history::PublishRecord;
 use crate::chaos::judge::Judgement;
 use crate::chaos::plan::{FaultKind, TimedFault};
 use crate::chaos::profile::{Node, Profile};
@@ -76,6 +77,13 @@ impl FlowJudge<'_> {
                 (Exception::DuplicateAfterStop, window + unseen)
             }
             FaultKind::Reload => (Exception::DuplicateAfterStop, window + SOURCE_WINDOW),
+            FaultKind::Rename | FaultKind::Replace => (Exception::DuplicateAfterStop, window),
+            FaultKind::Move => {
+                // Both sessions may get each message that is published meanwhile.
+                let during = |sent: &&PublishRecord| (fault.start..fault.end).contains(&sent.at);
+                let published = self.published.iter().filter(during).count();
+                return (Exception::DuplicateDuringChange, published as u64 + window);
+            }
             _ if self.ends_bridge(fault) => (Exception::DuplicateAfterKill, window + unseen),
             _ if fault.node == self.flow.from => {
                 (Exception::DuplicateFromSource, window.max(SOURCE_WINDOW))
@@ -121,7 +129,7 @@ impl FlowJudge<'_> {
     /// begins: an earlier fault may have held up the answers, the writes or the acknowledgements.
     fn unrecorded_since(&self, fault: &TimedFault) -> Duration {
         self.held_up_since(fault, |other| {
-            !matches!(other.kind, FaultKind::Deny | FaultKind::Large)
+            !matches!(other.kind, FaultKind::Deny | FaultKind::Large) && !other.kind.is_operation()
         })
     }
 }
