@@ -126,6 +126,33 @@ async fn each_of_a_pair_tells_its_role_and_who_holds_the_lease() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_standby_says_what_it_cannot_do_for_the_pair() {
+    let pair = Pair::with_lease(Store::file(), Destination::OfEach, LONG_TTL).await;
+    let standby = pair.active().await.other();
+    for (order, code, words) in [
+        ("resync all", 1, "send the request to the active one"),
+        ("reconnect plant", 0, "waits for its lease"),
+        (
+            "dead-letters redrive --all --yes",
+            0,
+            "also ask the other replica",
+        ),
+        (
+            "dead-letters delete --all --yes",
+            0,
+            "also ask the other replica",
+        ),
+    ] {
+        let said = pair.command(standby, order).await;
+        assert!(
+            said.code == code && said.all().contains(words),
+            "{order}: {}",
+            said.all()
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_queue_that_waits_for_the_lease_is_not_blocked() {
     let pair = Pair::start(Store::file(), Destination::Exclusive).await;
     let standby = pair.active().await.other();

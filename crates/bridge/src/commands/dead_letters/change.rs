@@ -207,7 +207,17 @@ impl ChangeArgs {
         if self.offline {
             return local::write(&self.connection, command);
         }
-        remote::connect(&self.connection, command)
+        remote::connect(&self.connection, async |client| {
+            let status = command(client).await?;
+            // The command is done, so a failure of this call must not change its exit status.
+            let bridge = client.call(api::bridge()).await;
+            if bridge.is_ok_and(|it| it.role.is_some() && it.replica.is_none()) {
+                output::eprint(
+                    "without a shared queue, each replica has its own dead letters: also ask the other replica\n",
+                )?;
+            }
+            Ok(status)
+        })
     }
 
     /// How many dead letters are chosen: the ids, or those that match but at most `--limit`.

@@ -13,6 +13,7 @@ use super::LEASE_TTL;
 use super::checker;
 use super::record::{Record, Tap, What, Who};
 use super::store::Store;
+use crate::admin_cli::site::{Said, run};
 use crate::setup::{BRIDGE, TIMEOUT};
 
 /// The admin token of both replicas.
@@ -160,6 +161,13 @@ impl Pair {
         let path = format!("/api/v1/bindings/all/out/{order}");
         let asked = http::request(port, "POST", &path, &headers, "").await;
         asked.unwrap()
+    }
+
+    /// Runs a command against the replica.
+    pub(crate) async fn command(&self, who: Who, words: &str) -> Said {
+        let url = format!("http://127.0.0.1:{}", self.instances[&who].admin.port());
+        let args: Vec<_> = words.split(' ').chain(["--url", &url]).collect();
+        run(&args, &[("BRIDGE_ADMIN_TOKEN", TOKEN)], b"").await
     }
 
     pub(crate) async fn until_active(&self, who: Who) {
