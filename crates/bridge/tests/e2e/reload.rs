@@ -1,8 +1,10 @@
 //! Reloads of a changed configuration while messages pass.
 
+mod advice;
 mod edits;
 mod every_field;
 mod load;
+mod logins;
 mod plan;
 mod plant;
 mod queues;

@@ -137,7 +137,7 @@ pub(crate) async fn reconnect(
             act.ended("refused: the client id is in use");
             let detail = format!(
                 "session {session} keeps waiting, because it would disconnect another client that \
-                 uses the same client id; give each client its own client_id"
+                 uses the same client id; give that client another one"
             );
             return Err(Problem::new(ProblemKind::ClientIdInUse, detail));
         }

@@ -442,8 +442,9 @@ impl SessionLifecycle {
              its own; set `client_id_suffix: hostname` (or `nonce`)"
         } else {
             "two replicas run with the same client_id, and disconnect each other; set \
-             `client_id_suffix: hostname` (or `nonce`), so that each has its own, or \
-             `session_mode: exclusive` with a `lease`, so that one waits for the other"
+             `session_mode: exclusive` with a `lease`, so that one waits for the other; or set \
+             `client_id_suffix: hostname` (or `nonce`), so that each has its own, but a source \
+             then needs `$share` filters, and misses messages while it is disconnected"
         }
     }
 

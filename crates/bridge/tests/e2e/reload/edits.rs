@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use bridge_testkit::Postgres;
 
+use super::logins::Logins;
 use super::plant::{By, File, Plant, Replica};
 use super::traffic::Traffic;
 
@@ -108,6 +109,7 @@ const EDITS: [Edit; 10] = [
         name: "rename-session",
         first: "sessions.uplink.url: CLOUD
             sessions.uplink.client_id: uplink
+            sessions.uplink.username: uplink
             routes.rename-session.bindings.out.session: uplink",
         places: [&["cloud/rename-session"]; 2],
         change: "rename sessions.uplink sessions.renamed
@@ -257,9 +259,9 @@ impl Edit {
 
 impl Trial {
     /// Starts with closed lines, and one batch in each queue.
-    async fn start(base: File) -> Self {
-        let first = for_all(&base.edit(COMMON), Edit::add_route);
-        let (mut plant, bridge, _) = Plant::running(&first).await;
+    async fn start(base: File, logins: Logins) -> Self {
+        let first = for_all(&base.with_own_logins().edit(COMMON), Edit::add_route);
+        let (mut plant, bridge, _) = Plant::running_with(logins, &first).await;
         let streams = [&EDITS.map(|edit| edit.name)[..], &["probe"]].concat();
         let mut traffic = Traffic::to(&plant.source, &streams).await;
         plant.close_lines().await;
@@ -411,8 +413,8 @@ fn for_all(file: &File, step: impl Fn(&Edit, &File) -> File) -> File {
         .fold(file.clone(), |file, edit| step(edit, &file))
 }
 
-async fn declared(by: By) {
-    let mut trial = Trial::start(File::default()).await;
+async fn declared(by: By, logins: Logins) {
+    let mut trial = Trial::start(File::default(), logins).await;
     let file = for_all(&trial.first, Edit::declare);
     trial.apply(by, &file).await;
     trial.send_edited().await;
@@ -426,8 +428,8 @@ async fn declared(by: By) {
     trial.check(false).await;
 }
 
-async fn undeclared(by: By) {
-    let mut trial = Trial::start(File::default()).await;
+async fn undeclared(by: By, logins: Logins) {
+    let mut trial = Trial::start(File::default(), logins).await;
     for edit in EDITS.iter().filter(|edit| !edit.refusal.is_empty()) {
         let file = edit.make_undeclared(&trial.first);
         trial.bridge.refuses(&file, edit.refusal).await;
@@ -460,7 +462,7 @@ async fn undeclared(by: By) {
 /// A replica with the new file takes over from one with the first file, and is then replaced itself.
 async fn reverted_rollout(is_declared: bool) {
     let database = Postgres::start().await;
-    let mut trial = Trial::start(File::default().shared(&database)).await;
+    let mut trial = Trial::start(File::default().shared(&database), Logins::Unlimited).await;
     let first = trial.first.clone();
     let advised = for_all(&first, Edit::declare_revert);
     let standby = trial.plant.replica(&for_all(&first, Edit::declare)).await;
@@ -498,12 +500,12 @@ async fn reverted_rollout(is_declared: bool) {
 
 #[tokio::test]
 async fn i33_declared_edits_lose_nothing_by_reload() {
-    declared(By::Reload).await;
+    declared(By::Reload, Logins::Unlimited).await;
 }
 
 #[tokio::test]
 async fn i33_declared_edits_lose_nothing_by_restart() {
-    declared(By::Restart).await;
+    declared(By::Restart, Logins::Unlimited).await;
 }
 
 #[tokio::test]
@@ -514,16 +516,32 @@ async fn i33_a_rollout_with_a_declared_revert_loses_nothing() {
 
 #[tokio::test]
 async fn i33_undeclared_edits_are_refused_and_after_force_the_advice_recovers_all() {
-    undeclared(By::Force).await;
+    undeclared(By::Force, Logins::Unlimited).await;
 }
 
 #[tokio::test]
 async fn i33_undeclared_edits_are_refused_and_after_a_restart_the_advice_recovers_all() {
-    undeclared(By::Restart).await;
+    undeclared(By::Restart, Logins::Unlimited).await;
 }
 
 #[tokio::test]
 #[ignore = "long suite: it waits 20 s for a condition of the shared queue"]
 async fn i33_after_the_plain_revert_of_a_rollout_the_advice_recovers_all() {
     reverted_rollout(false).await;
+}
+
+#[tokio::test]
+async fn i33_declared_edits_lose_nothing_where_the_broker_goes_by_the_user_name() {
+    declared(By::Reload, Logins::AreClientIds).await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: the gate has the same edits at other brokers"]
+async fn i33_each_edit_and_its_advice_lose_nothing_where_the_broker_limits_each_login() {
+    for logins in [Logins::AreClientIds, Logins::NewerWins, Logins::OlderWins] {
+        for by in [By::Reload, By::Restart] {
+            declared(by, logins).await;
+        }
+        undeclared(By::Force, logins).await;
+    }
 }

@@ -11,6 +11,7 @@ use bridge_testkit::{
 };
 use serde_json::Value;
 
+use super::logins::{BridgePort, Logins};
 use super::traffic::{Recipient, Traffic};
 use crate::admin_cli::site::{Said, TOKEN, ask};
 use crate::retained::rig::values;
@@ -38,6 +39,7 @@ pub(super) enum By {
 /// the cloud without its line.
 pub(super) struct Plant {
     pub(super) source: Mosquitto,
+    source_port: BridgePort,
     /// A line to the source. While it is closed, the backlog of its sessions waits at the broker.
     pub(super) gate: Proxy,
     pub(super) cloud: Recipient,
@@ -99,6 +101,11 @@ impl File {
         ))
     }
 
+    /// Gives each session its name as its login, unless it has another one.
+    pub(super) fn with_own_logins(&self) -> Self {
+        self.edit("every_session.username: NAME")
+    }
+
     /// By default, a session has its name as client id, and the fields of `every_session`.
     fn yaml(&self, monitor: u16, admin: u16, urls: &Urls) -> String {
         let mut file = Self::default().edit(&format!(
@@ -116,6 +123,7 @@ impl File {
             let common = common.iter().map(|(path, value)| (&*path[1], value));
             for (field, value) in common.chain([("client_id", &session[1])]) {
                 let path = [&session[..2], &[field.to_owned()]].concat();
+                let value = if value == "NAME" { &session[1] } else { value };
                 fields.entry(path).or_insert_with(|| value.clone());
             }
         }
@@ -137,24 +145,29 @@ impl File {
 
 impl Plant {
     pub(super) async fn start() -> Self {
-        Self::with_source_setting("").await
+        Self::with_logins(Logins::Unlimited).await
     }
 
-    pub(super) async fn with_source_setting(line: &str) -> Self {
-        let source = Mosquitto::builder().terse().config_line(line);
+    pub(super) async fn with_logins(logins: Logins) -> Self {
+        let source = Mosquitto::builder().terse();
         let source = source.config_line("log_type subscribe\nlog_type unsubscribe");
-        let source = source.start().await;
+        let (source, source_port) = logins.start(source).await;
         Self {
-            gate: Proxy::start(source.port()).await,
+            gate: Proxy::start(source_port.number).await,
             source,
-            cloud: Recipient::start().await,
-            partner: Recipient::start().await,
+            source_port,
+            cloud: Recipient::start(logins).await,
+            partner: Recipient::start(logins).await,
         }
     }
 
     /// Starts the brokers, an active bridge, and a publisher of the stream `t`.
     pub(super) async fn running(file: &File) -> (Self, Replica, Traffic) {
-        let plant = Self::start().await;
+        Self::running_with(Logins::Unlimited, file).await
+    }
+
+    pub(super) async fn running_with(logins: Logins, file: &File) -> (Self, Replica, Traffic) {
+        let plant = Self::with_logins(logins).await;
         let bridge = plant.replica(file).await;
         bridge.until_ready("full").await;
         let traffic = Traffic::to(&plant.source, &["t"]).await;
@@ -172,11 +185,11 @@ impl Plant {
 
     pub(super) async fn replica(&self, file: &File) -> Replica {
         let urls = [
-            ("SOURCE", self.source.url()),
+            ("SOURCE", self.source_port.url()),
             ("GATE", self.gate.url()),
             ("CLOUD", self.cloud.line.url()),
             ("PARTNER", self.partner.line.url()),
-            ("DIRECT", self.cloud.broker.url()),
+            ("DIRECT", self.cloud.port.url()),
         ];
         Replica::start(file, urls).await
     }
@@ -397,6 +410,12 @@ impl Replica {
             (found.cloned()).ok_or_else(|| format!("no {kind} with {words:?} in {texts:#?}"))
         })
         .await
+    }
+
+    /// Waits for a condition of this type. Its remedy or its cause has to have all these words.
+    pub(super) async fn until_advice(&self, kind: &str, words: &[&str]) {
+        let condition = self.until_condition(kind, "").await.to_string();
+        assert!(words.iter().all(|it| condition.contains(it)), "{condition}");
     }
 
     pub(super) async fn until_no_condition(&self, kinds: &[&str]) {

@@ -9,19 +9,20 @@ use bridge_testkit::{
     wait_until,
 };
 
+use super::logins::Logins;
 use super::plant::{By, File, Plant, Replica};
 use super::traffic::Traffic;
 use crate::setup::{BRIDGE, TIMEOUT, publish};
 
-const MOVE: &str = "sessions.new.url: SOURCE
+pub(super) const MOVE: &str = "sessions.new.url: SOURCE
     routes.r.from: { session: new, moved_from: plant, topics: [t/#] }";
-const MOVED: &str = "routes.r.from: { session: new, topics: [t/#] }";
+pub(super) const MOVED: &str = "routes.r.from: { session: new, topics: [t/#] }";
 /// A second route keeps the session `plant` in use.
 const OTHER: &str = "routes.other.from: { session: plant, topics: [u/#] }
     routes.other.bindings.out.session: cloud";
 
 /// Nothing is missing, and new messages arrive once.
-async fn check(plant: &Plant, bridge: &Replica, traffic: &mut Traffic) {
+pub(super) async fn check(plant: &Plant, bridge: &Replica, traffic: &mut Traffic) {
     plant.until_complete(bridge, traffic).await;
     let numbers = traffic.send(20).await;
     plant.until_complete(bridge, traffic).await;
@@ -202,8 +203,8 @@ async fn i33_a_session_that_becomes_ephemeral_gets_what_waited_for_it() {
 
 #[tokio::test]
 async fn i33_a_new_client_id_loses_nothing_where_the_broker_goes_by_the_user_name() {
-    let plant = Plant::with_source_setting("use_username_as_clientid true").await;
-    let first = File::with_one_route().edit("sessions.plant.username: bridge");
+    let plant = Plant::with_logins(Logins::AreClientIds).await;
+    let first = File::with_one_route().with_own_logins();
     let mut bridge = plant.replica(&first).await;
     bridge.until_ready("full").await;
     let mut traffic = Traffic::to(&plant.source, &["t"]).await;
@@ -227,9 +228,18 @@ async fn i33_a_new_client_id_loses_nothing_where_the_broker_goes_by_the_user_nam
 /// the advice of the book.
 #[tokio::test]
 async fn i33_a_move_loses_nothing_where_the_broker_goes_by_the_user_name() {
-    let plant = Plant::with_source_setting("use_username_as_clientid true").await;
-    let first =
-        File::with_one_route().edit("sessions.plant.url: SOURCE\nsessions.plant.username: bridge");
+    for protocol in ["5", "3.1.1\nevery_session.bridge_bit: true"] {
+        move_with_one_login(protocol).await;
+    }
+}
+
+async fn move_with_one_login(protocol: &str) {
+    let plant = Plant::with_logins(Logins::AreClientIds).await;
+    let first = File::with_one_route().with_own_logins().edit(&format!(
+        "sessions.plant.url: SOURCE
+         sessions.plant.username: bridge
+         every_session.protocol: {protocol}"
+    ));
     let mut bridge = plant.replica(&first).await;
     bridge.until_ready("full").await;
     let mut traffic = Traffic::to(&plant.source, &["t"]).await;

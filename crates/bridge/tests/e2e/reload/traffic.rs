@@ -6,12 +6,15 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bridge_testkit::{ClientOptions, Mosquitto, Proxy, RawClient, RawPublish, wait_until};
+use bridge_testkit::{Mosquitto, Proxy, RawClient, RawPublish, wait_until};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
+use super::logins::{BridgePort, Logins};
 use crate::setup::{TIMEOUT, publish, subscriber};
 
+/// The access rules of a recipient at its start.
+pub(super) const ALLOW_ALL: &str = "pattern readwrite #";
 /// The least time between two numbers of live traffic.
 const INTERVAL: Duration = Duration::from_millis(20);
 
@@ -31,6 +34,7 @@ pub(super) struct Traffic {
 /// A destination broker with a subscriber, and the bridge's line to it.
 pub(super) struct Recipient {
     pub(super) broker: Mosquitto,
+    pub(super) port: BridgePort,
     pub(super) line: Proxy,
     payloads: Arc<Mutex<BTreeMap<String, Vec<u64>>>>,
     _subscriber: JoinSet<()>,
@@ -40,9 +44,8 @@ pub(super) struct Recipient {
 
 impl Traffic {
     pub(super) async fn to(source: &Mosquitto, streams: &[&'static str]) -> Self {
-        let options = ClientOptions::new("traffic").user("traffic", "password");
         Self {
-            client: options.connect(source.port()).await.unwrap(),
+            client: RawClient::connect(source.port(), "traffic").await.unwrap(),
             streams: streams.to_vec(),
             sent: 0,
             changing: 3,
@@ -99,8 +102,10 @@ impl Traffic {
 // === impl Recipient ===
 
 impl Recipient {
-    pub(super) async fn start() -> Self {
-        let broker = Mosquitto::builder().terse().start().await;
+    pub(super) async fn start(logins: Logins) -> Self {
+        let (broker, port) = logins
+            .start(Mosquitto::builder().terse().acl(ALLOW_ALL))
+            .await;
         let mut client = subscriber(broker.port()).await;
         let payloads = Arc::new(Mutex::new(BTreeMap::<_, Vec<_>>::new()));
         let (shared, mut tasks) = (Arc::clone(&payloads), JoinSet::new());
@@ -114,8 +119,9 @@ impl Recipient {
             }
         });
         Self {
-            line: Proxy::start(broker.port()).await,
+            line: Proxy::start(port.number).await,
             broker,
+            port,
             payloads,
             _subscriber: tasks,
         }

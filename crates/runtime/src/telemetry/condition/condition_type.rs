@@ -127,16 +127,16 @@ condition_types! {
         "`mqtt-bridge find --state dropped` lists them; if you need them, add a route; the broker may have an old subscription, or may change topics";
     /// A route that skips replays gets them, because they look like live messages.
     ReplaysUnrecognised "replays_unrecognised", Warning, "BridgeSubscriptionRefused",
-        "give this route a session of its own, without `bridge_bit`";
+        "add a session without `bridge_bit`, let only this route read from it, and name the old session in `from.moved_from`";
     /// Messages were recently lost before the bridge could take them (I29).
     SourceLoss "source_loss", Warning, "BridgeMessagesLostAtSource",
         "only their publishers can send them again; the runbook says how to prevent this";
     /// The broker has recently reported that another client has used the client id of a session.
     ClientIdTaken "client_id_taken", Warning, "BridgeClientIdTaken",
-        "give each client its own `client_id`, or use `client_id_suffix`";
+        "give the other client another client id, and another login if the broker allows one connection for each; if it is a replica of this bridge, see the runbook";
     /// New connections of a session have recently ended without a reason, again and again.
     ConnectionUnstable "connection_unstable", Warning, "BridgeClientIdTaken",
-        "check the line to the broker; if the log of the broker shows another client with this client id, give each client its own `client_id`";
+        "check the line to the broker; if the log of the broker shows another client with this client id, give that client another one";
     /// The disk with the data folder has little space left.
     StoreNearlyFull "store_nearly_full", Warning, "BridgeDiskAlmostFull",
         "free some space, or enlarge the disk";
@@ -148,7 +148,7 @@ condition_types! {
         "check the disk or the database with the trail and the archive; for checkpoints, check their binding";
     /// Messages wait at a replica that is on standby or has ended.
     QueueUnattended "queue_unattended", Warning, "BridgeQueueUnattended",
-        "make a standby active for a while; the queue of an ended replica is taken over when its lease ends";
+        "restart the active replica, so that the standby takes over and sends its messages; the queue of an ended replica is taken over when its lease ends";
     /// No binding of the configuration has the ids of a stored queue.
     QueueOrphaned "queue_orphaned", Warning, "BridgeQueueUnattended",
         "`mqtt-bridge plan` lists these queues with their ids; give a binding and its session these ids again (with `retired: true`, it only delivers the queue), or run `mqtt-bridge queue reassign QUEUE --to ROUTE/BINDING` or `mqtt-bridge queue purge QUEUE`";
@@ -172,7 +172,7 @@ condition_types! {
         "keep it in the file until it is removable";
     /// A retired binding, or the old source of a route, has no messages at this replica.
     Removable "removable", Info, "BridgeQueueUnattended",
-        "when no replica reports `retiring` any more, delete the retired parts and `moved_from` from the file";
+        "when the active replica reports this, and no replica reports `retiring`, delete the retired parts and `moved_from` from the file";
 }
 
 impl ConditionType {

@@ -1,0 +1,345 @@
+//! The remedy of each condition is followed word for word, under traffic, and no message is lost.
+//!
+//! These are the remedies that change the bridge or use its login. The others repair a server or a line,
+//! which `chaos` does at the end of each fault. `edits` has those of `queue_orphaned`.
+
+use std::fs;
+use std::time::Duration;
+
+use bridge_testkit::wait_for;
+
+use super::logins::Logins;
+use super::plant::{By, File, Plant, Replica};
+use super::sources::{MOVE, MOVED, check};
+use super::traffic::ALLOW_ALL;
+use crate::admin_cli::site::run;
+use crate::setup::TIMEOUT;
+
+/// Only the clients of the test may publish, because they have no login.
+const DENY_THE_BRIDGE: &str = "topic readwrite #";
+
+/// Starts a bridge with these further `lines`, and publishes while `steps` run. Afterwards, nothing may
+/// be missing, and the `conditions` have to be over.
+async fn under_traffic(
+    logins: Logins,
+    lines: &str,
+    conditions: &[&str],
+    steps: impl AsyncFnOnce(&mut Plant, &mut Replica, File),
+) {
+    let file = File::with_one_route().with_own_logins().edit(lines);
+    let (mut plant, mut bridge, mut traffic) = Plant::running_with(logins, &file).await;
+    traffic
+        .during(async || steps(&mut plant, &mut bridge, file).await)
+        .await;
+    check(&plant, &bridge, &mut traffic).await;
+    bridge.until_no_condition(conditions).await;
+}
+
+async fn check_connect(bridge: &Replica) {
+    let path = bridge.installation.config_path();
+    let said = run(&["check", "--connect", path.to_str().unwrap()], &[], b"").await;
+    assert!(said.all().contains("plant"), "{}", said.all());
+}
+
+async fn a_session_is_down(logins: Logins) {
+    let over = [
+        "source_down",
+        "destination_down",
+        "source_loss",
+        "client_id_taken",
+    ];
+    under_traffic(logins, "", &over, async |plant, bridge, _| {
+        plant.close_lines().await;
+        bridge.until_queued("r", 10).await;
+        plant.close_gate().await;
+        for kind in ["source_down", "destination_down"] {
+            bridge.until_advice(kind, &["check --connect"]).await;
+        }
+        check_connect(bridge).await;
+        plant.gate.accept().await;
+        plant.open_lines().await;
+        check_connect(bridge).await;
+        bridge.run("reconnect cloud").await;
+    })
+    .await;
+}
+
+async fn a_binding_is_paused(logins: Logins) {
+    under_traffic(logins, "", &["binding_paused"], async |_, bridge, _| {
+        bridge.run("bindings pause r/out").await;
+        bridge
+            .until_advice("binding_paused", &["bindings resume"])
+            .await;
+        bridge.until_queued("r", 10).await;
+        bridge.run("bindings resume r/out").await;
+    })
+    .await;
+}
+
+async fn a_queue_is_full(logins: Logins) {
+    let (limit, over) = (
+        "routes.r.bindings.out.queue.max_entries",
+        ["queue_full", "source_held_up"],
+    );
+    under_traffic(
+        logins,
+        &format!("{limit}: 10"),
+        &over,
+        async |plant, bridge, file| {
+            plant.close_lines().await;
+            bridge
+                .until_advice("queue_full", &["raise the limits in `queue`"])
+                .await;
+            bridge
+                .apply(By::Reload, &file.edit(&format!("{limit}: 100000")))
+                .await;
+            bridge.until_no_condition(&over).await;
+            plant.open_lines().await;
+        },
+    )
+    .await;
+}
+
+async fn a_destination_is_slow(logins: Logins) {
+    let window = "routes.r.bindings.out.max_in_flight";
+    under_traffic(
+        logins,
+        &format!("{window}: 1"),
+        &["queue_growing"],
+        async |plant, bridge, file| {
+            plant.cloud.line.delay(Duration::from_millis(800));
+            bridge
+                .until_advice("queue_growing", &["raise `max_in_flight`"])
+                .await;
+            bridge
+                .apply(By::Reload, &file.edit(&format!("{window}: 20")))
+                .await;
+            bridge.until_no_condition(&["queue_growing"]).await;
+            plant.cloud.line.delay(Duration::ZERO);
+        },
+    )
+    .await;
+}
+
+async fn a_destination_refuses(logins: Logins) {
+    let limit = "routes.r.bindings.out.dead_letters.max_entries";
+    let lines = format!(
+        "{limit}: 3
+         routes.r.bindings.out.dead_letters.on_full: hold
+         routes.r.bindings.out.deferred: {{ window: 1s, retry_interval: 1s }}"
+    );
+    let over = [
+        "dead_letters_full",
+        "destination_refusing",
+        "dead_letters",
+        "messages_deferred",
+    ];
+    under_traffic(logins, &lines, &over, async |plant, bridge, file| {
+        plant.cloud.broker.reload(DENY_THE_BRIDGE).await;
+        bridge
+            .until_advice("dead_letters_full", &["raise the limits in `dead_letters`"])
+            .await;
+        bridge
+            .apply(By::Reload, &file.edit(&format!("{limit}: 100000")))
+            .await;
+        bridge.until_no_condition(&["dead_letters_full"]).await;
+        bridge
+            .until_advice("destination_refusing", &["access rules", "redrive"])
+            .await;
+        plant.cloud.broker.reload(ALLOW_ALL).await;
+        bridge
+            .until_no_condition(&["destination_refusing", "messages_deferred"])
+            .await;
+        bridge.until_advice("dead_letters", &["redrive"]).await;
+        bridge.run("dead-letters redrive --all --yes").await;
+    })
+    .await;
+}
+
+async fn a_file_is_not_in_use(logins: Logins) {
+    let over = ["reload_rejected", "reload_waiting"];
+    under_traffic(
+        logins,
+        "reload.watch: true",
+        &over,
+        async |_, bridge, file| {
+            let changed = file.edit("sessions.plant.keep_alive: 29s");
+            let path = bridge.write_as("bridge.yaml", &changed);
+            bridge
+                .until_advice("reload_waiting", &["mqtt-bridge reload"])
+                .await;
+            bridge.run("reload").await;
+            bridge.write(&changed.edit("threads: 1"));
+            bridge
+                .until_advice("reload_rejected", &["mqtt-bridge plan"])
+                .await;
+            let needs_restart = 5;
+            assert_eq!(
+                bridge.ask(&format!("plan {path}")).await.code,
+                needs_restart
+            );
+            bridge.apply(By::Restart, &changed.edit("threads: 1")).await;
+        },
+    )
+    .await;
+}
+
+/// The last step of the runbook for a full disk.
+async fn the_files_of_the_trail_are_deleted(logins: Logins) {
+    under_traffic(
+        logins,
+        "",
+        &["trail_incomplete"],
+        async |_, bridge, file| {
+            let folder = bridge.installation.data_dir().join("trail");
+            let files = || {
+                let all = fs::read_dir(&folder).unwrap().map(|it| it.unwrap().path());
+                all.filter(|path| path.extension().is_some_and(|it| it == "trail"))
+                    .collect::<Vec<_>>()
+            };
+            let old = wait_for("a file of the trail", TIMEOUT, async || files().pop()).await;
+            bridge.apply(By::Restart, &file).await;
+            wait_for("a second one", TIMEOUT, async || {
+                (files().len() > 1).then_some(())
+            })
+            .await;
+            fs::remove_file(old).unwrap();
+            bridge.run("find t/event").await;
+        },
+    )
+    .await;
+}
+
+/// The new session is a copy of the old one, with the same login.
+async fn a_move_does_not_end(logins: Logins) {
+    let over = ["retiring", "removable", "session_left_behind"];
+    under_traffic(logins, "", &over, async |_, bridge, file| {
+        let moving = file.edit(MOVE);
+        bridge
+            .apply(By::Reload, &moving.edit("sessions.new.username: plant"))
+            .await;
+        bridge
+            .until_advice("retiring", &["give the new session another login"])
+            .await;
+        bridge.apply(By::Reload, &moving).await;
+        bridge
+            .until_advice("removable", &["delete the retired parts and `moved_from`"])
+            .await;
+        bridge
+            .apply(
+                By::Reload,
+                &moving.edit(MOVED).edit("delete sessions.plant"),
+            )
+            .await;
+    })
+    .await;
+}
+
+/// The client id is changed in place, while messages wait for the old one.
+async fn a_session_is_left_behind(logins: Logins) {
+    let over = ["retiring", "removable", "session_left_behind"];
+    under_traffic(logins, "", &over, async |plant, bridge, file| {
+        plant.close_gate().await;
+        let changed = file.edit("sessions.plant.client_id: next");
+        bridge.apply(By::Reload, &changed).await;
+        bridge
+            .until_advice(
+                "session_left_behind",
+                &["add a session with this client id", "from.moved_from"],
+            )
+            .await;
+        plant.gate.accept().await;
+        let advised = changed.edit(
+            "sessions.old.url: GATE
+             sessions.old.client_id: plant
+             sessions.old.username: plant
+             routes.r.from: { session: plant, moved_from: old, topics: [t/#] }",
+        );
+        bridge.apply(By::Reload, &advised).await;
+        bridge
+            .until_advice("retiring", &["give the new session another login"])
+            .await;
+        let other_login = "sessions.plant.username: next";
+        bridge.apply(By::Reload, &advised.edit(other_login)).await;
+        bridge.until_condition("removable", "source old").await;
+        bridge.apply(By::Reload, &changed.edit(other_login)).await;
+    })
+    .await;
+}
+
+/// Each trial runs in the gate at one kind of broker, and in the long suite at the others.
+macro_rules! trials {
+    ($($trial:ident,)*) => {$(
+        mod $trial {
+            use super::Logins;
+
+            #[tokio::test]
+            async fn where_the_broker_goes_by_the_user_name() {
+                super::$trial(Logins::AreClientIds).await;
+            }
+
+            #[tokio::test]
+            #[ignore = "long suite: the gate has the same at another broker"]
+            async fn where_the_broker_allows_one_connection_for_each_login() {
+                super::$trial(Logins::NewerWins).await;
+                super::$trial(Logins::OlderWins).await;
+            }
+        }
+    )*};
+}
+
+trials! {
+    a_session_is_down,
+    a_binding_is_paused,
+    a_queue_is_full,
+    a_destination_refuses,
+    a_file_is_not_in_use,
+    the_files_of_the_trail_are_deleted,
+    a_move_does_not_end,
+    a_session_is_left_behind,
+}
+
+#[tokio::test]
+#[ignore = "long suite: it watches a queue grow for seconds"]
+async fn a_larger_window_lets_a_slow_destination_catch_up() {
+    for logins in [Logins::AreClientIds, Logins::NewerWins] {
+        a_destination_is_slow(logins).await;
+    }
+}
+
+/// The route skips replays and has no bridge bit, so only its events are compared.
+#[tokio::test]
+async fn a_route_that_cannot_skip_replays_moves_to_a_session_of_its_own() {
+    let from = |sessions| {
+        format!("routes.r.from: {{ {sessions}, topics: [t/#], retained_replays: skip }}")
+    };
+    let first = File::with_one_route().with_own_logins();
+    let first = first.edit("sessions.plant.protocol: 3.1.1\nsessions.plant.bridge_bit: true");
+    let (plant, mut bridge, mut traffic) = Plant::running_with(Logins::AreClientIds, &first).await;
+    traffic.send(10).await;
+    let steps = async || {
+        let file = first.edit(&from("session: plant"));
+        bridge.apply(By::Kill, &file).await;
+        bridge
+            .until_advice(
+                "replays_unrecognised",
+                &["without `bridge_bit`", "from.moved_from"],
+            )
+            .await;
+        let file = file.edit("sessions.new.url: SOURCE\nsessions.new.protocol: 3.1.1");
+        bridge
+            .apply(
+                By::Reload,
+                &file.edit(&from("session: new, moved_from: plant")),
+            )
+            .await;
+        bridge.until_condition("removable", "source plant").await;
+        let file = file
+            .edit(&from("session: new"))
+            .edit("delete sessions.plant");
+        bridge.apply(By::Reload, &file).await;
+    };
+    traffic.during(steps).await;
+    plant.until_arrived(&["cloud/t"], 0..traffic.sent).await;
+    bridge.until_no_condition(&["replays_unrecognised"]).await;
+}
