@@ -4,18 +4,15 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use bridge_core::{Answer, Refusal};
 use bridge_transport_kit::{LinkFault, SessionSettings};
 use rustix::fs::Access;
 use tokio::sync::{OnceCell, Semaphore};
+use uuid::Uuid;
 
 use crate::object::Object;
 use crate::sender::{ObjectStorage, PARALLEL_OBJECTS};
-
-/// Numbers the temporary files of the process. A write of an earlier connection may still be running.
-static TEMPORARY_FILES: AtomicU64 = AtomicU64::new(0);
 
 /// The checked fields of a session.
 #[derive(Debug)]
@@ -23,12 +20,19 @@ pub(crate) struct FolderSettings {
     root: PathBuf,
     /// A thread keeps its permit after a timeout, so a disk that hangs cannot take all threads.
     threads: Arc<Semaphore>,
+    /// Set after leftover temporary files are deleted. A check must not do this, so the first write does.
+    /// It happens only once, because it makes a write of another bridge with the same names fail.
+    cleaned: Arc<OnceCell<()>>,
 }
 
 impl FolderSettings {
     pub(crate) fn new(root: PathBuf) -> Self {
         let threads = Arc::new(Semaphore::new(2 * PARALLEL_OBJECTS));
-        Self { root, threads }
+        Self {
+            root,
+            threads,
+            cleaned: Arc::default(),
+        }
     }
 }
 
@@ -44,8 +48,7 @@ pub(crate) struct Folder {
     root: PathBuf,
     /// The beginning of the names of the temporary files of this session and replica, in `root`.
     temporary: String,
-    /// Set after leftover temporary files are deleted. A check must not do this, so the first write does.
-    cleaned: OnceCell<()>,
+    cleaned: Arc<OnceCell<()>>,
 }
 
 impl Folder {
@@ -60,7 +63,7 @@ impl Folder {
             root: folder.root.clone(),
             threads: folder.threads.clone(),
             settings,
-            cleaned: OnceCell::new(),
+            cleaned: folder.cleaned.clone(),
         };
         match folder.probe(object_store::path::Path::default()).await? {
             Some(reason) => Err(LinkFault::Unavailable(reason)),
@@ -89,7 +92,11 @@ impl Folder {
             for entry in fs::read_dir(root)? {
                 let entry = entry?;
                 if entry.file_name().to_string_lossy().starts_with(&prefix) {
-                    fs::remove_file(entry.path())?;
+                    match fs::remove_file(entry.path()) {
+                        // Another bridge has given the file its name meanwhile.
+                        Err(error) if error.kind() == ErrorKind::NotFound => {}
+                        removed => removed?,
+                    }
                 }
             }
             Ok(())
@@ -106,11 +113,14 @@ impl ObjectStorage for Folder {
         object: Object,
     ) -> Result<Answer, LinkFault> {
         self.cleaned.get_or_try_init(|| self.clean()).await?;
-        let number = TEMPORARY_FILES.fetch_add(1, Ordering::Relaxed);
-        let temporary = self.root.join(format!("{}{number}", self.temporary));
+        // Another bridge may have the same ids and the same host name.
+        let temporary = self
+            .root
+            .join(format!("{}{}", self.temporary, Uuid::now_v7()));
         let (root, folder) = (self.root.clone(), self.root.join(folder.as_ref()));
         let store = move || {
-            let written = write(&temporary, &object.content).map_err(|error| fault(&root, &error));
+            let written = create_durably(&root).and_then(|()| write(&temporary, &object.content));
+            let written = written.map_err(|error| fault(&root, &error));
             let answer =
                 written.and_then(
                     |()| match publish(&temporary, &root, &folder, &object.name) {
@@ -119,7 +129,7 @@ impl ObjectStorage for Folder {
                     },
                 );
             if answer != Ok(Answer::Accepted) {
-                // Otherwise the next connection deletes it.
+                // Otherwise the next start deletes it.
                 let _ = fs::remove_file(&temporary);
             }
             answer
@@ -145,7 +155,7 @@ impl ObjectStorage for Folder {
 }
 
 fn write(path: &Path, content: &[u8]) -> io::Result<()> {
-    let mut file = File::create(path)?;
+    let mut file = File::create_new(path)?;
     file.write_all(content)?;
     file.sync_all()
 }

@@ -223,6 +223,27 @@ async fn i07_kills_leave_no_partial_file_and_lose_no_binary_payload() {
 }
 
 #[tokio::test]
+async fn i07_two_bridges_with_the_same_names_lose_nothing_in_one_folder() {
+    let folder = tempfile::tempdir().unwrap();
+    let session = format!("url: 'file://{}'", folder.path().display());
+    let write = async |all: std::ops::Range<u32>| {
+        let site = ConformanceSetup::sending(
+            PROGRAM,
+            &session,
+            "batch: { max_messages: 2, linger: 10ms }",
+        )
+        .await;
+        site.publish(numbers(all)).await;
+        site.until(|ledger| ledger.delivered == 500).await;
+    };
+    tokio::join!(write(0..500), write(500..1_000));
+    let rows = SeaweedFs::read_folder(folder.path()).await;
+    let payloads = rows.iter().map(|row| row["payload"].as_str().unwrap());
+    let found: BTreeSet<u32> = payloads.map(|text| text.parse().unwrap()).collect();
+    assert_eq!(found, (0..1_000).collect());
+}
+
+#[tokio::test]
 async fn i35_a_blocked_folder_holds_the_binding_and_a_bad_name_costs_one_message() {
     let given_up = "max_attempts: 1, deferred: { window: 1s, retry_interval: 1s }";
     let (site, folder) = writing(&format!("batch: {{ linger: 10ms }}, {given_up}")).await;
