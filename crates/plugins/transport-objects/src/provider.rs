@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_config::types::{SecretFile, duration, size};
 use bridge_config::{Cursor, Schema};
-use bridge_core::{BatchLimits, BoxFuture, Envelope, Name, PluginSettings, Template};
+use bridge_core::{BatchLimits, BoxFuture, Envelope, Name, OrderBy, PluginSettings, Template};
 use bridge_net::settings::{PlaintextCredentials, reject_url};
 use bridge_net::url::HttpUrl;
 use bridge_transport_kit::keys::{Password, Secret};
@@ -293,6 +293,16 @@ impl Transport for ObjectTransport {
             max_bytes: batch.max_bytes,
             linger: batch.linger,
         });
+        // If each key kept its order across folders, each late message would end an object.
+        let in_folder = |key: &OrderBy| OrderBy::parse(&format!("{}/{key}", binding?.path)).ok();
+        if let Some(key) = envelope
+            .order_by
+            .as_mut()
+            .filter(|key| **key != OrderBy::Nothing)
+            && let Some(with_folder) = in_folder(key)
+        {
+            *key = with_folder;
+        }
         // A reload takes other settings for another address.
         envelope.settings = PluginSettings::default();
         let field = |name: &str| {

@@ -244,6 +244,29 @@ async fn i07_two_bridges_with_the_same_names_lose_nothing_in_one_folder() {
 }
 
 #[tokio::test]
+async fn i08_late_readings_make_few_files_and_keep_their_order_within_their_folder() {
+    let (site, folder) =
+        writing("path: 'day={.day}', batch: { max_messages: 100, linger: 1h }").await;
+    let reading = |n: u32| format!(r#"{{"day":{},"n":{n}}}"#, n % 2);
+    site.publish((0..400).map(|n| RawPublish::new("t", reading(n))))
+        .await;
+    site.until(|ledger| ledger.delivered == 400).await;
+    for day in 0..2 {
+        let folder = folder.join(format!("day={day}"));
+        assert_eq!(files(&folder).len(), 2);
+        let rows = SeaweedFs::read_folder(&folder).await;
+        let found: Vec<_> = rows
+            .iter()
+            .map(|row| row["payload"].as_str().unwrap())
+            .collect();
+        assert_eq!(
+            found,
+            (day..400).step_by(2).map(reading).collect::<Vec<_>>()
+        );
+    }
+}
+
+#[tokio::test]
 async fn i35_a_blocked_folder_holds_the_binding_and_a_bad_name_costs_one_message() {
     let given_up = "max_attempts: 1, deferred: { window: 1s, retry_interval: 1s }";
     let (site, folder) = writing(&format!("batch: {{ linger: 10ms }}, {given_up}")).await;
