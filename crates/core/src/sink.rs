@@ -255,6 +255,9 @@ pub struct Envelope {
     pub batch: Option<BatchLimits>,
     /// Whether all messages go to the same path, topic or stream (I35).
     pub fixed_address: bool,
+    /// Whether rules at the server decide who gets a message, as at an exchange of AMQP. Then its topic
+    /// does not show whether a route reads it again.
+    pub is_routed_by_server: bool,
     /// The secrets in the headers and parameters. They are masked in the text of an answer.
     pub secrets: Vec<String>,
 }

@@ -268,7 +268,7 @@ impl<T: Transport> TransportProvider for T {
                 identity: None,
                 no_local: crate::NoLocal::Unavailable,
                 echoes: None,
-                servers: settings.urls().map(server).collect(),
+                servers: settings.urls().map(|url| server(self, url)).collect(),
                 default_window: self.description().batching.default_window(),
                 session: Arc::new(BatchSession {
                     transport: self,
@@ -401,12 +401,11 @@ fn urls(list: &Cursor<'_>, texts: &[String], description: &'static Description) 
     texts.iter().enumerate().filter_map(url).collect()
 }
 
-fn server(url: &Url) -> String {
+fn server(transport: &impl Transport, url: &Url) -> String {
     let server = server_key(&url.address, None);
-    // A number selects a database. Other paths may be secret, and this text is shown in errors.
-    match url.path.expose().trim_start_matches('/').parse::<u8>() {
-        Ok(database @ 1..) => format!("{server}/{database}"),
-        _ => server,
+    match transport.namespace(url) {
+        Some(namespace) => format!("{server}/{namespace}"),
+        None => server,
     }
 }
 

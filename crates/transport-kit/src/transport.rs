@@ -18,7 +18,7 @@ use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
 use crate::keys::KeyError;
-use crate::{Roles, RouteContext, SessionSettings, SourceInbox, TableReport};
+use crate::{Roles, RouteContext, SessionSettings, SourceInbox, TableReport, Url};
 
 /// One protocol. The checks do no I/O: they run whenever the configuration is read.
 pub trait Transport: Send + Sync + fmt::Debug + 'static {
@@ -64,6 +64,13 @@ pub trait Transport: Send + Sync + fmt::Debug + 'static {
     /// Checks the filters of all routes that read from one session, against each other and its fields.
     fn check_subscriptions(&self, options: &Self::Options, filters: &[(TopicFilter, Cursor<'_>)]) {
         let _ = (options, filters);
+    }
+
+    /// The part of the server that `url` selects, such as a database, unless it is the default one. No
+    /// message gets from one part to another, so `check` looks for no loop there. Errors show this text.
+    fn namespace(&self, url: &Url) -> Option<String> {
+        let _ = url;
+        None
     }
 
     /// The consumer group of a session, if the protocol has groups.

@@ -18,7 +18,7 @@ use bridge_config::Cursor;
 use bridge_core::{BoxFuture, Envelope, Template, TopicFilter};
 use bridge_transport_kit::{
     Batching, Description, LinkFault, LoginSettings, Receiver, Roles, RouteContext, Sender,
-    Transport, UrlScheme,
+    Transport, Url, UrlScheme,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -83,6 +83,10 @@ impl Transport for Amqp {
         &DESCRIPTION
     }
 
+    fn namespace(&self, url: &Url) -> Option<String> {
+        connection::vhost(url).filter(|name| name != "/")
+    }
+
     fn check_session(&self, section: &Cursor<'_>, settings: &AmqpSettings, _: Roles) {
         settings.options.login.check(section);
         if connection::vhost(&settings.url).is_none() {
@@ -103,6 +107,8 @@ impl Transport for Amqp {
         let id = Template::parse("{id}").ok();
         let parameter = id.map(|id| (MESSAGE_ID.to_owned(), id));
         envelope.parameters.extend(parameter);
+        let binding = envelope.settings.get::<AmqpBinding>();
+        envelope.is_routed_by_server = binding.is_some_and(|it| !it.exchange.is_empty());
     }
 
     fn check_filter(&self, item: &Cursor<'_>, filter: &TopicFilter) {
@@ -119,7 +125,7 @@ impl Transport for Amqp {
         Some(if roles.source {
             "a quorum queue drops a message after 20 lost connections or restarts of its consumers: set `delivery-limit` to -1, or give it a dead letter exchange"
         } else {
-            "only `--publish` shows whether a queue is bound; a queue with `max-round_size` drops its oldest messages unless it has `overflow: reject-publish`"
+            "only `--publish` shows whether a queue is bound; a queue with `max-length` drops its oldest messages unless it has `overflow: reject-publish`"
         })
     }
 

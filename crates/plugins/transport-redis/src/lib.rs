@@ -26,7 +26,7 @@ use bridge_config::types::duration;
 use bridge_core::{BoxFuture, TopicFilter};
 use bridge_transport_kit::{
     Batching, ConsumerGroup, Description, LinkFault, LoginSettings, Receiver, Roles, Sender,
-    Transport, UrlScheme,
+    Transport, Url, UrlScheme,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -105,6 +105,11 @@ impl Transport for Redis {
 
     fn description(&self) -> &'static Description {
         &DESCRIPTION
+    }
+
+    fn namespace(&self, url: &Url) -> Option<String> {
+        let database: u64 = url.path.expose().strip_prefix('/')?.parse().ok()?;
+        (database > 0).then(|| database.to_string())
     }
 
     fn check_session(&self, section: &Cursor<'_>, settings: &RedisSettings, _: Roles) {

@@ -9,7 +9,7 @@ use bridge_transport_kit::keys::Secret;
 use bridge_transport_kit::{
     Activity, BatchSlot, Batching, Description, LinkFault, LoginSettings, MaybeTlsStream,
     MonitoredStream, Receiver, RefusedFilters, Roles, RouteContext, Sender, SessionSettings,
-    SourceInbox, Transport, UrlScheme,
+    SourceInbox, Transport, Url, UrlScheme,
 };
 use futures_util::stream::{self, BoxStream, StreamExt as _};
 use redis::{Cmd, RedisResult, Value, cmd, parse_redis_value_async};
@@ -106,6 +106,11 @@ impl Transport for PubSub {
 
     fn description(&self) -> &'static Description {
         &DESCRIPTION
+    }
+
+    /// A channel is not the stream with the same name.
+    fn namespace(&self, _: &Url) -> Option<String> {
+        Some("channels".to_owned())
     }
 
     fn check_session(&self, section: &Cursor<'_>, settings: &PubSubSettings, _: Roles) {

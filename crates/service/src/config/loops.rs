@@ -136,7 +136,8 @@ impl Search<'_> {
         let unpacked: Vec<_> = route.unpack.iter().map(TopicShape::of).collect();
         let inputs = unpacked.iter().chain(unpacked.is_empty().then_some(input));
         for (input, binding) in inputs.flat_map(|it| route.bindings.iter().map(move |b| (it, b))) {
-            let Some(brokers) = self.brokers.get(&binding.sink) else {
+            let brokers = self.brokers.get(&binding.sink);
+            let Some(brokers) = brokers.filter(|_| !binding.envelope.is_routed_by_server) else {
                 continue;
             };
             let Some(output) = binding

@@ -144,3 +144,49 @@ routes:
     assert!(!report.contains("hunter2"), "{report}");
     insta::assert_snapshot!(report);
 }
+
+#[test]
+fn a_loop_is_reported_only_where_a_message_comes_back() {
+    for (from, to, binding, is_loop) in [
+        ("amqp://localhost", "amqp://localhost", "exchange: ''", true),
+        (
+            "amqp://localhost",
+            "amqp://localhost/%2F",
+            "exchange: ''",
+            true,
+        ),
+        (
+            "amqp://localhost",
+            "amqp://localhost",
+            "exchange: audit",
+            false,
+        ),
+        (
+            "amqp://localhost/a",
+            "amqp://localhost/b",
+            "exchange: ''",
+            false,
+        ),
+        ("redis://localhost/0", "redis://localhost", "", true),
+        ("redis://localhost/1", "redis://localhost/2", "", false),
+        (
+            "redis+pubsub://localhost",
+            "redis+pubsub://localhost",
+            "",
+            true,
+        ),
+        ("redis+pubsub://localhost", "redis://localhost", "", false),
+    ] {
+        let target = if to.starts_with("amqp") {
+            "routing_key: '{topic}',"
+        } else {
+            ""
+        };
+        let report = check(&format!(
+            "bridge: {{ id: b }}\ndata_dir: data\nsessions: {{ from: {{ url: '{from}' }}, to: {{ url: '{to}' }} }}\n\
+             routes: {{ r: {{ from: {{ session: from, topics: [orders] }}, bindings: {{ b: {{ session: to, {target} {binding} }} }} }} }}\n"
+        ));
+        let expected = if is_loop { "in a loop" } else { "ok: " };
+        assert!(report.contains(expected), "{from} {to} {binding}: {report}");
+    }
+}
