@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use bridge_core::{BoxFuture, MemoryState, QoS, Source, StateStore, StoreError};
 use bridge_testkit::{
@@ -58,9 +59,9 @@ async fn i36_an_old_filter_stays_while_its_replacement_only_seems_refused() {
     assert!(!UNSUBSCRIBED.load(Ordering::SeqCst));
 }
 
-/// Lets the first `closes` connections end on the shared subscription that stands in for `t`. Returns
-/// the requests of all connections, until the reader has subscribed to `t` with No Local.
-async fn requests_to_replace_a_subscription(closes: usize) -> Vec<&'static str> {
+/// On the first `failures` connections, the broker `closes` on the shared subscription that stands in for
+/// `t`, or does not answer it. Returns all requests, until the reader has subscribed to `t` with No Local.
+async fn requests_to_replace_a_subscription(failures: usize, closes: bool) -> Vec<&'static str> {
     let broker = ScriptedBroker::in_memory(move |mut connection| async move {
         connection.read_packet().await;
         let resumed = RawPacket::ConnAck(RawConnAck::with_session(true));
@@ -68,10 +69,11 @@ async fn requests_to_replace_a_subscription(closes: usize) -> Vec<&'static str> 
         while let Some(packet) = connection.read_packet().await {
             match packet {
                 RawPacket::Subscribe(it) => {
-                    if it.filters[0].0.starts_with("$share") && connection.number() < closes {
+                    if !it.filters[0].0.starts_with("$share") || connection.number() >= failures {
+                        connection.suback(it.id, &[1]).await;
+                    } else if closes {
                         return;
                     }
-                    connection.suback(it.id, &[1]).await;
                 }
                 RawPacket::Unsubscribe(it) => {
                     let answer = RawSubAck {
@@ -91,7 +93,8 @@ async fn requests_to_replace_a_subscription(closes: usize) -> Vec<&'static str> 
     wanted.no_local = true;
     let (wanted, tuning) = (vec![wanted].into(), ReaderTuning::default());
     let reader = MqttReader::start_with_state(config, wanted, clock(), tuning, None, state);
-    subscribed(&reader).await;
+    let answered = tokio::time::timeout(Duration::from_secs(300), reader.answered());
+    answered.await.expect("the reader subscribes");
     let requests = broker.packets().into_iter();
     let requests = requests.filter_map(|(_, packet)| match packet {
         RawPacket::Subscribe(it) if it.filters[0].0 == "t" => Some("subscribe"),
@@ -103,19 +106,21 @@ async fn requests_to_replace_a_subscription(closes: usize) -> Vec<&'static str> 
 }
 
 #[tokio::test(start_paused = true)]
-async fn i36_a_cut_leaves_no_gap_in_the_replacement_of_a_subscription() {
+async fn i36_two_cuts_leave_no_gap_in_the_replacement_of_a_subscription() {
     assert_eq!(
-        requests_to_replace_a_subscription(1).await,
-        ["share", "share", "unsubscribe", "subscribe"]
+        requests_to_replace_a_subscription(2, true).await,
+        ["share", "share", "share", "unsubscribe", "subscribe"]
     );
 }
 
 #[tokio::test(start_paused = true)]
-async fn i27_a_subscription_is_replaced_at_a_broker_that_closes_on_each_shared_one() {
-    assert_eq!(
-        requests_to_replace_a_subscription(usize::MAX).await,
-        ["share", "share", "unsubscribe", "subscribe"]
-    );
+async fn i27_a_subscription_is_replaced_at_a_broker_that_closes_on_shared_ones_or_ignores_them() {
+    for closes in [true, false] {
+        assert_eq!(
+            requests_to_replace_a_subscription(usize::MAX, closes).await,
+            ["share", "share", "share", "unsubscribe", "subscribe"]
+        );
+    }
 }
 
 /// A broker that has a session for every connection but the first.

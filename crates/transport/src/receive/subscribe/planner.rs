@@ -33,7 +33,10 @@ pub(in crate::receive) const MAX_FILTERS_PER_REQUEST: usize = 8;
 const CLOSES_UNTIL_REFUSED: u32 = 2;
 /// The same for a filter that the broker has granted before: a line that breaks is more likely (I36).
 const CLOSES_UNTIL_REVOKED: u32 = 4;
-/// The longest pause before such a filter, until it counts as refused.
+/// How often a shared subscription is requested that stands in for a filter during its replacement. A
+/// broker may refuse it by closing the connection, or by not answering.
+const MAX_SUBSTITUTE_ATTEMPTS: u32 = 3;
+/// The longest pause before a filter that was granted before, until it counts as refused.
 const MAX_PAUSE_BEFORE_GRANTED: Duration = Duration::from_secs(1);
 /// If the line may be the reason for a refusal, the first retry comes after a connection has lasted
 /// this long. The time doubles with each retry that fails, until it is above the end of this range.
@@ -61,6 +64,8 @@ pub(in crate::receive) struct SubscribePlanner {
     /// The filters that a broker has granted.
     granted: HashSet<TopicFilter>,
     in_flight: Vec<TopicFilter>,
+    /// For each filter that is being replaced: how often its substitute was requested.
+    substitute_attempts: HashMap<TopicFilter, u32>,
     /// The filters of the last answered request with their states before it, if the answer was a refusal.
     refused: Vec<(TopicFilter, Option<FilterState>)>,
     /// When the latest request was sent.
@@ -97,6 +102,7 @@ impl SubscribePlanner {
             known: HashMap::new(),
             granted: HashSet::new(),
             in_flight: Vec::new(),
+            substitute_attempts: HashMap::new(),
             refused: Vec::new(),
             sent_at: Duration::ZERO,
             one_by_one: protocol == Protocol::V311,
@@ -268,6 +274,13 @@ impl SubscribePlanner {
         self.sent_at = now;
     }
 
+    /// Counts an attempt to subscribe to the substitute of `filter`. Returns `false` if none is left.
+    pub(in crate::receive) fn try_substitute(&mut self, filter: &TopicFilter) -> bool {
+        let attempts = self.substitute_attempts.entry(filter.clone()).or_default();
+        *attempts = attempts.saturating_add(1);
+        *attempts <= MAX_SUBSTITUTE_ATTEMPTS
+    }
+
     /// Whether a request has no answer yet, or was refused.
     pub(in crate::receive) const fn may_cause_close(&self) -> bool {
         !self.in_flight.is_empty() || !self.refused.is_empty()
@@ -306,6 +319,8 @@ impl SubscribePlanner {
                 self.retry_now();
             }
             self.granted.extend(self.in_flight.iter().cloned());
+            self.substitute_attempts
+                .retain(|filter, _| !self.in_flight.contains(filter));
         }
         let answered = self.in_flight.drain(..);
         let answered =

@@ -472,10 +472,9 @@ impl<'a> StaleSubscriptions<'a> {
             }
             let group = crc32c::crc32c(self.client_id.as_bytes());
             let substitute = format!("$share/bridge-{group:08x}/{filter}");
-            // The planner blames this filter if the connection ends now, and gives it up like any other.
             if self.shared_available
                 && let Ok(parsed) = TopicFilter::parse(&substitute)
-                && !shared.planner(|planner| planner.refuses(&parsed))
+                && shared.planner(|planner| planner.try_substitute(&asked.filter))
             {
                 if !self.filters.contains(&substitute) {
                     self.filters.push(substitute);
@@ -491,9 +490,13 @@ impl<'a> StaleSubscriptions<'a> {
                 if shared.config.protocol == Protocol::V311 {
                     shared.writer.retained_echoes().expect_twice();
                 }
+                // If the connection ends now, the planner must not blame the filters of `request`.
                 shared.planner(|planner| planner.sent(&substitute, shared.clock.monotonic()));
-                let answer = line.subscribe(&substitute, RetainHandling::Never, None);
-                let code = answered("SUBSCRIBE", answer).await?;
+                let exchange = async {
+                    let answer = line.subscribe(&substitute, RetainHandling::Never, None);
+                    answered("SUBSCRIBE", answer).await
+                };
+                let code = shared.writer.while_paused(exchange).await?;
                 shared.planner(|planner| {
                     planner.answered(code.is_some_and(|code| !code.is_refusal()));
                     planner.sent(request, shared.clock.monotonic());
