@@ -112,8 +112,12 @@ impl<'a> FlowJudge<'a> {
                 && node != flow.to
         };
         let is_of_another_binding = |kind: FaultKind| match kind {
+            // The bundles pass the operated binding on their way.
+            _ if plan.profile == Profile::Bundles => false,
             FaultKind::Move => flow.binding.0 != OPERATED_BINDING.0,
-            FaultKind::Rename | FaultKind::Replace => flow.binding != OPERATED_BINDING,
+            FaultKind::Pause | FaultKind::Rename | FaultKind::Replace => {
+                flow.binding != OPERATED_BINDING
+            }
             _ => false,
         };
         Self {
@@ -156,6 +160,8 @@ impl<'a> FlowJudge<'a> {
             .iter()
             .filter_map(|letter| letter.number)
             .collect();
+        // For each change, the highest number so far that the bridge had taken before it.
+        let mut changes: Vec<_> = self.changes().map(|change| (change, 0)).collect();
         for (number, receipt) in &self.arrivals {
             let sent = &self.published[*number];
             // The source has promised no place to a message that it has not acknowledged.
@@ -169,6 +175,17 @@ impl<'a> FlowJudge<'a> {
             if !may_be_replay {
                 highest = highest.max(*number);
             }
+            let taken = self.transfer(*number).and_then(|it| it.acknowledged);
+            let mut is_passed_in_change = false;
+            for (change, highest_before) in &mut changes {
+                let is_older = taken.is_some_and(|at| at < change.start);
+                is_passed_in_change |= sent.at <= change.end
+                    && receipt.at.is_none_or(|at| change.start <= at)
+                    && !(is_older && number < highest_before);
+                if is_older && !may_be_replay {
+                    *highest_before = (*highest_before).max(*number);
+                }
+            }
             let was_cut = self.breaks().any(|fault| {
                 sent.at <= fault.end + ANSWER_TIMEOUT
                     && receipt.at.is_none_or(|at| fault.start <= at)
@@ -179,12 +196,7 @@ impl<'a> FlowJudge<'a> {
                 () if redriven.contains(number) => Some(Exception::OrderRedriven),
                 () if self.is_denied(*number, receipt.at) => Some(Exception::OrderDeferred),
                 () if may_be_replay => Some(Exception::OrderRetainedReplay),
-                () if self.changes().any(|change| {
-                    sent.at <= change.end && receipt.at.is_none_or(|at| change.start <= at)
-                }) =>
-                {
-                    Some(Exception::OrderAcrossChange)
-                }
+                () if is_passed_in_change => Some(Exception::OrderAcrossChange),
                 () if !self.plan.profile.is_mqtt(self.flow.to) => {
                     (!is_late_in_topic).then_some(Exception::OrderByKey)
                 }
@@ -252,7 +264,9 @@ impl<'a> FlowJudge<'a> {
             });
             during_restore.any(|fault| {
                 let is_line = fault.node == self.flow.to && fault.kind != FaultKind::Kill;
-                interruptions(fault) > 0 && (fault.node.is_bridge() || is_line)
+                interruptions(fault) > 0
+                    && !fault.kind.is_edit()
+                    && (fault.node.is_bridge() || is_line)
             })
         })
     }
@@ -399,7 +413,10 @@ impl<'a> FlowJudge<'a> {
             .faults
             .iter()
             .filter(|fault| fault.kind == FaultKind::Kill && self.plan.profile.is_mqtt(fault.node));
-        let mut causes = kills.chain(self.changes());
+        let changes = self
+            .changes()
+            .filter(|change| sent.at <= change.end + MARGIN);
+        let mut causes = kills.chain(changes);
         sent.retain
             && !self.flow.skips_replays
             && causes.any(|fault| receipt.at.is_none_or(|at| fault.start <= at))
@@ -453,15 +470,15 @@ fn interruptions(fault: &TimedFault) -> u64 {
         | FaultKind::Cut
         | FaultKind::HalfOpen
         | FaultKind::Refuse
-        | FaultKind::Reload
-        | FaultKind::Rename => 1,
-        // Each of these has two reloads.
+        | FaultKind::Reload => 1,
+        // These end no connection, but fetch the retained values at their start and at their end.
         FaultKind::Move | FaultKind::Replace => 2,
         FaultKind::Narrow
         | FaultKind::Large
         | FaultKind::Deny
         | FaultKind::DiskFull
-        | FaultKind::Pause => 0,
+        | FaultKind::Pause
+        | FaultKind::Rename => 0,
     }
 }
 

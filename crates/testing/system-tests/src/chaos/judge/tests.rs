@@ -407,3 +407,22 @@ fn a_move_excuses_only_duplicates_of_its_own_time() {
     assert_eq!(failures(scenario, repeat(2..3)), [Anomaly::Doubled]);
     assert_eq!(failures(scenario, repeat(30..31)), [Anomaly::Doubled]);
 }
+
+#[test]
+fn a_successor_may_pass_the_old_queue_but_that_queue_keeps_its_order() {
+    let backlog = |numbers: [usize; 2]| {
+        move |history: &mut RunHistory| {
+            let late = numbers.map(|number| receipts(history)[number].clone());
+            receipts(history).drain(5..7);
+            for (number, mut receipt) in numbers.into_iter().zip(late) {
+                receipt.at = Some(second(SECONDS));
+                receipts(history).push(receipt);
+                let transfers = &mut history.server(Node::Plant).transfers;
+                transfers.insert(number, transfer(&[number], number));
+            }
+        }
+    };
+    let scenario = "at 10s for 10s replace bridge";
+    assert_eq!(failures(scenario, backlog([5, 6])), []);
+    assert_eq!(failures(scenario, backlog([6, 5])), [Anomaly::Reordered]);
+}

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use tokio::process::Child;
 
 use super::clients::HistoryWriter;
-use super::operations::{ReplicaAccess, SharedFile};
+use super::operations::{ReplicaAccess, ReplicaFile};
 use super::operator::{OperatorApi, TOKEN, text};
 use crate::chaos::plan::{ChaosPlan, FaultKind, TimedFault};
 use crate::chaos::profile::{Node, name};
@@ -24,7 +24,7 @@ pub(super) struct BridgeNode {
     pub(super) process: BridgeProcess,
     /// Whether the process was told to end, and has not been started again.
     ending: bool,
-    file: SharedFile,
+    file: ReplicaFile,
     /// The main route before any edit.
     first_route: Value,
     reloads: usize,
@@ -64,7 +64,7 @@ impl BridgeNode {
             first_route: routes.get("up").unwrap_or(&routes["unpack"]).clone(),
             process: installation.bridge(program).start().await,
             ending: false,
-            file: SharedFile::new(installation.config_path(), config),
+            file: ReplicaFile::new(installation.config_path(), config),
             reloads: 0,
             admin,
             filler: None,

@@ -20,7 +20,7 @@ const SOURCES: [&str; 2] = ["plant", "plant-again"];
 
 /// The configuration file of one bridge.
 #[derive(Debug, Clone)]
-pub(super) struct SharedFile {
+pub(super) struct ReplicaFile {
     path: PathBuf,
     content: Arc<Mutex<Value>>,
 }
@@ -29,7 +29,7 @@ pub(super) struct SharedFile {
 #[derive(Debug, Clone)]
 pub(super) struct ReplicaAccess {
     pub(super) api: OperatorApi,
-    pub(super) file: SharedFile,
+    pub(super) file: ReplicaFile,
 }
 
 /// One pause or edit.
@@ -42,9 +42,9 @@ pub(super) struct Operation {
     pub(super) deadline: Duration,
 }
 
-// === impl SharedFile ===
+// === impl ReplicaFile ===
 
-impl SharedFile {
+impl ReplicaFile {
     pub(super) fn new(path: PathBuf, content: Value) -> Self {
         let content = Arc::new(Mutex::new(content));
         Self { path, content }
@@ -87,7 +87,13 @@ impl Operation {
     async fn pause(&self) -> io::Result<()> {
         let path = |order| format!("bindings/{ROUTE}/{}/{order}", self.binding());
         let (told, other) = (&self.replicas[0], self.replicas.last().unwrap());
-        let is_confirmed = told.api.call("POST", &path("pause"), "").await.is_ok();
+        let pause = path("pause");
+        let is_confirmed = loop {
+            match told.api.call("POST", &pause, "").await {
+                Err(_) if self.history.now() < self.fault.end => sleep(POLL).await,
+                answer => break answer.is_ok(),
+            }
+        };
         let since = self.history.now();
         sleep(self.fault.end.saturating_sub(since)).await;
         if is_confirmed {
@@ -180,7 +186,7 @@ impl Operation {
         Ok(())
     }
 
-    /// The remedy of `removable`: the active replica reports it, and no replica reports `retiring`.
+    /// The remedy of `removable`: no replica reports `retiring`, and not all of them are on standby.
     async fn check_removable(&self) -> io::Result<()> {
         let mut all = Vec::new();
         for replica in &self.replicas {

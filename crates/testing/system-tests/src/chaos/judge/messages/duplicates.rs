@@ -77,7 +77,7 @@ impl FlowJudge<'_> {
                 (Exception::DuplicateAfterStop, window + unseen)
             }
             FaultKind::Reload => (Exception::DuplicateAfterStop, window + SOURCE_WINDOW),
-            FaultKind::Rename | FaultKind::Replace => (Exception::DuplicateAfterStop, window),
+            FaultKind::Replace => (Exception::DuplicateDuringChange, 0),
             FaultKind::Move => {
                 // Both sessions may get each message that is published meanwhile.
                 let during = |sent: &&PublishRecord| (fault.start..fault.end).contains(&sent.at);
