@@ -206,10 +206,11 @@ impl Observer {
             samples.extend(self.metrics.gather());
         }
         for (session, role, stats) in applied.connections() {
-            // The alert `BridgeSessionDown` would fire for it.
+            // The alert `BridgeSessionDown` would fire for the gauges of a closed session.
             if !self.overview.is_closed(session) {
-                samples.session(session, role, &stats);
+                samples.session_gauges(session, role, &stats);
             }
+            samples.session_counters(session, role, &stats);
         }
         samples.build_info(&applied.config.bridge_id);
         self.storage.metrics(&mut samples);

@@ -29,7 +29,7 @@ pub struct DesiredSubscriptions {
     pub retired: Vec<TopicFilter>,
     /// The session has nothing more to read or to publish. It disconnects, and does not connect again
     /// until other subscriptions are wanted.
-    pub is_closed: bool,
+    pub disconnects: bool,
 }
 
 /// Which of the routes behind a filter skip the retained values that a subscription causes.

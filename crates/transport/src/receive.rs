@@ -505,11 +505,11 @@ impl ReaderShared {
         self.state.get() != SourceState::Down && self.is_wanted(&self.answered.borrow())
     }
 
-    /// Completes when [`DesiredSubscriptions::is_closed`] has this value.
-    async fn until_closed(&self, is_closed: bool) {
+    /// Completes when the wanted subscriptions meet `condition`.
+    async fn until_wanted(&self, condition: impl Fn(&DesiredSubscriptions) -> bool) {
         let mut wanted = self.wanted.subscribe();
         // The sender exists as long as the reader, so this cannot fail.
-        let _ = wanted.wait_for(|it| it.is_closed == is_closed).await;
+        let _ = wanted.wait_for(|it| condition(it)).await;
     }
 
     /// Whether the broker keeps the subscriptions after this connection.
@@ -678,7 +678,7 @@ impl ReaderRole<'_> {
             close_reason = inheritance => close_reason,
             () = left => CloseReason::Reconnect,
             () = overflowed => CloseReason::Reconnect,
-            () = shared.until_closed(true) => CloseReason::Closing,
+            () = shared.until_wanted(|it| it.disconnects) => CloseReason::Closing,
         }
     }
 }
@@ -712,7 +712,7 @@ impl SessionRole for ReaderRole<'_> {
 
     /// A full inbox delays the next connection, unless that connection is needed to publish.
     async fn ready(&self) {
-        self.shared.until_closed(false).await;
+        self.shared.until_wanted(|it| !it.disconnects).await;
         self.known_filters.load().await;
         contested::load(&self.shared, self.store).await;
         let room = usize::from(self.shared.config.receive_maximum.get());

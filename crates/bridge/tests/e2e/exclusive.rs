@@ -132,6 +132,7 @@ async fn a_standby_says_what_it_cannot_do_for_the_pair() {
     for (order, code, words) in [
         ("resync all", 1, "send the request to the active one"),
         ("reconnect plant", 0, "waits for its lease"),
+        ("dead-letters list", 0, "also ask the other replica"),
         (
             "dead-letters redrive --all --yes",
             0,

@@ -131,13 +131,13 @@ pub(crate) async fn reconnect(
         ReconnectOutcome::Connected => ("connected", "is already connected"),
         ReconnectOutcome::NotWaiting => (
             "not_waiting",
-            "is already trying to connect, or waits for its lease",
+            "is already trying to connect, waits for its lease, or is drained",
         ),
         ReconnectOutcome::Damped => {
             act.ended("refused: the client id is in use");
             let detail = format!(
                 "session {session} keeps waiting, because it would disconnect another client that \
-                 uses the same client id; give that client another one"
+                 uses the same client id; give the other client a different one"
             );
             return Err(Problem::new(ProblemKind::ClientIdInUse, detail));
         }

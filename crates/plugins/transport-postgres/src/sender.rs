@@ -56,7 +56,7 @@ struct RowConnection {
     /// Each state, and when it was read.
     tables: HashMap<RowLayout, (Instant, TableState)>,
     /// The latest failure after which its table was found unchanged.
-    known_failure: Option<(Arc<InsertStatement>, Answer)>,
+    latest_failure: Option<(Arc<InsertStatement>, Answer)>,
 }
 
 impl RowSender {
@@ -176,7 +176,7 @@ impl RowConnection {
             connection: connection.map_err(LinkFault::unavailable)?,
             settings: settings.clone(),
             tables: HashMap::new(),
-            known_failure: None,
+            latest_failure: None,
         })
     }
 
@@ -216,7 +216,7 @@ impl RowConnection {
             };
             let is_second = failed.is_some();
             if let Some((_, answer)) = failed.filter(|(before, _)| *before == insert) {
-                self.known_failure = Some((insert, answer.clone()));
+                self.latest_failure = Some((insert, answer.clone()));
                 return Ok(Err(answer));
             }
             let answer = if let Some(column) = row::local_time(rows, &insert.time_columns) {
@@ -235,7 +235,8 @@ impl RowConnection {
                 }
             };
             let is_known = read_at.elapsed() < REFUSAL_AGE
-                && (self.known_failure.as_ref()).is_some_and(|it| it.0 == insert && it.1 == answer);
+                && (self.latest_failure.as_ref())
+                    .is_some_and(|it| it.0 == insert && it.1 == answer);
             match answer {
                 answer @ Answer::Unavailable(_) => {
                     self.remember(layout, Err(answer.clone()));

@@ -9,7 +9,7 @@ use bridge_core::{BindingKey, LinkState, Name, SourceState};
 use super::RuntimeStatus;
 use crate::telemetry::condition::{Condition, ConditionKey};
 use crate::telemetry::events::{EventSource, SinkConnection};
-use crate::topology::Topology;
+use crate::topology::{DrainStage, Topology};
 use crate::{ReplayPolicy, RouteSpec};
 
 /// Gives `source` the present conditions and the states of the sessions. `is_events` says whether a
@@ -39,6 +39,8 @@ pub(super) fn feed(
     // A session that waits for the lease has no state here. The active replica publishes it.
     let connected = sessions.into_iter().filter_map(|name| {
         let reads = status.sources.get(name).map(|it| *it != SourceState::Down);
+        let reads =
+            reads.or((topology.retirement.stage(name) == DrainStage::Closed).then_some(false));
         let writes = status.sinks.get(name).map(|it| *it != LinkState::Down);
         Some((name.clone(), reads.into_iter().chain(writes).min()?))
     });

@@ -100,7 +100,7 @@ impl SourceDrain {
             progress.set_stage(&self.session, DrainStage::Closed);
             drop(self.reader.resubscribe(DesiredSubscriptions {
                 keeps_others: false,
-                is_closed: true,
+                disconnects: true,
                 ..self.wanted.clone()
             }));
         }

@@ -111,8 +111,8 @@ impl Samples {
         }
     }
 
-    /// Adds the metrics of one connection of a session.
-    pub(crate) fn session(&mut self, session: &Name, role: &str, stats: &SessionStats) {
+    /// Adds the gauges of one connection of a session.
+    pub(crate) fn session_gauges(&mut self, session: &Name, role: &str, stats: &SessionStats) {
         let labels = [("role", role), ("session", session.as_str())];
         for (name, help, value) in SESSION_GAUGES {
             self.gauge(
@@ -122,6 +122,11 @@ impl Samples {
                 value(stats),
             );
         }
+    }
+
+    /// Adds the counters of one connection.
+    pub(crate) fn session_counters(&mut self, session: &Name, role: &str, stats: &SessionStats) {
+        let labels = [("role", role), ("session", session.as_str())];
         for (name, help, value) in SESSION_COUNTERS {
             self.counter(
                 &format!("bridge_session_{name}"),

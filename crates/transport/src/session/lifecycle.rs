@@ -439,12 +439,13 @@ impl SessionLifecycle {
              bridge with another `lease`, or another program; give it its own client_id"
         } else if self.shares.load(Ordering::Relaxed) {
             "two replicas run with the same client_id, but in a `$share` subscription each needs \
-             its own; set `client_id_suffix: hostname` (or `nonce`)"
+             its own; set `client_id_suffix: hostname` (or `nonce`). Messages that wait for the old \
+             client id stay at the broker: see \"Scaling out and standing by\" in the book"
         } else {
             "two replicas run with the same client_id, and disconnect each other; set \
-             `session_mode: exclusive` with a `lease`, so that one waits for the other; or set \
-             `client_id_suffix: hostname` (or `nonce`), so that each has its own, but a source \
-             then needs `$share` filters, and misses messages while it is disconnected"
+             `session_mode: exclusive` with a `lease`, so that one waits for the other. A \
+             destination can have `client_id_suffix: hostname` (or `nonce`) instead. A source \
+             with a suffix can lose messages: see \"Scaling out and standing by\" in the book"
         }
     }
 

@@ -224,7 +224,7 @@ async fn a_session_that_is_closed_connects_again_only_when_it_is_wanted_again() 
     let reader = reader(config(broker.port(), "r"), "t");
     subscribed(&reader).await;
     reader.set_subscriptions(DesiredSubscriptions {
-        is_closed: true,
+        disconnects: true,
         ..DesiredSubscriptions::default()
     });
     goodbye(&broker).await;

@@ -209,13 +209,7 @@ impl ChangeArgs {
         }
         remote::connect(&self.connection, async |client| {
             let status = command(client).await?;
-            // The command is done, so a failure of this call must not change its exit status.
-            let bridge = client.call(api::bridge()).await;
-            if bridge.is_ok_and(|it| it.role.is_some() && it.replica.is_none()) {
-                output::eprint(
-                    "without a shared queue, each replica has its own dead letters: also ask the other replica\n",
-                )?;
-            }
+            super::list::mention_other_replica(client).await?;
             Ok(status)
         })
     }

@@ -88,7 +88,9 @@ async fn list(
         total = client.call(api::dead_letter_total(query)).await?;
     }
     if !args.json {
-        return output::print(footer(query, shown, total, &unreadable));
+        let status = output::print(footer(query, shown, total, &unreadable))?;
+        mention_other_replica(client).await?;
+        return Ok(status);
     }
     let DeadLetterTotal {
         total,
@@ -110,6 +112,18 @@ async fn list(
     output::print(output::escape_json(
         &format!("\n]{rest}\n").replacen('{', ",", 1),
     ))
+}
+
+/// Says so if another replica may have further dead letters.
+pub(super) async fn mention_other_replica(client: &AdminClient) -> anyhow::Result<()> {
+    // The command is done, so a failure of this call must not change its exit status.
+    let bridge = client.call(api::bridge()).await;
+    if bridge.is_ok_and(|it| it.role.is_some() && it.replica.is_none()) {
+        output::eprint(
+            "without a shared queue, each replica has its own dead letters: also ask the other replica\n",
+        )?;
+    }
+    Ok(())
 }
 
 fn row(letter: &DeadLetterView) -> [String; 6] {

@@ -1,7 +1,7 @@
-//! The remedy of each condition is followed word for word, under traffic, and no message is lost.
+//! Remedies that change the bridge are followed word for word, under traffic, and no message is lost.
 //!
-//! These are the remedies that change the bridge or use its login. The others repair a server or a line,
-//! which `chaos` does at the end of each fault. `edits` has those of `queue_orphaned`.
+//! `edits` has those of `queue_orphaned`, and `exclusive` that of `queue_unattended`. Most other remedies
+//! repair a server or a line, which `chaos` does at the end of each fault.
 
 use std::fs;
 use std::time::Duration;
@@ -35,10 +35,11 @@ async fn under_traffic(
     bridge.until_no_condition(conditions).await;
 }
 
-async fn check_connect(bridge: &Replica) {
+/// The check has to leave the login of the running bridge alone.
+async fn check_connect(bridge: &Replica, expected: &str) {
     let path = bridge.installation.config_path();
     let said = run(&["check", "--connect", path.to_str().unwrap()], &[], b"").await;
-    assert!(said.all().contains("plant"), "{}", said.all());
+    assert!(said.all().contains(expected), "{}", said.all());
 }
 
 async fn a_session_is_down(logins: Logins) {
@@ -55,10 +56,10 @@ async fn a_session_is_down(logins: Logins) {
         for kind in ["source_down", "destination_down"] {
             bridge.until_advice(kind, &["check --connect"]).await;
         }
-        check_connect(bridge).await;
+        check_connect(bridge, "refused").await;
         plant.gate.accept().await;
         plant.open_lines().await;
-        check_connect(bridge).await;
+        check_connect(bridge, "--force-login").await;
         bridge.run("reconnect cloud").await;
     })
     .await;
@@ -323,7 +324,7 @@ async fn a_route_that_cannot_skip_replays_moves_to_a_session_of_its_own() {
         bridge
             .until_advice(
                 "replays_unrecognised",
-                &["without `bridge_bit`", "from.moved_from"],
+                &["its own login and without `bridge_bit`", "from.moved_from"],
             )
             .await;
         let file = file.edit("sessions.new.url: SOURCE\nsessions.new.protocol: 3.1.1");

@@ -63,7 +63,7 @@ async fn i33_a_route_moves_with_its_backlog_from_a_session_that_stays_busy() {
 
 #[tokio::test]
 #[ignore = "long suite: a drained session disconnects after ten quiet seconds"]
-async fn i33_a_drained_session_closes_for_good_and_a_revert_opens_it_again() {
+async fn i33_a_drained_session_disconnects_and_a_revert_connects_it_again() {
     let first = File::with_one_route();
     let (mut plant, mut bridge, mut traffic) = Plant::running(&first).await;
     let change = async || {
@@ -89,6 +89,26 @@ async fn i33_a_drained_session_closes_for_good_and_a_revert_opens_it_again() {
     };
     traffic.during(revert).await;
     check(&plant, &bridge, &mut traffic).await;
+}
+
+/// The old broker sends a message each second, long after its backlog has seemed to end.
+#[tokio::test]
+#[ignore = "long suite: a drained session disconnects after ten quiet seconds"]
+async fn i36_a_drained_session_stays_connected_while_late_messages_come() {
+    let old = ScriptedBroker::accepting().await;
+    let first = File::with_one_route().edit(&format!("sessions.plant.url: {}", old.url()));
+    let (plant, mut bridge, _) = Plant::running(&first).await;
+    bridge.apply(By::Reload, &first.edit(MOVE)).await;
+    until_moved(&bridge).await;
+    let mut pace = tokio::time::interval(Duration::from_secs(1));
+    for id in 1..=15 {
+        pace.tick().await;
+        let late = RawPublish::new("t/event", id.to_string()).id(id);
+        old.send_packet_to_all(&RawPacket::Publish(late)).await;
+    }
+    plant.until_arrived(&["cloud/t"], 1..16).await;
+    let has_closed = || bridge.process.stderr().contains("session_closed");
+    wait_until("the old session disconnects", TIMEOUT, has_closed).await;
 }
 
 /// The old broker is another one, so only the old session can bring the late messages.

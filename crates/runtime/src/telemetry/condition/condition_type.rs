@@ -103,7 +103,7 @@ condition_types! {
         "remove the cause at the destination, or give the message up with `mqtt-bridge queue give-up`";
     /// A queue has no room.
     QueueFull "queue_full", Critical, "BridgeQueueFull",
-        "let the destination take messages again, or raise the limits in `queue`; if a budget is used up, raise it in `limits` and restart";
+        "let the destination take messages again, or raise the limits in `queue`; if a budget is used up, raise it in `limits` and restart, which loses what waits at an ephemeral source";
     /// A source is not acknowledged, so it sends no more.
     SourceHeldUp "source_held_up", Critical, "BridgeMessagesStopped",
         "remove the cause quickly: a broker drops messages when its own queue is full, and does not tell the bridge";
@@ -127,7 +127,7 @@ condition_types! {
         "`mqtt-bridge find --state dropped` lists them; if you need them, add a route; the broker may have an old subscription, or may change topics";
     /// A route that skips replays gets them, because they look like live messages.
     ReplaysUnrecognised "replays_unrecognised", Warning, "BridgeSubscriptionRefused",
-        "add a session without `bridge_bit`, let only this route read from it, and name the old session in `from.moved_from`";
+        "with MQTT 5, allow the filters that fetch values; else add a session with its own login and without `bridge_bit`, let only this route read from it, and name the old session in `from.moved_from`";
     /// Messages were recently lost before the bridge could take them (I29).
     SourceLoss "source_loss", Warning, "BridgeMessagesLostAtSource",
         "only their publishers can send them again; the runbook says how to prevent this";
@@ -136,7 +136,7 @@ condition_types! {
         "give the other client another client id, and another login if the broker allows one connection for each; if it is a replica of this bridge, see the runbook";
     /// New connections of a session have recently ended without a reason, again and again.
     ConnectionUnstable "connection_unstable", Warning, "BridgeClientIdTaken",
-        "check the line to the broker; if the log of the broker shows another client with this client id, give that client another one";
+        "check the line to the broker; if the log of the broker shows another client with this client id, give that client a different one";
     /// The disk with the data folder has little space left.
     StoreNearlyFull "store_nearly_full", Warning, "BridgeDiskAlmostFull",
         "free some space, or enlarge the disk";
@@ -148,13 +148,13 @@ condition_types! {
         "check the disk or the database with the trail and the archive; for checkpoints, check their binding";
     /// Messages wait at a replica that is on standby or has ended.
     QueueUnattended "queue_unattended", Warning, "BridgeQueueUnattended",
-        "restart the active replica, so that the standby takes over and sends its messages; the queue of an ended replica is taken over when its lease ends";
+        "with volumes, restart the active replica when its own queues are empty, so that the standby sends its messages; with a shared queue, check the database: the queue of an ended replica is taken over when its lease ends";
     /// No binding of the configuration has the ids of a stored queue.
     QueueOrphaned "queue_orphaned", Warning, "BridgeQueueUnattended",
         "`mqtt-bridge plan` lists these queues with their ids; give a binding and its session these ids again (with `retired: true`, it only delivers the queue), or run `mqtt-bridge queue reassign QUEUE --to ROUTE/BINDING` or `mqtt-bridge queue purge QUEUE`";
     /// A broker may keep messages for a client id that no source has any more.
     SessionLeftBehind "session_left_behind", Warning, "BridgeQueueUnattended",
-        "add a session with this client id, and put the name of that session into `from.moved_from` of the routes (some messages may come twice); to give its messages up, add the client id to `removed`";
+        "add a session with this client id, and put the name of that session into `from.moved_from` of the routes (some messages may come twice); to give its messages up, or if the broker uses the login as the client id, only add the client id to `removed`";
     /// The configuration file is not the one in use.
     ReloadRejected "reload_rejected", Warning, "BridgeConfigurationNotApplied",
         "`mqtt-bridge plan` shows what to correct, to declare or to confirm, and whether the change needs a restart";
@@ -172,7 +172,7 @@ condition_types! {
         "keep it in the file until it is removable";
     /// A retired binding, or the old source of a route, has no messages at this replica.
     Removable "removable", Info, "BridgeQueueUnattended",
-        "when the active replica reports this, and no replica reports `retiring`, delete the retired parts and `moved_from` from the file";
+        "when every replica reports this, and not all of them are on standby, delete the retired parts and `moved_from` from the file";
 }
 
 impl ConditionType {
