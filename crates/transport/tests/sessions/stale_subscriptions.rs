@@ -94,7 +94,7 @@ async fn requests_to_replace_a_subscription(failures: usize, closes: bool) -> Ve
     let (wanted, tuning) = (vec![wanted].into(), ReaderTuning::default());
     let reader = MqttReader::start_with_state(config, wanted, clock(), tuning, None, state);
     let answered = tokio::time::timeout(Duration::from_secs(300), reader.answered());
-    answered.await.expect("the reader subscribes");
+    assert!(answered.await.is_ok(), "the reader never subscribes");
     let requests = broker.packets().into_iter();
     let requests = requests.filter_map(|(_, packet)| match packet {
         RawPacket::Subscribe(it) if it.filters[0].0 == "t" => Some("subscribe"),

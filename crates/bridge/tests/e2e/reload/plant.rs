@@ -144,10 +144,6 @@ impl File {
 // === impl Plant ===
 
 impl Plant {
-    pub(super) async fn start() -> Self {
-        Self::with_logins(Logins::Unlimited).await
-    }
-
     pub(super) async fn with_logins(logins: Logins) -> Self {
         let source = Mosquitto::builder().terse();
         let source = source.config_line("log_type subscribe\nlog_type unsubscribe");
