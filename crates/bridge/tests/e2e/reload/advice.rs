@@ -170,7 +170,7 @@ async fn a_file_is_not_in_use(logins: Logins) {
                 .until_advice("reload_waiting", &["mqtt-bridge reload"])
                 .await;
             bridge.run("reload").await;
-            bridge.write(&changed.edit("threads: 1"));
+            bridge.write(&changed.edit("threads: 3"));
             bridge
                 .until_advice("reload_rejected", &["mqtt-bridge plan"])
                 .await;
@@ -179,35 +179,27 @@ async fn a_file_is_not_in_use(logins: Logins) {
                 bridge.ask(&format!("plan {path}")).await.code,
                 needs_restart
             );
-            bridge.apply(By::Restart, &changed.edit("threads: 1")).await;
+            bridge.apply(By::Restart, &changed.edit("threads: 3")).await;
         },
     )
     .await;
 }
 
-/// The last step of the runbook for a full disk.
+/// The last step of the runbook for a full disk. The operator even takes the newest file for an old one.
 async fn the_files_of_the_trail_are_deleted(logins: Logins) {
-    under_traffic(
-        logins,
-        "",
-        &["trail_incomplete"],
-        async |_, bridge, file| {
-            let folder = bridge.installation.data_dir().join("trail");
-            let files = || {
-                let all = fs::read_dir(&folder).unwrap().map(|it| it.unwrap().path());
-                all.filter(|path| path.extension().is_some_and(|it| it == "trail"))
-                    .collect::<Vec<_>>()
-            };
-            let old = wait_for("a file of the trail", TIMEOUT, async || files().pop()).await;
-            bridge.apply(By::Restart, &file).await;
-            wait_for("a second one", TIMEOUT, async || {
-                (files().len() > 1).then_some(())
-            })
-            .await;
-            fs::remove_file(old).unwrap();
-            bridge.run("find t/event").await;
-        },
-    )
+    under_traffic(logins, "", &[], async |_, bridge, _| {
+        let folder = bridge.installation.data_dir().join("trail");
+        let file = wait_for("a file of the trail", TIMEOUT, async || {
+            let mut all = fs::read_dir(&folder).ok()?.map(|it| it.unwrap().path());
+            all.find(|path| path.extension().is_some_and(|it| it == "trail"))
+        });
+        fs::remove_file(file.await).unwrap();
+        wait_for("new messages are found", TIMEOUT, async || {
+            let said = bridge.ask("find t/event --state delivered").await;
+            said.out.contains("r/out").then_some(())
+        })
+        .await;
+    })
     .await;
 }
 

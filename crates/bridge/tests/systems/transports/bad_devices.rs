@@ -136,14 +136,18 @@ async fn i35_a_good_row_behind_36000_bad_ones_arrives_within_a_minute_after_the_
     const BAD: u64 = 36_000;
     let database = PostgresTable::start().await;
     database.server.sql(PARTITIONS).await;
-    let session = format!("url: '{}'", database.destination().0);
-    let binding = "table: parts, columns: { payload: '{payload}' }, deferred: { window: 10s }";
+    let session = format!(
+        "url: 'postgres://bridge@127.0.0.1:{}/bridge'",
+        database.server.port()
+    );
+    let binding = "table: parts, columns: { payload: '{payload}' }, \
+        max_attempts: 3, deferred: { window: 10s }";
     let site = ConformanceSetup::sending(PROGRAM, &session, binding).await;
     let began = Instant::now();
     site.publish((1..=BAD).map(|number| RawPublish::new("old", format!("-{number}"))))
         .await;
     site.publish([RawPublish::new("old", "7")]).await;
-    wait_for("the good row arrives", TIMEOUT * 3, async || {
+    wait_for("the good row arrives", TIMEOUT, async || {
         site.publish([RawPublish::new("other", "1")]).await;
         tokio::time::sleep(Duration::from_secs(1)).await;
         let found = "SELECT count(*) FROM parts WHERE payload = 7";

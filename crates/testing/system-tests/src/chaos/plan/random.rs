@@ -131,7 +131,7 @@ impl ChaosPlan {
                 let start = fault.start + up_to(rng, Duration::from_secs(2));
                 let failover = TimedFault {
                     start,
-                    end: start + Duration::from_secs(2) + fault.length() / 2,
+                    end: start + Duration::from_secs(2) + up_to(rng, fault.length()),
                     kind: pick(rng, &[FaultKind::Stop, FaultKind::Kill, FaultKind::Halt]),
                     node: pick(rng, &[Node::Bridge, Node::Peer]),
                     amount: 0,
