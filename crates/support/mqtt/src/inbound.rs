@@ -275,11 +275,10 @@ impl InboundState {
                     return ArrivalKind::Duplicate;
                 }
                 known_before = same;
-                if same {
-                    self.repeated.extend(retained);
-                }
             }
         }
+        // Also if we have forgotten the message: after two restarts, Mosquitto repeats released ones.
+        self.repeated.extend(retained.filter(|_| dup));
         self.catching_up &= known_before;
         if !known_before {
             self.ids.newest(packet_id);

@@ -279,3 +279,18 @@ fn i08_a_retained_message_that_comes_again_does_not_stay_the_last_one_of_its_top
         }
     }
 }
+
+#[test]
+fn i08_a_released_value_that_comes_again_does_not_stay_the_last_one_of_its_topic() {
+    let mut talk = ClientHarness::new(Protocol::V5);
+    let older = talk.matches(publish(2, 1).retained());
+    talk.settles(older);
+    talk.hears_ack(PubRel, 1, 0);
+    talk.matches(publish(2, 2).retained());
+    talk.resume();
+    for id in [1, 2] {
+        let mut again = publish(2, id).retained();
+        again.dup = true;
+        talk.matches(again);
+    }
+}
