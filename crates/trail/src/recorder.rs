@@ -11,7 +11,7 @@ use bridge_core::{Clock, MemoryBudget, Timestamp};
 use bytes::Bytes;
 use futures_channel::oneshot;
 use parking_lot::{Condvar, Mutex, MutexGuard};
-use tracing::error;
+use tracing::{error, warn};
 
 use crate::block::messages::MessageColumns;
 use crate::block::records::MAX_RECORDS;
@@ -405,7 +405,17 @@ impl Recorder {
             let _ = flush.send(result.map_err(|error| io::Error::other(error.to_string())));
         }
         // A stop does not wait for a storage that fails.
-        written.unwrap_or_else(|_| self.lock().closing)
+        written.unwrap_or_else(|error| {
+            let is_closing = self.lock().closing;
+            if is_closing {
+                warn!(
+                    event = "trail_not_completed",
+                    %error,
+                    "the bridge stops while the trail or the archive cannot be written, so its latest records are lost"
+                );
+            }
+            is_closing
+        })
     }
 
     /// Writes what has been added up to now. Moves the callers that wait for it to `flushes`.

@@ -297,7 +297,14 @@ impl<'a> FlowJudge<'a> {
                     let again = copies.rfind(|(_, it)| it.at.is_some_and(|at| at <= fault.start));
                     let arrived = self.arrived_by(*number, again.map_or(receipt, |(_, it)| it));
                     let is_recent = arrived.is_none_or(|at| since <= at + margin);
-                    let is_abrupt = fault.kind == FaultKind::Kill || since < fault.start;
+                    // The trail is written at the very end of a stop.
+                    let fails_meanwhile = self.faults.iter().any(|other| {
+                        other.node == Node::Database
+                            && interruptions(other) > 0
+                            && (fault.start..fault.start + MARGIN).contains(&other.start)
+                    });
+                    let is_abrupt =
+                        fault.kind == FaultKind::Kill || since < fault.start || fails_meanwhile;
                     (sent.at <= fault.end && is_recent && is_abrupt)
                         .then_some(Exception::TrailAfterKill)
                 }

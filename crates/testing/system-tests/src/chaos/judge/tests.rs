@@ -245,6 +245,10 @@ fn a_kill_explains_only_the_last_seconds_of_the_trail() {
         assert_eq!(failures(kill, forget(29, has_times)), []);
         assert_eq!(failures(kill, forget(10, has_times)), [Anomaly::NotInTrail]);
     }
+    let stop =
+        |cut| format!("profile replicas\nat 30s for 9s stop bridge\nat {cut}s for 1s cut database");
+    assert_eq!(failures(&stop(31), forget(29, true)), []);
+    assert_eq!(failures(&stop(35), forget(29, true)), [Anomaly::NotInTrail]);
     let narrow = format!("at 5s for 25s narrow cloud 64kbit/s\n{kill}");
     assert_eq!(failures(&narrow, forget(10, true)), [Anomaly::NotInTrail]);
 
