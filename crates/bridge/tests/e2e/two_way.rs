@@ -16,6 +16,9 @@ use crate::setup::{BRIDGE, TIMEOUT, of_session, publish, said, subscriber, until
 const PLANT: usize = 0;
 const CLOUD: usize = 1;
 const PROTOCOLS: [&str; 2] = ["protocol: 5", "protocol: 3.1.1"];
+/// If one session subscribes before the other has connected, a first start restores the values a second
+/// later. With this field of a session, no subscriber gets such a late copy.
+const NO_RESTORE: &str = ", restore_retained: false";
 
 const FORWARD: &str =
     "xyz: { from: { session: plant, topics: [xyz/#] }, bindings: { out: { session: cloud } } }";
@@ -239,7 +242,7 @@ async fn a_route_that_becomes_two_way_has_no_echo_and_loses_nothing() {
 #[tokio::test]
 async fn after_a_lost_data_folder_no_old_value_returns_and_a_new_filter_gets_its_values() {
     let values = ["xyz/up", "more/kept"].map(|topic| (PLANT, RawPublish::new(topic, "1")));
-    let mut site = Site::with_retained("protocol: 5", BOTH, values).await;
+    let mut site = Site::with_retained(&format!("protocol: 5{NO_RESTORE}"), BOTH, values).await;
     site.seen().await;
     site.stop().await;
     fs::remove_dir_all(site.installation.config_path().with_file_name("data")).unwrap();
@@ -257,7 +260,7 @@ async fn after_a_lost_data_folder_no_old_value_returns_and_a_new_filter_gets_its
 #[tokio::test]
 async fn a_reload_that_removes_the_way_back_repeats_no_value_and_stops_that_direction() {
     let value = (PLANT, RawPublish::new("xyz/kept", "1"));
-    let mut site = Site::with_retained("protocol: 5", BOTH, [value]).await;
+    let mut site = Site::with_retained(&format!("protocol: 5{NO_RESTORE}"), BOTH, [value]).await;
     site.seen().await;
     site.installation
         .edit(|yaml| yaml.replace(BOTH, FORWARD) + "removed: [xyz-back/back, cloud]\n");
@@ -331,9 +334,8 @@ async fn i33_a_reload_to_both_directions_loses_no_message_of_a_busy_topic() {
 #[tokio::test]
 async fn retained_values_do_not_go_back_after_a_reconnect() {
     for protocol in PROTOCOLS {
-        // An ephemeral session would get a restore, which repeats the newest values a second later.
-        for mode in ["ephemeral, restore_retained: false", "persistent"] {
-            let case = format!("{protocol}, session_mode: {mode}");
+        for mode in ["ephemeral", "persistent"] {
+            let case = format!("{protocol}, session_mode: {mode}{NO_RESTORE}");
             let values = [(PLANT, "xyz/up"), (CLOUD, "xyz/down")];
             let values = values.map(|(side, topic)| (side, RawPublish::new(topic, "1")));
             let mut site = Site::with_retained(&case, BOTH, values).await;
@@ -455,13 +457,15 @@ async fn new_client_ids_make_no_loop_while_the_record_cannot_be_saved() {
 async fn i08_after_a_kill_no_old_value_replaces_one_that_was_published_meanwhile() {
     for (session, routes) in replaying_cases() {
         let value = (PLANT, RawPublish::new("xyz/a", "old"));
-        let mut site = Site::with_retained(&session, &routes, [value]).await;
+        let first = format!("{session}{NO_RESTORE}");
+        let mut site = Site::with_retained(&first, &routes, [value]).await;
         site.seen().await;
         let folder = site.installation.data_dir().join("sessions");
         let is_saved =
             || ["plant.values", "cloud.values"].map(|name| folder.join(name).exists()) == [true; 2];
         wait_until("the value is saved", TIMEOUT, is_saved).await;
         site.bridge.kill().await;
+        site.installation.edit(|yaml| yaml.replace(NO_RESTORE, ""));
         site.publish(PLANT, [site.message(PLANT, "a", "new").retained()])
             .await;
         site.start_again().await;
@@ -483,7 +487,8 @@ async fn after_a_kill_a_value_that_equals_an_earlier_one_still_crosses() {
     for protocol in PROTOCOLS {
         let routes = BOTH.replace("#]", "#], qos: 0, retained_replays: always");
         let value = (PLANT, RawPublish::new("xyz/lamp", "on"));
-        let mut site = Site::with_retained(protocol, &routes, [value]).await;
+        let session = format!("{protocol}{NO_RESTORE}");
+        let mut site = Site::with_retained(&session, &routes, [value]).await;
         site.seen().await;
         site.stop().await;
         site.start_again().await;
@@ -530,7 +535,11 @@ async fn values_that_are_restored_at_one_broker_do_not_appear_again_at_the_other
     for protocol in PROTOCOLS {
         let values = [(PLANT, "xyz/up"), (CLOUD, "xyz/down")];
         let values = values.map(|(side, topic)| (side, RawPublish::new(topic, "1")));
-        let mut site = Site::with_retained(protocol, BOTH, values).await;
+        let mut site = Site::with_retained(&format!("{protocol}{NO_RESTORE}"), BOTH, values).await;
+        site.seen().await;
+        site.stop().await;
+        site.installation.edit(|yaml| yaml.replace(NO_RESTORE, ""));
+        site.start_again().await;
         site.seen().await;
         site.cut().await;
         site.brokers[CLOUD].restart().await;
