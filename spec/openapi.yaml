@@ -3132,8 +3132,8 @@ components:
                 - type: "null"
                 - $ref: "#/components/schemas/ConnectionView"
                   description: |-
-                    The connection that reads. Absent if nothing is read, and for an exclusive session on
-                    standby.
+                    The connection that reads. Absent if nothing is read any more, and for an exclusive session
+                    on standby.
               transport:
                 type: string
                 description: "`MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport."
@@ -4309,8 +4309,8 @@ components:
           - type: "null"
           - $ref: "#/components/schemas/ConnectionView"
             description: |-
-              The connection that reads. Absent if nothing is read, and for an exclusive session on
-              standby.
+              The connection that reads. Absent if nothing is read any more, and for an exclusive session
+              on standby.
         transport:
           type: string
           description: "`MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport."
