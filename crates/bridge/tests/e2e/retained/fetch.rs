@@ -94,7 +94,7 @@ async fn i32_where_replays_look_live_the_values_cross_and_the_bridge_says_what_i
         rig.logs("retained_not_restored", 1).await;
         assert!(!rig.bridge.stderr().contains("retained_restored"));
         let status = rig.ask("status").await.all();
-        assert!(status.contains("a session of its own"), "{status}");
+        assert!(status.contains("with its own login"), "{status}");
         assert_eq!(rig.ask("resync all").await.code, 1);
     }
 }
