@@ -3,8 +3,9 @@
 /// Each message needs about twenty allocations. The allocator of musl, which the packages would
 /// have, takes one lock for all threads.
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: bridge_allocator::MiMalloc = bridge_allocator::MiMalloc;
 
 fn main() -> std::process::ExitCode {
+    bridge_allocator::release_free_memory_early();
     bridge::main(bridge::Registry::default())
 }
