@@ -137,21 +137,21 @@ impl AgeTracker {
     fn age_in_periods(&self, then: Timestamp) -> Duration {
         let now = self.now().monotonic;
         let since = |at: ClockReading| now.saturating_sub(at.monotonic) + at.wall.since(then);
+        let mut latest_first = self.periods.iter().rev();
+        let shown_in = latest_first.find(|it| (it.began.wall..=it.ended.wall).contains(&then));
+        let if_shown = shown_in.map(|period| since(period.ended));
         for (n, period) in self.periods.iter().enumerate().rev() {
             if then >= period.began.wall {
-                if then <= period.ended.wall {
-                    return since(period.ended);
-                }
                 continue;
             }
             // `then` is not in the period before either. It was stored after a jump that had not
             // been noticed yet, or by an earlier run.
             let before = n.checked_sub(1).and_then(|before| self.periods.get(before));
             if before.is_none_or(|before| then > before.ended.wall) {
-                return since(period.began);
+                return since(period.began).min(if_shown.unwrap_or(Duration::MAX));
             }
         }
-        Duration::ZERO
+        if_shown.unwrap_or_default()
     }
 
     /// How long ago a refusal was stored. Only this bridge stores refusals. If `then` is ahead of
@@ -233,6 +233,15 @@ mod tests {
             ages.advance(at((n % 2) * 500 * HOUR, 5 * minute));
         }
         assert_eq!(ages.periods.len(), MAX_PERIODS);
+    }
+
+    #[test]
+    fn i08_a_clock_that_is_set_back_and_then_far_ahead_makes_nothing_older_than_it_is() {
+        let second = Duration::from_secs(1);
+        let mut ages = AgeTracker::new(at(100 * HOUR, second));
+        ages.advance(at(98 * HOUR, 2 * second));
+        ages.advance(at(102 * HOUR, 3 * second));
+        assert_eq!(ages.age(Timestamp::default().after(100 * HOUR)), 2 * second);
     }
 
     #[test]
