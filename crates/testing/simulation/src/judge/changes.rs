@@ -355,6 +355,7 @@ impl<'a> TopicJudge<'a> {
                 (
                     timeline
                         .files(at_source.clone())
+                        .chain(timeline.skipped_files(at_source.clone()))
                         .any(|file| self.is_retired(file)),
                     Exception::RetiredBacklog,
                 ),

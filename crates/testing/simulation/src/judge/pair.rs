@@ -1,6 +1,7 @@
 //! Checks two replicas: an exclusive pair, or one with a spare.
 
 use std::collections::BTreeSet;
+use tokio::time::Instant;
 
 use super::{Finding, Judge, Places, Times, conditions, excuse_for_drops, few, places};
 use crate::bridge::{Bridge, READER, SPARE};
@@ -114,7 +115,24 @@ fn sent_after_adoption(plan: &Plan, around: &Surroundings, times: Times) -> Opti
     let adopted = spare.iter().map(|arrival| arrival.at).min()?;
     let was_adopted = |arrival: &Arrival| {
         let mut sent = spare.iter();
-        sent.any(|one| one.topic == arrival.topic && one.number == arrival.number)
+        let is_same = |one: &&Arrival| one.topic == arrival.topic && one.number == arrival.number;
+        // Each copy that its source has sent again since then explains one arrival.
+        let is_between = |at: &Instant| (adopted..=arrival.at).contains(at);
+        let copies = around.brokers.values().map(|broker| {
+            broker.with_record(|record| {
+                let times = arrival.number.and_then(|number| record.sent.get(&number));
+                times
+                    .into_iter()
+                    .flatten()
+                    .filter(|at| is_between(at))
+                    .count()
+            })
+        });
+        let arrivals = first
+            .iter()
+            .filter(is_same)
+            .filter(|one| is_between(&one.at));
+        sent.any(|one| is_same(&one)) && arrivals.count() > copies.sum()
     };
     let is_kept = |arrival: &Arrival| plan.ephemeral && arrival.client == READER;
     let late = first.iter().find(|arrival| {

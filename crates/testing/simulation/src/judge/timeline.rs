@@ -22,6 +22,8 @@ struct Period<'a> {
     /// Whether the change from the period before was declared. A takeover by a replica with an older
     /// file is not.
     is_declared: bool,
+    /// The files since the period before, with which the bridge has never connected.
+    skipped: Vec<&'a Layout>,
 }
 
 impl<'a> Timeline<'a> {
@@ -43,17 +45,20 @@ impl<'a> Timeline<'a> {
         changes.dedup_by_key(|(_, version)| *version);
         let mut periods: Vec<Period<'_>> = Vec::new();
         for (change, version) in changes {
-            let mut is_declared = true;
+            let (mut is_declared, mut skipped) = (true, Vec::new());
             if let Some(last) = periods.last_mut() {
                 last.during.end = change.end + IN_TRANSIT;
                 let edits = operator.versions.get(last.version + 1..=version);
                 is_declared = edits.is_some_and(|all| all.iter().all(|one| one.is_declared));
+                let between = operator.versions.get(last.version + 1..version);
+                skipped.extend(between.into_iter().flatten().map(|one| &one.layout));
             }
             periods.push(Period {
                 during: change.start..Instant::now(),
                 version,
                 layout: &operator.versions[version].layout,
                 is_declared,
+                skipped,
             });
         }
         Self(periods)
@@ -65,6 +70,14 @@ impl<'a> Timeline<'a> {
         let periods =
             periods.filter(move |one| one.during.start <= time.end && time.start <= one.during.end);
         periods.map(|period| period.layout)
+    }
+
+    /// The files that were deployed in this time, and were replaced before the bridge could connect.
+    pub(super) fn skipped_files(&self, time: Range<Instant>) -> impl Iterator<Item = &'a Layout> {
+        let changes = self.0.windows(2).filter(move |pair| {
+            pair[1].during.start <= time.end && time.start <= pair[0].during.end
+        });
+        changes.flat_map(|pair| pair[1].skipped.iter().copied())
     }
 
     /// Whether a change without a declaration took effect in this time.
