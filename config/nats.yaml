@@ -25,7 +25,7 @@ routes:
     bindings:
       to-nats:
         session: nats
-        subject: "{topic|replace('/', '.')}"
+        subject: "{topic|dotted}"
         # message_id: "{.order}"
   commands:
     from: { session: nats, topics: ["commands/#"] }     # the subjects commands.>

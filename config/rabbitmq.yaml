@@ -18,7 +18,7 @@ routes:
       to-rabbitmq:
         session: rabbitmq
         exchange: amq.topic
-        routing_key: "{topic|replace('/', '.')}"
+        routing_key: "{topic|dotted}"
   commands:
     from: { session: rabbitmq, topics: [commands] }     # the name of a queue
     bindings:

@@ -65,6 +65,14 @@ pub fn escape_json(json: &str) -> String {
     out + rest
 }
 
+/// Appends each byte of `c` as `%XX` (RFC 3986 §2.1).
+pub fn push_percent_encoded(text: &mut String, c: char) {
+    for byte in c.encode_utf8(&mut [0; 4]).bytes() {
+        // Writing into a String cannot fail.
+        let _ = write!(text, "%{byte:02X}");
+    }
+}
+
 /// Whether a broker may close the connection on a text with this character (MQTT 5 §1.5.4).
 pub fn is_unfit_for_mqtt(c: char) -> bool {
     c.is_control() || matches!(c, '\u{fdd0}'..='\u{fdef}') || u32::from(c) & 0xfffe == 0xfffe

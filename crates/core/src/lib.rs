@@ -25,6 +25,7 @@ mod id;
 mod json;
 mod memory;
 mod message;
+pub mod mqtt_header;
 mod outage;
 mod permit;
 mod plugin_settings;

@@ -255,6 +255,11 @@ pub struct Envelope {
     pub batch: Option<BatchLimits>,
     /// Whether all messages go to the same path, topic or stream (I35).
     pub fixed_address: bool,
+    /// Whether the messages of one key all go to the same address. Then no good message can wait behind one
+    /// whose address is missing.
+    pub has_address_per_key: bool,
+    /// The setting `mqtt_header`: see [`crate::mqtt_header`].
+    pub has_mqtt_header: bool,
     /// Whether rules at the server decide who gets a message, as at an exchange of AMQP. Then its topic
     /// does not show whether a route reads it again.
     pub is_routed_by_server: bool,

@@ -30,7 +30,7 @@ use crate::{InvalidTopic, JsonPath, MessageId, Name, NotJson, StoredMessage, Top
 /// | `{time}` | the reading's own time, or else that of its arrival |
 /// | `{{`, `}}` | a brace |
 ///
-/// Filters change a value: `{topic|replace('/', '.')}`, `default('none')`, `unix_time('ms')`,
+/// Filters change a value: `{topic|replace('/', '.')}`, `dotted`, `default('none')`, `unix_time('ms')`,
 /// `strftime('%Y-%m-%d')`, `tojson`.
 ///
 /// ```

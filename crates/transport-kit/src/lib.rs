@@ -19,6 +19,7 @@ pub mod headers;
 
 mod batch_parts;
 mod identity;
+mod position;
 mod probe;
 mod provider;
 mod reconnect_delay;
@@ -36,6 +37,7 @@ pub use bridge_net::dial::{DialError, MaybeTlsStream};
 pub use bridge_net::settings::LoginSettings;
 pub use bridge_net::{Activity, Address, IdleTimeout, MonitoredStream, keys};
 pub use identity::{Identity, Mode, Suffix};
+pub use position::{SavedPosition, UnknownPosition};
 pub use probe::{BrokerLimits, ProbeFinding, ProbeOptions, ProbeReport, TableReport};
 pub use provider::{
     BindingTarget, BridgeContext, ConfiguredSession, EchoCause, NoLocal, ReverseRoute,

@@ -109,6 +109,9 @@ struct BatchSessionSection {
     /// As a source: how many received messages may be unsettled.
     #[schemars(range(min = 1, max = 65_535), extend("default" = 1000))]
     receive_maximum: usize,
+    /// As a source: `true` takes the retain flag, the expiry and the properties from the header that a binding
+    /// with `mqtt_header` has added, and puts the original topic into the header `mqtt-topic`.
+    trust_mqtt_header: bool,
 }
 
 /// The fields that the bindings of every [`Transport`] have.
@@ -118,6 +121,9 @@ struct DispatchSection {
     /// their order, and a key that has to wait delays no other; "" keeps no order; the default is the
     /// topic with which the message has arrived.
     order_by: Option<String>,
+    /// `true` adds the header `mqtt-message`, with the topic, the retain flag, the expiry and the properties of
+    /// the message; a source with `trust_mqtt_header` restores them.
+    mqtt_header: bool,
 }
 
 /// The field `batch`, unless the binding of the transport has its own.
@@ -222,6 +228,8 @@ impl<T: Transport> TransportProvider for T {
         }
         let order_by = OrderBy::parse(dispatch.order_by.as_deref().unwrap_or("{topic}"));
         envelope.order_by = accept_template(&section.at("order_by"), order_by);
+        envelope.has_address_per_key = !matches!(envelope.order_by, Some(OrderBy::Template(_)));
+        envelope.has_mqtt_header = dispatch.mqtt_header;
         let settings = section.parse_part::<T::Binding>()?;
         let fields = section.accept(serde_json::to_value(&settings), "")?;
         envelope.settings = PluginSettings::new(settings);
@@ -237,6 +245,7 @@ impl<T: Transport> TransportProvider for T {
         let has_one_topic = matches!(route.filters, [only] if Topic::parse(only.pattern()).is_ok());
         envelope.fixed_address =
             topic.is_fixed_except_for_time() || (has_one_topic && !topic.reads_message());
+        envelope.has_address_per_key &= !topic.reads_message();
         // One error is enough for all filters.
         for example in route
             .filters
@@ -328,6 +337,7 @@ fn read_session<T: Transport>(
         answer_timeout: common.answer_timeout,
         backoff: backoff?,
         receive_maximum: common.receive_maximum,
+        trusts_mqtt_header: common.trust_mqtt_header,
         options,
     });
     let is_open = |url: &&Url| !url.scheme.encrypted && settings.crosses_network(&url.address);

@@ -294,6 +294,8 @@ impl SinkDriver {
                 () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {}
             }
         };
+        // Nobody polls it any more, so it must not keep a lock for which a call waits.
+        drop(lost);
         // Further faults belong to the same outage, but may ask for a longer pause.
         while let Some((batch, result)) = calls.next().await {
             if let Err(

@@ -36,6 +36,8 @@ pub struct SessionStats {
     pub sessions_lost: u64,
     /// Messages that the server deleted before the bridge had taken them, as far as it shows this.
     pub deleted_unread: u64,
+    /// Times that the server deleted unread messages, without showing whether they were for the bridge.
+    pub possible_gaps: u64,
     /// Messages that the broker has dropped by its own count, for any of its clients.
     pub broker_dropped: u64,
     /// Connections that were ended because a PUBLISH was not answered in time.

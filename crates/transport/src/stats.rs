@@ -110,6 +110,7 @@ macro_rules! counters {
                     }),
                     // MQTT does not tell a client which messages its broker has dropped.
                     deleted_unread: 0,
+                    possible_gaps: 0,
                     $($name: self.$name.get(),)+
                 }
             }

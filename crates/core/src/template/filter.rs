@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use super::RenderError;
+use crate::escape::push_percent_encoded;
 
 /// How many bytes one `replace` may add to a value.
 const MAX_GROWTH: usize = 64 * 1024;
@@ -16,6 +17,8 @@ type FilterValue<'a> = Result<Option<Cow<'a, str>>, RenderError>;
 pub(super) enum TemplateFilter {
     /// Replaces each `from`, which is not empty.
     Replace { from: String, to: String },
+    /// Turns levels into the tokens of a subject or a routing key: see [`dotted`].
+    Dotted,
     /// Stands for a value that is missing or cannot be read.
     Default(String),
     /// Turns a time since 1970 into RFC 3339. The unit has 10^`digits` nanoseconds.
@@ -43,6 +46,7 @@ impl TemplateFilter {
                 Self::Strftime((*format).to_owned())
             }
             ("tojson", []) => Self::ToJson,
+            ("dotted", []) => Self::Dotted,
             _ => return None,
         })
     }
@@ -54,7 +58,7 @@ impl TemplateFilter {
             // `%D` is `01/31/26`.
             Self::Strftime(format) if format.contains("%D") => "/",
             Self::Strftime(format) => format,
-            Self::UnixTime { .. } | Self::ToJson => "",
+            Self::UnixTime { .. } | Self::ToJson | Self::Dotted => "",
         }
     }
 
@@ -73,6 +77,7 @@ impl TemplateFilter {
         match self {
             Self::Default(text) => Ok(value.ok().flatten().or(Some(text.into()))),
             Self::Replace { from, to } => value?.map(|text| replace(text, from, to)).transpose(),
+            Self::Dotted => Ok(value?.map(|text| dotted(&text).into())),
             Self::UnixTime { digits } => {
                 let value = value?;
                 let number = if is_example {
@@ -107,6 +112,34 @@ fn replace<'a>(text: Cow<'a, str>, from: &str, to: &str) -> Result<Cow<'a, str>,
     }
 }
 
+/// Joins the levels of `topic` with dots. Whatever NATS or RabbitMQ would refuse or misread is
+/// percent-encoded, and an empty level is `%`. So two topics never have the same result.
+fn dotted(topic: &str) -> String {
+    let mut result = String::with_capacity(topic.len());
+    for (index, level) in topic.split('/').enumerate() {
+        result.extend((index > 0).then_some('.'));
+        result.extend(level.is_empty().then_some('%'));
+        // The subjects below `$JS` and `$SYS` control a NATS server.
+        let is_reserved =
+            matches!(level, "*" | ">" | "%") || (index == 0 && matches!(level, "$JS" | "$SYS"));
+        for (at, c) in level.char_indices() {
+            let needs_escape = match c {
+                _ if at == 0 && is_reserved => true,
+                '%' => (level.as_bytes().get(at + 1..at + 3))
+                    .is_some_and(|next| next.iter().all(u8::is_ascii_hexdigit)),
+                '.' | '+' | '#' => true,
+                c => c.is_whitespace() || c.is_control(),
+            };
+            if needs_escape {
+                push_percent_encoded(&mut result, c);
+            } else {
+                result.push(c);
+            }
+        }
+    }
+    result
+}
+
 fn strftime(time: &str, format: &str) -> Option<String> {
     jiff::fmt::strtime::format(format, time.parse::<jiff::Timestamp>().ok()?).ok()
 }
@@ -127,4 +160,52 @@ fn rfc_3339(number: &str, digits: u32) -> Option<String> {
     let seconds = i64::try_from(nanoseconds / 1_000_000_000).ok()?;
     let rest = i32::try_from(nanoseconds % 1_000_000_000).ok()?;
     Some(jiff::Timestamp::new(seconds, rest).ok()?.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// What a receiver does to get the topic back.
+    fn undotted(subject: &str) -> String {
+        let level = |token: &str| {
+            let (mut rest, mut bytes) = (token.as_bytes(), Vec::new());
+            while let Some((&first, after)) = rest.split_first() {
+                let digits = after
+                    .get(..2)
+                    .filter(|it| it.iter().all(u8::is_ascii_hexdigit));
+                if let Some(digits) = digits.filter(|_| first == b'%') {
+                    bytes.push(u8::from_str_radix(str::from_utf8(digits).unwrap(), 16).unwrap());
+                    rest = &after[2..];
+                } else {
+                    bytes.extend((token != "%").then_some(first));
+                    rest = after;
+                }
+            }
+            String::from_utf8(bytes).unwrap()
+        };
+        subject.split('.').map(level).collect::<Vec<_>>().join("/")
+    }
+
+    #[test]
+    fn dotted_escapes_only_what_would_be_refused_or_misread() {
+        for (topic, subject) in [
+            ("sensors/boiler-1/°C", "sensors.boiler-1.°C"),
+            ("s/50%/a*b/$SYS", "s.50%.a*b.$SYS"),
+            ("s/Living room", "s.Living%20room"),
+            ("s/10.0.0.7", "s.10%2E0%2E0%2E7"),
+            ("/s/a/", "%.s.a.%"),
+            ("s/*/>/%/%20", "s.%2A.%3E.%25.%2520"),
+            ("$SYS/load", "%24SYS.load"),
+        ] {
+            assert_eq!(dotted(topic), subject);
+        }
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn each_topic_can_be_read_back_from_its_dotted_form(topic in "([/.%*> 02E\u{a0}]|\\$JS|.){0,12}") {
+            assert_eq!(undotted(&dotted(&topic)), topic);
+        }
+    }
 }

@@ -35,7 +35,7 @@ pub enum TemplateProblem {
     Unknown(String),
     /// The text after `|` is not a filter with its arguments.
     #[error(
-        "this is not a filter; the filters are replace('/', '.'), default('text'), tojson, \
+        "this is not a filter; the filters are replace('/', '.'), dotted, default('text'), tojson, \
          strftime('%Y-%m-%d'), and unix_time('ms') with 's', 'ms', 'us' or 'ns'"
     )]
     Filter,

@@ -337,7 +337,11 @@ impl TopicShape {
             field => field.reads_payload() || matches!(field, TemplateField::Header(_)),
         };
         for filter in filters {
-            has_slash &= !matches!(filter, TemplateFilter::Replace { from, .. } if from == "/");
+            has_slash &= match filter {
+                TemplateFilter::Replace { from, .. } => from != "/",
+                TemplateFilter::Dotted => false,
+                _ => true,
+            };
             has_slash |= filter.literal().contains('/');
         }
         self.append(&ANY);
@@ -354,7 +358,12 @@ impl Template {
             levels: vec![LevelPattern::Exact(String::new())],
             open_ended: false,
         };
-        let is_replace = |filter| matches!(filter, &TemplateFilter::Replace { .. });
+        let is_replace = |filter| {
+            matches!(
+                filter,
+                &(TemplateFilter::Replace { .. } | TemplateFilter::Dotted)
+            )
+        };
         let only_replaces = self.parts.iter().all(|part| match part {
             TemplatePart::Literal(_) => true,
             TemplatePart::Placeholder(field, filters) => {

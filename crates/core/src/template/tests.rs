@@ -419,6 +419,7 @@ fn template() -> impl Strategy<Value = String> {
         "{header[key]}",
         "{header[key]|replace('/', '')}",
         "{topic|replace('/', '.')}",
+        "{topic|dotted}",
         "{topic[0]|replace('a', '/')}",
         "{topic[2]|default('$/a')}",
         "a",

@@ -67,7 +67,7 @@ pub struct AmqpBinding {
     #[schemars(length(max = 255), extend("default" = "amq.topic"))]
     exchange: String,
     /// A template for the routing key.
-    #[schemars(extend("default" = "{topic|replace('/', '.')}"))]
+    #[schemars(extend("default" = "{topic|dotted}"))]
     routing_key: String,
 }
 

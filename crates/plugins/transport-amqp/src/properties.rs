@@ -4,7 +4,7 @@ use bridge_core::{Answer, Message, Outgoing, Refusal, Topic};
 use bridge_transport_kit::headers;
 use lapin::BasicProperties;
 use lapin::message::Delivery;
-use lapin::types::{AMQPValue, FieldTable, ShortString};
+use lapin::types::{AMQPValue, FieldTable};
 use serde_json::Value;
 
 use crate::{MAX_NAME, MESSAGE_ID};
@@ -19,7 +19,10 @@ const MAX_EXPIRATION: u64 = u32::MAX as u64;
 /// frame of `frame_max` bytes; otherwise the server closes the connection.
 pub(crate) fn of(outgoing: &Outgoing, frame_max: usize) -> Result<BasicProperties, Answer> {
     let message = &outgoing.message;
-    short("the routing key", message.topic.as_str())?;
+    if message.topic.as_str().len() > MAX_NAME {
+        let detail = format!("not sent: the routing key has more than {MAX_NAME} bytes");
+        return Err(Answer::Refused(Refusal::Rejected, detail));
+    }
     let mut properties = BasicProperties::default().with_delivery_mode(PERSISTENT);
     if let Some(id) = outgoing.parameter(MESSAGE_ID) {
         properties = properties.with_message_id(id.into());
@@ -32,7 +35,9 @@ pub(crate) fn of(outgoing: &Outgoing, frame_max: usize) -> Result<BasicPropertie
     let (mut table, mut bytes) = (FieldTable::default(), FRAME_OVERHEAD);
     for (name, value) in headers::of(&message.properties) {
         let text = std::str::from_utf8(&value).ok();
-        properties = match (name, text.filter(|text| text.len() <= MAX_NAME)) {
+        // `lapin` ends the connection on a property with NUL. In a header, it can send any bytes.
+        let is_short = |text: &&str| text.len() <= MAX_NAME && !text.contains('\0');
+        properties = match (name, text.filter(is_short)) {
             ("content-type", Some(text)) => properties.with_content_type(text.into()),
             ("content-encoding", Some(text)) => properties.with_content_encoding(text.into()),
             ("correlation-data", Some(text)) => properties.with_correlation_id(text.into()),
@@ -46,9 +51,11 @@ pub(crate) fn of(outgoing: &Outgoing, frame_max: usize) -> Result<BasicPropertie
                 let name = match name {
                     "CC" => "amqp-cc",
                     "BCC" => "amqp-bcc",
-                    other => other,
+                    other => other
+                        .get(..other.floor_char_boundary(MAX_NAME))
+                        .unwrap_or_default(),
                 };
-                table.insert(short("the name of a header", name)?, value);
+                table.insert(name.into(), value);
                 properties
             }
         };
@@ -73,6 +80,8 @@ pub(crate) fn message(queue: Topic, delivery: Delivery) -> Message {
         }
     }
     let (exchange, routing_key) = (Some(delivery.exchange), Some(delivery.routing_key));
+    let priority = from.priority().map(|it| it.to_string().into());
+    let timestamp = from.timestamp().map(|it| it.to_string().into());
     for (name, value) in [
         ("content-type", from.content_type()),
         ("content-encoding", from.content_encoding()),
@@ -80,6 +89,9 @@ pub(crate) fn message(queue: Topic, delivery: Delivery) -> Message {
         ("amqp-message-id", from.message_id()),
         ("amqp-reply-to", from.reply_to()),
         ("amqp-type", from.kind()),
+        ("amqp-app-id", from.app_id()),
+        ("amqp-priority", &priority),
+        ("amqp-timestamp", &timestamp),
         ("amqp-exchange", &exchange),
         ("amqp-routing-key", &routing_key),
     ] {
@@ -92,13 +104,6 @@ pub(crate) fn message(queue: Topic, delivery: Delivery) -> Message {
     let milliseconds = expiration.and_then(|text| text.as_str().parse::<u64>().ok());
     to.message_expiry = milliseconds.and_then(|it| it.div_ceil(1_000).max(1).try_into().ok());
     message
-}
-
-fn short(what: &str, text: &str) -> Result<ShortString, Answer> {
-    ShortString::try_new(text).map_err(|_| {
-        let detail = format!("not sent: {what} has more than {MAX_NAME} bytes");
-        Answer::Refused(Refusal::Rejected, detail)
-    })
 }
 
 fn json(value: &AMQPValue) -> Value {

@@ -12,7 +12,8 @@ use bridge_core::{BoxFuture, Topic, TopicFilter};
 use bridge_transport_kit::{LinkFault, Receiver, RefusedFilters, SettleState, SourceInbox};
 use futures_util::future::{join_all, try_join_all};
 use futures_util::{FutureExt as _, StreamExt as _};
-use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions, QueueDeclareOptions};
+use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions};
+use lapin::protocol::AMQPSoftError;
 use lapin::protocol::constants::REPLY_SUCCESS;
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, Consumer};
@@ -28,6 +29,8 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// connection for a lost one (I28).
 const TRICKLE_BYTES: usize = 1_024;
 
+/// The type of a stream, in the texts of RabbitMQ.
+const STREAM: &str = "rabbit_stream_queue";
 const CANCELLED: &str = "basic.cancel: the queue was deleted, or its node is down";
 
 pub(crate) struct AmqpReceiver {
@@ -82,19 +85,27 @@ impl AmqpReceiver {
             .await
     }
 
-    /// A consumer would take messages, so this cannot see whether the user may read.
+    /// Asks for a consumer that every type of queue refuses, so that no message is taken. RabbitMQ first checks
+    /// the right to read, and then names the type.
     async fn refused(&self) -> Result<RefusedFilters, LinkFault> {
         let (amqp, mut refused) = (AmqpConnection::open(&self.settings).await?, Vec::new());
         for QueueReader { filter, .. } in &self.queues {
-            let options = QueueDeclareOptions {
-                passive: true,
-                ..QueueDeclareOptions::default()
-            };
             let channel = amqp.channel().await?;
-            let lookup =
-                channel.queue_declare(filter.as_str().into(), options, FieldTable::default());
-            if let Err(close) = amqp.try_request(lookup).await? {
-                refused.push((filter.clone(), close.detail));
+            // A server without streams accepts the consumer. It gets one message, and gives it back.
+            amqp.request(channel.basic_qos(1, BasicQosOptions::default()))
+                .await?;
+            let mut arguments = consumer_arguments();
+            arguments.insert(
+                "x-stream-offset".into(),
+                AMQPValue::LongString("next".into()),
+            );
+            let (queue, options) = (filter.as_str().into(), BasicConsumeOptions::default());
+            let consuming = channel.basic_consume(queue, "".into(), options, arguments);
+            if let Err(close) = amqp.try_request(consuming).await?
+                && (close.code != AMQPSoftError::PRECONDITIONFAILED
+                    || close.detail.contains(STREAM))
+            {
+                refused.push((filter.clone(), explain(close)));
             }
         }
         Ok(refused)
@@ -136,16 +147,13 @@ impl QueueReader {
             let qos = channel.basic_qos(prefetch, BasicQosOptions::default());
             amqp.request(qos).await?;
             let (queue, options) = (self.name.as_str().into(), BasicConsumeOptions::default());
-            // This is the default, but a stream refuses it. Its consumer would skip messages at each start.
-            let mut arguments = FieldTable::default();
-            arguments.insert("x-priority".into(), AMQPValue::LongInt(0));
-            let consuming = channel.basic_consume(queue, "".into(), options, arguments);
+            let consuming = channel.basic_consume(queue, "".into(), options, consumer_arguments());
             let refusal = match amqp.try_request(consuming).await? {
                 Ok(consumer) => {
                     inbox.report_subscription(&self.filter, None);
                     self.consume(amqp, &channel, consumer, inbox).await?
                 }
-                Err(close) => Some(close.detail),
+                Err(close) => Some(explain(close)),
             };
             if refusal.is_some() {
                 inbox.report_subscription(&self.filter, refusal);
@@ -210,6 +218,23 @@ impl QueueReader {
         let ack = |(tag, multiple)| channel.basic_ack(tag, BasicAckOptions { multiple });
         try_join_all(tags.into_iter().map(ack)).await.map(drop)
     }
+}
+
+/// This priority is the default, but a stream refuses it. Its consumer would skip messages at each start.
+fn consumer_arguments() -> FieldTable {
+    let mut arguments = FieldTable::default();
+    arguments.insert("x-priority".into(), AMQPValue::LongInt(0));
+    arguments
+}
+
+/// Why a consumer was refused.
+fn explain(ChannelClose { detail, .. }: ChannelClose) -> String {
+    if detail.contains(STREAM) {
+        return format!(
+            "this is a stream, and the bridge reads only classic and quorum queues ({detail})"
+        );
+    }
+    detail
 }
 
 /// While the memory of the source is full, only `bytes` more are read.

@@ -3,13 +3,17 @@
 //! RabbitMQ refuses some messages by closing the channel. It does not say which message it was, and
 //! the messages before it may be stored without a confirm. After such a close, a message of a class
 //! that was not confirmed since is published alone, so that the next close has only one cause.
+//!
+//! On some messages RabbitMQ fails, and closes the whole connection with an error. The sender then connects
+//! again by itself, and halves the round until one message is alone on the connection. That message has
+//! [failed](Answer::Failed), like a request that an HTTP server answers with 500 (I37).
 
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Answer, BoxFuture, Outgoing, Refusal};
+use bridge_core::{Answer, BoxFuture, Outgoing, Reason, Refusal, Unanswered};
 use bridge_transport_kit::{BatchSlot, LinkFault, Rounds, Sender};
 use futures_util::future::Either;
 use futures_util::stream::FuturesUnordered;
@@ -19,7 +23,8 @@ use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::protocol::AMQPSoftError;
 use lapin::{BasicProperties, Channel, Confirmation};
 use parking_lot::Mutex;
-use tokio::time::Instant;
+use tokio::sync::RwLock;
+use tokio::time::{Instant, sleep};
 
 use crate::connection::{AmqpConnection, ChannelClose};
 use crate::{AmqpBinding, AmqpSettings, MESSAGE_ID, properties};
@@ -31,13 +36,20 @@ const MAX_CLASSES: usize = 50_000;
 const NACK: &str = "basic.nack: a queue is full (`overflow: reject-publish`), or is not running";
 
 pub(crate) struct AmqpSender {
-    amqp: AmqpConnection,
+    publisher: tokio::sync::Mutex<Arc<Publisher>>,
+    /// A round that searches for the cause of a failed connection shares it with no other round.
+    turns: RwLock<()>,
     rounds: Rounds,
+    exchanges: Mutex<HashMap<String, ExchangeHistory>>,
+}
+
+/// One connection, with its channels.
+struct Publisher {
+    amqp: AmqpConnection,
     idle: Mutex<Vec<Channel>>,
     /// The channels whose calls an alarm has ended. RabbitMQ still takes their messages after the
     /// alarm, and no newer message may pass them (I08).
     interrupted: tokio::sync::Mutex<Vec<Channel>>,
-    exchanges: Mutex<HashMap<String, ExchangeHistory>>,
 }
 
 /// What the recent answers say about one exchange. No I/O.
@@ -55,10 +67,9 @@ struct ExchangeHistory {
 impl AmqpSender {
     pub(crate) async fn connect(settings: Arc<AmqpSettings>) -> Result<Self, LinkFault> {
         Ok(Self {
-            amqp: AmqpConnection::open(&settings).await?,
+            publisher: Publisher::connect(&settings).await?.into(),
+            turns: RwLock::default(),
             rounds: Rounds::default(),
-            idle: Mutex::default(),
-            interrupted: tokio::sync::Mutex::default(),
             exchanges: Mutex::default(),
         })
     }
@@ -66,27 +77,39 @@ impl AmqpSender {
     async fn send_batch(&self, batch: &mut [BatchSlot]) -> Result<(), LinkFault> {
         let exchange = batch.first().map(|slot| exchange(&slot.outgoing));
         let exchange = exchange.unwrap_or_default().to_owned();
+        // Set once the server has failed during this call.
+        let mut search_size: Option<usize> = None;
         loop {
             let mut round = self.rounds.next(batch);
             let round_size =
                 self.history(&exchange, |history, now| history.round_size(&round, now));
-            round.truncate(round_size);
+            round.truncate(round_size.min(search_size.unwrap_or(usize::MAX)));
             if round.is_empty() {
                 return Ok(());
             }
-            let channel = self.channel().await?;
-            let close = match self.publish(&channel, &exchange, &mut round).await {
-                Ok(close) => close,
-                Err(fault) => {
-                    self.interrupted.lock().await.push(channel);
-                    return Err(fault);
-                }
+            let _turn = match search_size {
+                Some(_) => Either::Left(self.turns.write().await),
+                None => Either::Right(self.turns.read().await),
             };
-            self.idle.lock().extend(close.is_none().then_some(channel));
+            let publisher = self.publisher().await?;
+            let close = match publisher.send(&exchange, &mut round).await {
+                Ok(close) => close,
+                Err(LinkFault::Unavailable(detail)) if publisher.amqp.has_failed().await => {
+                    if let ([slot], Some(_)) = (round.as_mut_slice(), search_size) {
+                        let (reason, detail) = (Reason::DestinationFailed, Some(detail));
+                        slot.answer = Some(Answer::Failed { reason, detail });
+                        // The server may fail on all messages, and the lane sets the pace for that.
+                        answer_open(batch, &Answer::Unanswered(Unanswered::Recalled));
+                        return Ok(());
+                    }
+                    search_size = Some(round.len().div_ceil(2));
+                    continue;
+                }
+                Err(fault) => return Err(fault),
+            };
             let for_all = self.history(&exchange, |it, now| it.record(&mut round, close, now));
             if let Some(answer) = for_all {
-                let open = batch.iter_mut().filter(|slot| slot.answer.is_none());
-                open.for_each(|slot| slot.answer = Some(answer.clone()));
+                answer_open(batch, &answer);
             }
         }
     }
@@ -94,6 +117,61 @@ impl AmqpSender {
     fn history<T>(&self, name: &str, read: impl FnOnce(&mut ExchangeHistory, Instant) -> T) -> T {
         let mut exchanges = self.exchanges.lock();
         read(exchanges.entry(name.into()).or_default(), Instant::now())
+    }
+
+    /// The connection. It is a new one if the server has failed on the last one.
+    async fn publisher(&self) -> Result<Arc<Publisher>, LinkFault> {
+        let mut publisher = self.publisher.lock().await;
+        let amqp = &publisher.amqp;
+        if matches!(amqp.check(), Err(LinkFault::Unavailable(_))) && amqp.has_failed().await {
+            let new = Publisher::connect(&amqp.settings).await?;
+            *publisher = new;
+        }
+        Ok(publisher.clone())
+    }
+
+    async fn until_lost(&self) -> LinkFault {
+        loop {
+            let publisher = match self.publisher().await {
+                Ok(publisher) => publisher,
+                Err(fault) => return fault,
+            };
+            let fault = publisher.amqp.lost().await;
+            if !publisher.amqp.has_failed().await {
+                return fault;
+            }
+            drop(publisher);
+            // A call connects sooner if it has to.
+            sleep(Duration::from_secs(1)).await;
+        }
+    }
+}
+
+// === impl Publisher ===
+
+impl Publisher {
+    async fn connect(settings: &Arc<AmqpSettings>) -> Result<Arc<Self>, LinkFault> {
+        Ok(Arc::new(Self {
+            amqp: AmqpConnection::open(settings).await?,
+            idle: Mutex::default(),
+            interrupted: tokio::sync::Mutex::default(),
+        }))
+    }
+
+    /// [Publishes](Self::publish) a round on a free channel.
+    async fn send(
+        &self,
+        exchange: &str,
+        round: &mut [&mut BatchSlot],
+    ) -> Result<Option<ChannelClose>, LinkFault> {
+        let channel = self.channel().await?;
+        let result = self.publish(&channel, exchange, round).await;
+        match result {
+            Ok(None) => self.idle.lock().push(channel),
+            Ok(Some(_)) => {}
+            Err(_) => self.interrupted.lock().await.push(channel),
+        }
+        result
     }
 
     async fn channel(&self) -> Result<Channel, LinkFault> {
@@ -193,11 +271,11 @@ impl Sender for AmqpSender {
     }
 
     fn probe<'a>(&'a self, test: &'a Outgoing) -> BoxFuture<'a, Result<Option<String>, LinkFault>> {
-        Box::pin(self.why_refused(test))
+        Box::pin(async { self.publisher().await?.why_refused(test).await })
     }
 
     fn lost(&self) -> BoxFuture<'_, LinkFault> {
-        Box::pin(self.amqp.lost())
+        Box::pin(self.until_lost())
     }
 }
 
@@ -265,6 +343,12 @@ impl ExchangeHistory {
             _ => Answer::Unavailable(detail),
         });
         None
+    }
+}
+
+fn answer_open(batch: &mut [BatchSlot], answer: &Answer) {
+    for slot in batch.iter_mut().filter(|slot| slot.answer.is_none()) {
+        slot.answer = Some(answer.clone());
     }
 }
 

@@ -81,6 +81,8 @@ impl Transport for Http {
 
     fn add_defaults(&self, envelope: &mut Envelope, _: &RouteContext<'_>) {
         envelope.folds_header_names = true;
+        // A server may answer 403 or 404 because of the body.
+        envelope.has_address_per_key = false;
         let mut names = envelope.headers.iter().map(|(name, _)| name);
         // Messages with different headers of the binding cannot share a request.
         if envelope.batch.is_none()

@@ -123,6 +123,9 @@ impl Transport for Kafka {
     }
 
     fn add_defaults(&self, envelope: &mut Envelope, route: &RouteContext<'_>) {
+        envelope.has_address_per_key &= !envelope
+            .parameter("partition")
+            .is_some_and(Template::reads_message);
         // The headers of other sources are set by their publishers, who must not choose the key.
         let header = |name| format!("{{header[{name}]}}");
         let defaults = if route.source_schemes.contains(&"kafka") {

@@ -5,6 +5,7 @@ use std::io;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use async_nats::jetstream::response::Response;
 use async_nats::{
@@ -12,16 +13,23 @@ use async_nats::{
 };
 use bridge_transport_kit::keys::Password;
 use bridge_transport_kit::{DialError, IdleTimeout, LinkFault, Url};
+use futures_util::FutureExt as _;
+use futures_util::future::select_all;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{broadcast, watch};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use crate::NatsSettings;
 
 /// No server has this address. The client has no setting that turns its reconnects off, and after
 /// one it would send later messages without those that were lost with the connection (I08).
 const NOWHERE: &str = "127.0.0.1:0";
+
+/// A cluster drops requests to its API while it elects a leader. So a request without an answer is sent again
+/// after this time, up to [`MAX_REQUESTS`] times. The first answer counts.
+const REPEAT_INTERVAL: Duration = Duration::from_secs(2);
+const MAX_REQUESTS: u32 = 8;
 
 pub(crate) struct NatsConnection {
     pub(crate) settings: Arc<NatsSettings>,
@@ -126,24 +134,52 @@ impl NatsConnection {
             }))
         };
         let body = serde_json::to_vec(body).map_err(LinkFault::unavailable)?;
-        let (subject, mut violations) = (self.api(path), self.violations());
-        let request = Request::new().payload(body.into()).timeout(None);
-        let reply = tokio::select! {
-            reply = self.wait(0, self.client.send_request(subject.clone(), request)) => reply?,
-            words = forbidden(&mut violations, |it| it == subject) => {
-                return Ok(Err(ApiRefusal { is_forbidden: true, ..words?.into() }));
-            }
-        };
+        let subject = self.api(path);
+        let mut attempts = Vec::new();
+        for number in 0..MAX_REQUESTS {
+            let request = self.round_trip(&subject, body.clone());
+            attempts.push(Box::pin(sleep(REPEAT_INTERVAL * number).then(|()| request)));
+        }
+        let reply = select_all(attempts).await.0?;
         match reply.map(|reply| serde_json::from_slice(&reply.payload)) {
             Ok(Ok(Response::Ok(value))) => Ok(Ok(value)),
             Ok(Ok(Response::Err { error })) => refusal(Some(error.error_code()), error.to_string()),
             Ok(Err(error)) => refusal(None, format!("the answer to {subject} is invalid: {error}")),
-            Err(error) if error.kind() == RequestErrorKind::NoResponders => refusal(
-                None,
-                format!(
-                    "503 no responders for {subject}: is JetStream enabled for this account and `domain`?"
-                ),
-            ),
+            Err(refusal) => Ok(Err(refusal)),
+        }
+    }
+
+    /// For a lookup that the bridge can do without. Nobody answers it while a cluster elects a leader, and that
+    /// must not end the connection (I28).
+    pub(crate) async fn if_answered<T>(
+        &self,
+        lookup: impl Future<Output = Result<T, LinkFault>>,
+    ) -> Result<Option<T>, LinkFault> {
+        timeout(self.settings.answer_timeout / 4, lookup)
+            .await
+            .ok()
+            .transpose()
+    }
+
+    /// Publishes a message, and waits for the reply.
+    pub(crate) async fn round_trip(
+        &self,
+        subject: &str,
+        payload: Vec<u8>,
+    ) -> Result<Result<async_nats::Message, ApiRefusal>, LinkFault> {
+        let mut violations = self.violations();
+        let request = Request::new().payload(payload.into()).timeout(None);
+        let reply = tokio::select! {
+            reply = self.wait(0, self.client.send_request(subject.to_owned(), request)) => reply?,
+            words = forbidden(&mut violations, |it| it == subject) => {
+                return Ok(Err(ApiRefusal { is_forbidden: true, ..words?.into() }));
+            }
+        };
+        match reply {
+            Ok(reply) => Ok(Ok(reply)),
+            Err(error) if error.kind() == RequestErrorKind::NoResponders => Ok(Err(format!(
+                "503 no responders for {subject}: is JetStream enabled for this account and `domain`?"
+            ).into())),
             Err(_) => Err(self.ended()),
         }
     }

@@ -1,13 +1,14 @@
-//! Finds or creates the durable consumer of a filter.
+//! Finds the streams of a filter, and finds or creates its durable consumer at each.
 
 use async_nats::jetstream::ErrorCode;
 use async_nats::jetstream::consumer::{AckPolicy, Config, DeliverPolicy, Info};
-use bridge_transport_kit::{LinkFault, StartPosition};
-use serde_json::{Value, json};
+use bridge_transport_kit::LinkFault;
+use serde_json::json;
 
 use crate::NatsSettings;
 use crate::connection::{ApiRefusal, NatsConnection};
 use crate::mapping::is_unfit_for_name;
+use crate::position::StreamInfo;
 
 /// The consumer of one subject.
 pub(crate) struct DurableConsumer {
@@ -27,13 +28,9 @@ pub(crate) enum UnreadableSubject {
     #[error("no stream has the subjects `{0}`")]
     NoStream(String),
     #[error(
-        "several streams have the subjects `{subject}` ({}): use a narrower filter, or set `stream`",
-        streams.join(", ")
+        "the consumer is gone, and the server does not tell the state of the stream `{0}` at present"
     )]
-    SeveralStreams {
-        subject: String,
-        streams: Vec<String>,
-    },
+    UnknownState(String),
     #[error(
         "the stream `{stream}` does not have the subjects `{subject}`: correct the filter or `stream`"
     )]
@@ -55,15 +52,10 @@ impl DurableConsumer {
     /// Looks it up, and changes nothing. The inner error says why the subject cannot be read.
     pub(crate) async fn find(
         nats: &NatsConnection,
+        stream: &str,
         subject: &str,
     ) -> Result<Result<Self, UnreadableSubject>, LinkFault> {
-        let stream = match &nats.settings.options.stream {
-            Some(stream) => stream.clone(),
-            None => match only(nats.streams(subject).await?, subject) {
-                Ok(stream) => stream,
-                Err(why) => return Ok(Err(why)),
-            },
-        };
+        let stream = stream.to_owned();
         let name = name(&nats.settings, subject);
         let path = format!("CONSUMER.INFO.{stream}.{name}");
         let info = match nats.request::<Info>(&path, &json!({})).await? {
@@ -97,11 +89,11 @@ impl DurableConsumer {
         }))
     }
 
-    /// Creates the consumer. With `from_beginning`, the setting `start` does not count.
+    /// Creates the consumer.
     pub(crate) async fn create(
         &self,
         nats: &NatsConnection,
-        from_beginning: bool,
+        deliver_policy: DeliverPolicy,
     ) -> Result<Result<Info, UnreadableSubject>, LinkFault> {
         let Self {
             stream,
@@ -112,10 +104,7 @@ impl DurableConsumer {
         let options = &nats.settings.options;
         let config = Config {
             durable_name: Some(name.clone()),
-            deliver_policy: match options.consumer.start {
-                StartPosition::Latest if !from_beginning => DeliverPolicy::New,
-                _ => DeliverPolicy::All,
-            },
+            deliver_policy,
             ack_policy: AckPolicy::Explicit,
             ack_wait: options.ack_wait,
             max_deliver: -1,
@@ -137,26 +126,36 @@ async fn lacks(nats: &NatsConnection, stream: &str, subject: &str) -> Result<boo
     if !streams.is_ok_and(|names| names.iter().all(|name| name != stream)) {
         return Ok(false);
     }
-    let path = format!("STREAM.INFO.{stream}");
-    let info = nats.request::<Value>(&path, &json!({})).await?;
-    let other_inputs = [
-        "/config/mirror",
-        "/config/sources",
-        "/config/subject_transform",
-    ];
-    Ok(info.is_ok_and(|info| other_inputs.iter().all(|it| info.pointer(it).is_none())))
+    let info = stream_info(nats, stream).await?;
+    Ok(info.is_ok_and(|info| !info.has_other_inputs()))
 }
 
-fn only(
-    streams: Result<Vec<String>, ApiRefusal>,
+pub(crate) async fn stream_info(
+    nats: &NatsConnection,
+    stream: &str,
+) -> Result<Result<StreamInfo, ApiRefusal>, LinkFault> {
+    let path = format!("STREAM.INFO.{stream}");
+    nats.request(&path, &json!({})).await
+}
+
+/// The sorted names of the streams that are read for `subject`.
+pub(crate) async fn streams(
+    nats: &NatsConnection,
     subject: &str,
-) -> Result<String, UnreadableSubject> {
-    let subject = subject.to_owned();
-    match <[_; 1]>::try_from(streams?) {
-        Ok([stream]) => Ok(stream),
-        Err(streams) if streams.is_empty() => Err(UnreadableSubject::NoStream(subject)),
-        Err(streams) => Err(UnreadableSubject::SeveralStreams { subject, streams }),
+) -> Result<Result<Vec<String>, ApiRefusal>, LinkFault> {
+    if let Some(stream) = &nats.settings.options.stream {
+        return Ok(Ok(vec![stream.clone()]));
     }
+    // These streams have only subjects that begin with `$`, which a wildcard of MQTT does not match.
+    let is_hidden = |name: &String| {
+        subject.starts_with(['*', '>'])
+            && ["KV_", "OBJ_", "$"].iter().any(|it| name.starts_with(it))
+    };
+    Ok(nats.streams(subject).await?.map(|mut names| {
+        names.retain(|name| !is_hidden(name));
+        names.sort_unstable();
+        names
+    }))
 }
 
 /// The group and a checksum of the subject. Consumers at servers have these names, so they must never change.

@@ -2,11 +2,13 @@
 //! `docs/adr/0065-rabbitmq-nats-and-objects.md`.
 //!
 //! A message is delivered when a stream has acknowledged it. A route reads with one durable pull
-//! consumer for each filter. The bridge creates no streams, and never rejects a message (I19).
+//! consumer for each filter and stream. The bridge creates no streams, and never gives up a message (I19).
 
 mod connection;
 mod consumer;
 mod mapping;
+mod position;
+mod reader;
 mod receiver;
 mod sender;
 
@@ -69,7 +71,7 @@ pub struct NatsOptions {
     /// The domain of the streams, if they are behind a leaf node.
     #[schemars(length(min = 1, max = 200))]
     domain: Option<String>,
-    /// As a source: the stream; by default, it is the one that has the subjects of a filter.
+    /// As a source: the only stream to read; by default, the bridge reads all that have subjects of a filter.
     #[schemars(length(min = 1, max = 200))]
     stream: Option<String>,
     #[serde(flatten)]
@@ -83,7 +85,7 @@ pub struct NatsOptions {
 #[derive(Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 pub struct NatsBinding {
     /// A template for the subject; a stream has to take it.
-    #[schemars(extend("default" = "{topic|replace('/', '.')}"))]
+    #[schemars(extend("default" = "{topic|dotted}"))]
     subject: String,
     /// A template for the header `Nats-Msg-Id`: within its `duplicate_window`, a stream stores only one
     /// message with each value; an empty result means no header. The default is the id of the message
@@ -139,7 +141,7 @@ impl Transport for Nats {
 
     fn check_binding(&self, section: &Cursor<'_>, example: &Topic, _: &Envelope) {
         if let Err(why) = mapping::check_subject(example.as_str()) {
-            let remedy = "write it like telemetry.{topic|replace('/', '.')}";
+            let remedy = "write it like telemetry.{topic|dotted}";
             section.at("subject").error(why, remedy);
         }
     }

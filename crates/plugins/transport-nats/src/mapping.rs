@@ -1,9 +1,8 @@
 //! Converts between topics and subjects, and between the headers of both. No I/O.
 
-use std::fmt::Write as _;
-
 use async_nats::header::NATS_MESSAGE_ID;
 use async_nats::{HeaderMap, HeaderName, HeaderValue};
+use bridge_core::escape::{is_unfit_for_mqtt, push_percent_encoded};
 use bridge_core::{Message, Outgoing, Topic, TopicFilter};
 use bridge_transport_kit::headers;
 
@@ -42,16 +41,28 @@ pub(crate) fn filter_subject(filter: &TopicFilter) -> Option<String> {
     Some(tokens?.join(".")).filter(|subject| subject.len() <= MAX_SUBJECT_BYTES)
 }
 
+/// Whether `filter` matches every subject that `pattern` matches.
+pub(crate) fn covers(filter: &str, pattern: &str) -> bool {
+    let mut tokens = pattern.split('.');
+    for wanted in filter.split('.') {
+        match (wanted, tokens.next()) {
+            (">", Some(_)) => return true,
+            ("*", Some(token)) if token != ">" => {}
+            (wanted, Some(token)) if wanted == token => {}
+            _ => return false,
+        }
+    }
+    tokens.next().is_none()
+}
+
 /// Each token of a subject is one level. Characters that a level cannot have are percent-encoded.
 fn topic(subject: &str) -> Option<Topic> {
     let mut topic = String::with_capacity(subject.len());
     for c in subject.chars() {
         match c {
             '.' => topic.push('/'),
-            c if matches!(c, '/' | '+' | '#') || bridge_core::escape::is_unfit_for_mqtt(c) => {
-                for byte in c.encode_utf8(&mut [0; 4]).bytes() {
-                    write!(topic, "%{byte:02X}").ok()?;
-                }
+            c if matches!(c, '/' | '+' | '#') || is_unfit_for_mqtt(c) => {
+                push_percent_encoded(&mut topic, c);
             }
             c => topic.push(c),
         }
@@ -59,13 +70,23 @@ fn topic(subject: &str) -> Option<Topic> {
     Topic::parse(&topic).ok()
 }
 
-/// A property has a name that no header can have.
-#[derive(Debug, thiserror::Error)]
-#[error("NATS does not allow `{0}` as the name of a header")]
-pub(crate) struct InvalidHeaderName(String);
+/// A header has only printable ASCII in its name, and no colon. Other characters are percent-encoded, and an
+/// empty name is `%`.
+fn header_name(name: &str) -> Option<HeaderName> {
+    let mut text = String::with_capacity(name.len());
+    text.extend(name.is_empty().then_some('%'));
+    for c in name.chars() {
+        if c.is_ascii_graphic() && c != ':' {
+            text.push(c);
+        } else {
+            push_percent_encoded(&mut text, c);
+        }
+    }
+    text.try_into().ok()
+}
 
-/// The headers for `outgoing`, or why it cannot have them.
-pub(crate) fn headers(outgoing: &Outgoing) -> Result<HeaderMap, InvalidHeaderName> {
+/// The headers for `outgoing`.
+pub(crate) fn headers(outgoing: &Outgoing) -> HeaderMap {
     let value = |bytes: &[u8]| HeaderValue::from_lossy(&headers::to_text(bytes));
     let mut map = HeaderMap::new();
     for (name, bytes) in headers::of(&outgoing.message.properties) {
@@ -73,8 +94,9 @@ pub(crate) fn headers(outgoing: &Outgoing) -> Result<HeaderMap, InvalidHeaderNam
         if (name.get(..5)).is_some_and(|start| start.eq_ignore_ascii_case("nats-")) {
             continue;
         }
-        let invalid = |_| InvalidHeaderName(name.to_owned());
-        map.append(name.parse::<HeaderName>().map_err(invalid)?, value(&bytes));
+        if let Some(name) = header_name(name) {
+            map.append(name, value(&bytes));
+        }
     }
     match (
         outgoing.value("message_id"),
@@ -92,7 +114,7 @@ pub(crate) fn headers(outgoing: &Outgoing) -> Result<HeaderMap, InvalidHeaderNam
         }
         (None, ..) => {}
     }
-    Ok(map)
+    map
 }
 
 /// The message for the one that a stream has under `sequence`.

@@ -65,10 +65,9 @@ impl NatsSender {
         for (index, slot) in slots.iter_mut().enumerate() {
             let message = &slot.outgoing.message;
             let subject = message.topic.as_str();
-            let checked = mapping::check_subject(subject).map_err(str::to_owned);
-            let headers = |()| mapping::headers(&slot.outgoing).map_err(|why| why.to_string());
-            let (refusal, why) = match checked.and_then(headers) {
-                Ok(headers) => {
+            let (refusal, why) = match mapping::check_subject(subject) {
+                Ok(()) => {
+                    let headers = mapping::headers(&slot.outgoing);
                     let (reply, payload) = (format!("{inbox}.{index}"), message.payload.clone());
                     let sent = client.publish_with_reply_and_headers(
                         subject.to_owned(),
@@ -84,7 +83,7 @@ impl NatsSender {
                         Err(_) => return Err(self.nats.ended()),
                     }
                 }
-                Err(why) => (Refusal::Rejected, why),
+                Err(why) => (Refusal::Rejected, why.to_owned()),
             };
             slot.answer = Some(Answer::Refused(refusal, format!("not sent: {why}")));
         }

@@ -89,7 +89,8 @@ impl TransportProvider for PostgresTransport {
     }
 
     fn binding_schema(&self) -> Schema {
-        RowTransport.binding_schema()
+        // A row has no headers.
+        RowTransport.binding_schema().without("mqtt_header")
     }
 
     fn check_source(&self, source: &SourceUse<'_>) {

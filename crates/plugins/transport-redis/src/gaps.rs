@@ -98,7 +98,8 @@ pub(crate) fn field<T: FromRedisValue>(reply: &InfoReply, name: &str) -> Option<
     T::from_redis_value_ref(reply.get(name)?).ok()
 }
 
-fn id(text: &str) -> Option<(u64, u64)> {
+/// The two numbers in the id of an entry.
+pub(crate) fn id(text: &str) -> Option<(u64, u64)> {
     let (time, sequence) = text.split_once('-')?;
     Some((time.parse().ok()?, sequence.parse().ok()?))
 }

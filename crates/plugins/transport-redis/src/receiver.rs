@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bridge_core::{BoxFuture, Topic, TopicFilter};
 use bridge_transport_kit::{
-    LinkFault, Receiver, RefusedFilters, SettleState, SourceInbox, StartPosition,
+    LinkFault, Receiver, RefusedFilters, SavedPosition, SettleState, SourceInbox, StartPosition,
 };
 use redis::{Cmd, ServerError, Value, cmd};
 use tokio::time::{Instant, timeout};
@@ -19,7 +19,7 @@ use tracing::{error, warn};
 use crate::RedisSettings;
 use crate::connection::{CLUSTER_NODE, RedisConnection};
 use crate::entry::StreamEntry;
-use crate::gaps::{GapDetector, InfoReply, field, is_only_reader};
+use crate::gaps::{GapDetector, InfoReply, field, id, is_only_reader};
 use crate::socket::{describe, unexpected};
 
 /// The longest wait for new entries or for room. Acknowledgements wait as long.
@@ -32,6 +32,8 @@ const READ_BYTES: usize = 1 << 20;
 const MAX_DELIVERIES: u64 = 5;
 /// The id before all entries.
 const BEGINNING: &str = "0-0";
+/// From this id on, the first number is taken for a time in milliseconds, as Redis chooses it.
+const FIRST_TIME: (u64, u64) = (1_000_000_000_000, 0);
 /// An id after all entries.
 const END: &str = "18446744073709551615-0";
 
@@ -44,8 +46,8 @@ struct StreamState {
     filter: TopicFilter,
     key: Topic,
     step: ReadStep,
-    /// Whether the group has existed while this receiver ran.
-    has_joined: bool,
+    /// An id up to which the group has acknowledged all entries. There is one if the group has ever existed.
+    position: SavedPosition<String>,
     /// `None` if the server does not allow the commands for it.
     gaps: Option<GapDetector>,
     /// When the question for the latest comparison of `gaps` was sent.
@@ -79,21 +81,23 @@ struct Member<'a> {
 
 impl RedisReceiver {
     pub(crate) fn new(settings: Arc<RedisSettings>, filters: &[TopicFilter]) -> Self {
+        let (group, database) = (
+            settings.options.consumer.name(&settings),
+            settings.url.path.expose(),
+        );
         let stream = |filter: &TopicFilter| {
             Some(StreamState {
                 filter: filter.clone(),
                 key: Topic::parse(filter.as_str()).ok()?,
                 step: ReadStep::Join,
-                has_joined: false,
+                position: SavedPosition::new(&settings, &format!("{database} {group} {filter}")),
                 gaps: None,
                 compared_at: Instant::now(),
                 open: HashMap::new(),
             })
         };
-        Self {
-            settings,
-            streams: filters.iter().filter_map(stream).collect(),
-        }
+        let streams = filters.iter().filter_map(stream).collect();
+        Self { settings, streams }
     }
 
     async fn receive(&mut self, inbox: &SourceInbox) -> Result<(), LinkFault> {
@@ -154,6 +158,9 @@ impl Member<'_> {
                 .filter(|stream| stream.step != ReadStep::Join)
             {
                 self.acknowledge(stream).await?;
+                if is_last_round {
+                    self.record_position(stream).await?;
+                }
             }
             if is_last_round {
                 return Ok(());
@@ -182,12 +189,12 @@ impl Member<'_> {
                         continue;
                     }
                     stream.step = ReadStep::Pending(BEGINNING.to_owned());
-                    stream.has_joined = true;
                     stream.gaps = Some(GapDetector::default());
                 }
                 ReadStep::New => stream.step = ReadStep::Claim(BEGINNING.to_owned()),
                 ReadStep::Pending(_) | ReadStep::Claim(_) => {}
             }
+            self.record_position(stream).await?;
             if self.inbox.is_owned(&stream.filter) && !stream.open.is_empty() {
                 // With JUSTID, Redis resets the idle time and counts no delivery.
                 let ids: Vec<_> = stream.open.keys().collect();
@@ -205,23 +212,13 @@ impl Member<'_> {
 
     /// Returns why the stream cannot be read. The group is created only if it is missing, because a
     /// full server refuses that command.
-    async fn join(&self, stream: &StreamState) -> Result<Option<String>, LinkFault> {
+    async fn join(&self, stream: &mut StreamState) -> Result<Option<String>, LinkFault> {
         let mut reply = self
             .redis
             .call(&read_nothing(&self.group, self.name, &stream.key))
             .await?;
         if matches!(&reply, Value::ServerError(error) if error.code() == "NOGROUP") {
-            if stream.has_joined {
-                self.inbox.count_lost_position();
-                error!(event = "group_lost", session = %self.redis.settings.name, stream = %stream.key, "Redis no longer has the consumer group, so entries may be lost; check who deletes the stream, and `appendonly`");
-            }
-            let start = if !stream.has_joined
-                && self.redis.settings.options.consumer.start == StartPosition::Latest
-            {
-                "$"
-            } else {
-                BEGINNING
-            };
+            let start = self.start_of_new_group(stream).await?;
             reply = self
                 .redis
                 .call(cmd("XGROUP").arg((
@@ -242,6 +239,55 @@ impl Member<'_> {
             "NOPERM" | "WRONGTYPE" | "OOM" => Ok(Some(describe(&error))),
             _ => Err(LinkFault::Unavailable(describe(&error))),
         }
+    }
+
+    /// The id after which a group that is missing has to read (I37).
+    async fn start_of_new_group(&self, stream: &mut StreamState) -> Result<String, LinkFault> {
+        let settings = &self.redis.settings;
+        let position = match stream.position.get(self.inbox).await {
+            Ok(Some(position)) => position,
+            Ok(None) if settings.options.consumer.start == StartPosition::Latest => {
+                return Ok("$".to_owned());
+            }
+            _ => return Ok(BEGINNING.to_owned()),
+        };
+        self.inbox.count_lost_position();
+        error!(event = "group_lost", session = %settings.name, stream = %stream.key, "Redis no longer has the consumer group, so entries may be lost; check who deletes the stream, and `appendonly`");
+        // A new stream may have the same ids again, unless they are times. So may one whose clock was set back.
+        let info = redis::from_redis_value::<InfoReply>(
+            self.redis.call(&xinfo("STREAM", &stream.key)).await?,
+        );
+        let last = info
+            .ok()
+            .and_then(|info| id(&field::<String>(&info, "last-generated-id")?));
+        Ok(if (Some(FIRST_TIME)..=last).contains(&id(&position)) {
+            position
+        } else {
+            BEGINNING.to_owned()
+        })
+    }
+
+    /// Asks the server how far all consumers of the group have acknowledged.
+    async fn record_position(&self, stream: &mut StreamState) -> Result<(), LinkFault> {
+        // In this order, an entry that is delivered in between is not taken for an acknowledged one.
+        let questions = vec![
+            xinfo("GROUPS", &stream.key),
+            self.command("XPENDING", stream),
+        ];
+        let replies = self.redis.call_all(questions, 0).await?;
+        let [groups, pending] = <[Value; 2]>::try_from(replies).map_err(|_| unexpected())?;
+        let group = self.own_group(groups).unwrap_or_default();
+        let summary = redis::from_redis_value::<(u64, Option<String>, Value, Value)>(pending);
+        let position = match summary.ok().and_then(|(_, oldest, ..)| id(&oldest?)) {
+            _ if field(&group, "pending") == Some(0_u64) => field(&group, "last-delivered-id"),
+            Some((time, 0)) => Some(format!("{}-{}", time.saturating_sub(1), u64::MAX)),
+            Some((time, sequence)) => Some(format!("{time}-{}", sequence - 1)),
+            None => None,
+        };
+        let before = stream.position.get(self.inbox).await.ok().flatten();
+        let position = position.or(before).unwrap_or_else(|| BEGINNING.to_owned());
+        stream.position.set(self.inbox, position).await;
+        Ok(())
     }
 
     /// Counts and logs the entries that were deleted before the group had read them (I29).

@@ -6,6 +6,7 @@ use std::num::NonZeroU8;
 use bridge_core::{
     ConnectionLimits, Envelope, Expiry, Message, MessageStage, Name, OrderBy, Outgoing, QoS,
     Reason, Refusal, RenderError, StoredMessage, TemplateContext, Timestamp, Topic, UserProperties,
+    mqtt_header,
 };
 
 use crate::BindingSpec;
@@ -84,6 +85,16 @@ pub(crate) fn outgoing(
         let value = template.render(&context);
         let value = value.map_err(|error| MappingError::template(name, error))?;
         set_header(&mut properties.user_properties, envelope, name, &value);
+    }
+    if envelope.has_mqtt_header {
+        let Message { topic, retain, .. } = &stored.message;
+        let value = mqtt_header::value(topic, *retain, &properties, now);
+        set_header(
+            &mut properties.user_properties,
+            envelope,
+            mqtt_header::NAME,
+            &value,
+        );
     }
     if let Some(name) = &envelope.id_header {
         set_header(

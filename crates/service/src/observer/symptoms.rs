@@ -55,10 +55,23 @@ pub(crate) fn losses(session: &Name, stats: &SessionStats) -> impl Iterator<Item
             .of_session(session)
             .counted(count)
     });
-    let count = stats.broker_dropped;
-    certain.chain((count > 0).then(|| {
+    let (dropped, gaps) = (stats.broker_dropped, stats.possible_gaps);
+    let possible = [
+        (dropped > 0).then(|| {
+            (
+                dropped,
+                format!("up to {dropped} may be lost; its counter includes other clients"),
+            )
+        }),
+        (gaps > 0).then(|| {
+            (
+                gaps,
+                "a stream has deleted messages while the bridge was away or behind; some may have been for the bridge".to_owned(),
+            )
+        }),
+    ];
+    certain.chain(possible.into_iter().flatten().map(move |(count, cause)| {
         let summary = format!("source {session} has dropped messages");
-        let cause = format!("up to {count} may be lost; its counter includes other clients");
         Symptom::new(ConditionType::SourceLoss, summary)
             .because(cause)
             .of_session(session)

@@ -402,6 +402,10 @@ fn fields(old: &RoutedBinding<'_>, new: &RoutedBinding<'_>) -> Vec<&'static str>
         ("max_attempts", *max_attempts != new.max_attempts),
         ("response topics", *response_topics != new.response_topics),
         ("id_header", envelope.id_header != new.envelope.id_header),
+        (
+            "mqtt_header",
+            envelope.has_mqtt_header != new.envelope.has_mqtt_header,
+        ),
         ("order_by", envelope.order_by != new.envelope.order_by),
         ("batch", envelope.batch != new.envelope.batch),
         ("headers", envelope.headers != new.envelope.headers),

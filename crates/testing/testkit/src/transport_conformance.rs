@@ -4,6 +4,7 @@
 //! each test prints its duplicates.
 
 pub mod destination;
+pub mod round_trip;
 pub mod source;
 
 use serde_json::Value;
@@ -22,6 +23,7 @@ const CUTS: [usize; 12] = [0, 1, 3, 17, 60, 131, 190, 223, 301, 420, 777, 1_500]
 /// Defines all tests of the suite for a [`SystemUnderTest`](crate::systems::SystemUnderTest) and
 /// the path of a program. With `destination` as a third argument, the system is not tested as a source.
 /// A second call with `login` adds the tests for a [`SystemWithLogin`](crate::systems::SystemWithLogin).
+/// One with `round_trip` adds the test for a system from which the bridge can read what it has sent.
 ///
 /// An attribute before the system goes to the tests with faults, for example `#[ignore]` for a server
 /// that is slow to start.
@@ -62,6 +64,11 @@ macro_rules! transport_conformance {
     (#[$faults:meta] $system:ty, $program:expr, login) => {
         $crate::transport_conformance!(@tests #[$faults] $system, $program, destination:
             i35_a_failed_login_holds_the_binding_and_makes_no_dead_letter
+        );
+    };
+    (#[$attribute:meta] $system:ty, $program:expr, round_trip) => {
+        $crate::transport_conformance!(@tests #[$attribute] $system, $program, round_trip:
+            a_message_comes_back_unchanged_only_if_both_ends_ask_for_it
         );
     };
     ($system:ty, $program:expr $(, $part:ident)?) => {

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bridge_core::{
     Acknowledge, Delivery, MemoryBudget, MemoryState, Message, Receipt, StateStore, Timestamp,
-    TopicFilter,
+    TopicFilter, mqtt_header,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
@@ -150,6 +150,11 @@ impl SourceInbox {
             .count(|counts| counts.deleted_unread = counts.deleted_unread.saturating_add(messages));
     }
 
+    /// Counts that the server has deleted unread messages, of which some may have been for the receiver (I29).
+    pub fn count_possible_gap(&self) {
+        self.0.health.count(|counts| counts.possible_gaps += 1);
+    }
+
     /// Counts that the server has lost the position of the receiver, and perhaps messages (I29).
     pub fn count_lost_position(&self) {
         self.0.health.count(|counts| counts.sessions_lost += 1);
@@ -212,8 +217,11 @@ impl SourceInbox {
     }
 
     /// Adds a message. `redelivered` says that the server has handed it out before.
-    pub fn put(&self, message: Message, redelivered: bool) -> Arc<SettleState> {
+    pub fn put(&self, mut message: Message, redelivered: bool) -> Arc<SettleState> {
         let (progress, at) = (Arc::<SettleState>::default(), self.0.health.clock.wall());
+        if self.0.health.settings.trusts_mqtt_header {
+            mqtt_header::restore(&mut message, at);
+        }
         let mut state = self.state();
         state.unsettled += 1;
         state.unsettled_bytes += message.size();

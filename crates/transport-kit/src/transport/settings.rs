@@ -42,6 +42,8 @@ pub struct SessionSettings<O: ?Sized = dyn fmt::Debug + Send + Sync> {
     pub backoff: Backoff,
     /// How many received messages may be unsettled.
     pub receive_maximum: usize,
+    /// Whether received messages are [restored](bridge_core::mqtt_header::restore) from their header.
+    pub trusts_mqtt_header: bool,
     /// The transport's own fields.
     pub options: O,
 }
@@ -90,6 +92,7 @@ impl<O> SessionSettings<O> {
             answer_timeout: Duration::from_secs(20),
             backoff: Backoff::default(),
             receive_maximum: 1_000,
+            trusts_mqtt_header: false,
             options,
         }
     }

@@ -23,6 +23,12 @@ bridge_testkit::transport_conformance!(
     PROGRAM,
     login
 );
+bridge_testkit::transport_conformance!(
+    #[ignore = "long suite: its server or its client is slow to start"]
+    RabbitmqServer,
+    PROGRAM,
+    round_trip
+);
 
 const SOON_GIVEN_UP: &str = "max_attempts: 1, deferred: { window: 1s, retry_interval: 1s }";
 
@@ -44,8 +50,7 @@ async fn the_recipe_carries_a_reading_out_and_a_command_back() {
     let mut reader = recipes::subscriber(&plant, "commands/#").await;
 
     recipes::publish_as_in("docs/src/rabbitmq.md", &[&plant]).await;
-    let properties =
-        r#"{"content_type":"text/plain","expiration":"600000","headers":{"n":7,"t":{"a":[true]}}}"#;
+    let properties = r#"{"content_type":"text/plain","expiration":"600000","priority":3,"timestamp":1700000000,"app_id":"erp","headers":{"n":7,"t":{"a":[true]}}}"#;
     client
         .run(&format!("write commands {properties}"), "stop")
         .await;
@@ -63,6 +68,9 @@ async fn the_recipe_carries_a_reading_out_and_a_command_back() {
     for property in [
         RawProperty::ContentType("text/plain".to_owned()),
         RawProperty::user("n", "7"),
+        RawProperty::user("amqp-priority", "3"),
+        RawProperty::user("amqp-timestamp", "1700000000"),
+        RawProperty::user("amqp-app-id", "erp"),
         RawProperty::user("t", r#"{"a":[true]}"#),
     ] {
         assert!(command.properties.contains(&property), "{command:?}");
@@ -238,7 +246,14 @@ async fn i27_i28_unusable_queues_and_odd_messages_cost_only_themselves() {
     has_condition(&site, "no queue 'late'").await;
     has_condition(&site, "read access to queue 'secret'").await;
     let (succeeded, said) = command(&site, "check --connect").await;
-    assert!(!succeeded && said.contains("no queue 'late'"), "{said}");
+    for words in [
+        "no queue 'late'",
+        "read access to queue 'secret'",
+        "this is a stream",
+    ] {
+        assert!(!succeeded && said.contains(words), "{said}");
+    }
+    assert!(!said.contains("queue 'numbers'"), "{said}");
 
     for queue in ["numbers", "late"] {
         client.run(&format!("declare {queue}"), "").await;
@@ -336,4 +351,49 @@ async fn the_headers_cc_and_bcc_make_no_dead_letter() {
     site.publish(["CC", "BCC"].map(message)).await;
     site.until(|ledger| ledger.delivered == 2).await;
     assert_eq!(rabbitmq.arrivals().await.len(), 2);
+}
+
+#[tokio::test]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only three of its tests"]
+async fn i37_a_message_on_which_rabbitmq_closes_the_connection_costs_one_message() {
+    let rabbitmq = RabbitmqServer::start().await;
+    let client = rabbitmq.client();
+    client
+        .run(r#"declare log {"x-queue-type":"stream"}"#, "")
+        .await;
+    client.run("bind log #", "").await;
+    client.run("bind numbers #", "").await;
+    let site = sending(&rabbitmq, "max_attempts: 3").await;
+    let mut delivered = 0;
+    // First with all messages behind the bad one in its key, and then with other keys.
+    for (round, keys) in [(1, 1), (2, 10)] {
+        let message = |n: u64| {
+            let message =
+                RawPublish::new(format!("t{}", n % keys), (round * 1_000 + n).to_string());
+            match n {
+                40 => message.with(RawProperty::user("x-amqp-1.0-properties", "bad")),
+                _ => message,
+            }
+        };
+        site.pause(true).await;
+        site.publish((0..=340).map(message)).await;
+        site.until(|ledger| ledger.queued == 341).await;
+        site.pause(false).await;
+        delivered += 340;
+        site.until(|it| (it.delivered, it.dead_letters) == (delivered, round))
+            .await;
+    }
+    let arrivals = rabbitmq.arrivals().await;
+    let good = arrivals
+        .iter()
+        .map(|it| &it.payload)
+        .filter(|it| !it.ends_with("040"));
+    assert_eq!(good.collect::<BTreeSet<_>>().len(), 680);
+    println!("{} duplicates", arrivals.len() - 680);
+    let letters = site.api("GET", "dead-letters").await.to_string();
+    assert!(letters.contains("541"), "{letters}");
+    assert!(
+        !site.bridge.output().contains("session_connection_lost"),
+        "I01"
+    );
 }

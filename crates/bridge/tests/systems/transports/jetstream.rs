@@ -1,11 +1,14 @@
 //! NATS JetStream: the conformance suite, and what only NATS has.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use bridge_testkit::systems::{JetStream, SystemUnderTest as _};
 use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
-use bridge_testkit::{CertificateAuthority, CutMode, Mosquitto, RawProperty, RawPublish, wait_for};
-use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+use bridge_testkit::{
+    CertificateAuthority, CutMode, Mosquitto, RawClient, RawProperty, RawPublish, wait_for,
+};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 
 use crate::recipes::{self, PLANT, Recipe};
 use crate::transports::{PROGRAM, command, edit, has_condition, has_counts, holding, receiving};
@@ -21,10 +24,41 @@ bridge_testkit::transport_conformance!(
     PROGRAM,
     login
 );
+bridge_testkit::transport_conformance!(JetStream, PROGRAM, round_trip);
 
 async fn sending(nats: &JetStream, binding: &str) -> ConformanceSetup {
     let session = format!("url: '{}'", nats.destination().0);
     ConformanceSetup::sending(PROGRAM, &session, binding).await
+}
+
+async fn connection_losses(site: &ConformanceSetup) -> u64 {
+    let metrics = site.bridge.metrics().await;
+    let losses = metrics.whole(
+        "bridge_session_connection_losses_total",
+        &[("session", "other")],
+    );
+    losses.unwrap()
+}
+
+/// The only consumer of the stream `numbers`.
+async fn consumer(nats: &JetStream) -> serde_json::Value {
+    let mut list = nats.client().values("api CONSUMER.LIST.numbers {}").await;
+    list[0]["consumers"][0].take()
+}
+
+/// The next messages have these numbers.
+async fn receives(subscriber: &mut RawClient, numbers: Range<u64>) {
+    for number in numbers {
+        assert_eq!(
+            subscriber.recv(TIMEOUT).await.unwrap().text(),
+            number.to_string()
+        );
+    }
+}
+
+async fn stop(site: &mut ConformanceSetup) {
+    site.bridge.sigterm();
+    assert!(site.bridge.wait().await.success());
 }
 
 #[tokio::test]
@@ -250,17 +284,30 @@ async fn i07_two_bindings_to_one_stream_each_store_their_copy_of_each_part() {
 }
 
 #[tokio::test]
-async fn i32_a_message_that_the_client_cannot_parse_is_named_until_it_is_removed() {
+async fn i32_a_message_that_the_client_cannot_parse_stops_only_its_stream_until_it_is_removed() {
     let mut nats = JetStream::start().await;
+    nats.client().run("stream good", "").await;
     let mut publisher = tokio::net::TcpStream::connect(("127.0.0.1", nats.port()))
         .await
         .unwrap();
     let bad =
         b"CONNECT {\"headers\":true}\r\nHPUB numbers 18 19\r\nNATS/1.0\r\na: \xff\r\n\r\n1\r\n";
     publisher.write_all(bad).await.unwrap();
-    let site = receiving(&JetStream::session(&nats.source().0), "[numbers]", "outbox").await;
+    let site = receiving(
+        &JetStream::session(&nats.source().0),
+        "[numbers, good]",
+        "outbox",
+    )
+    .await;
     let mut subscriber = site.subscriber().await;
-    has_condition(&site, "messages from 1 on").await;
+    has_condition(&site, "`numbers` ends, before the messages from 1 on").await;
+    let losses = connection_losses(&site).await;
+    for payload in ["a", "b", "c"] {
+        nats.client().run("write good", payload).await;
+        assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), payload);
+    }
+    assert_eq!(connection_losses(&site).await, losses);
+    assert!(!site.bridge.output().contains("filter=good"));
     nats.client()
         .run(r#"api STREAM.MSG.DELETE.numbers {"seq":1}"#, "")
         .await;
@@ -320,4 +367,210 @@ async fn i27_a_filter_outside_the_named_stream_is_refused_and_a_mirror_is_read()
     let mut subscriber = site.subscriber().await;
     nats.feed(7..8).await;
     assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), "7");
+}
+
+#[tokio::test]
+async fn i37_messages_that_are_lost_with_a_connection_come_first_and_do_not_wait_for_ack_wait() {
+    let mut nats = JetStream::start().await;
+    let site = receiving(
+        &format!("url: '{}', ack_wait: 1h", nats.source().0),
+        "[numbers]",
+        "outbox",
+    )
+    .await;
+    site.subscribed().await;
+    let (mut subscriber, mut fed) = (site.subscriber().await, 0);
+    for _ in 0..2 {
+        // A request for messages lasts a second, so the server may have none when the messages come.
+        loop {
+            let (_, proxy) = nats.source();
+            let mut publisher = nats.client().producer("numbers");
+            let (mut input, mut output) = (
+                publisher.stdin.take().unwrap(),
+                publisher.stdout.take().unwrap(),
+            );
+            let mut publish = async |number: u64| {
+                input
+                    .write_all(format!("{number}\n").as_bytes())
+                    .await
+                    .unwrap();
+                assert_eq!(output.read_u8().await.unwrap(), b'y');
+            };
+            publish(fed).await;
+            receives(&mut subscriber, fed..fed + 1).await;
+            proxy.stall_answers();
+            for number in fed + 1..fed + 20 {
+                publish(number).await;
+            }
+            let is_lost = consumer(&nats).await["num_ack_pending"].as_u64() > Some(1);
+            proxy.cut(CutMode::Reset);
+            proxy.resume();
+            nats.feed(fed + 20..fed + 40).await;
+            receives(&mut subscriber, fed + 1..fed + 40).await;
+            fed += 40;
+            if is_lost {
+                break;
+            }
+        }
+    }
+    assert!(!site.bridge.output().contains("subscription_refused"));
+    assert!(!site.bridge.output().contains("entries_trimmed"));
+}
+
+#[tokio::test]
+async fn i37_a_consumer_that_is_deleted_while_the_bridge_is_stopped_reads_on_where_it_was() {
+    let mut nats = JetStream::start().await;
+    nats.feed(0..10).await;
+    let session = format!("url: '{}', start: latest", nats.source().0);
+    let mut site = receiving(&session, "[numbers]", "outbox").await;
+    site.subscribed().await;
+    let mut subscriber = site.subscriber().await;
+    nats.feed(10..20).await;
+    receives(&mut subscriber, 10..20).await;
+    stop(&mut site).await;
+
+    let name = consumer(&nats).await["name"].as_str().unwrap().to_owned();
+    nats.client()
+        .run(&format!("api CONSUMER.DELETE.numbers.{name} null"), "")
+        .await;
+    nats.feed(20..120).await;
+    site.bridge.relaunch();
+    receives(&mut subscriber, 20..120).await;
+    let output = site.bridge.output();
+    assert!(output.contains("group_restored") && !output.contains("entries_trimmed"));
+}
+
+#[tokio::test]
+async fn i29_messages_that_the_limit_of_a_stream_deletes_unread_are_a_condition() {
+    for (subjects, words) in [
+        (r#"["numbers"]"#, "before the bridge had read them: 400"),
+        (
+            r#"["numbers","others"]"#,
+            "some may have been for the bridge",
+        ),
+    ] {
+        let mut nats = JetStream::start().await;
+        let config =
+            format!(r#"stream numbers {{"subjects":{subjects},"discard":"old","max_msgs":100}}"#);
+        nats.client().run(&config, "").await;
+        let mut site = receiving(
+            &format!("url: '{}'", nats.source().0),
+            "[numbers]",
+            "outbox",
+        )
+        .await;
+        site.subscribed().await;
+        let mut subscriber = site.subscriber().await;
+        nats.feed(0..10).await;
+        receives(&mut subscriber, 0..10).await;
+        stop(&mut site).await;
+        assert!(!site.bridge.output().contains("entries_trimmed"));
+
+        nats.feed(10..510).await;
+        site.bridge.relaunch();
+        receives(&mut subscriber, 410..510).await;
+        has_condition(&site, words).await;
+    }
+}
+
+#[tokio::test]
+async fn i37_a_filter_reads_all_its_streams_and_a_later_one_from_its_beginning() {
+    let nats = JetStream::start_with("").await;
+    let client = nats.client();
+    let create = async |name: &str, payload| {
+        client
+            .run(
+                &format!(r#"stream {name} {{"subjects":["plant.{name}.>"]}}"#),
+                "",
+            )
+            .await;
+        client.run(&format!("write plant.{name}.t"), payload).await;
+    };
+    create("a", "excluded").await;
+    create("b", "excluded").await;
+    let session = format!("url: '{}', start: latest", nats.source().0);
+    let mut site = receiving(&session, "[plant/#]", "outbox").await;
+    site.subscribed().await;
+    let mut subscriber = site.subscriber().await;
+    assert!(command(&site, "check --connect").await.0);
+    for (number, subject) in [(0, "plant.a.t"), (1, "plant.b.t")] {
+        client
+            .run(&format!("write {subject}"), &number.to_string())
+            .await;
+        receives(&mut subscriber, number..number + 1).await;
+    }
+
+    create("c", "2").await;
+    receives(&mut subscriber, 2..3).await;
+    stop(&mut site).await;
+    create("d", "3").await;
+    site.bridge.relaunch();
+    receives(&mut subscriber, 3..4).await;
+}
+
+#[tokio::test]
+async fn ordinary_topics_and_property_names_make_no_dead_letter() {
+    let nats = JetStream::start().await;
+    let route = "from: { session: mqtt, topics: ['#'] }, bindings: { out: { session: other } }";
+    let site =
+        ConformanceSetup::start(PROGRAM, &format!("url: '{}'", nats.destination().0), route).await;
+    site.subscribed().await;
+    let message = |level| {
+        RawPublish::new(format!("numbers/{level}"), "1").with(RawProperty::user("device name", "x"))
+    };
+    site.publish(["a", "Living room", "10.0.0.7", "a/", ">"].map(message))
+        .await;
+    site.until(|ledger| ledger.delivered == 5).await;
+    let stored = nats.client().values("show numbers").await;
+    let subjects: Vec<_> = stored
+        .iter()
+        .map(|it| &it["subject"].as_str().unwrap()[8..])
+        .collect();
+    assert_eq!(
+        subjects,
+        ["a", "Living%20room", "10%2E0%2E0%2E7", "a.%", "%3E"]
+    );
+    assert_eq!(stored[0]["headers"]["device%20name"], "x");
+}
+
+#[tokio::test]
+#[ignore = "long suite: it waits until several windows have passed"]
+async fn i35_a_stream_that_is_created_after_the_window_gets_all_messages() {
+    let nats = JetStream::start_with("").await;
+    let site = sending(
+        &nats,
+        "subject: 'late.{topic}', deferred: { window: 1s, retry_interval: 1s }",
+    )
+    .await;
+    site.publish((0..500).map(|n| RawPublish::new(format!("t{}", n % 20), n.to_string())))
+        .await;
+    has_counts(&site, |ledger| ledger.deferred == 500).await;
+    tokio::time::sleep(Duration::from_secs(5)).await;
+    nats.client().run("stream late", "").await;
+    let ledger = site.until(|it| it.delivered + it.dead_letters == 500).await;
+    assert_eq!(
+        (ledger.dead_letters, nats.arrivals_at("late").await.len()),
+        (0, 500)
+    );
+}
+
+#[tokio::test]
+async fn i07_messages_of_a_deleted_stream_are_not_acknowledged_to_its_successor() {
+    let mut nats = JetStream::start().await;
+    let site = holding(&JetStream::session(&nats.source().0), "[numbers]").await;
+    site.subscribed().await;
+    site.pause(true).await;
+    nats.feed(0..10).await;
+    wait_for("the bridge holds messages", TIMEOUT, async || {
+        (consumer(&nats).await["num_ack_pending"] == 9).then_some(())
+    })
+    .await;
+    nats.set_missing("numbers", true).await;
+    nats.set_missing("numbers", false).await;
+    has_condition(&site, "source_loss").await;
+    let mut subscriber = site.subscriber().await;
+    site.pause(false).await;
+    receives(&mut subscriber, 0..10).await;
+    nats.feed(10..20).await;
+    receives(&mut subscriber, 10..20).await;
 }

@@ -18,6 +18,12 @@ bridge_testkit::transport_conformance!(
     PROGRAM,
     login
 );
+bridge_testkit::transport_conformance!(
+    #[ignore = "long suite: its server or its client is slow to start"]
+    Tansu,
+    PROGRAM,
+    round_trip
+);
 
 #[tokio::test]
 async fn templates_choose_key_and_partition_and_impossible_records_cost_only_themselves() {

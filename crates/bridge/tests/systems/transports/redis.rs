@@ -10,6 +10,7 @@ use crate::transports::{PROGRAM, command, receiving};
 
 bridge_testkit::transport_conformance!(RedisServer, PROGRAM);
 bridge_testkit::transport_conformance!(RedisServer, PROGRAM, login);
+bridge_testkit::transport_conformance!(RedisServer, PROGRAM, round_trip);
 
 #[tokio::test]
 async fn i10_a_forbidden_stream_is_deferred_while_the_rest_of_its_batch_arrives_over_tls() {
@@ -138,6 +139,43 @@ async fn i29_start_latest_skips_only_what_was_there_before_the_first_start() {
     assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().payload, "new");
     assert_eq!(site.until(|ledger| ledger.delivered > 0).await.received, 1);
     assert!(site.bridge.output().contains("group_lost"));
+}
+
+#[tokio::test]
+async fn i37_a_group_that_is_deleted_while_the_bridge_is_stopped_reads_on_where_it_was() {
+    let redis = RedisServer::start().await;
+    redis.call("XADD s * payload excluded").await;
+    let session = format!("url: '{}', start: latest", redis.source().0);
+    let mut site = receiving(&session, "[s]", "outbox").await;
+    site.subscribed().await;
+    let mut subscriber = site.subscriber().await;
+    redis.call("XADD s * payload before").await;
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().payload, "before");
+    site.bridge.sigterm();
+    assert!(site.bridge.wait().await.success());
+
+    assert_eq!(redis.call("XGROUP DESTROY s test.other").await, 1);
+    redis.call("XADD s * payload meanwhile").await;
+    site.bridge.relaunch();
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().payload, "meanwhile");
+}
+
+#[tokio::test]
+async fn i07_a_new_stream_with_the_ids_of_the_old_one_is_read_from_its_beginning() {
+    let redis = RedisServer::start().await;
+    let mut site = receiving(&format!("url: '{}'", redis.source().0), "[s]", "outbox").await;
+    site.subscribed().await;
+    let mut subscriber = site.subscriber().await;
+    redis.call("XADD s 1-1 payload old").await;
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().payload, "old");
+    site.bridge.sigterm();
+    assert!(site.bridge.wait().await.success());
+
+    redis
+        .call("MULTI\nDEL s\nXADD s 1-1 payload new\nEXEC")
+        .await;
+    site.bridge.relaunch();
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().payload, "new");
 }
 
 #[tokio::test]

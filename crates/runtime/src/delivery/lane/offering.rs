@@ -421,8 +421,8 @@ impl Lane {
         let (mut attempt, mut overtaken) = (OfferAttempt::new(handle, entry, offer), false);
         attempt.evidence = None;
         if let Some(mut next) = scheduled {
-            if next.kind == OfferKind::Retry && self.was_overdue(entry, now) {
-                // This is its last attempt, so the next message need not wait for the answer.
+            if next.kind == OfferKind::Retry && self.is_last_attempt(entry) {
+                // It is not offered again, so the next message need not wait for the answer.
                 next.kind = OfferKind::Pipelined;
             }
             attempt.offer.kind = next.kind;

@@ -164,6 +164,7 @@ impl Lane {
                 self.give_up(blamed.handle, Reason::RetriesExhausted, Some(blamed.detail));
             }
         }
+        self.deferrals.accepted(self.time.now().wall);
         let is_proof = outcome != MessageOutcome::Sent;
         self.with_blame(|blame, cx| blame.accepted(attempt, is_proof, cx));
         let (OfferAttempt { key, offer, .. }, Some(entry)) = (&*attempt, self.entries.get(handle))
@@ -385,6 +386,9 @@ impl Lane {
         };
         let suspected = reason == Reason::SuspectedRefusal;
         let evidence = entry.evidence.clone();
+        if self.was_overdue(entry, now) && !self.is_last_attempt(entry) {
+            self.deferrals.restart_window(entry, self.time.now().wall);
+        }
         if self.was_overdue(entry, now) {
             if self.prefetcher.excess() == Some(DeferredExcess::Overflows) {
                 self.config.metrics.deferred_overflow.inc();
@@ -455,6 +459,15 @@ impl Lane {
             age.saturating_sub(self.now().saturating_sub(at)) >= self.config.spec.deferral.window
                 || self.prefetcher.excess() == Some(DeferredExcess::Overflows)
         })
+    }
+
+    /// Whether a deferred entry is given up if its address is refused now. If the destination has accepted
+    /// nothing during the window, the fault is not one of this message, and the window begins again (I35).
+    pub(super) fn is_last_attempt(&self, entry: &LaneEntry) -> bool {
+        self.was_overdue(entry, self.now())
+            && (!self.config.spec.envelope.has_address_per_key
+                || self.deferrals.has_accepted_during_window(entry)
+                || self.prefetcher.excess() == Some(DeferredExcess::Overflows))
     }
 
     /// Defers a message of the queue behind older ones of its key, without an offer.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use bridge_core::{DeferInfo, Quantity, Seq, StoredMessage, Topic};
+use bridge_core::{DeferInfo, Quantity, Seq, StoredMessage, Timestamp, Topic};
 
 use super::entry::{FailedAttempts, LaneEntry, SendOrder};
 
@@ -45,6 +45,8 @@ pub(crate) struct Deferrals {
     /// The size of the messages in these changes. A change that is removed before it is saved counts
     /// until all others are saved.
     unsaved_bytes: u64,
+    /// When the destination last accepted a message of the lane, on the wall clock.
+    last_accepted: Option<Timestamp>,
 }
 
 impl DeferralChange {
@@ -106,6 +108,24 @@ impl Deferrals {
         self.bytes += deferral.size;
         if let Some(before) = self.all.insert(id, deferral) {
             self.bytes -= before.size;
+        }
+    }
+
+    /// The destination has accepted a message, deferred or not.
+    pub(crate) const fn accepted(&mut self, now: Timestamp) {
+        self.last_accepted = Some(now);
+    }
+
+    /// Whether the destination has accepted a message since the window of `entry` began.
+    pub(crate) fn has_accepted_during_window(&self, entry: &LaneEntry) -> bool {
+        self.of(entry)
+            .is_some_and(|(_, it)| self.last_accepted >= Some(it.info.first_refusal))
+    }
+
+    pub(crate) fn restart_window(&mut self, entry: &LaneEntry, now: Timestamp) {
+        let id = entry.deferred_seq().map(|seq| (entry.key().clone(), seq));
+        if let Some(deferral) = id.and_then(|id| self.all.get_mut(&id)) {
+            deferral.info.first_refusal = now;
         }
     }
 

@@ -1,6 +1,6 @@
 //! Destinations that keep only the order of each key.
 
-use bridge_core::{MemoryBudget, OrderBy, Refusal};
+use bridge_core::{MemoryBudget, OrderBy, Refusal, StoredEntry};
 
 use super::*;
 use crate::memory::RuntimeMemory;
@@ -39,6 +39,72 @@ fn i35_a_backlog_whose_addresses_are_all_missing_does_not_overflow_into_dead_let
     }
     assert_eq!(table.lane.config.metrics.deferred_overflow.get(), 0);
     assert!(table.lane.awaits_deferred());
+}
+
+/// Ten messages have an address each. `exists` gets the minute and the number of a message. Returns how many
+/// are accepted within an hour.
+fn accepted_within_an_hour(exists: impl Fn(u64, u64) -> bool) -> usize {
+    let mut table = unordered(10);
+    table.configure(|config| config.spec.envelope.has_address_per_key = true);
+    let (mut accepted, mut deferred) = (0, Vec::new());
+    for second in 2..3_600 {
+        table.lane.advance_time(at(second), ClockJumps::default);
+        while let Some(handle) = offer_deferred(&mut table, &mut deferred) {
+            let exists = exists(second / 60, table.number(handle));
+            accepted += usize::from(exists);
+            let answer = if exists { Answer::Accepted } else { MISSING };
+            table.lane.answered(handle, Ok(answer));
+        }
+    }
+    assert_eq!(table.lane.deferrals.quantity().entries, 0);
+    accepted
+}
+
+/// Like [`LaneHarness::offer`], with a store that keeps the `deferred` messages.
+fn offer_deferred(table: &mut LaneHarness, deferred: &mut Vec<StoredEntry>) -> Option<EntryHandle> {
+    loop {
+        match table.next()? {
+            LaneEffect::Offer(handle, _) => return Some(handle),
+            LaneEffect::DeadLetter(handle, ..) => happens(&mut table.lane, handle, "stored"),
+            LaneEffect::Defer(id, info) => {
+                deferred.retain(|it| it.seq != id.1);
+                deferred.push(StoredEntry {
+                    deferred: Some(info),
+                    ..entry(id.1.get())
+                });
+                deferred.sort_by_key(|it| it.seq);
+                table.lane.deferral_saved(&id, &Ok(()));
+            }
+            LaneEffect::Read(view, after, limit) => {
+                let all = match view {
+                    View::Queue => (1..=table.queue).map(entry).collect(),
+                    _ => deferred.clone(),
+                };
+                let page = all.into_iter().filter(|it| Some(it.seq) > after);
+                table.lane.read(Ok(page.take(limit.entries).collect()));
+            }
+            _ => {}
+        }
+    }
+}
+
+#[test]
+fn i35_no_window_runs_while_the_destination_accepts_nothing_at_all() {
+    assert_eq!(accepted_within_an_hour(|minute, _| minute >= 18), 10);
+    // The addresses are created one after the other.
+    assert_eq!(accepted_within_an_hour(|minute, n| minute >= 17 + n), 10);
+}
+
+#[test]
+fn i10_a_missing_address_is_given_up_while_others_are_accepted() {
+    assert_eq!(
+        accepted_within_an_hour(|minute, n| n > 3 || minute >= 18),
+        7
+    );
+    assert_eq!(
+        accepted_within_an_hour(|minute, n| n > 3 && minute >= 18),
+        7
+    );
 }
 
 const MISSING: Answer = Answer::Refused(Refusal::NotFound, String::new());
