@@ -274,7 +274,12 @@ impl Lane {
         }
         let is_due = |next: &Scheduled| next.at <= self.now();
         let safe = self.scheduler.first(KeyClass::Safe).filter(is_due);
-        match self.diagnostic_offers().into_iter().find(is_due) {
+        // A probe that waits for its turn stays chosen, also if the turn makes another one due that has to be
+        // read first. Otherwise the lane would ask for the turn and give it up without a pause.
+        let needs_read =
+            |next: &Scheduled| next.kind.is_probe() && self.parked_message(next.position).is_none();
+        let due = self.diagnostic_offers().into_iter().filter(is_due);
+        match due.min_by_key(needs_read) {
             // A bypass has a deadline.
             Some(offer) if offer.kind == OfferKind::Bypass => Some(offer),
             offer => safe.or(offer),
