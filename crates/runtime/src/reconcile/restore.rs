@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, Clock, LinkState, Name, RetainedError, RetainedRequest, Sink, Source, SourceState,
-    Timestamp, TopicFilter,
+    Clock, LinkState, Name, RetainedError, RetainedRequest, Sink, Source, SourceState, Timestamp,
+    TopicFilter,
 };
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
@@ -36,8 +36,6 @@ pub(crate) struct Restorer {
     pub(crate) sink: Arc<dyn Sink>,
     pub(crate) topology: SharedTopology,
     pub(crate) clock: Arc<dyn Clock>,
-    /// The delays after a fetch has failed.
-    pub(crate) backoff: Backoff,
 }
 
 impl Restorer {
@@ -78,7 +76,6 @@ impl Restorer {
     /// Fetches the values, as soon as that is possible. Returns the loss that this has repaired, and the
     /// filters that it has left out because the source refuses them.
     async fn restore(&self, started: Duration) -> (Option<Duration>, Vec<TopicFilter>) {
-        let mut failures = 0_u32;
         loop {
             self.until_source_is_up_to_date().await;
             let lost = self.sink.state_lost();
@@ -117,13 +114,12 @@ impl Restorer {
                     );
                     return done;
                 }
-                Err(RetainedError::Disconnected) => sleep(POLL_INTERVAL).await,
+                // The source itself delays a fetch after interrupted ones.
+                Err(RetainedError::Disconnected | RetainedError::Interrupted) => {
+                    sleep(POLL_INTERVAL).await;
+                }
                 // This request has not reached the broker, so it can be repeated often.
                 Err(RetainedError::Refused) => sleep(GRANT_POLL_INTERVAL).await,
-                Err(RetainedError::Interrupted) => {
-                    failures = failures.saturating_add(1);
-                    sleep(self.backoff.delay(failures, rand::random())).await;
-                }
             }
         }
     }

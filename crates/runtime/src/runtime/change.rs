@@ -235,7 +235,6 @@ impl Runtime {
                 sink: sink.clone(),
                 topology: self.overview.topology.clone(),
                 clock: self.overview.clock.clone(),
-                backoff: self.backoff,
             };
             // A new binding gets the values anyway, so an earlier loss does not concern it.
             let work = restorer.run(sink.state_lost().filter(|_| is_kept));

@@ -1,7 +1,11 @@
 //! The broker's retained message of a topic is the newest one, in whatever order the answers arrive
 //! (I08).
 
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
 use bridge_runtime::DeliveryMode;
+use tokio::time::sleep;
 
 use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
@@ -161,4 +165,18 @@ async fn i08_what_overtook_is_done_with_only_when_it_is_stored_that_it_did() {
     fixture.store.fail(false);
     fixture.waits(0, (0, 1, 0)).await;
     fixture.ledger_balances(0).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restore_follows_within_a_second_when_a_line_stops_to_interrupt_its_fetches() {
+    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let (source, sink) = (&fixture.source, fixture.sink());
+    source.interrupts_fetches.store(true, Ordering::SeqCst);
+    sleep(Duration::from_secs(1)).await;
+    sink.has_lost_state.store(true, Ordering::SeqCst);
+    fixture.go_live().await;
+    sleep(Duration::from_secs(45)).await;
+    source.interrupts_fetches.store(false, Ordering::SeqCst);
+    sleep(Duration::from_secs(1)).await;
+    assert_eq!(source.completed_fetches.load(Ordering::SeqCst), 1);
 }
