@@ -27,6 +27,7 @@ routes:
         session: nats
         subject: "{topic|dotted}"
         # message_id: "{.order}"
+        # strict_order: true            # for a stream with `discard: new`
   commands:
     from: { session: nats, topics: ["commands/#"] }     # the subjects commands.>
     bindings: { to-plant: { session: plant } }

@@ -19,6 +19,7 @@ routes:
         session: rabbitmq
         exchange: amq.topic
         routing_key: "{topic|dotted}"
+        # strict_order: true            # for a queue with `overflow: reject-publish`
   commands:
     from: { session: rabbitmq, topics: [commands] }     # the name of a queue
     bindings:

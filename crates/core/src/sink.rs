@@ -89,6 +89,12 @@ pub trait Sink: Send + Sync + fmt::Debug {
         None
     }
 
+    /// How long the bytes that have to pass before the next answer would need on a narrow line. Until
+    /// then, a missing answer does not show that the destination hangs.
+    fn transfer_time(&self) -> Duration {
+        Duration::ZERO
+    }
+
     /// Connects immediately if the sink is waiting for its next attempt to connect.
     fn reconnect_now(&self) -> ReconnectOutcome {
         ReconnectOutcome::NotWaiting

@@ -300,6 +300,8 @@ impl StatusReader {
                 trend,
                 link: link.map(|link| (*link, outages.get(&spec.sink))),
                 throttled_by,
+                transfer_time: (topology.sinks.get(&spec.sink))
+                    .map_or(Duration::ZERO, |sink| sink.transfer_time()),
                 is_sent_here: self.store.queue_ownership().sends(&key),
                 session_silent_for: memory
                     .answers

@@ -11,12 +11,15 @@ use crate::BatchSlot;
 
 /// How long a server counts as almost full after it had no room for a message.
 const ALMOST_FULL_FOR: Duration = Duration::from_secs(10);
+/// After this time, a call with one message of each key in a round gives its other messages back. Its answers
+/// reach the lane only when it ends, and the newer messages of other keys wait for that too.
+const LONGEST_CALL: Duration = Duration::from_millis(500);
 
 /// Divides batches into *rounds*: messages that are sent without waiting for their answers.
 ///
 /// A server that is almost full may refuse a message and store the next one, which changes their
 /// order. So for ten seconds after such a refusal, a round of that binding has only one message of each
-/// key (I08). Nothing prevents it for the round with the first refusal.
+/// key (I08). Only a *strict* binding, whose rounds are always like that, is also safe from the first refusal.
 #[derive(Debug, Default)]
 pub struct Rounds {
     almost_full_until: Mutex<HashMap<Option<BindingKey>, Instant>>,
@@ -26,8 +29,13 @@ impl Rounds {
     /// The messages of the next round: slots without an answer, in their order. None at the end.
     ///
     /// This first takes note of the answers so far. Behind a message that has to be sent again, the
-    /// unanswered messages of its key are given back.
-    pub fn next<'a>(&self, batch: &'a mut [BatchSlot]) -> Vec<&'a mut BatchSlot> {
+    /// unanswered messages of its key are given back. `began` is when the call began.
+    pub fn next<'a>(
+        &self,
+        batch: &'a mut [BatchSlot],
+        is_strict: bool,
+        began: Instant,
+    ) -> Vec<&'a mut BatchSlot> {
         let (now, mut until) = (Instant::now(), self.almost_full_until.lock());
         until.retain(|_, end| now < *end);
         let dispatch = batch
@@ -50,8 +58,12 @@ impl Rounds {
             }
         }
         let open = batch.iter_mut().filter(|slot| slot.answer.is_none());
-        if !until.contains_key(&binding) {
+        if !is_strict && !until.contains_key(&binding) {
             return open.collect();
+        }
+        if now >= began + LONGEST_CALL {
+            open.for_each(|slot| slot.answer = Some(Answer::Unanswered(Unanswered::Recalled)));
+            return Vec::new();
         }
         let mut keys = HashSet::new();
         open.filter(|slot| keys.insert(slot.outgoing.key().clone()))
@@ -75,18 +87,40 @@ mod tests {
     async fn i08_after_a_full_server_a_round_has_one_message_of_each_key_for_a_while() {
         let (rounds, keys) = (Rounds::default(), ["a", "b", "a", "b"]);
         let mut first = batch(&keys);
-        assert_eq!(rounds.next(&mut first).len(), 4);
+        assert_eq!(rounds.next(&mut first, false, Instant::now()).len(), 4);
         first[0].answer = Some(Answer::Overloaded {
             detail: String::new(),
             retry_after: None,
         });
-        assert_eq!(rounds.next(&mut first).len(), 1);
+        assert_eq!(rounds.next(&mut first, false, Instant::now()).len(), 1);
         assert_eq!(
             first[2].answer,
             Some(Answer::Unanswered(Unanswered::Recalled))
         );
-        assert_eq!(rounds.next(&mut batch(&keys)).len(), 2);
+        assert_eq!(
+            rounds.next(&mut batch(&keys), false, Instant::now()).len(),
+            2
+        );
         tokio::time::advance(ALMOST_FULL_FOR).await;
-        assert_eq!(rounds.next(&mut batch(&keys)).len(), 4);
+        assert_eq!(
+            rounds.next(&mut batch(&keys), false, Instant::now()).len(),
+            4
+        );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn i08_a_strict_round_has_one_message_of_each_key_and_a_long_call_gives_the_rest_back() {
+        let (rounds, began) = (Rounds::default(), Instant::now());
+        let mut slots = batch(&["a", "b", "a", "c"]);
+        for slot in rounds.next(&mut slots, true, began) {
+            slot.answer = Some(Answer::Accepted);
+        }
+        assert_eq!(slots[2].answer, None);
+        tokio::time::advance(LONGEST_CALL).await;
+        assert!(rounds.next(&mut slots, true, began).is_empty());
+        assert_eq!(
+            slots[2].answer,
+            Some(Answer::Unanswered(Unanswered::Recalled))
+        );
     }
 }

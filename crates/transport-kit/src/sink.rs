@@ -1,9 +1,11 @@
 //! Makes a [`Sink`] of a [`Sender`].
 
 mod dispatcher;
+mod isolated;
 mod limits;
 pub(crate) mod session;
 mod suspects;
+mod transfer;
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -26,8 +28,8 @@ use self::dispatcher::{Dispatcher, OpenBatch};
 use crate::transport::WINDOW;
 use crate::transport::health::{Health, without_panic};
 use crate::{
-    BatchSession, LinkFault, ReconnectDelay, Sender, SessionSettings, SessionStats, SessionWriter,
-    Transport,
+    BatchSession, BatchSlot, LinkFault, ReconnectDelay, Sender, SessionSettings, SessionStats,
+    SessionWriter, Transport,
 };
 
 /// How long a close waits for answers.
@@ -62,6 +64,8 @@ struct SinkDriver {
     link: watch::Sender<LinkState>,
     dispatcher: Mutex<Dispatcher>,
     admitted: Notify,
+    /// The right to have a second connection: see [`Self::send_isolated`].
+    isolation: tokio::sync::Mutex<()>,
     delay: ReconnectDelay,
     closing: CancellationToken,
 }
@@ -84,6 +88,7 @@ impl BatchSink {
                 settings.answer_timeout / 2,
             )),
             admitted: Notify::new(),
+            isolation: tokio::sync::Mutex::default(),
             permit,
             health: Health::new(settings, "writer", clock),
             link: watch::Sender::new(LinkState::Down),
@@ -135,6 +140,10 @@ impl Sink for BatchSink {
 
     fn outage(&self) -> Option<Outage> {
         self.driver.health.outage().filter(|_| !self.link().is_up())
+    }
+
+    fn transfer_time(&self) -> Duration {
+        self.driver.dispatcher().transfer_time()
     }
 
     fn reconnect_now(&self) -> ReconnectOutcome {
@@ -243,9 +252,7 @@ impl SinkDriver {
             let mut ended = None;
             let due = match next {
                 Ok(batch) if token.is_none() || self.token() != token => {
-                    let fault =
-                        LinkFault::unavailable("this replica did not renew its lease in time");
-                    let next_attempt = self.interrupt(&fault);
+                    let next_attempt = self.interrupt(&lease_has_run_out());
                     self.dispatcher().finish(batch, Instant::now());
                     break next_attempt;
                 }
@@ -331,19 +338,63 @@ impl SinkDriver {
             };
             let _ = timeout(CLOSING, unwanted).await;
         };
+        let sending = async {
+            if batch.is_isolated {
+                return Box::pin(self.send_isolated(&mut batch.slots, sender)).await;
+            }
+            sender.send(&mut batch.slots).await
+        };
         let result = tokio::select! {
             biased;
-            result = without_panic(sender.send(&mut batch.slots)) => result,
+            result = without_panic(sending) => result,
             () = abandoned => Ok(()),
         };
+        if let Err(LinkFault::Closed(why)) = &result {
+            batch.closed_by = Some(why.clone());
+        }
         (batch, result)
+    }
+
+    /// Sends a message that may end connections on a new one of its own, so that it ends no other call.
+    /// It has failed if two such connections end on it.
+    async fn send_isolated(
+        &self,
+        slots: &mut [BatchSlot],
+        shared: &dyn Sender,
+    ) -> Result<(), LinkFault> {
+        let _turn = self.isolation.lock().await;
+        let mut first_close = None;
+        while self.link.borrow().is_up() {
+            let own = (self.health.settings).connect_in_time(self.session.connect());
+            let own = own.await;
+            if self.token().is_none() {
+                return Err(lease_has_run_out());
+            }
+            let result = match (own, &first_close) {
+                (Ok(own), _) => own.send(slots).await,
+                // The server may allow only one connection.
+                (Err(_), None) => return shared.send(slots).await,
+                // The message may have made the server crash.
+                (Err(_), Some(_)) => break,
+            };
+            match (result, &mut *slots) {
+                (Err(LinkFault::Closed(_)), [slot]) if slot.answer.is_some() => return Ok(()),
+                (Err(LinkFault::Closed(why)), [slot]) if first_close.is_some() => {
+                    slot.answer = Some(isolated::failure(&why));
+                    return Ok(());
+                }
+                (Err(LinkFault::Closed(why)), _) => first_close = Some(why),
+                (result, _) => return result,
+            }
+        }
+        first_close.map_or(Ok(()), |why| Err(LinkFault::Closed(why)))
     }
 
     /// Changes the link after a fault. Returns the time of the next attempt.
     fn interrupt(&self, fault: &LinkFault) -> Instant {
         let delay = self.health.failed(fault);
         self.end_link(match fault {
-            LinkFault::Unavailable(_) => LinkState::Down,
+            LinkFault::Unavailable(_) | LinkFault::Closed(_) => LinkState::Down,
             LinkFault::Overloaded { .. } => LinkState::Overloaded,
         });
         Instant::now() + delay
@@ -355,4 +406,8 @@ impl SinkDriver {
         self.link.send_replace(link);
         self.dispatcher().close();
     }
+}
+
+fn lease_has_run_out() -> LinkFault {
+    LinkFault::unavailable("this replica did not renew its lease in time")
 }

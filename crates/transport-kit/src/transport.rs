@@ -259,13 +259,20 @@ pub trait Receiver: Send {
     fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>>;
 }
 
-/// Why a whole server cannot be used now, so that all bindings of the session wait. A fault says
+/// Why a whole server cannot be used now, so that all bindings of the session wait. One fault says
 /// nothing about a message. A fault of one address is an [`Answer`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LinkFault {
     /// The server cannot be reached, or refuses the login. The session connects again later.
     #[error("{0}")]
     Unavailable(String),
+    /// The other side has ended the connection. If this keeps happening on one message, the session finds
+    /// that message, and it has [failed](Answer::Failed) (I37).
+    ///
+    /// Use this only if [`Transport::connect`] waits for an answer of the server. A proxy also accepts
+    /// connections for a server that is down, and closes them at the first message.
+    #[error("{0}")]
+    Closed(String),
     /// The server is full, or limits the rate. The session keeps its [`Sender`], and pauses.
     #[error("{detail}")]
     Overloaded {

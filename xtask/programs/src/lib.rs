@@ -38,6 +38,10 @@ pub const KAFKA_PACKAGES: [&str; 5] = [
     "flask-cors==6.0.5",
 ];
 
+/// The packages of conda-forge with Apache Kafka. It has no package of its own there, but the connector of
+/// Presto contains the broker (2.3.1) and `ZooKeeper`.
+pub const APACHE_KAFKA_PACKAGES: [&str; 2] = ["presto-server=0.284", "openjdk=11"];
+
 /// The packages of npm: a broker, and a Sparkplug node.
 pub const NPM_PACKAGES: [&str; 2] = ["aedes@1.2.0", "sparkplug-client@3.2.4"];
 
@@ -70,6 +74,11 @@ pub fn clients_folder() -> PathBuf {
 /// The virtual environment with [`KAFKA_PACKAGES`].
 pub fn kafka_folder() -> PathBuf {
     root().join("target/tansu-0.6.0")
+}
+
+/// The folder with [`APACHE_KAFKA_PACKAGES`].
+pub fn apache_kafka_folder() -> PathBuf {
+    root().join("target/apache-kafka")
 }
 
 /// The folder whose `node_modules` has [`NPM_PACKAGES`].

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use bridge_test_programs::{
-    CLIENT_PACKAGES, CONDA_BROKERS, KAFKA_PACKAGES, KUBERNETES_PACKAGES, SEAWEEDFS_PACKAGES,
-    clients_folder, conda_brokers_folder, find_program, kafka_folder, kubernetes_folder,
-    npm_folder, postgres_folder, seaweedfs_folder,
+    APACHE_KAFKA_PACKAGES, CLIENT_PACKAGES, CONDA_BROKERS, KAFKA_PACKAGES, KUBERNETES_PACKAGES,
+    SEAWEEDFS_PACKAGES, apache_kafka_folder, clients_folder, conda_brokers_folder, find_program,
+    kafka_folder, kubernetes_folder, npm_folder, postgres_folder, seaweedfs_folder,
 };
 
 use super::{Origin, Requirement, has_packages, tools};
@@ -230,6 +230,13 @@ pub const LONG: &[Requirement] = &[
         origin: Origin::Apt("activemq libmqtt-client-java"),
         is_met: || has("activemq") && Path::new("/usr/share/java/mqtt-client.jar").exists(),
         only_for: Some("test(activemq)"),
+    },
+    Requirement {
+        name: "Apache Kafka",
+        why: "a cluster whose leaders are killed (a download of 1.5 GB)",
+        origin: Origin::Conda(apache_kafka_folder, &APACHE_KAFKA_PACKAGES),
+        is_met: || has_packages(&apache_kafka_folder(), &APACHE_KAFKA_PACKAGES),
+        only_for: Some("test(apache_kafka)"),
     },
     Requirement {
         name: "npm",

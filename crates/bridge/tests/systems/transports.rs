@@ -2,6 +2,8 @@
 
 #[cfg(feature = "amqp")]
 mod amqp;
+#[cfg(feature = "kafka")]
+mod apache_kafka;
 mod bad_devices;
 #[cfg(all(
     feature = "amqp",

@@ -2,7 +2,6 @@
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_rs::util::RuntimeParts;
@@ -10,7 +9,7 @@ use async_rs::{Runtime, Tokio};
 use bridge_transport_kit::{IdleTimeout, LinkFault, Url};
 use futures_util::{Stream, StreamExt as _};
 
-use lapin::protocol::{AMQPErrorKind, AMQPHardError, AMQPSoftError};
+use lapin::protocol::{AMQPErrorKind, AMQPSoftError};
 use lapin::uri::{AMQPUri, SASLMechanism};
 use lapin::{AsyncTcpStream, Channel, Connection, ConnectionProperties, ErrorKind, Event};
 use parking_lot::Mutex;
@@ -32,8 +31,6 @@ pub(crate) struct AmqpConnection {
     pub(crate) read_budget: Arc<ReadBudget>,
     /// Why the connection cannot be used at present.
     fault: watch::Receiver<Option<LinkFault>>,
-    /// Set before `fault`: see [`Self::has_failed`].
-    has_failed: Arc<AtomicBool>,
     _events: AbortOnDropHandle<()>,
 }
 
@@ -73,18 +70,12 @@ impl AmqpConnection {
             )),
         })?;
         let (report, fault) = watch::channel(None);
-        let has_failed = Arc::<AtomicBool>::default();
-        let events = tokio::spawn(follow(
-            connection.events_listener(),
-            report,
-            has_failed.clone(),
-        ));
+        let events = tokio::spawn(follow(connection.events_listener(), report));
         Ok(Self {
             settings,
             connection,
             read_budget,
             fault,
-            has_failed,
             _events: AbortOnDropHandle::new(events),
         })
     }
@@ -132,15 +123,8 @@ impl AmqpConnection {
         self.fault.borrow().clone().map_or(Ok(()), Err)
     }
 
-    /// Whether the server has closed the connection because it has failed on something that it was sent, for
-    /// example with `541 INTERNAL_ERROR`. A request can learn of the close a moment earlier, so this waits.
-    pub(crate) async fn has_failed(&self) -> bool {
-        let ended = timeout(Duration::from_secs(1), self.lost()).await;
-        ended.is_ok() && self.has_failed.load(Ordering::SeqCst)
-    }
-
     pub(crate) async fn lost(&self) -> LinkFault {
-        self.until(|fault| matches!(fault, LinkFault::Unavailable(_)))
+        self.until(|fault| !matches!(fault, LinkFault::Overloaded { .. }))
             .await
     }
 
@@ -203,11 +187,7 @@ async fn uri(settings: &AmqpSettings, url: &Url) -> Result<AMQPUri, LinkFault> {
 }
 
 /// Reports alarms, and ends with the connection.
-async fn follow(
-    events: impl Stream<Item = Event>,
-    report: watch::Sender<Option<LinkFault>>,
-    has_failed: Arc<AtomicBool>,
-) {
+async fn follow(events: impl Stream<Item = Event>, report: watch::Sender<Option<LinkFault>>) {
     let mut events = std::pin::pin!(events);
     while let Some(event) = events.next().await {
         match event {
@@ -219,7 +199,6 @@ async fn follow(
             }
             Event::ConnectionUnblocked => drop(report.send_replace(None)),
             Event::Error(error) if !error.is_amqp_soft_error() => {
-                has_failed.store(may_be_due_to_a_message(&error), Ordering::SeqCst);
                 report.send_replace(Some(fault(&error)));
                 return;
             }
@@ -228,14 +207,11 @@ async fn follow(
     }
 }
 
-fn may_be_due_to_a_message(error: &lapin::Error) -> bool {
-    use AMQPHardError::{FRAMEERROR, INTERNALERROR, NOTIMPLEMENTED, SYNTAXERROR};
-    matches!(error.kind(), ErrorKind::ProtocolError(reply)
-        if matches!(reply.kind(), AMQPErrorKind::Hard(FRAMEERROR | SYNTAXERROR | NOTIMPLEMENTED | INTERNALERROR)))
-}
-
 fn fault(error: &lapin::Error) -> LinkFault {
-    LinkFault::Unavailable(describe(error))
+    if error.is_amqp_soft_error() {
+        return LinkFault::Unavailable(describe(error));
+    }
+    LinkFault::Closed(describe(error))
 }
 
 fn describe(error: &lapin::Error) -> String {

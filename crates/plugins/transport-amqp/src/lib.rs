@@ -69,6 +69,9 @@ pub struct AmqpBinding {
     /// A template for the routing key.
     #[schemars(extend("default" = "{topic|dotted}"))]
     routing_key: String,
+    /// `true` if a queue can refuse messages while it is full: a message is then sent only when the one before it
+    /// with its key is confirmed, so each key sends one message per round trip.
+    strict_order: bool,
 }
 
 /// The transport for `amqp://` and `amqps://`.
@@ -125,7 +128,7 @@ impl Transport for Amqp {
         Some(if roles.source {
             "a quorum queue drops a message after 20 lost connections or restarts of its consumers: set `delivery-limit` to -1, or give it a dead letter exchange"
         } else {
-            "only `--publish` shows whether a queue is bound; a queue with `max-length` drops its oldest messages unless it has `overflow: reject-publish`"
+            "only `--publish` shows whether a queue is bound; a queue with `max-length` drops its oldest messages unless it has `overflow: reject-publish`, and then the binding needs `strict_order: true`"
         })
     }
 

@@ -3,17 +3,13 @@
 //! RabbitMQ refuses some messages by closing the channel. It does not say which message it was, and
 //! the messages before it may be stored without a confirm. After such a close, a message of a class
 //! that was not confirmed since is published alone, so that the next close has only one cause.
-//!
-//! On some messages RabbitMQ fails, and closes the whole connection with an error. The sender then connects
-//! again by itself, and halves the round until one message is alone on the connection. That message has
-//! [failed](Answer::Failed), like a request that an HTTP server answers with 500 (I37).
 
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Answer, BoxFuture, Outgoing, Reason, Refusal, Unanswered};
+use bridge_core::{Answer, BoxFuture, Outgoing, Refusal};
 use bridge_transport_kit::{BatchSlot, LinkFault, Rounds, Sender};
 use futures_util::future::Either;
 use futures_util::stream::FuturesUnordered;
@@ -23,8 +19,7 @@ use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::protocol::AMQPSoftError;
 use lapin::{BasicProperties, Channel, Confirmation};
 use parking_lot::Mutex;
-use tokio::sync::RwLock;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::connection::{AmqpConnection, ChannelClose};
 use crate::{AmqpBinding, AmqpSettings, MESSAGE_ID, properties};
@@ -36,16 +31,9 @@ const MAX_CLASSES: usize = 50_000;
 const NACK: &str = "basic.nack: a queue is full (`overflow: reject-publish`), or is not running";
 
 pub(crate) struct AmqpSender {
-    publisher: tokio::sync::Mutex<Arc<Publisher>>,
-    /// A round that searches for the cause of a failed connection shares it with no other round.
-    turns: RwLock<()>,
+    amqp: AmqpConnection,
     rounds: Rounds,
     exchanges: Mutex<HashMap<String, ExchangeHistory>>,
-}
-
-/// One connection, with its channels.
-struct Publisher {
-    amqp: AmqpConnection,
     idle: Mutex<Vec<Channel>>,
     /// The channels whose calls an alarm has ended. RabbitMQ still takes their messages after the
     /// alarm, and no newer message may pass them (I08).
@@ -67,8 +55,9 @@ struct ExchangeHistory {
 impl AmqpSender {
     pub(crate) async fn connect(settings: Arc<AmqpSettings>) -> Result<Self, LinkFault> {
         Ok(Self {
-            publisher: Publisher::connect(&settings).await?.into(),
-            turns: RwLock::default(),
+            amqp: AmqpConnection::open(&settings).await?,
+            idle: Mutex::default(),
+            interrupted: tokio::sync::Mutex::default(),
             rounds: Rounds::default(),
             exchanges: Mutex::default(),
         })
@@ -77,36 +66,17 @@ impl AmqpSender {
     async fn send_batch(&self, batch: &mut [BatchSlot]) -> Result<(), LinkFault> {
         let exchange = batch.first().map(|slot| exchange(&slot.outgoing));
         let exchange = exchange.unwrap_or_default().to_owned();
-        // Set once the server has failed during this call.
-        let mut search_size: Option<usize> = None;
+        let binding = batch
+            .first()
+            .and_then(|slot| slot.outgoing.settings.get::<AmqpBinding>());
+        let (is_strict, began) = (binding.is_some_and(|it| it.strict_order), Instant::now());
         loop {
-            let mut round = self.rounds.next(batch);
-            let round_size =
-                self.history(&exchange, |history, now| history.round_size(&round, now));
-            round.truncate(round_size.min(search_size.unwrap_or(usize::MAX)));
+            let mut round = self.rounds.next(batch, is_strict, began);
+            round.truncate(self.history(&exchange, |history, now| history.round_size(&round, now)));
             if round.is_empty() {
                 return Ok(());
             }
-            let _turn = match search_size {
-                Some(_) => Either::Left(self.turns.write().await),
-                None => Either::Right(self.turns.read().await),
-            };
-            let publisher = self.publisher().await?;
-            let close = match publisher.send(&exchange, &mut round).await {
-                Ok(close) => close,
-                Err(LinkFault::Unavailable(detail)) if publisher.amqp.has_failed().await => {
-                    if let ([slot], Some(_)) = (round.as_mut_slice(), search_size) {
-                        let (reason, detail) = (Reason::DestinationFailed, Some(detail));
-                        slot.answer = Some(Answer::Failed { reason, detail });
-                        // The server may fail on all messages, and the lane sets the pace for that.
-                        answer_open(batch, &Answer::Unanswered(Unanswered::Recalled));
-                        return Ok(());
-                    }
-                    search_size = Some(round.len().div_ceil(2));
-                    continue;
-                }
-                Err(fault) => return Err(fault),
-            };
+            let close = self.send_round(&exchange, &mut round).await?;
             let for_all = self.history(&exchange, |it, now| it.record(&mut round, close, now));
             if let Some(answer) = for_all {
                 answer_open(batch, &answer);
@@ -119,47 +89,8 @@ impl AmqpSender {
         read(exchanges.entry(name.into()).or_default(), Instant::now())
     }
 
-    /// The connection. It is a new one if the server has failed on the last one.
-    async fn publisher(&self) -> Result<Arc<Publisher>, LinkFault> {
-        let mut publisher = self.publisher.lock().await;
-        let amqp = &publisher.amqp;
-        if matches!(amqp.check(), Err(LinkFault::Unavailable(_))) && amqp.has_failed().await {
-            let new = Publisher::connect(&amqp.settings).await?;
-            *publisher = new;
-        }
-        Ok(publisher.clone())
-    }
-
-    async fn until_lost(&self) -> LinkFault {
-        loop {
-            let publisher = match self.publisher().await {
-                Ok(publisher) => publisher,
-                Err(fault) => return fault,
-            };
-            let fault = publisher.amqp.lost().await;
-            if !publisher.amqp.has_failed().await {
-                return fault;
-            }
-            drop(publisher);
-            // A call connects sooner if it has to.
-            sleep(Duration::from_secs(1)).await;
-        }
-    }
-}
-
-// === impl Publisher ===
-
-impl Publisher {
-    async fn connect(settings: &Arc<AmqpSettings>) -> Result<Arc<Self>, LinkFault> {
-        Ok(Arc::new(Self {
-            amqp: AmqpConnection::open(settings).await?,
-            idle: Mutex::default(),
-            interrupted: tokio::sync::Mutex::default(),
-        }))
-    }
-
     /// [Publishes](Self::publish) a round on a free channel.
-    async fn send(
+    async fn send_round(
         &self,
         exchange: &str,
         round: &mut [&mut BatchSlot],
@@ -271,11 +202,11 @@ impl Sender for AmqpSender {
     }
 
     fn probe<'a>(&'a self, test: &'a Outgoing) -> BoxFuture<'a, Result<Option<String>, LinkFault>> {
-        Box::pin(async { self.publisher().await?.why_refused(test).await })
+        Box::pin(self.why_refused(test))
     }
 
     fn lost(&self) -> BoxFuture<'_, LinkFault> {
-        Box::pin(self.until_lost())
+        Box::pin(self.amqp.lost())
     }
 }
 

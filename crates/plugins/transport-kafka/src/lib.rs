@@ -6,6 +6,7 @@
 mod access;
 mod client;
 mod offsets;
+mod position;
 mod producer;
 mod receiver;
 mod record;
@@ -168,6 +169,10 @@ impl Transport for Kafka {
         if !is_topic_name(filter.as_str()) {
             item.error(NAME_RULE, "list the name of each topic, without wildcards");
         }
+    }
+
+    fn advice(&self, roles: Roles) -> Option<&'static str> {
+        (roles.destination).then_some("only `--publish` shows whether the user has the right Write")
     }
 
     fn connect(

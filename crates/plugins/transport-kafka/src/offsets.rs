@@ -7,8 +7,10 @@ use std::sync::Arc;
 use bridge_core::Topic;
 use bridge_transport_kit::SettleState;
 
-/// The offsets of one partition that cannot be committed yet, the oldest first.
-type Uncommitted = VecDeque<(i64, Arc<SettleState>)>;
+use crate::position::ReadPosition;
+
+/// The positions behind the records of one partition that cannot be committed yet, the oldest first.
+type Uncommitted = VecDeque<(ReadPosition, Arc<SettleState>)>;
 
 #[derive(Debug, Default)]
 pub(crate) struct Offsets(HashMap<(Topic, i32), Uncommitted>);
@@ -18,7 +20,7 @@ impl Offsets {
         &mut self,
         topic: Topic,
         partition: i32,
-        offset: i64,
+        next: ReadPosition,
         progress: Arc<SettleState>,
     ) {
         let records = self.0.entry((topic, partition)).or_default();
@@ -35,12 +37,12 @@ impl Offsets {
             all.reserve(all.len());
             *records = all.into();
         }
-        records.push_back((offset, progress));
+        records.push_back((next, progress));
     }
 
     /// Removes the settled records at the front of each partition. Returns for each of these
-    /// partitions the offset at which reading would continue.
-    pub(crate) fn take_settled(&mut self) -> impl Iterator<Item = (&Topic, i32, i64)> {
+    /// partitions the position at which reading would continue.
+    pub(crate) fn take_settled(&mut self) -> impl Iterator<Item = (&Topic, i32, ReadPosition)> {
         self.0
             .iter_mut()
             .filter_map(|((topic, partition), records)| {
@@ -49,7 +51,7 @@ impl Offsets {
                     .take_while(|(_, progress)| progress.is_settled())
                     .count();
                 let (last, _) = records.drain(..settled).next_back()?;
-                Some((topic, *partition, last.saturating_add(1)))
+                Some((topic, *partition, last))
             })
     }
 

@@ -104,7 +104,12 @@ impl KafkaProducer {
 
     /// Why the producer has stopped, if it has.
     pub(crate) fn stopped(&self) -> Option<String> {
-        self.client().fatal_error().map(|(_, detail)| detail)
+        Some(match self.client().fatal_error()? {
+            (Code::ClusterAuthorizationFailed, detail) => {
+                format!("{detail}; the user needs the right IdempotentWrite on the cluster")
+            }
+            (_, detail) => detail,
+        })
     }
 
     pub(crate) fn retire(&self) {

@@ -2,17 +2,19 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use bridge_core::{BoxFuture, Message, Topic, TopicFilter};
 use bridge_transport_kit::{
-    LinkFault, Receiver, RefusedFilters, SourceInbox, StartPosition, headers,
+    LinkFault, Receiver, RefusedFilters, SavedPosition, SourceInbox, StartPosition,
+    UnknownPosition, headers,
 };
 use parking_lot::{Mutex, MutexGuard};
 use rdkafka::config::RDKafkaLogLevel;
-use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _, ConsumerContext, Rebalance};
+use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext, Rebalance};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode as Code};
 use rdkafka::message::{BorrowedMessage, Headers as _};
 use rdkafka::{ClientConfig, ClientContext, Message as _, Offset, TopicPartitionList};
@@ -21,6 +23,7 @@ use tracing::{debug, error, warn};
 use crate::access::unreadable;
 use crate::client::{self, ClientErrors, blocking, drop_elsewhere, topic_error};
 use crate::offsets::Offsets;
+use crate::position::{GroupPositions, ReadPosition, TopicPositions};
 use crate::{KEY, KafkaSettings, TIMESTAMP, TOMBSTONE};
 
 /// The longest wait for a record, and the time between two updates of the offsets.
@@ -32,6 +35,8 @@ const FULL: Duration = Duration::from_micros(500);
 const PAUSE_AFTER: Duration = Duration::from_secs(2);
 /// The shortest and the longest time between two requests for the topics.
 const CHECK: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(10));
+/// How often the positions are offered to the store, which writes them less often.
+const SAVE_CHECK: Duration = Duration::from_secs(1);
 const SESSION_TIMEOUT: &str = "session.timeout.ms";
 
 type GroupConsumer = BaseConsumer<GroupContext>;
@@ -42,11 +47,15 @@ pub(crate) struct KafkaReceiver {
     topics: Vec<TopicFilter>,
     /// After a join that has timed out, the source is down until a join succeeds (I32).
     join_failed: Arc<AtomicBool>,
+    saved: Arc<tokio::sync::Mutex<SavedPosition<TopicPositions>>>,
+    /// What the next consumer knows of its group.
+    positions: Arc<GroupPositions>,
 }
 
 struct GroupContext {
     errors: ClientErrors,
     offsets: Mutex<Offsets>,
+    positions: Arc<GroupPositions>,
     /// Since when the consumer waits for an assignment. An empty one also ends the wait.
     joining_since: Mutex<Option<Instant>>,
     /// The warnings of librdkafka that it did not find an offset, until the consumer counts them.
@@ -57,7 +66,11 @@ struct GroupContext {
 
 impl KafkaReceiver {
     pub(crate) fn new(settings: Arc<KafkaSettings>, topics: &[TopicFilter]) -> Self {
+        let start = settings.options.consumer.start;
+        let group = settings.options.consumer.name(&settings);
         Self {
+            saved: Arc::new(SavedPosition::new(&settings, &group).into()),
+            positions: Arc::new(GroupPositions::new(TopicPositions::new(), start)),
             settings,
             topics: topics.to_vec(),
             join_failed: Arc::default(),
@@ -89,7 +102,8 @@ impl KafkaReceiver {
             config.set("fetch.max.bytes", "2097152");
         }
         let done = blocking(move || {
-            let consumer = new_consumer(&config, ClientErrors::new(receiver.settings.clone()))?;
+            let consumer =
+                receiver.new_consumer(&config, ClientErrors::new(receiver.settings.clone()))?;
             let result = work(&receiver, &consumer, &config);
             if result.is_err() {
                 drop_elsewhere(consumer);
@@ -97,6 +111,57 @@ impl KafkaReceiver {
             result
         });
         done.await?
+    }
+
+    fn new_consumer(
+        &self,
+        config: &ClientConfig,
+        errors: ClientErrors,
+    ) -> Result<GroupConsumer, LinkFault> {
+        let context = GroupContext {
+            errors,
+            offsets: Mutex::default(),
+            positions: self.positions.clone(),
+            joining_since: Mutex::new(Some(Instant::now())),
+            resets: Mutex::default(),
+            commit_error: Mutex::default(),
+        };
+        config
+            .create_with_context(context)
+            .map_err(LinkFault::unavailable)
+    }
+
+    /// Consumes, and keeps a copy of the positions in the store of the bridge.
+    async fn receive(&mut self, inbox: &SourceInbox) -> Result<(), LinkFault> {
+        let mut saved = self.saved.clone().lock_owned().await;
+        self.positions = Arc::new(match saved.get(inbox).await {
+            Ok(known) => GroupPositions::new(
+                known.unwrap_or_default(),
+                self.settings.options.consumer.start,
+            ),
+            Err(UnknownPosition) => {
+                GroupPositions::new(TopicPositions::new(), StartPosition::Earliest)
+            }
+        });
+        let of_thread = inbox.clone();
+        let mut consuming = pin!(self.with_consumer(move |receiver, consumer, config| {
+            let errors = consumer.context().errors.clone();
+            let metadata_client =
+                receiver.new_consumer(config.clone().remove("group.id"), errors)?;
+            let result = receiver.consume(consumer, &metadata_client, config, &of_thread);
+            drop_elsewhere(metadata_client);
+            result
+        }));
+        loop {
+            let ended = tokio::time::timeout(SAVE_CHECK, &mut consuming).await;
+            let positions = self.positions.all();
+            if !positions.is_empty() {
+                saved.set(inbox, positions).await;
+            }
+            if let Ok(result) = ended {
+                return result;
+            }
+        }
     }
 
     /// Asks the cluster for each topic.
@@ -253,9 +318,14 @@ impl KafkaReceiver {
                     }
                     let topic = Topic::parse(record.topic()).map_err(LinkFault::unavailable)?;
                     let progress = inbox.put(message(topic.clone(), &record), false);
+                    let next = ReadPosition {
+                        offset: record.offset().saturating_add(1),
+                        timestamp: record.timestamp().to_millis().unwrap_or(0).max(0),
+                        is_behind_record: true,
+                    };
                     context
                         .offsets()
-                        .add(topic, record.partition(), record.offset(), progress);
+                        .add(topic, record.partition(), next, progress);
                 }
                 Some(Err(error)) if ends_the_membership(&error) => {
                     return Err(context.errors.explain(&error));
@@ -277,16 +347,7 @@ impl KafkaReceiver {
 
 impl Receiver for KafkaReceiver {
     fn run<'a>(&'a mut self, inbox: &'a SourceInbox) -> BoxFuture<'a, Result<(), LinkFault>> {
-        let inbox = inbox.clone();
-        Box::pin(self.with_consumer(move |receiver, consumer, config| {
-            let metadata_client = new_consumer(
-                config.clone().remove("group.id"),
-                consumer.context().errors.clone(),
-            )?;
-            let result = receiver.consume(consumer, &metadata_client, config, &inbox);
-            drop_elsewhere(metadata_client);
-            result
-        }))
+        Box::pin(self.receive(inbox))
     }
 
     fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>> {
@@ -298,19 +359,6 @@ impl Receiver for KafkaReceiver {
     }
 }
 
-fn new_consumer(config: &ClientConfig, errors: ClientErrors) -> Result<GroupConsumer, LinkFault> {
-    let context = GroupContext {
-        errors,
-        offsets: Mutex::default(),
-        joining_since: Mutex::new(Some(Instant::now())),
-        resets: Mutex::default(),
-        commit_error: Mutex::default(),
-    };
-    config
-        .create_with_context(context)
-        .map_err(LinkFault::unavailable)
-}
-
 impl GroupContext {
     fn offsets(&self) -> MutexGuard<'_, Offsets> {
         self.offsets.lock()
@@ -320,36 +368,13 @@ impl GroupContext {
         std::mem::take(&mut self.resets.lock())
     }
 
-    /// Commits the end of each partition if the group has never read the topic. With
-    /// `auto.offset.reset=latest`, each restart before the first commit would skip more records.
-    fn skip_old_records(&self, consumer: &GroupConsumer, topic: &str) -> KafkaResult<()> {
-        let (timeout, mut ends) = (self.errors.timeout(), TopicPartitionList::new());
-        let metadata = consumer.fetch_metadata(Some(topic), timeout)?;
-        for partition in metadata
-            .topics()
-            .iter()
-            .flat_map(rdkafka::metadata::MetadataTopic::partitions)
-        {
-            ends.add_partition_offset(topic, partition.id(), Offset::End)?;
-        }
-        let committed = consumer.committed_offsets(ends.clone(), timeout)?;
-        for partition in committed.elements() {
-            partition.error()?;
-            if partition.offset() != Offset::Invalid {
-                return Ok(());
-            }
-        }
-        consumer.commit(
-            &consumer.offsets_for_times(ends, timeout)?,
-            CommitMode::Sync,
-        )
-    }
-
     /// Gives librdkafka the offsets for its next commit.
     fn store_settled(&self, consumer: &GroupConsumer) {
         for (topic, partition, next) in self.offsets().take_settled() {
+            self.positions.set(topic.as_str(), partition, next);
             let mut list = TopicPartitionList::new();
-            let added = list.add_partition_offset(topic.as_str(), partition, Offset::Offset(next));
+            let added =
+                list.add_partition_offset(topic.as_str(), partition, Offset::Offset(next.offset));
             // This fails if another member has the partition now. That member reads the records again.
             if let Err(error) = added.and_then(|()| consumer.store_offsets(&list)) {
                 debug!(event = "offset_not_stored", %topic, partition, %error);
@@ -377,19 +402,18 @@ impl ConsumerContext for GroupContext {
     fn pre_rebalance(&self, consumer: &GroupConsumer, rebalance: &Rebalance<'_>) {
         *self.joining_since.lock() =
             (!matches!(rebalance, Rebalance::Assign(_))).then(Instant::now);
-        if let Rebalance::Assign(partitions) = rebalance
-            && self.errors.settings.options.consumer.start == StartPosition::Latest
-        {
+        if let Rebalance::Assign(partitions) = rebalance {
             let topics: BTreeSet<_> = partitions
                 .to_topic_map()
                 .into_keys()
                 .map(|(topic, _)| topic)
                 .collect();
             // After a failure, the consumer begins at the oldest record, which loses nothing.
-            let skipped = topics
-                .iter()
-                .try_for_each(|topic| self.skip_old_records(consumer, topic));
-            self.commit_callback(skipped, partitions);
+            let commit = |topic: &String| {
+                self.positions
+                    .commit_missing(consumer, topic, self.errors.timeout())
+            };
+            self.commit_callback(topics.iter().try_for_each(commit), partitions);
         }
         let Rebalance::Revoke(partitions) = rebalance else {
             return;

@@ -15,7 +15,7 @@ use bridge_transport_kit::{BatchSlot, LinkFault, ProbeOptions, Sender};
 use parking_lot::Mutex;
 use rdkafka::error::RDKafkaErrorCode as Code;
 use rdkafka::metadata::Metadata;
-use tokio::sync::Semaphore;
+use tokio::sync::{OnceCell, Semaphore};
 use tokio::time::{Instant, sleep};
 
 use crate::client::{ClientErrors, blocking};
@@ -25,6 +25,8 @@ use crate::{KafkaSettings, record};
 
 /// How many throttled topics can be served at a time. Each producer has its own threads.
 const ISOLATED: usize = 8;
+/// How long a check waits for the cluster to refuse a new producer. librdkafka does not report a success.
+const PRODUCER_ID_TIME: Duration = Duration::from_secs(2);
 
 pub(crate) struct KafkaSender {
     errors: ClientErrors,
@@ -33,6 +35,8 @@ pub(crate) struct KafkaSender {
     idle: Mutex<Vec<Arc<KafkaProducer>>>,
     isolated: Semaphore,
     turns: TopicTurns,
+    /// Set when a check has seen that the cluster accepts the producer.
+    has_producer_id: OnceCell<()>,
 }
 
 /// Records of a call that a producer has.
@@ -61,6 +65,7 @@ impl KafkaSender {
             idle: Mutex::default(),
             isolated: Semaphore::new(ISOLATED),
             turns: TopicTurns::default(),
+            has_producer_id: OnceCell::new(),
         };
         sender.ask_cluster(|_| ()).await?;
         Ok(sender)
@@ -285,8 +290,21 @@ impl KafkaSender {
         }
     }
 
+    /// Fails if the cluster refuses an idempotent producer. librdkafka asks for its id by itself.
+    async fn check_producer_id(&self) -> Result<(), LinkFault> {
+        let producer = self.shared_producer().await?;
+        sleep(PRODUCER_ID_TIME).await;
+        producer
+            .stopped()
+            .map_or(Ok(()), |why| Err(LinkFault::Unavailable(why)))
+    }
+
     /// Why the cluster would refuse the topic or the partition.
     async fn why_missing(&self, test: &Outgoing) -> Result<Option<String>, LinkFault> {
+        (self
+            .has_producer_id
+            .get_or_try_init(|| self.check_producer_id()))
+        .await?;
         let (name, partition) = (test.message.topic.to_string(), record::partition(test));
         if name.contains(ProbeOptions::LEVEL) {
             return Ok(None);

@@ -233,7 +233,7 @@ impl NatsConnection {
     }
 
     pub(crate) fn ended(&self) -> LinkFault {
-        LinkFault::Unavailable(match &self.state.borrow().last_error {
+        LinkFault::Closed(match &self.state.borrow().last_error {
             Some(words) => format!("the connection has ended; the last error was: {words}"),
             None => "the connection has ended".to_owned(),
         })

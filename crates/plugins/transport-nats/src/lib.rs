@@ -91,6 +91,9 @@ pub struct NatsBinding {
     /// message with each value; an empty result means no header. The default is the id of the message
     /// together with the name of the binding.
     message_id: Option<TemplateText>,
+    /// `true` if the stream can refuse messages while it is full: a message is then sent only when the one before it
+    /// with its key is acknowledged, so each key sends one message per round trip.
+    strict_order: bool,
 }
 
 /// The transport for `nats://` and `natss://`.
@@ -173,7 +176,7 @@ impl Transport for Nats {
 
     fn advice(&self, roles: Roles) -> Option<&'static str> {
         roles.destination.then_some(
-            "only `--publish` shows whether the user may publish; a full stream drops its oldest messages unless it has `discard: new`",
+            "only `--publish` shows whether the user may publish; a full stream drops its oldest messages unless it has `discard: new`, and then the binding needs `strict_order: true`",
         )
     }
 

@@ -13,7 +13,7 @@ use bridge_transport_kit::{BatchSlot, LinkFault, Rounds, Sender};
 use futures_util::future::try_join_all;
 use futures_util::{FutureExt as _, StreamExt as _};
 use tokio::sync::broadcast;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use crate::connection::{NatsConnection, Violation};
 use crate::{NatsBinding, NatsSettings, mapping};
@@ -46,8 +46,12 @@ impl NatsSender {
     }
 
     async fn send_batch(&self, batch: &mut [BatchSlot]) -> Result<(), LinkFault> {
+        let binding = batch
+            .first()
+            .and_then(|slot| slot.outgoing.settings.get::<NatsBinding>());
+        let (is_strict, began) = (binding.is_some_and(|it| it.strict_order), Instant::now());
         loop {
-            let slots = self.rounds.next(batch);
+            let slots = self.rounds.next(batch, is_strict, began);
             let sizes = slots.iter().map(|slot| slot.outgoing.message.size());
             let Some(largest) = sizes.max() else {
                 return Ok(());

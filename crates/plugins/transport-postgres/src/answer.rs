@@ -1,5 +1,8 @@
 //! What an error of the database means. Only its SQLSTATE and its named fields decide this (I01).
 
+use std::error::Error as StdError;
+use std::io;
+
 use bridge_core::{Answer, Reason, Refusal};
 use bridge_postgres::cause;
 use bridge_transport_kit::LinkFault;
@@ -63,7 +66,13 @@ pub(crate) fn of_table(error: &Error) -> Result<Answer, LinkFault> {
 /// The error, unless it is about the whole server or the connection.
 fn of_statement(error: &Error) -> Result<&DbError, LinkFault> {
     let Some(error) = error.as_db_error() else {
-        return Err(LinkFault::Unavailable(cause(error)));
+        let has_ended =
+            error.is_closed() || error.source().is_some_and(<dyn StdError>::is::<io::Error>);
+        return Err(if has_ended {
+            LinkFault::Closed(cause(error))
+        } else {
+            LinkFault::Unavailable(cause(error))
+        });
     };
     let code = error.code();
     // After a failover, a new connection may reach a server that accepts writes.

@@ -116,7 +116,7 @@ impl Sender for RowSender {
             }
             let mut taken = self.take().await?;
             let sent = taken.connection.send(batch).await;
-            if !matches!(sent, Err(LinkFault::Unavailable(_))) {
+            if !matches!(sent, Err(LinkFault::Unavailable(_) | LinkFault::Closed(_))) {
                 taken.give_back();
             }
             sent

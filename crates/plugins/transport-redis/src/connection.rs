@@ -22,7 +22,7 @@ pub(crate) struct RedisConnection {
     /// confirm may have become the primary.
     pub(crate) replicas: AtomicUsize,
     socket: RedisSocket,
-    pub(crate) activity: Activity,
+    activity: Activity,
     /// Whether a pipeline waits for its replies.
     pub(crate) is_sending: AtomicBool,
     pub(crate) is_cluster_node: bool,

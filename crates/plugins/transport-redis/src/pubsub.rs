@@ -70,7 +70,7 @@ pub struct PubSubBinding {
     channel: String,
 }
 
-struct Publisher {
+struct PubSubSender {
     settings: Arc<PubSubSettings>,
     socket: RedisSocket,
     activity: Activity,
@@ -153,7 +153,7 @@ impl Transport for PubSub {
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async {
             let (activity, stream) = log_in(&settings).await?;
-            Ok(Box::new(Publisher {
+            Ok(Box::new(PubSubSender {
                 settings,
                 socket: RedisSocket::new(stream).await?,
                 activity,
@@ -189,9 +189,9 @@ async fn log_in(
     Ok((activity, stream))
 }
 
-// === impl Publisher ===
+// === impl PubSubSender ===
 
-impl Publisher {
+impl PubSubSender {
     /// The `largest` command has this many bytes.
     async fn call(&self, commands: Vec<Cmd>, largest: u64) -> Result<Vec<Value>, LinkFault> {
         let limit = self.settings.answer_timeout_for(largest);
@@ -200,7 +200,7 @@ impl Publisher {
     }
 }
 
-impl Sender for Publisher {
+impl Sender for PubSubSender {
     fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
         Box::pin(async {
             let messages = batch.iter().map(|slot| &slot.outgoing.message);

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{Answer, BoxFuture, Outgoing, Reason, Refusal, Unanswered};
+use bridge_core::{Answer, BoxFuture, Outgoing, Refusal, Unanswered};
 use bridge_transport_kit::{BatchSlot, LinkFault, Sender};
 use parking_lot::{Mutex, MutexGuard};
 use redis::{Cmd, Value, cmd};
@@ -151,12 +151,7 @@ impl RedisSender {
             .iter_mut()
             .flat_map(|call| &mut call.entries)
             .collect();
-        let result = match entries.as_mut_slice() {
-            [entry] if entry.outgoing.is_retry() && entry.size > SMALLEST_LIMIT => {
-                self.retry_large(entry).await
-            }
-            entries => self.add_all(entries).await,
-        };
+        let result = self.add_all(&mut entries).await;
         if result.is_err() {
             *shared_bytes = 0;
         } else if began.elapsed() < self.redis.settings.answer_timeout / 4 {
@@ -168,25 +163,6 @@ impl RedisSender {
         }
     }
 
-    /// Redis closes a connection on a message that is too large. So that this does not stop the other
-    /// keys again and again (I35), the retry has a connection of its own, if the server gives one.
-    async fn retry_large(&self, entry: &mut PreparedEntry) -> Result<(), LinkFault> {
-        let settings = &self.redis.settings;
-        let Ok(other) = settings
-            .connect_in_time(Self::connect(settings.clone()))
-            .await
-        else {
-            return self.add_all(&mut [entry]).await;
-        };
-        let replicas = self.redis.replicas.load(Ordering::Relaxed);
-        other.redis.replicas.fetch_max(replicas, Ordering::Relaxed);
-        let result = other.add_all(&mut [entry]).await;
-        match entry.answer {
-            Some(Answer::Failed { .. }) => Ok(()),
-            _ => result,
-        }
-    }
-
     async fn add_all(&self, entries: &mut [&mut PreparedEntry]) -> Result<(), LinkFault> {
         loop {
             recall_later(entries.iter_mut().map(|entry| &mut **entry));
@@ -194,34 +170,18 @@ impl RedisSender {
                 return Ok(());
             }
             let open = entries.iter_mut().filter(|entry| entry.answer.is_none());
-            if let Err(fault) = self
+            let result = self
                 .transact(open.map(|entry| &mut **entry).collect())
-                .await
-            {
-                if let [entry] = entries
-                    && self.has_closed_on(entry).await
-                {
-                    let detail = format!(
-                        "Redis closes the connection on this message ({fault}); check `proto-max-bulk-len` and `client-query-buffer-limit`"
-                    );
-                    entry.answer = Some(Answer::Failed {
-                        reason: Reason::DestinationFailed,
-                        detail: Some(detail),
-                    });
+                .await;
+            match (result, &*entries) {
+                (Err(LinkFault::Closed(why)), [entry]) if entry.size > SMALLEST_LIMIT => {
+                    return Err(LinkFault::Closed(format!(
+                        "{why}; check `proto-max-bulk-len` and `client-query-buffer-limit`"
+                    )));
                 }
-                return Err(fault);
+                (result, _) => result?,
             }
         }
-    }
-
-    /// Whether the message may be too large, and this connection has ended while a new one works.
-    /// A connection that is only silent says nothing about the message.
-    async fn has_closed_on(&self, entry: &PreparedEntry) -> bool {
-        let settings = &self.redis.settings;
-        entry.size > SMALLEST_LIMIT
-            && self.redis.activity.idle() < settings.answer_timeout
-            && self.redis.ping().await.is_err()
-            && RedisConnection::open(settings.clone()).await.is_ok()
     }
 
     /// Sends the entries in one transaction. If Redis refuses one of them before the transaction

@@ -94,7 +94,7 @@ pub(crate) fn fault(error: &RedisError) -> LinkFault {
     match error.kind() {
         ErrorKind::Parse => unexpected(),
         _ if error.is_connection_dropped() => {
-            LinkFault::unavailable("the server has closed the connection")
+            LinkFault::Closed("the server has closed the connection".to_owned())
         }
         _ => LinkFault::unavailable(error),
     }

@@ -40,6 +40,8 @@ pub(crate) struct BindingFacts<'a> {
     pub(crate) link: Option<(LinkState, Option<&'a Outage>)>,
     /// The limit of the destination's session for which messages wait.
     pub(crate) throttled_by: Option<&'a String>,
+    /// See [`Sink::transfer_time`](bridge_core::Sink::transfer_time).
+    pub(crate) transfer_time: Duration,
     /// For how long the destination has given no verdict to any binding.
     pub(crate) session_silent_for: Duration,
     /// Whether the stored messages belong to this replica, and whether it may send them now.
@@ -172,7 +174,9 @@ impl BindingFacts<'_> {
         // A batch that is not full waits on purpose.
         let batch = self.spec.envelope.batch;
         let lingering = batch.filter(|batch| lane.in_flight < u64::from(batch.max_messages));
-        let is_stuck = stalled >= STUCK_AFTER + lingering.map_or(Duration::ZERO, |it| it.linger);
+        let linger = lingering.map_or(Duration::ZERO, |it| it.linger);
+        let is_stuck = stalled >= STUCK_AFTER + linger;
+        let is_overdue = stalled >= STUCK_AFTER + linger + self.transfer_time;
         let about = |kind, what: &str| {
             Symptom::new(kind, format!("destination {session} {what}")).of_session(session)
         };
@@ -235,10 +239,10 @@ impl BindingFacts<'_> {
                     .since(held.since)
                     .critical_if(is_stuck)
             },
-            _ if is_stuck && !is_explained && self.session_silent_for < STUCK_AFTER => {
+            _ if is_overdue && !is_explained && self.session_silent_for < STUCK_AFTER => {
                 blocked().because("it answers the messages of other bindings first")
             }
-            _ if is_stuck && !is_explained => {
+            _ if is_overdue && !is_explained => {
                 let cause = if lane.is_probing {
                     "it has closed the connection on some messages, so they are tried one by one"
                 } else if lane.in_flight > 0 {
@@ -286,7 +290,8 @@ impl BindingFacts<'_> {
     /// Messages are late although the destination takes them.
     fn backlog(&self) -> Option<Symptom> {
         let session = &self.spec.sink;
-        let moves = self.session_silent_for < STUCK_AFTER * 2 / 3 || self.throttled_by.is_some();
+        let moves = self.session_silent_for < STUCK_AFTER * 2 / 3 + self.transfer_time
+            || self.throttled_by.is_some();
         self.link.filter(|_| self.lane.is_slow && moves)?;
         let symptom = if self.trend.growth().is_some_and(|growth| growth.is_recent) {
             let summary = format!("destination {session} is slower than the source of {BINDINGS}");

@@ -103,6 +103,8 @@ struct ProxyShared {
     cut: broadcast::Sender<CutMode>,
     /// The number of bytes until a cut.
     until_cut: Mutex<Option<usize>>,
+    /// The bytes of a client on which its connection is reset.
+    forbidden: OnceLock<&'static [u8]>,
     accepted: AtomicUsize,
     connections: Mutex<JoinSet<()>>,
     observer: OnceLock<PacketObserver>,
@@ -132,6 +134,7 @@ impl Proxy {
                 to_client: ProxyDirection::new(false, |line| line.to_client_stalled),
                 cut: broadcast::Sender::new(16),
                 until_cut: Mutex::default(),
+                forbidden: OnceLock::new(),
                 accepted: AtomicUsize::new(0),
                 connections: Mutex::default(),
                 observer: OnceLock::new(),
@@ -186,6 +189,18 @@ impl Proxy {
     /// that carries the next one.
     pub fn cut_after(&self, bytes: usize) {
         *self.shared.until_cut.lock() = Some(bytes);
+    }
+
+    /// Resets each connection on which a client sends this text, like a firewall that looks into packets.
+    /// The text does not reach the server.
+    ///
+    /// # Panics
+    /// If the proxy already has such a text.
+    pub fn cut_on(&self, text: &'static str) {
+        self.shared
+            .forbidden
+            .set(text.as_bytes())
+            .expect("one text");
     }
 
     /// Whether the cut of [`Proxy::cut_after`] is still to come.
@@ -349,10 +364,17 @@ async fn pump(
         }
     };
     let write = async move {
-        let mut undecoded = BytesMut::new();
+        let (mut undecoded, mut recent) = (BytesMut::new(), Vec::new());
         while let Some((due, bytes)) = receiver.recv().await {
             sleep_until(due).await;
             flowing(&mut writing, stalled).await;
+            if let Some(text) = shared.forbidden.get().filter(|_| direction.is_from_client) {
+                recent.drain(..recent.len().saturating_sub(text.len()));
+                recent.extend_from_slice(&bytes);
+                if recent.windows(text.len()).any(|part| part == *text) {
+                    return Err(io::ErrorKind::ConnectionReset.into());
+                }
+            }
             let last = {
                 let mut until_cut = shared.until_cut.lock();
                 let last = until_cut.take_if(|left| *left < bytes.len());

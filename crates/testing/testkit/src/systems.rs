@@ -1,6 +1,7 @@
 //! Real servers of the transports other than MQTT, each with a client that is not the bridge's.
 
 mod amqp;
+mod apache_kafka;
 mod clients;
 mod http;
 mod influxdb;
@@ -15,6 +16,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 pub use self::amqp::RabbitmqServer;
+pub use self::apache_kafka::ApacheKafka;
 pub use bridge_test_programs::clients_folder;
 
 pub use self::clients::PythonClient;

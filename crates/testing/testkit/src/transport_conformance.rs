@@ -23,6 +23,7 @@ const CUTS: [usize; 12] = [0, 1, 3, 17, 60, 131, 190, 223, 301, 420, 777, 1_500]
 /// Defines all tests of the suite for a [`SystemUnderTest`](crate::systems::SystemUnderTest) and
 /// the path of a program. With `destination` as a third argument, the system is not tested as a source.
 /// A second call with `login` adds the tests for a [`SystemWithLogin`](crate::systems::SystemWithLogin).
+/// One with `closing` adds the test with a message that ends the connection; the transport has to see that end.
 /// One with `round_trip` adds the test for a system from which the bridge can read what it has sent.
 ///
 /// An attribute before the system goes to the tests with faults, for example `#[ignore]` for a server
@@ -46,6 +47,9 @@ macro_rules! transport_conformance {
             i07_a_cut_at_any_byte_from_the_source_loses_nothing
             i07_a_bridge_that_is_killed_while_receiving_loses_nothing
         );
+        $crate::transport_conformance!(@tests #[ignore = "long suite: it measures a time"] $system, $program, source:
+            i37_everything_arrives_between_two_cuts_of_a_flapping_line
+        );
     };
     (#[$faults:meta] $system:ty, $program:expr, destination) => {
         $crate::transport_conformance!(@tests #[cfg(test)] $system, $program, destination:
@@ -59,6 +63,14 @@ macro_rules! transport_conformance {
             i35_a_missing_address_of_a_message_delays_only_its_key
             i07_a_cut_at_any_byte_to_the_destination_loses_nothing
             i07_a_bridge_that_is_killed_while_sending_loses_nothing
+        );
+        $crate::transport_conformance!(@tests #[ignore = "long suite: it needs a line that is slow for seconds"] $system, $program, destination:
+            i32_a_narrow_line_that_works_is_not_reported_as_stalled
+        );
+    };
+    (#[$faults:meta] $system:ty, $program:expr, closing) => {
+        $crate::transport_conformance!(@tests #[$faults] $system, $program, destination:
+            i37_a_message_on_which_the_connection_ends_costs_one_message
         );
     };
     (#[$faults:meta] $system:ty, $program:expr, login) => {

@@ -15,8 +15,10 @@ use slab::Slab;
 use tokio::time::Instant;
 
 use super::WINDOW;
+use super::isolated::IsolatedKeys;
 use super::limits::{CallLimits, CallStart};
 use super::suspects::{CLEARED_AFTER, SuspectKeys};
+use super::transfer::Transfer;
 use crate::transport::health::shorten;
 use crate::{BatchSlot, Batching};
 
@@ -50,6 +52,7 @@ pub(super) struct Dispatcher {
     /// The queue whose turn is next.
     turn: usize,
     calls: usize,
+    transfer: Transfer,
 }
 
 /// The messages of one call, and where their answers go.
@@ -58,6 +61,11 @@ pub(super) struct OpenBatch {
     pub(super) slots: Vec<BatchSlot>,
     /// For each slot: the number of its key, and its reply.
     pub(super) replies: Vec<(usize, Reply)>,
+    /// The call has one message, which needs a connection of its own.
+    pub(super) is_isolated: bool,
+    /// The reason, if the call has ended with [`LinkFault::Closed`](crate::LinkFault::Closed).
+    pub(super) closed_by: Option<String>,
+    bytes: u64,
     queue: usize,
     began: Instant,
     start: CallStart,
@@ -76,6 +84,7 @@ struct BindingQueue {
     pipelines: HashMap<Pipeline, u16>,
     limits: CallLimits,
     suspects: SuspectKeys,
+    isolated: IsolatedKeys,
     /// Counts the searches for a call.
     search: u64,
     /// Set while the next batch waits for more messages. Without it, each new message would cause a
@@ -132,16 +141,19 @@ impl Dispatcher {
             numbers: HashMap::default(),
             turn: 0,
             calls: 0,
+            transfer: Transfer::default(),
         }
     }
 
     /// There is a new connection, and no call is running.
     pub(super) fn open(&mut self) {
         (self.is_open, self.calls) = (true, 0);
+        self.transfer = Transfer::default();
         for queue in &mut self.queues {
             *queue = BindingQueue {
                 limits: std::mem::take(&mut queue.limits),
                 suspects: std::mem::take(&mut queue.suspects),
+                isolated: std::mem::take(&mut queue.isolated),
                 fences: std::mem::take(&mut queue.fences),
                 ..BindingQueue::default()
             };
@@ -200,7 +212,9 @@ impl Dispatcher {
             match queue.choose(self.batching, now) {
                 Ok(chosen) => {
                     (self.turn, self.calls) = (number + 1, self.calls + 1);
-                    return Ok(queue.begin(&chosen, number, self.batching, now));
+                    let batch = queue.begin(&chosen, number, self.batching, now);
+                    self.transfer.call_begins(batch.bytes, now);
+                    return Ok(batch);
                 }
                 Err(at) => due = due.into_iter().chain(at).min(),
             }
@@ -208,17 +222,22 @@ impl Dispatcher {
         Err(due)
     }
 
+    /// See [`Sink::transfer_time`](bridge_core::Sink::transfer_time).
+    pub(super) fn transfer_time(&self) -> Duration {
+        self.transfer.time()
+    }
+
     /// The link has failed during this call.
     pub(super) fn reduce(&mut self, batch: &OpenBatch) {
-        let bytes = batch.bytes();
         for queue in &mut self.queues {
-            queue.limits.link_failed(bytes);
+            queue.limits.link_failed(batch.bytes);
         }
     }
 
     /// Ends a call, and gives each of its messages its answer.
-    pub(super) fn finish(&mut self, batch: OpenBatch, now: Instant) {
+    pub(super) fn finish(&mut self, mut batch: OpenBatch, now: Instant) {
         self.calls = self.calls.saturating_sub(1);
+        self.transfer.call_ends(batch.bytes, now);
         let is_slow = now >= batch.began + self.slow_after;
         if let Some(queue) = self.queues.get_mut(batch.queue) {
             // On a narrow line, batches must not grow until they time out again. Only calls of the same
@@ -226,7 +245,7 @@ impl Dispatcher {
             if self.is_open && !is_slow {
                 let first = batch.slots.first().map(|slot| &slot.outgoing);
                 let configured = first.map_or(DEFAULT_BATCH, |it| limits(self.batching, it));
-                (queue.limits).ended_in_time(batch.bytes(), configured.max_bytes, now);
+                (queue.limits).ended_in_time(batch.bytes, configured.max_bytes, now);
             }
             // A request that fails quickly has other causes than its size, unless the server says so.
             let evidence = batch.slots.iter().filter_map(|slot| slot.size_evidence);
@@ -234,6 +253,11 @@ impl Dispatcher {
                 queue.limits.too_large(evidence, now);
             }
             queue.adapt(&batch, is_slow);
+            match (batch.slots.as_mut_slice(), &batch.closed_by) {
+                ([slot], Some(why)) => queue.isolated.closed_on(slot, why),
+                ([slot], None) if batch.is_isolated => queue.isolated.tried(slot),
+                _ => {}
+            }
             queue.finish(batch, self.batching);
         }
     }
@@ -295,10 +319,14 @@ impl BindingQueue {
             let Some(key) = key.filter(|key| key.skipped_in != self.search) else {
                 continue;
             };
-            let is_free = key.in_calls == 0 || !(key.is_broken || key.is_suspect || is_exclusive);
+            let is_isolated = self.isolated.contains(outgoing);
+            let is_free = key.in_calls == 0
+                || !(key.is_broken || key.is_suspect || is_isolated || is_exclusive);
             let fits = || match (first, batching) {
                 (Some((first, _)), _) => {
-                    key.is_suspect == has_suspects && may_share(batching, &first.outgoing, outgoing)
+                    !is_isolated
+                        && key.is_suspect == has_suspects
+                        && may_share(batching, &first.outgoing, outgoing)
                 }
                 (None, Batching::Pipelined { calls, .. }) => {
                     Pipeline::of(batching, outgoing, key.is_suspect)
@@ -319,6 +347,7 @@ impl BindingQueue {
             }
             chosen.push(position);
             if outgoing.is_retry()
+                || is_isolated
                 || chosen.len() >= most.max_messages.into()
                 || (has_suspects && self.limits.is_full_of_suspects(chosen.len()))
             {
@@ -360,6 +389,9 @@ impl BindingQueue {
         let mut batch = OpenBatch {
             slots: Vec::with_capacity(chosen.len()),
             replies: Vec::with_capacity(chosen.len()),
+            is_isolated: false,
+            closed_by: None,
+            bytes: 0,
             queue,
             began,
             start: self.limits.begin(self.calls),
@@ -376,12 +408,15 @@ impl BindingQueue {
                 key.in_calls += 1;
                 slot.is_suspect = key.is_suspect;
             }
+            batch.bytes += slot.outgoing.message.size();
             batch.replies.push((request.key, request.reply));
             batch.slots.push(slot);
         }
         for request in skipped.into_iter().rev() {
             self.waiting.push_front(request);
         }
+        batch.is_isolated =
+            matches!(batch.slots.as_slice(), [only] if self.isolated.contains(&only.outgoing));
         self.calls += 1;
         if let Some(pipeline) = batch.pipeline(batching) {
             *self.pipelines.entry(pipeline).or_default() += 1;
@@ -496,11 +531,6 @@ impl KeyTraffic {
 // === impl OpenBatch ===
 
 impl OpenBatch {
-    fn bytes(&self) -> u64 {
-        let sizes = self.slots.iter().map(|slot| slot.outgoing.message.size());
-        sizes.sum()
-    }
-
     fn pipeline(&self, batching: Batching) -> Option<Pipeline> {
         let first = self.slots.first()?;
         Pipeline::of(batching, &first.outgoing, first.is_suspect)

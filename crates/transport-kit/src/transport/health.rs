@@ -65,6 +65,12 @@ impl Health {
         self.history.lock()
     }
 
+    /// The URLs of the session. With several, the connection may be to any of them.
+    fn address(&self) -> String {
+        let urls: Vec<_> = self.settings.urls().map(ToString::to_string).collect();
+        urls.join(" or ")
+    }
+
     pub(crate) fn counts(&self) -> SessionStats {
         self.history().counts
     }
@@ -86,7 +92,7 @@ impl Health {
         history.counts.connects += u64::from(!history.counts.connected);
         history.counts.connected = true;
         if !std::mem::replace(&mut history.logged_connected, true) {
-            info!(event = "session_connected", session = %self.settings.name, role = self.role, address = %self.settings.url, "connected");
+            info!(event = "session_connected", session = %self.settings.name, role = self.role, address = %self.address(), "connected");
         }
     }
 
@@ -107,18 +113,15 @@ impl Health {
             .map_or(0, |_| history.faults)
             .saturating_add(1);
         let mut delay = self.settings.backoff.delay(history.faults, rand::random());
-        if self.role == "reader" {
-            // A source may drop messages while the bridge is away (I37).
+        // A source may drop messages while the bridge is away (I37). After a close, a destination is tried
+        // as soon: the search for a message that causes it takes several connections.
+        if self.role == "reader" || (was_connected && matches!(fault, LinkFault::Closed(_))) {
             let first = |backoff: &Backoff| backoff.delay(1, rand::random());
             delay = delay.min(first(&self.settings.backoff).max(first(&Backoff::default())));
         }
         let mut reason = fault.to_string();
         shorten(&mut reason);
-        let (session, role, address) = (
-            &self.settings.name,
-            self.role,
-            self.settings.url.to_string(),
-        );
+        let (session, role, address) = (&self.settings.name, self.role, self.address());
         if let LinkFault::Overloaded { retry_after, .. } = fault {
             delay = retry_after.map_or(delay, |asked| asked.clamp(PAUSE.0, PAUSE.1));
             let latest = history.overloaded.replace(now + delay);

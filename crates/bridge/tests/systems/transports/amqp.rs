@@ -29,6 +29,12 @@ bridge_testkit::transport_conformance!(
     PROGRAM,
     round_trip
 );
+bridge_testkit::transport_conformance!(
+    #[ignore = "long suite: its server or its client is slow to start"]
+    RabbitmqServer,
+    PROGRAM,
+    closing
+);
 
 const SOON_GIVEN_UP: &str = "max_attempts: 1, deferred: { window: 1s, retry_interval: 1s }";
 
@@ -392,8 +398,32 @@ async fn i37_a_message_on_which_rabbitmq_closes_the_connection_costs_one_message
     println!("{} duplicates", arrivals.len() - 680);
     let letters = site.api("GET", "dead-letters").await.to_string();
     assert!(letters.contains("541"), "{letters}");
-    assert!(
-        !site.bridge.output().contains("session_connection_lost"),
-        "I01"
-    );
+}
+
+#[tokio::test]
+#[ignore = "long suite: RabbitMQ needs ten seconds to start, so the gate has only three of its tests"]
+async fn i08_with_strict_order_a_bounded_queue_with_a_slow_consumer_keeps_each_key_in_order() {
+    const COUNT: u32 = 1_500;
+    let rabbitmq = RabbitmqServer::start().await;
+    let client = rabbitmq.client();
+    let small = r#"declare small {"x-queue-type":"classic","x-max-length":100,"x-overflow":"reject-publish"}"#;
+    client.run(small, "").await;
+    let site = sending(
+        &rabbitmq,
+        "exchange: '', routing_key: small, strict_order: true",
+    )
+    .await;
+    site.pause(true).await;
+    let message = |n: u32| RawPublish::new(format!("t{}", n % 10), n.to_string());
+    site.publish((0..COUNT).map(message)).await;
+    site.until(|ledger| ledger.queued == u64::from(COUNT)).await;
+    site.pause(false).await;
+    let output = client.run(&format!("read-slowly small {COUNT}"), "").await;
+    let mut arrived: Vec<u32> = output.lines().map(|it| it.parse().unwrap()).collect();
+    let mut expected: Vec<_> = (0..COUNT).collect();
+    for numbers in [&mut arrived, &mut expected] {
+        numbers.sort_by_key(|n| n % 10);
+    }
+    assert_eq!(arrived, expected);
+    assert!(site.bridge.output().contains("a queue is full"));
 }

@@ -14,6 +14,7 @@ use crate::transports::{PROGRAM, assert_hidden_from_viewers, command, holding, r
 
 bridge_testkit::transport_conformance!(Nginx, PROGRAM);
 bridge_testkit::transport_conformance!(Nginx, PROGRAM, login);
+bridge_testkit::transport_conformance!(Nginx, PROGRAM, closing);
 
 async fn to_app(session: &str, binding: &str) -> (HttpApp, ConformanceSetup) {
     let app = HttpApp::start().await;

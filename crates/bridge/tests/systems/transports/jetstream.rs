@@ -25,6 +25,7 @@ bridge_testkit::transport_conformance!(
     login
 );
 bridge_testkit::transport_conformance!(JetStream, PROGRAM, round_trip);
+bridge_testkit::transport_conformance!(JetStream, PROGRAM, closing);
 
 async fn sending(nats: &JetStream, binding: &str) -> ConformanceSetup {
     let session = format!("url: '{}'", nats.destination().0);

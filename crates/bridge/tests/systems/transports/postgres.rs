@@ -8,6 +8,7 @@ use crate::transports::{PROGRAM, assert_hidden_from_viewers, command};
 
 bridge_testkit::transport_conformance!(PostgresTable, PROGRAM, destination);
 bridge_testkit::transport_conformance!(PostgresTable, PROGRAM, login);
+bridge_testkit::transport_conformance!(PostgresTable, PROGRAM, closing);
 
 /// A bridge that logs in at `url` with the password of `server`.
 async fn inserting(server: &Postgres, url: &str, binding: &str) -> ConformanceSetup {

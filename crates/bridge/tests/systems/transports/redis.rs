@@ -10,6 +10,7 @@ use crate::transports::{PROGRAM, command, receiving};
 
 bridge_testkit::transport_conformance!(RedisServer, PROGRAM);
 bridge_testkit::transport_conformance!(RedisServer, PROGRAM, login);
+bridge_testkit::transport_conformance!(RedisServer, PROGRAM, closing);
 bridge_testkit::transport_conformance!(RedisServer, PROGRAM, round_trip);
 
 #[tokio::test]

@@ -264,11 +264,13 @@ impl Profile {
                 sessions["cloud"] = json!({ "url": url("amqp", Node::Cloud) });
                 up["bindings"]["cloud"] = other("routing_key");
                 up["bindings"]["cloud"]["exchange"] = json!("");
+                up["bindings"]["cloud"]["strict_order"] = json!(true);
                 routes["down"] = down("cloud");
             }
             Self::Nats => {
                 sessions["cloud"] = json!({ "url": url("nats", Node::Cloud) });
                 up["bindings"]["cloud"] = other("subject");
+                up["bindings"]["cloud"]["strict_order"] = json!(true);
                 routes["down"] = down("cloud");
             }
             Self::S3 => {

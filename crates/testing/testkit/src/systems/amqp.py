@@ -1,8 +1,9 @@
-"""PORT (declare QUEUE [ARGUMENTS] | delete QUEUE | bind QUEUE KEY | count QUEUE | write QUEUE [PROPERTIES] | write-odd QUEUE | write-each QUEUE | show QUEUE)"""
+"""PORT (declare QUEUE [ARGUMENTS] | delete QUEUE | bind QUEUE KEY | count QUEUE | write QUEUE [PROPERTIES] | write-odd QUEUE | write-each QUEUE | read-slowly QUEUE COUNT | show QUEUE)"""
 
 import itertools
 import json
 import sys
+import time
 
 import pika
 
@@ -67,6 +68,12 @@ elif action == "write-each":
         except Exception:
             channel = None
         print("y" if channel else "n", end="", flush=True)
+elif action == "read-slowly":
+    channel.basic_qos(prefetch_count=1)
+    for method, _, body in itertools.islice(channel.consume(queue), int(more[0])):
+        print(body.decode())
+        time.sleep(0.005)
+        channel.basic_ack(method.delivery_tag)
 elif action == "show":
     for method, properties, body in take(count()):
         fields = {name: value for name, value in vars(properties).items() if value is not None}

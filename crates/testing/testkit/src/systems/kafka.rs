@@ -1,7 +1,7 @@
 //! Tansu, a broker with the protocol of Kafka, and Confluent's client for Python.
 //!
-//! Neither Debian nor `PyPI` has Apache Kafka. Tansu keeps its records in S3, here in the server of
-//! moto, so they survive its restart.
+//! Tansu starts much faster than [Apache Kafka](super::ApacheKafka). It keeps its records in S3, here in the
+//! server of moto, so they survive its restart.
 
 use std::fs;
 use std::ops::Range;

@@ -281,3 +281,48 @@ pub async fn i07_a_bridge_that_is_killed_while_sending_loses_nothing<S: SystemUn
         .unwrap();
     judge(&arrivals, 2 * ROUND, ROUND + sent_again);
 }
+
+pub async fn i37_a_message_on_which_the_connection_ends_costs_one_message<S: SystemUnderTest>(
+    program: &str,
+) {
+    const BAD: &str = "1919191919";
+    let (system, site) = start::<S>(program, "", &format!("{BY_KEY}, max_attempts: 2")).await;
+    system.destination().1.cut_on(BAD);
+    site.pause(true).await;
+    let mut messages: Vec<_> = backlog::<S>().take(300).collect();
+    messages.insert(
+        40,
+        RawPublish::new("numbers", BAD).with(RawProperty::user("key", "40")),
+    );
+    site.publish(messages).await;
+    site.until(|ledger| ledger.queued == 301).await;
+    site.pause(false).await;
+    site.until(|ledger| ledger.delivered == 300 && ledger.dead_letters == 1)
+        .await;
+    let mut next: Vec<u64> = (0..100).collect();
+    for arrival in system.arrivals().await {
+        let number: u64 = arrival.payload.parse().unwrap();
+        let expected = &mut next[usize::try_from(number % 100).unwrap()];
+        assert!(number <= *expected, "{number} has overtaken {expected}");
+        *expected = (*expected).max(number + 100);
+    }
+    assert_eq!(next, (300..400).collect::<Vec<_>>());
+    let letter = site.api("GET", "dead-letters").await["items"][0].take();
+    assert_eq!(letter["reason"], "retries_exhausted");
+}
+
+pub async fn i32_a_narrow_line_that_works_is_not_reported_as_stalled<S: SystemUnderTest>(
+    program: &str,
+) {
+    let (system, site) = start::<S>(program, "", "").await;
+    site.pause(true).await;
+    // They need more than six seconds on this line.
+    let padding = || RawProperty::user("key", &"x".repeat(3_000));
+    site.publish(numbers(0..60).map(|message| message.with(padding())))
+        .await;
+    site.until(|ledger| ledger.queued == 60).await;
+    system.destination().1.bandwidth(Some(200_000));
+    site.pause(false).await;
+    site.until(|ledger| ledger.delivered == 60).await;
+    assert!(!site.bridge.output().contains("destination_stalled"));
+}

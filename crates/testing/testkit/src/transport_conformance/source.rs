@@ -2,9 +2,13 @@
 //! the server.
 #![expect(missing_docs, reason = "the name of a test says what it checks")]
 
+use std::time::Duration;
+
+use tokio::time::{sleep, timeout};
+
 use super::{CUTS, ConformanceSetup, TIMEOUT, judge};
 use crate::systems::{ServerMessage, SystemUnderTest};
-use crate::{RawClient, RawProperty, wait_for};
+use crate::{CutMode, RawClient, RawProperty, wait_for};
 
 /// The number of messages around each fault.
 const ROUND: u64 = 100;
@@ -21,10 +25,15 @@ struct SourceRun<S> {
 
 impl<S: SystemUnderTest> SourceRun<S> {
     async fn start(program: &str) -> Self {
+        Self::start_with(program, S::session).await
+    }
+
+    /// `session` makes the fields of the session from the URL of the server.
+    async fn start_with(program: &str, session: fn(&str) -> String) -> Self {
         let system = S::start().await;
         let site = ConformanceSetup::start(
             program,
-            &format!("{}, receive_maximum: 20", S::session(&system.source().0)),
+            &format!("{}, receive_maximum: 20", session(&system.source().0)),
             ROUTE,
         )
         .await;
@@ -177,4 +186,25 @@ pub async fn i07_a_bridge_that_is_killed_while_receiving_loses_nothing<S: System
     run.let_it_flow().await;
     run.site.kill_and_start().await;
     run.finish(2 * S::UNACKNOWLEDGED).await;
+}
+
+/// Each cut follows half a second in which the bytes of the server are lost. The test asks for all messages,
+/// so it needs no plain client to compare with.
+pub async fn i37_everything_arrives_between_two_cuts_of_a_flapping_line<S: SystemUnderTest>(
+    program: &str,
+) {
+    const CUT_COUNT: u64 = 4;
+    const BETWEEN_CUTS: Duration = Duration::from_secs(8);
+    let mut run = SourceRun::<S>::start_with(program, |url| format!("url: '{url}'")).await;
+    for _ in 0..CUT_COUNT {
+        run.hold_a_round().await;
+        run.system.source().1.stall_answers();
+        run.site.pause(false).await;
+        sleep(Duration::from_millis(500)).await;
+        run.system.source().1.cut(CutMode::Reset);
+        run.system.source().1.resume();
+        let received = timeout(BETWEEN_CUTS, run.receive_all()).await;
+        received.expect("the round arrives before the next cut");
+    }
+    run.finish(CUT_COUNT * ROUND).await;
 }

@@ -250,3 +250,45 @@ fn the_size_of_a_batch_is_learnt_from_the_one_that_timed_out_and_is_kept() {
     let quick_errors = failed_requests(Duration::ZERO);
     assert_eq!(quick_errors, timeouts.repeat(4), "these show no limit");
 }
+
+/// The connection ends during this call, and the session connects again.
+fn close_on(dispatcher: &mut Dispatcher, mut call: OpenBatch) {
+    call.closed_by = Some("reset".to_owned());
+    dispatcher.close();
+    dispatcher.finish(call, Instant::now());
+    dispatcher.open();
+}
+
+#[test]
+fn i37_a_message_that_was_alone_when_the_connection_ended_is_isolated_until_it_is_answered() {
+    let dispatcher = &mut open(Batching::Pipelined {
+        calls: 4,
+        one_address: false,
+    });
+    for names in [&["a1", "b1"][..], &["a1"]] {
+        for name in names {
+            admit(dispatcher, name);
+        }
+        let call = begins(dispatcher, &[&names.concat()]).remove(0);
+        assert!(!call.is_isolated);
+        close_on(dispatcher, call);
+    }
+    let _answers = ["b1", "a1", "a2", "b2"].map(|name| admit(dispatcher, name));
+    let mut calls = begins(dispatcher, &["b1b2", "a1"]);
+    assert!(!calls[0].is_isolated && calls[1].is_isolated);
+    finish(dispatcher, calls.remove(1), &Answer::Accepted);
+    assert!(!begins(dispatcher, &["a2"])[0].is_isolated);
+}
+
+#[test]
+fn i37_without_a_second_connection_a_message_fails_when_the_shared_one_has_ended_on_it_four_times()
+{
+    let dispatcher = &mut open(Batching::Ordered);
+    let has_failed = [(); 4].map(|()| {
+        let mut answers = admit(dispatcher, "a1");
+        let call = begins(dispatcher, &["a1"]).remove(0);
+        close_on(dispatcher, call);
+        matches!(result(&mut answers), Some(Ok(Answer::Failed { .. })))
+    });
+    assert_eq!(has_failed, [false, false, false, true]);
+}

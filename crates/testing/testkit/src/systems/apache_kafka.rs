@@ -1,0 +1,160 @@
+//! A cluster of Apache Kafka with its `ZooKeeper`, and Confluent's client for Python.
+
+use std::fs;
+use std::path::Path;
+
+use bridge_test_programs::{apache_kafka_folder, kafka_folder};
+use tempfile::TempDir;
+use tokio::process::Command;
+
+use crate::PortLease;
+use crate::program::{Server, run_client};
+
+/// The jars of the broker, and two libraries that it needs, below the folder of Presto.
+const CLASS_PATH: [&str; 3] = [
+    "plugin/kafka/*",
+    "plugin/delta/scala-library-2.12.11.jar",
+    "lib/jackson-annotations-2.10.0.jar",
+];
+
+/// A running cluster. Anonymous clients may do everything. The user `bridge` has only the rights that the
+/// action `allow` of the [client](Self::client) gives it.
+#[derive(Debug)]
+pub struct ApacheKafka {
+    brokers: Vec<KafkaBroker>,
+    _zookeeper: (Server, PortLease),
+    folder: TempDir,
+}
+
+#[derive(Debug)]
+struct KafkaBroker {
+    server: Server,
+    command: Command,
+    anonymous: PortLease,
+    with_login: PortLease,
+}
+
+impl ApacheKafka {
+    /// Starts this many brokers, whose ids begin at 0.
+    pub async fn start(count: usize) -> Self {
+        let (folder, zookeeper_port) = (TempDir::new().unwrap(), PortLease::take());
+        let (path, port) = (folder.path(), zookeeper_port.port());
+        let settings = format!(
+            "clientPort={port}\nclientPortAddress=127.0.0.1\ndataDir={}\ntickTime=1000\nforceSync=no\n",
+            path.join("zookeeper").display()
+        );
+        let main = "org.apache.zookeeper.server.ZooKeeperServerMain";
+        let mut command = java(main, &path.join("zookeeper.cfg"), &settings);
+        let zookeeper = Server::listening(&mut command, &path.join("zookeeper.log"), port).await;
+        let broker = |id| KafkaBroker::start(path, id, count, port);
+        let mut brokers: Vec<_> = (0..count).map(broker).collect();
+        for broker in &mut brokers {
+            broker.server.until_logged("] started").await;
+        }
+        Self {
+            brokers,
+            _zookeeper: (zookeeper, zookeeper_port),
+            folder,
+        }
+    }
+
+    /// The fields of a session without a login.
+    pub fn session(&self) -> String {
+        let url = |broker: &KafkaBroker| format!("'kafka://127.0.0.1:{}'", broker.anonymous.port());
+        let urls: Vec<_> = self.brokers.iter().map(url).collect();
+        format!("url: [{}]", urls.join(", "))
+    }
+
+    /// The fields of a session with the user `bridge`.
+    pub fn session_with_login(&self) -> String {
+        let port = self.brokers[0].with_login.port();
+        format!("url: 'kafka://127.0.0.1:{port}', username: bridge, password: its-password")
+    }
+
+    /// Runs an action of `apache_kafka.py`, whose first line lists them, and returns its output.
+    pub async fn client(&self, action: &str, input: &str) -> String {
+        let address = |broker: &KafkaBroker| format!("127.0.0.1:{}", broker.anonymous.port());
+        let addresses: Vec<_> = self.brokers.iter().map(address).collect();
+        let mut python = Command::new(kafka_folder().join("bin/python"));
+        python.args(["-c", include_str!("apache_kafka.py"), &addresses.join(",")]);
+        run_client(python.args(action.split(' ')), input.as_bytes()).await
+    }
+
+    /// The id of the broker that leads the only partition of `topic`. Waits until all replicas are in sync.
+    pub async fn leader(&self, topic: &str) -> usize {
+        let output = self.client(&format!("leader {topic}"), "").await;
+        output.trim().parse().unwrap()
+    }
+
+    /// Kills a broker with SIGKILL.
+    pub async fn kill(&mut self, id: usize) {
+        self.brokers[id].server.kill().await;
+    }
+
+    /// Starts a broker again. `ZooKeeper` must have noticed its end, for example by electing another leader.
+    pub async fn restart(&mut self, id: usize) {
+        let (broker, log) = (
+            &mut self.brokers[id],
+            self.folder.path().join(format!("{id}.log")),
+        );
+        fs::remove_file(&log).unwrap();
+        broker.server = Server::start(&mut broker.command, &log);
+        broker.server.until_logged("] started").await;
+    }
+}
+
+impl KafkaBroker {
+    fn start(folder: &Path, id: usize, count: usize, zookeeper: u16) -> Self {
+        let (anonymous, with_login) = (PortLease::take(), PortLease::take());
+        let settings = format!(
+            "broker.id={id}
+             log.dirs={}
+             zookeeper.connect=127.0.0.1:{zookeeper}
+             zookeeper.connection.timeout.ms=60000
+             listeners=PLAINTEXT://127.0.0.1:{},SASL_PLAINTEXT://127.0.0.1:{}
+             sasl.enabled.mechanisms=PLAIN
+             listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_bridge=\"its-password\";
+             authorizer.class.name=kafka.security.auth.SimpleAclAuthorizer
+             super.users=User:ANONYMOUS
+             auto.create.topics.enable=false
+             min.insync.replicas={}
+             offsets.topic.replication.factor={count}
+             offsets.topic.num.partitions=3
+             group.initial.rebalance.delay.ms=0
+             log.cleaner.enable=false",
+            folder.join(id.to_string()).display(),
+            anonymous.port(),
+            with_login.port(),
+            count / 2 + 1,
+        );
+        let mut command = java(
+            "kafka.Kafka",
+            &folder.join(format!("{id}.properties")),
+            &settings,
+        );
+        Self {
+            server: Server::start(&mut command, &folder.join(format!("{id}.log"))),
+            command,
+            anonymous,
+            with_login,
+        }
+    }
+}
+
+/// Writes `settings` to `file`, and returns the command that runs the class `main` with it.
+fn java(main: &str, file: &Path, settings: &str) -> Command {
+    let folder = apache_kafka_folder();
+    assert!(
+        folder.is_dir(),
+        "Apache Kafka is not installed: run `cargo xtask setup`"
+    );
+    fs::write(file, settings).unwrap();
+    let mut command = Command::new(folder.join("bin/java"));
+    // These options make the start quick on a small machine.
+    command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]);
+    command.args(["-Dzookeeper.jmx.log4j.disable=true", "-cp"]);
+    let jars = CLASS_PATH.map(|jar| folder.join("opt/presto-server").join(jar));
+    command.arg(std::env::join_paths(jars).unwrap());
+    command.arg(main).arg(file);
+    command
+}
