@@ -43,6 +43,9 @@ impl RabbitmqServer {
         };
         server.listens().await;
         server.client().run("declare numbers", "").await;
+        // RabbitMQ 4.2 saves a part of a new quorum queue only a moment later. After a kill before that, the
+        // queue confirms no message of any client.
+        server.control("eval [dets:sync(T)||T<-dets:all()].").await;
         server
     }
 
