@@ -79,8 +79,9 @@ impl Judge<'_> {
         cause.is_some()
     }
 
-    /// Whether the source had lost this retained message, sent it only as a value with QoS 0, and then
-    /// got a newer value. Nobody acknowledges such a copy, and the next fetch brings the newer one.
+    /// Whether the source had lost this retained message, and sent it only as a value with QoS 0, which
+    /// nobody acknowledges. The binding need not have such a copy if the source has got a newer value
+    /// since, or if it was fetched for another destination.
     fn was_only_a_value(&self, number: u64) -> bool {
         let Some(history) = self.histories.get(&number) else {
             return false;
@@ -92,9 +93,24 @@ impl Judge<'_> {
         });
         let values = source.retained();
         let value = values.get(&history.publish.topic);
+        let is_replaced = value.and_then(|one| number_of(&one.payload)) != Some(number);
         history.publish.retain
             && is_unacknowledged
-            && value.and_then(|one| number_of(&one.payload)) != Some(number)
+            && (is_replaced || self.was_restored_elsewhere(number))
+    }
+
+    /// Whether only other destinations have lost their values, and one has received this value afterwards.
+    fn was_restored_elsewhere(&self, number: u64) -> bool {
+        let mut emptied = self.plan.faults.iter().filter_map(|it| match it.trouble {
+            Trouble::Restart(host, false) if host != SOURCE => Some((host, it.at)),
+            _ => None,
+        });
+        emptied.clone().all(|(host, _)| host != self.binding.host)
+            && emptied.any(|(host, at)| {
+                let arrivals = self.around.brokers[host].with_record(|it| it.arrivals.clone());
+                let mut later = arrivals.iter().filter(|it| it.at > self.times.begun + at);
+                later.any(|it| it.number == Some(number))
+            })
     }
 
     /// The numbers of the messages for this binding, including the witnesses.

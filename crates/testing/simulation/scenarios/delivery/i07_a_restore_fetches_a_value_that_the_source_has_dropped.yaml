@@ -1,4 +1,5 @@
-# I07: binding one: the source was acknowledged 138, but these messages are nowhere; 0 were dropped because of a policy
+# The source drops a retained message, and a restore fetches it for one destination. The judge took
+# that copy for an acknowledgement, and blamed the bridge for the loss at the other destination.
 bindings:
 - {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":50,"max_in_flight":1,"name":"one","on_expired":"drop","on_full":"backpressure","own_session":false,"qos":2,"route":"route"}
 - {"host":"west","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":1,"name":"two","on_expired":"dead_letter","on_full":"drop_oldest","own_session":true,"qos":null,"route":"route"}
