@@ -2,7 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use async_rs::util::RuntimeParts;
 use async_rs::{Runtime, Tokio};
@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use tokio_util::compat::TokioAsyncReadCompatExt as _;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::stream::{LimitedStream, ReadBudget, SessionReactor};
+use crate::stream::{LastRead, LimitedStream, ReadBudget, SessionReactor};
 use crate::{AmqpSettings, MAX_NAME};
 
 /// How soon the session looks again whether an alarm has ended. That costs the server nothing.
@@ -29,6 +29,7 @@ pub(crate) struct AmqpConnection {
     pub(crate) settings: Arc<AmqpSettings>,
     pub(crate) connection: Connection,
     pub(crate) read_budget: Arc<ReadBudget>,
+    last_read: LastRead,
     /// Why the connection cannot be used at present.
     fault: watch::Receiver<Option<LinkFault>>,
     _events: AbortOnDropHandle<()>,
@@ -51,9 +52,9 @@ impl AmqpConnection {
         let uri = uri(&settings, url).await?;
         let stream = settings.dial_at(&url.address).await?;
         let read_budget = Arc::new(ReadBudget::new());
-        let stream = Mutex::new(Some(
-            LimitedStream::new(stream, read_budget.clone()).compat(),
-        ));
+        let last_read = Arc::new(Mutex::new(Instant::now()));
+        let stream = LimitedStream::new(stream, read_budget.clone(), last_read.clone());
+        let stream = Mutex::new(Some(stream.compat()));
         let once = async move |_, _| {
             let stream = stream.lock().take().map(AsyncTcpStream::Plain);
             stream.ok_or_else(|| io::Error::from(io::ErrorKind::ConnectionAborted).into())
@@ -75,6 +76,7 @@ impl AmqpConnection {
             settings,
             connection,
             read_budget,
+            last_read,
             fault,
             _events: AbortOnDropHandle::new(events),
         })
@@ -121,6 +123,16 @@ impl AmqpConnection {
     /// Fails if the connection is lost, or if the server has an alarm.
     pub(crate) fn check(&self) -> Result<(), LinkFault> {
         self.fault.borrow().clone().map_or(Ok(()), Err)
+    }
+
+    /// If the line has fallen silent: the latest time at which RabbitMQ gives up this connection.
+    ///
+    /// RabbitMQ does so at most three heartbeats after its last read. It sends something twice in each
+    /// heartbeat, so the silence has begun at most half a heartbeat after our last read.
+    pub(crate) fn server_timeout(&self) -> Option<Instant> {
+        let heartbeat = Duration::from_secs(self.connection.configuration().heartbeat().into());
+        let last_read = *self.last_read.lock();
+        (last_read.elapsed() > heartbeat).then(|| last_read + heartbeat * 7 / 2)
     }
 
     pub(crate) async fn lost(&self) -> LinkFault {

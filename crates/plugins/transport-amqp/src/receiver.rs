@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bridge_core::{BoxFuture, Topic, TopicFilter};
 use bridge_transport_kit::{LinkFault, Receiver, RefusedFilters, SettleState, SourceInbox};
@@ -17,7 +17,7 @@ use lapin::protocol::AMQPSoftError;
 use lapin::protocol::constants::REPLY_SUCCESS;
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, Consumer};
-use tokio::time::sleep;
+use tokio::time::{sleep, sleep_until};
 
 use crate::connection::{AmqpConnection, ChannelClose};
 use crate::stream::ReadBudget;
@@ -36,6 +36,9 @@ const CANCELLED: &str = "basic.cancel: the queue was deleted, or its node is dow
 pub(crate) struct AmqpReceiver {
     settings: Arc<AmqpSettings>,
     queues: Vec<QueueReader>,
+    /// Until then, RabbitMQ may keep messages for a connection that has fallen silent. Newer messages
+    /// would pass them on a new connection.
+    not_before: Option<Instant>,
 }
 
 struct QueueReader {
@@ -59,18 +62,42 @@ impl AmqpReceiver {
         Self {
             settings,
             queues: filters.iter().filter_map(queue).collect(),
+            not_before: None,
         }
     }
 
     async fn receive(&mut self, inbox: &SourceInbox) -> Result<(), LinkFault> {
+        if let Some(time) = self.not_before.take() {
+            tokio::select! {
+                () = sleep_until(time.into()) => {}
+                () = inbox.closed() => return Ok(()),
+            }
+        }
         let amqp = AmqpConnection::open(&self.settings).await?;
+        let Err(fault) = self.read_queues(&amqp, inbox).await else {
+            return Ok(());
+        };
+        self.not_before = amqp.server_timeout();
+        if self.not_before.is_none() {
+            return Err(fault);
+        }
+        Err(LinkFault::unavailable(format!(
+            "{fault}; to keep the order, the bridge connects again when RabbitMQ has given up the silent connection too"
+        )))
+    }
+
+    async fn read_queues(
+        &mut self,
+        amqp: &AmqpConnection,
+        inbox: &SourceInbox,
+    ) -> Result<(), LinkFault> {
         let share = self.settings.receive_maximum / self.queues.len().max(1);
         let prefetch = u16::try_from(share.max(1)).unwrap_or(u16::MAX);
-        let readers = (self.queues.iter_mut()).map(|queue| queue.run(&amqp, inbox, prefetch));
+        let readers = (self.queues.iter_mut()).map(|queue| queue.run(amqp, inbox, prefetch));
         let trickle = async {
             loop {
                 sleep(Duration::from_secs(1)).await;
-                limit_reads(&amqp, inbox, TRICKLE_BYTES);
+                limit_reads(amqp, inbox, TRICKLE_BYTES);
             }
         };
         tokio::select! {

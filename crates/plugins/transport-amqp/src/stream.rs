@@ -14,6 +14,7 @@ use bridge_transport_kit::MaybeTlsStream;
 use bytes::BytesMut;
 use futures_util::Stream;
 use futures_util::task::AtomicWaker;
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_util::compat::Compat;
 
@@ -27,9 +28,13 @@ pub(crate) struct ReadBudget {
     reader: AtomicWaker,
 }
 
+/// When bytes, an error or the end of the stream have last arrived.
+pub(crate) type LastRead = Arc<Mutex<Instant>>;
+
 pub(crate) struct LimitedStream {
     stream: MaybeTlsStream,
     budget: Arc<ReadBudget>,
+    last_read: LastRead,
     frames: FrameRepair,
     /// The bytes that are read and repaired.
     ready: BytesMut,
@@ -61,10 +66,15 @@ impl ReadBudget {
 // === impl LimitedStream ===
 
 impl LimitedStream {
-    pub(crate) fn new(stream: MaybeTlsStream, budget: Arc<ReadBudget>) -> Self {
+    pub(crate) fn new(
+        stream: MaybeTlsStream,
+        budget: Arc<ReadBudget>,
+        last_read: LastRead,
+    ) -> Self {
         Self {
             stream,
             budget,
+            last_read,
             frames: FrameRepair::default(),
             ready: BytesMut::new(),
         }
@@ -80,6 +90,7 @@ impl AsyncRead for LimitedStream {
         let Self {
             stream,
             budget,
+            last_read,
             frames,
             ready,
         } = &mut *self;
@@ -91,7 +102,9 @@ impl AsyncRead for LimitedStream {
             }
             // The free part of `buf` serves as the buffer.
             let mut part = ReadBuf::new(buf.initialize_unfilled_to(allowed.min(buf.remaining())));
-            ready!(Pin::new(&mut *stream).poll_read(cx, &mut part))?;
+            let read = ready!(Pin::new(&mut *stream).poll_read(cx, &mut part));
+            *last_read.lock() = Instant::now();
+            read?;
             if part.filled().is_empty() {
                 break;
             }

@@ -21,6 +21,8 @@ use crate::chaos::profile::{MessageFlow, Node, OPERATED_BINDING, Profile, name};
 const MARGIN: Duration = Duration::from_secs(2);
 /// After a fault, the bridge may take this long to give up the connection that it has hit.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(25);
+/// RabbitMQ gives up a silent connection within this time.
+const RABBITMQ_TIMEOUT: Duration = Duration::from_secs(35);
 /// The highest latency on a way that no fault touches.
 const HEALTHY_LATENCY: Duration = Duration::from_secs(5);
 /// The default of `receive_maximum`.
@@ -44,6 +46,40 @@ struct FlowJudge<'a> {
     arrivals: Vec<(usize, &'a ObservedMessage)>,
     /// The first arrival of each number.
     first: BTreeMap<usize, &'a ObservedMessage>,
+}
+
+/// Which later messages have arrived before a message.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum PassedBy {
+    None,
+    OtherTopics,
+    OwnTopic,
+}
+
+/// The highest numbers that have arrived so far.
+#[derive(Default)]
+struct Highest<'a> {
+    overall: usize,
+    by_topic: BTreeMap<&'a str, usize>,
+}
+
+impl<'a> Highest<'a> {
+    /// Notes an arrival. A replayed value has a place only in the order of its own topic.
+    fn add(&mut self, number: usize, topic: &'a str, is_replay: bool) -> PassedBy {
+        let of_topic = self.by_topic.entry(topic).or_default();
+        let passed = if number < *of_topic {
+            PassedBy::OwnTopic
+        } else if number < self.overall {
+            PassedBy::OtherTopics
+        } else {
+            PassedBy::None
+        };
+        *of_topic = number.max(*of_topic);
+        if !is_replay {
+            self.overall = number.max(self.overall);
+        }
+        passed
+    }
 }
 
 pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judgement) {
@@ -153,50 +189,54 @@ impl<'a> FlowJudge<'a> {
     }
 
     fn check_order(&self, judgement: &mut Judgement) {
-        let (mut highest, mut highest_by_topic, mut seen) = (0, BTreeMap::new(), BTreeSet::new());
+        let (mut highest, mut seen) = (Highest::default(), BTreeSet::new());
         let redriven: BTreeSet<_> = self
             .history
             .dead_letters
             .iter()
             .filter_map(|letter| letter.number)
             .collect();
-        // For each change, the highest number so far that the bridge had taken before it.
-        let mut changes: Vec<_> = self.changes().map(|change| (change, 0)).collect();
+        // For each change, the highest numbers among the messages that the bridge had taken before it.
+        let changes = self.changes().map(|change| (change, Highest::default()));
+        let mut changes: Vec<_> = changes.collect();
         for (number, receipt) in &self.arrivals {
             let sent = &self.published[*number];
             // The source has promised no place to a message that it has not acknowledged.
             if !seen.insert(number) || !sent.acknowledged {
                 continue;
             }
-            let of_topic = highest_by_topic.entry(&sent.topic).or_insert(0);
-            let (is_late, is_late_in_topic) = (*number < highest, *number < *of_topic);
-            *of_topic = (*of_topic).max(*number);
             let may_be_replay = self.may_replay(sent, receipt);
-            if !may_be_replay {
-                highest = highest.max(*number);
-            }
+            let passed = highest.add(*number, &sent.topic, may_be_replay);
+            // A change explains that newer messages pass the old queue. If messages of the old queue
+            // pass each other, that needs an excuse of its own.
             let taken = self.transfer(*number).and_then(|it| it.acknowledged);
-            let mut is_passed_in_change = false;
-            for (change, highest_before) in &mut changes {
+            let mut unexplained = passed;
+            for (change, old_queue) in &mut changes {
                 let is_older = taken.is_some_and(|at| at < change.start);
-                is_passed_in_change |= sent.at <= change.end
-                    && receipt.at.is_none_or(|at| change.start <= at)
-                    && !(is_older && number < highest_before);
-                if is_older && !may_be_replay {
-                    *highest_before = (*highest_before).max(*number);
+                let in_old_queue = if is_older && !may_be_replay {
+                    old_queue.add(*number, &sent.topic, false)
+                } else {
+                    PassedBy::None
+                };
+                if sent.at <= change.end && receipt.at.is_none_or(|at| change.start <= at) {
+                    unexplained = unexplained.min(in_old_queue);
                 }
             }
+            let is_late_in_topic = unexplained == PassedBy::OwnTopic;
             let was_cut = self.breaks().any(|fault| {
                 sent.at <= fault.end + ANSWER_TIMEOUT
                     && receipt.at.is_none_or(|at| fault.start <= at)
             });
             let is_suspect = was_cut && (!is_late_in_topic || sent.payload.len() > LARGE);
             let excuse = match () {
-                () if !is_late && !is_late_in_topic => continue,
+                () if passed == PassedBy::None => continue,
                 () if redriven.contains(number) => Some(Exception::OrderRedriven),
                 () if self.is_denied(*number, receipt.at) => Some(Exception::OrderDeferred),
                 () if may_be_replay => Some(Exception::OrderRetainedReplay),
-                () if is_passed_in_change => Some(Exception::OrderAcrossChange),
+                () if unexplained == PassedBy::None => Some(Exception::OrderAcrossChange),
+                () if self.was_left_at_a_silent_consumer(sent, receipt) => {
+                    Some(Exception::OrderRedelivered)
+                }
                 () if !self.plan.profile.is_mqtt(self.flow.to) => {
                     (!is_late_in_topic).then_some(Exception::OrderByKey)
                 }
@@ -208,9 +248,29 @@ impl<'a> FlowJudge<'a> {
             judgement.record(
                 Anomaly::Reordered,
                 excuse,
-                format_args!("{}, after {highest}", self.describe(*number)),
+                format_args!("{}, after {}", self.describe(*number), highest.overall),
             );
         }
+    }
+
+    /// Whether RabbitMQ may have kept this message for a silent connection, and the bridge was restarted
+    /// meanwhile. The new process does not know that it has to wait for the end of that connection.
+    fn was_left_at_a_silent_consumer(
+        &self,
+        sent: &PublishRecord,
+        receipt: &ObservedMessage,
+    ) -> bool {
+        let is_rabbitmq = (self.plan.profile, self.flow.from) == (Profile::Amqp, Node::Cloud);
+        let mut silences = self.faults_of(FaultKind::HalfOpen, Node::Cloud);
+        is_rabbitmq
+            && silences.any(|silence| {
+                let end = silence.start + RABBITMQ_TIMEOUT;
+                let kinds = [FaultKind::Kill, FaultKind::Stop].into_iter();
+                let mut restarts = kinds.flat_map(|kind| self.faults_of(kind, Node::Bridge));
+                sent.at <= end
+                    && receipt.at.is_none_or(|at| silence.start <= at)
+                    && restarts.any(|it| silence.start <= it.start && it.end < end)
+            })
     }
 
     /// The destination has to retain the newest value that has reached it. A value that never

@@ -430,3 +430,52 @@ fn a_successor_may_pass_the_old_queue_but_that_queue_keeps_its_order() {
     assert_eq!(failures(scenario, backlog([5, 6])), []);
     assert_eq!(failures(scenario, backlog([6, 5])), [Anomaly::Reordered]);
 }
+
+#[test]
+fn the_old_queue_of_a_change_keeps_only_the_order_of_each_topic_at_rabbitmq() {
+    let swapped_backlog = |topic: &'static str| {
+        move |history: &mut RunHistory| {
+            history.server(Node::Plant).published[6].topic = topic.to_owned();
+            receipts(history)[6].topic = format!("site/{topic}");
+            let late: Vec<_> = receipts(history).drain(5..7).rev().collect();
+            receipts(history).extend(late);
+            for receipt in receipts(history) {
+                receipt.at = None;
+            }
+            let transfers = [5, 6].map(|number| (number, transfer(&[number], number)));
+            history.server(Node::Plant).transfers.extend(transfers);
+        }
+    };
+    let scenario = "profile amqp\nat 10s for 10s replace bridge";
+    assert_eq!(failures(scenario, swapped_backlog("b")), []);
+    assert_eq!(
+        failures(scenario, swapped_backlog("a")),
+        [Anomaly::Reordered]
+    );
+}
+
+#[test]
+fn a_silent_line_to_rabbitmq_explains_another_order_only_with_a_restart_of_the_bridge() {
+    let swap = |late: usize| {
+        move |history: &mut RunHistory| {
+            let mut published = history.server(Node::Plant).published.clone();
+            for sent in &mut published {
+                sent.topic = "b".to_owned();
+            }
+            let mut down = receipts(history).clone();
+            for receipt in &mut down {
+                receipt.topic = "down/b".to_owned();
+                let record = ("down/plant".to_owned(), digest(&receipt.payload));
+                history.trail.insert(record);
+            }
+            down.swap(late, late + 1);
+            history.server(Node::Cloud).published = published;
+            history.server(Node::Plant).receipts = down;
+        }
+    };
+    let silence = "profile amqp\nat 30s for 0s half-open cloud";
+    let restart = format!("{silence}\nat 35s for 1s kill bridge");
+    assert_eq!(failures(&restart, swap(32)), []);
+    assert_eq!(failures(&restart, swap(5)), [Anomaly::Reordered]);
+    assert_eq!(failures(silence, swap(32)), [Anomaly::Reordered]);
+}
