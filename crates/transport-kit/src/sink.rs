@@ -356,38 +356,39 @@ impl SinkDriver {
     }
 
     /// Sends a message that may end connections on a new one of its own, so that it ends no other call.
-    /// It has failed if two such connections end on it.
+    /// It has failed if two such connections end on it while the shared one stays up. A cut of the line ends both.
     async fn send_isolated(
         &self,
         slots: &mut [BatchSlot],
         shared: &dyn Sender,
     ) -> Result<(), LinkFault> {
         let _turn = self.isolation.lock().await;
-        let mut first_close = None;
-        while self.link.borrow().is_up() {
+        let (is_up, mut first_close) = (|| self.link.borrow().is_up(), None);
+        while is_up() {
             let own = (self.health.settings).connect_in_time(self.session.connect());
             let own = own.await;
             if self.token().is_none() {
                 return Err(lease_has_run_out());
             }
             let result = match (own, &first_close) {
+                _ if !is_up() => break,
+                // An outage is no evidence against the message (I06).
+                (Err(fault), Some(_)) => return Err(LinkFault::unavailable(fault)),
                 (Ok(own), _) => own.send(slots).await,
                 // The server may allow only one connection.
                 (Err(_), None) => return shared.send(slots).await,
-                // The message may have made the server crash.
-                (Err(_), Some(_)) => break,
             };
             match (result, &mut *slots) {
-                (Err(LinkFault::Closed(_)), [slot]) if slot.answer.is_some() => return Ok(()),
+                (Err(LinkFault::Closed(_)), [slot]) if slot.answer.is_some() => break,
                 (Err(LinkFault::Closed(why)), [slot]) if first_close.is_some() => {
-                    slot.answer = Some(isolated::failure(&why));
-                    return Ok(());
+                    slot.answer = is_up().then(|| isolated::failure(&why));
+                    break;
                 }
                 (Err(LinkFault::Closed(why)), _) => first_close = Some(why),
                 (result, _) => return result,
             }
         }
-        first_close.map_or(Ok(()), |why| Err(LinkFault::Closed(why)))
+        Ok(())
     }
 
     /// Changes the link after a fault. Returns the time of the next attempt.

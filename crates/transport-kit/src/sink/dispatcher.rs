@@ -309,7 +309,7 @@ impl BindingQueue {
         self.search += 1;
         let (mut chosen, mut bytes) = (Vec::new(), 0);
         let mut first: Option<(&SendRequest, BatchLimits)> = None;
-        let mut has_suspects = false;
+        let (mut has_suspects, mut end_of_pause) = (false, None);
         let is_exclusive = matches!(
             batching,
             Batching::Parallel | Batching::Pipelined { calls: 1, .. }
@@ -320,6 +320,12 @@ impl BindingQueue {
                 continue;
             };
             let is_isolated = self.isolated.contains(outgoing);
+            let resumes = is_isolated.then(|| request.since + self.isolated.pause(outgoing.key()));
+            if let Some(resumes) = resumes.filter(|at| now < *at) {
+                key.skipped_in = self.search;
+                end_of_pause = end_of_pause.or(Some(resumes));
+                continue;
+            }
             let is_free = key.in_calls == 0
                 || !(key.is_broken || key.is_suspect || is_isolated || is_exclusive);
             let fits = || match (first, batching) {
@@ -359,7 +365,7 @@ impl BindingQueue {
         let is_complete = newest
             .and_then(|request| request.outgoing.dispatch.as_ref())
             .is_some_and(|dispatch| dispatch.fills_window);
-        let (first, most) = first.ok_or(None)?;
+        let (first, most) = first.ok_or(end_of_pause)?;
         let due = first.since + most.linger;
         if is_complete || has_suspects || due <= now {
             return Ok(chosen);

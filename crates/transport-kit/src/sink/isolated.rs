@@ -3,6 +3,7 @@
 //! Each lost connection makes the batches smaller. So a message that causes the loss is soon alone in its call.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
 use bridge_core::{Answer, Outgoing, Reason, Topic};
 
@@ -12,6 +13,8 @@ use crate::BatchSlot;
 const MAX_KEYS: usize = 1_024;
 /// If a message gets no connection of its own, it fails when the shared one has ended on it this often in a row.
 const MAX_CLOSES: u8 = 4;
+/// Such a message waits for this long before each further attempt, so that the other keys can use the connection.
+const PAUSE: Duration = Duration::from_secs(1);
 
 /// The keys of such messages, for one binding.
 #[derive(Debug, Default)]
@@ -32,6 +35,15 @@ impl IsolatedKeys {
             Some(Isolation::NextMessage { .. }) => true,
             Some(Isolation::Retries) => outgoing.is_retry(),
             None => false,
+        }
+    }
+
+    /// How long a message of this key waits before it is sent. Only one that has had no connection of its own
+    /// can have ended the shared one twice.
+    pub(super) fn pause(&self, key: &Topic) -> Duration {
+        match self.0.get(key) {
+            Some(Isolation::NextMessage { closes: 2.. }) => PAUSE,
+            _ => Duration::ZERO,
         }
     }
 

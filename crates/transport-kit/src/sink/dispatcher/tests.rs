@@ -286,9 +286,27 @@ fn i37_without_a_second_connection_a_message_fails_when_the_shared_one_has_ended
     let dispatcher = &mut open(Batching::Ordered);
     let has_failed = [(); 4].map(|()| {
         let mut answers = admit(dispatcher, "a1");
-        let call = begins(dispatcher, &["a1"]).remove(0);
-        close_on(dispatcher, call);
+        let call = dispatcher.next_call(Instant::now() + Duration::from_secs(1));
+        close_on(dispatcher, call.unwrap());
         matches!(result(&mut answers), Some(Ok(Answer::Failed { .. })))
     });
     assert_eq!(has_failed, [false, false, false, true]);
+}
+
+#[test]
+fn i37_without_a_second_connection_the_other_keys_go_before_a_message_that_ends_the_shared_one() {
+    let dispatcher = &mut open(Batching::Pipelined {
+        calls: 1,
+        one_address: false,
+    });
+    for _ in 0..2 {
+        admit(dispatcher, "a1");
+        let call = begins(dispatcher, &["a1"]).remove(0);
+        close_on(dispatcher, call);
+    }
+    let _answers = ["a1", "a2", "b1"].map(|name| admit(dispatcher, name));
+    let call = begins(dispatcher, &["b1"]).remove(0);
+    finish(dispatcher, call, &Answer::Accepted);
+    let due = dispatcher.next_call(Instant::now()).unwrap_err().unwrap();
+    assert!(dispatcher.next_call(due).unwrap().is_isolated);
 }
