@@ -408,12 +408,13 @@ impl ConsumerContext for GroupContext {
                 .into_keys()
                 .map(|(topic, _)| topic)
                 .collect();
-            // After a failure, the consumer begins at the oldest record, which loses nothing.
+            // After a failure, the consumer begins at the oldest record of that topic, which loses nothing.
             let commit = |topic: &String| {
                 self.positions
                     .commit_missing(consumer, topic, self.errors.timeout())
             };
-            self.commit_callback(topics.iter().try_for_each(commit), partitions);
+            let mut errors: Vec<_> = topics.iter().filter_map(|it| commit(it).err()).collect();
+            self.commit_callback(errors.pop().map_or(Ok(()), Err), partitions);
         }
         let Rebalance::Revoke(partitions) = rebalance else {
             return;
