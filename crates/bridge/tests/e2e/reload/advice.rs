@@ -3,17 +3,20 @@
 //! `edits` has those of `queue_orphaned`, and `exclusive` that of `queue_unattended`. Most other remedies
 //! repair a server or a line, which `chaos` does at the end of each fault.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::time::Duration;
 
-use bridge_testkit::wait_for;
+use bridge_testkit::{
+    Behaviour, ClientOptions, PublishReply, RawPublish, ScriptedBroker, wait_for, wait_until,
+};
 
-use super::logins::Logins;
+use super::logins::{Logins, QUOTA_EXCEEDED};
 use super::plant::{By, File, Plant, Replica};
 use super::sources::{MOVE, MOVED, check};
 use super::traffic::ALLOW_ALL;
 use crate::admin_cli::site::run;
-use crate::setup::TIMEOUT;
+use crate::setup::{TIMEOUT, publish};
 
 /// Only the clients of the test may publish, because they have no login.
 const DENY_THE_BRIDGE: &str = "topic readwrite #";
@@ -157,6 +160,76 @@ async fn a_destination_refuses(logins: Logins) {
     .await;
 }
 
+/// A second destination refuses one message for now, and never takes it. Mosquitto cannot do that.
+async fn a_queue_is_blocked(logins: Logins) {
+    let behaviour = Behaviour::new().reply(|it| match &*it.publish.topic {
+        "t/stuck" => PublishReply::Code(QUOTA_EXCEEDED),
+        _ => PublishReply::Code(0),
+    });
+    let second = ScriptedBroker::behaving(behaviour).await;
+    let lines = format!(
+        "sessions.second.url: {}
+         routes.r.bindings.second.session: second",
+        second.url()
+    );
+    let over = ["queue_blocked", "binding_paused"];
+    under_traffic(logins, &lines, &over, async |plant, bridge, _| {
+        publish(plant.source.port(), [RawPublish::new("t/stuck", "x")]).await;
+        bridge
+            .until_advice("queue_blocked", &["queue give-up"])
+            .await;
+        bridge.run("bindings pause r/second").await;
+        let entry = wait_for("the message is found", TIMEOUT, async || {
+            let found = bridge
+                .ask("find t/stuck --state queued --json")
+                .await
+                .json();
+            let all = found["messages"].as_array()?.iter();
+            let mut entries = all.filter_map(|it| it["entry"].as_str());
+            entries.find(|it| it.contains("second")).map(str::to_owned)
+        });
+        bridge.run(&format!("queue give-up {}", entry.await)).await;
+        bridge.run("bindings resume r/second").await;
+        bridge.until_condition("dead_letters", "r/second").await;
+        let expected = plant.events("cloud/t");
+        wait_until("the other messages arrive", TIMEOUT, || {
+            let all = second.publishes().into_iter().map(|it| it.publish);
+            let events = all.filter(|it| it.topic == "t/event");
+            let arrived: BTreeSet<u64> = events.map(|it| it.text().parse().unwrap()).collect();
+            expected.iter().all(|number| arrived.contains(number))
+        })
+        .await;
+    })
+    .await;
+}
+
+/// Another client keeps taking over the session of the source, and acknowledges nothing.
+async fn a_client_id_is_taken(logins: Logins) {
+    let other_client = |name| {
+        let options = ClientOptions::new(name).user(name, "secret");
+        options.resumed(Duration::from_secs(3_600)).manual_acks()
+    };
+    under_traffic(logins, "", &["source_down"], async |plant, bridge, _| {
+        let port = plant.gate.port();
+        let take_over = async {
+            loop {
+                let mut client = other_client("plant").connect(port).await.unwrap();
+                client.until_closed(TIMEOUT).await.unwrap();
+            }
+        };
+        // Only some versions of Mosquitto say why they close the connection.
+        tokio::select! {
+            () = bridge.until_advice("client_id_taken", &["another client id", "another login"]) => {}
+            () = bridge.until_advice("connection_unstable", &["give that client a different one"]) => {}
+            never = take_over => never,
+        }
+        let mut renamed = other_client("other").connect(port).await.unwrap();
+        bridge.until_ready("full").await;
+        renamed.ping().await.unwrap();
+    })
+    .await;
+}
+
 async fn a_file_is_not_in_use(logins: Logins) {
     let over = ["reload_rejected", "reload_waiting"];
     under_traffic(
@@ -286,10 +359,20 @@ trials! {
     a_binding_is_paused,
     a_queue_is_full,
     a_destination_refuses,
+    a_queue_is_blocked,
     a_file_is_not_in_use,
     the_files_of_the_trail_are_deleted,
     a_move_does_not_end,
     a_session_is_left_behind,
+}
+
+/// A broker that refuses the newer connection lets nobody take a session over.
+#[tokio::test]
+#[ignore = "long suite: it waits for several reconnects"]
+async fn another_client_gives_up_the_client_id_of_the_bridge() {
+    for logins in [Logins::AreClientIds, Logins::NewerWins] {
+        a_client_id_is_taken(logins).await;
+    }
 }
 
 #[tokio::test]

@@ -13,7 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
 
 /// MQTT 5 §3.2.2.2.
-const QUOTA_EXCEEDED: u8 = 0x97;
+pub(super) const QUOTA_EXCEEDED: u8 = 0x97;
 
 /// What a broker does with two clients that have the same login.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
