@@ -339,44 +339,43 @@ impl SinkDriver {
             let _ = timeout(CLOSING, unwanted).await;
         };
         let sending = async {
-            if batch.is_isolated {
-                return Box::pin(self.send_isolated(&mut batch.slots, sender)).await;
+            if batch.is_isolated
+                && let Some(result) = Box::pin(self.send_isolated(&mut batch.slots)).await
+            {
+                return result;
             }
-            sender.send(&mut batch.slots).await
+            let result = sender.send(&mut batch.slots).await;
+            if let Err(LinkFault::Closed(why)) = &result {
+                batch.closed_by = Some(why.clone());
+            }
+            result
         };
         let result = tokio::select! {
             biased;
             result = without_panic(sending) => result,
             () = abandoned => Ok(()),
         };
-        if let Err(LinkFault::Closed(why)) = &result {
-            batch.closed_by = Some(why.clone());
-        }
         (batch, result)
     }
 
     /// Sends a message that may end connections on a new one of its own, so that it ends no other call.
     /// It has failed if two such connections end on it while the shared one stays up. A cut of the line ends both.
-    async fn send_isolated(
-        &self,
-        slots: &mut [BatchSlot],
-        shared: &dyn Sender,
-    ) -> Result<(), LinkFault> {
+    ///
+    /// Returns `None` if there is no such connection, because the server may allow only one.
+    async fn send_isolated(&self, slots: &mut [BatchSlot]) -> Option<Result<(), LinkFault>> {
         let _turn = self.isolation.lock().await;
         let (is_up, mut first_close) = (|| self.link.borrow().is_up(), None);
         while is_up() {
             let own = (self.health.settings).connect_in_time(self.session.connect());
             let own = own.await;
             if self.token().is_none() {
-                return Err(lease_has_run_out());
+                return Some(Err(lease_has_run_out()));
             }
-            let result = match (own, &first_close) {
+            let result = match own {
                 _ if !is_up() => break,
-                // An outage is no evidence against the message (I06).
-                (Err(fault), Some(_)) => return Err(LinkFault::unavailable(fault)),
-                (Ok(own), _) => own.send(slots).await,
-                // The server may allow only one connection.
-                (Err(_), None) => return shared.send(slots).await,
+                Ok(own) => own.send(slots).await,
+                // After a close, this is an outage, which is no evidence against the message (I06).
+                Err(_) => return first_close.map(|why| Err(LinkFault::Closed(why))),
             };
             match (result, &mut *slots) {
                 (Err(LinkFault::Closed(_)), [slot]) if slot.answer.is_some() => break,
@@ -385,10 +384,10 @@ impl SinkDriver {
                     break;
                 }
                 (Err(LinkFault::Closed(why)), _) => first_close = Some(why),
-                (result, _) => return result,
+                (result, _) => return Some(result),
             }
         }
-        Ok(())
+        Some(Ok(()))
     }
 
     /// Changes the link after a fault. Returns the time of the next attempt.

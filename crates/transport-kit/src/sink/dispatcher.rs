@@ -63,7 +63,7 @@ pub(super) struct OpenBatch {
     pub(super) replies: Vec<(usize, Reply)>,
     /// The call has one message, which needs a connection of its own.
     pub(super) is_isolated: bool,
-    /// The reason, if the call has ended with [`LinkFault::Closed`](crate::LinkFault::Closed).
+    /// The reason, if the other side has closed the shared connection during the call.
     pub(super) closed_by: Option<String>,
     bytes: u64,
     queue: usize,

@@ -108,14 +108,16 @@ impl Health {
         let was_connected = history.counts.connected;
         let was_stable = was_connected && now.saturating_sub(history.began) >= STABLE;
         let before = history.outage.take().filter(|_| !was_stable);
-        history.faults = before
-            .as_ref()
-            .map_or(0, |_| history.faults)
-            .saturating_add(1);
+        // A line that flaps lets each attempt connect, so its closes do not lengthen a later delay (I17).
+        let is_close = was_connected && matches!(fault, LinkFault::Closed(_));
+        history.faults = match before {
+            Some(_) if !is_close => history.faults.saturating_add(1),
+            _ => 1,
+        };
         let mut delay = self.settings.backoff.delay(history.faults, rand::random());
         // A source may drop messages while the bridge is away (I37). After a close, a destination is tried
         // as soon: the search for a message that causes it takes several connections.
-        if self.role == "reader" || (was_connected && matches!(fault, LinkFault::Closed(_))) {
+        if self.role == "reader" || is_close {
             let first = |backoff: &Backoff| backoff.delay(1, rand::random());
             delay = delay.min(first(&self.settings.backoff).max(first(&Backoff::default())));
         }
