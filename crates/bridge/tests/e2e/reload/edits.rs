@@ -1,4 +1,4 @@
-//! The ten common edits of `docs/src/changes.md`, with a backlog and live traffic (I33).
+//! The common edits of `docs/src/changes.md`, with a backlog and live traffic (I33).
 //!
 //! Each edit has its own route and stream, so one bridge goes through all of them at once.
 
