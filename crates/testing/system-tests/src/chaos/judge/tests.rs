@@ -479,3 +479,16 @@ fn a_silent_line_to_rabbitmq_explains_another_order_only_with_a_restart_of_the_b
     assert_eq!(failures(&restart, swap(5)), [Anomaly::Reordered]);
     assert_eq!(failures(silence, swap(32)), [Anomaly::Reordered]);
 }
+
+#[test]
+fn only_a_long_backlog_with_strict_order_gets_more_time() {
+    for (profile, length, expected) in [
+        ("amqp", 180, &[][..]),
+        ("amqp", 60, &[Anomaly::Slow]),
+        ("redis", 180, &[Anomaly::Slow]),
+    ] {
+        let scenario = format!("profile {profile}\nat 0s for {length}s narrow cloud 64kbit/s");
+        let late = |history: &mut RunHistory| history.recovered = Some(second(length + 100));
+        assert_eq!(failures(&scenario, late), expected, "{scenario}");
+    }
+}

@@ -12,6 +12,8 @@ use crate::chaos::profile::{Node, Profile};
 /// The time to catch up after the last fault. It includes 22 s to give up a silent destination, or
 /// 20 s for a takeover.
 const RECOVERY: Duration = Duration::from_secs(45);
+/// [`RECOVERY`] is enough for the backlog of faults that last this long.
+const USUAL_LENGTH: Duration = Duration::from_secs(60);
 /// The longest back-off: the default of `reconnect.max`, with its jitter.
 const BACKOFF: Duration = Duration::from_secs(75);
 /// How long a large message or a fetch from Kafka may keep a silent connection open.
@@ -37,14 +39,25 @@ pub(crate) fn recovery_deadline(plan: &ChaosPlan, history: &RunHistory) -> Durat
         return history.end_of_faults() + limit + plan.slack;
     }
     let delays = delays(plan, history).map(|(until, _)| until);
-    delays.fold(history.end_of_faults(), Duration::max) + RECOVERY + plan.slack
+    delays.fold(history.end_of_faults(), Duration::max) + recovery(plan, history) + plan.slack
+}
+
+/// The time to catch up. With `strict_order`, each topic sends one message for each round trip, which is only
+/// a few times the rate of the publisher. So the backlog of longer faults needs more time.
+fn recovery(plan: &ChaosPlan, history: &RunHistory) -> Duration {
+    match plan.profile {
+        Profile::Amqp | Profile::Nats => {
+            RECOVERY + history.end_of_faults().saturating_sub(USUAL_LENGTH)
+        }
+        _ => RECOVERY,
+    }
 }
 
 pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judgement) {
     if let Some(recovered) = history.recovered {
         let took = recovered.saturating_sub(history.end_of_faults());
         judgement.recovery = Some(took);
-        let limit = plan.max_recovery.unwrap_or(RECOVERY) + plan.slack;
+        let limit = plan.max_recovery.unwrap_or_else(|| recovery(plan, history)) + plan.slack;
         if took > limit {
             let excuse = delays(plan, history)
                 .find(|(until, _)| plan.max_recovery.is_none() && recovered <= *until + limit);
