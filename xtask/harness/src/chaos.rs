@@ -198,7 +198,7 @@ const fn servers(profile: Profile) -> &'static [&'static str] {
     match profile {
         Profile::Replicas | Profile::Postgres => &["PostgreSQL"],
         Profile::Http => &["nginx"],
-        Profile::Kafka => &["Python", "Tansu"],
+        Profile::Kafka => &["Python", "Tansu", "Apache Kafka"],
         Profile::Redis => &["Redis"],
         Profile::Amqp => &["Python", "Python clients", "newer brokers"],
         Profile::Nats => &["Python", "Python clients", "NATS"],

@@ -144,7 +144,7 @@ impl FaultKind {
                     && matches!(profile, Profile::Amqp | Profile::Nats | Profile::S3)
             }
             Self::Cut | Self::Flap | Self::HalfOpen | Self::Narrow => !node.is_bridge(),
-            // Tansu keeps its records in memory.
+            // A single broker cannot start again before ZooKeeper has noticed its end. A test of its own kills leaders.
             Self::Kill if (profile, node) == (Profile::Kafka, Node::Cloud) => false,
             Self::Stop if node == Node::Cloud => {
                 profile.is_mqtt(node) || profile == Profile::Postgres

@@ -2,13 +2,15 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Stdio;
 
 use bridge_test_programs::{apache_kafka_folder, kafka_folder};
 use tempfile::TempDir;
-use tokio::process::Command;
+use tokio::process::{Child, Command};
 
-use crate::PortLease;
+use super::{ServerMessage, kafka};
 use crate::program::{Server, run_client};
+use crate::{PortLease, Proxy};
 
 /// The jars of the broker, and two libraries that it needs, below the folder of Presto.
 const CLASS_PATH: [&str; 3] = [
@@ -32,11 +34,26 @@ struct KafkaBroker {
     command: Command,
     anonymous: PortLease,
     with_login: PortLease,
+    _proxied: Option<PortLease>,
 }
 
 impl ApacheKafka {
     /// Starts this many brokers, whose ids begin at 0.
     pub async fn start(count: usize) -> Self {
+        Self::launch(count, None).await
+    }
+
+    /// Starts one broker, and a proxy to a listener that sends its clients back to this proxy. The clients of the
+    /// test do not use it.
+    pub async fn behind_proxy() -> (Self, Proxy) {
+        let listener = PortLease::take();
+        let proxy = Proxy::start(listener.port()).await;
+        let cluster = Self::launch(1, Some((listener, proxy.port()))).await;
+        (cluster, proxy)
+    }
+
+    /// `proxied` is a further listener of the first broker, and the port that this listener advertises.
+    async fn launch(count: usize, mut proxied: Option<(PortLease, u16)>) -> Self {
         let (folder, zookeeper_port) = (TempDir::new().unwrap(), PortLease::take());
         let (path, port) = (folder.path(), zookeeper_port.port());
         let settings = format!(
@@ -46,7 +63,7 @@ impl ApacheKafka {
         let main = "org.apache.zookeeper.server.ZooKeeperServerMain";
         let mut command = java(main, &path.join("zookeeper.cfg"), &settings);
         let zookeeper = Server::listening(&mut command, &path.join("zookeeper.log"), port).await;
-        let broker = |id| KafkaBroker::start(path, id, count, port);
+        let broker = |id| KafkaBroker::start(path, id, count, port, proxied.take());
         let mut brokers: Vec<_> = (0..count).map(broker).collect();
         for broker in &mut brokers {
             broker.server.until_logged("] started").await;
@@ -73,11 +90,34 @@ impl ApacheKafka {
 
     /// Runs an action of `apache_kafka.py`, whose first line lists them, and returns its output.
     pub async fn client(&self, action: &str, input: &str) -> String {
+        let mut python = Command::new(kafka_folder().join("bin/python"));
+        python.args(["-c", include_str!("apache_kafka.py"), &self.addresses()]);
+        run_client(python.args(action.split(' ')), input.as_bytes()).await
+    }
+
+    fn addresses(&self) -> String {
         let address = |broker: &KafkaBroker| format!("127.0.0.1:{}", broker.anonymous.port());
         let addresses: Vec<_> = self.brokers.iter().map(address).collect();
-        let mut python = Command::new(kafka_folder().join("bin/python"));
-        python.args(["-c", include_str!("apache_kafka.py"), &addresses.join(",")]);
-        run_client(python.args(action.split(' ')), input.as_bytes()).await
+        addresses.join(",")
+    }
+
+    /// Starts a client that sends each line of its input once. It answers each one with the byte
+    /// `y` if the broker has acknowledged it, and otherwise with `n`.
+    pub fn producer(&self, topic: &str) -> Child {
+        let mut python = kafka::python(&self.addresses(), &format!("{topic} write-each"));
+        python.stdin(Stdio::piped()).stdout(Stdio::piped());
+        let started = python.kill_on_drop(true).spawn();
+        started.expect("the client starts")
+    }
+
+    /// The records of a topic that have headers.
+    pub async fn arrivals_at(&self, topic: &str) -> Vec<ServerMessage> {
+        kafka::arrivals(&self.addresses(), topic).await
+    }
+
+    /// Halts a broker (SIGSTOP), or resumes it.
+    pub fn set_halted(&self, id: usize, halted: bool) {
+        self.brokers[id].server.set_halted(halted);
     }
 
     /// The id of the broker that leads the only partition of `topic`. Waits until all replicas are in sync.
@@ -104,14 +144,31 @@ impl ApacheKafka {
 }
 
 impl KafkaBroker {
-    fn start(folder: &Path, id: usize, count: usize, zookeeper: u16) -> Self {
+    fn start(
+        folder: &Path,
+        id: usize,
+        count: usize,
+        zookeeper: u16,
+        proxied: Option<(PortLease, u16)>,
+    ) -> Self {
         let (anonymous, with_login) = (PortLease::take(), PortLease::take());
+        let listeners = |proxied: Option<u16>| {
+            let further = proxied.map(|port| format!(",PROXIED://127.0.0.1:{port}"));
+            format!(
+                "PLAINTEXT://127.0.0.1:{},SASL_PLAINTEXT://127.0.0.1:{}{}",
+                anonymous.port(),
+                with_login.port(),
+                further.unwrap_or_default()
+            )
+        };
         let settings = format!(
             "broker.id={id}
              log.dirs={}
              zookeeper.connect=127.0.0.1:{zookeeper}
              zookeeper.connection.timeout.ms=60000
-             listeners=PLAINTEXT://127.0.0.1:{},SASL_PLAINTEXT://127.0.0.1:{}
+             listeners={}
+             advertised.listeners={}
+             listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,PROXIED:PLAINTEXT
              sasl.enabled.mechanisms=PLAIN
              listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_bridge=\"its-password\";
              authorizer.class.name=kafka.security.auth.SimpleAclAuthorizer
@@ -123,8 +180,8 @@ impl KafkaBroker {
              group.initial.rebalance.delay.ms=0
              log.cleaner.enable=false",
             folder.join(id.to_string()).display(),
-            anonymous.port(),
-            with_login.port(),
+            listeners(proxied.as_ref().map(|(listener, _)| listener.port())),
+            listeners(proxied.as_ref().map(|(_, advertised)| *advertised)),
             count / 2 + 1,
         );
         let mut command = java(
@@ -137,6 +194,7 @@ impl KafkaBroker {
             command,
             anonymous,
             with_login,
+            _proxied: proxied.map(|(listener, _)| listener),
         }
     }
 }

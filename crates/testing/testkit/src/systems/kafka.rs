@@ -5,12 +5,11 @@
 
 use std::fs;
 use std::ops::Range;
-use std::process::Stdio;
 
 use bridge_test_programs::kafka_folder;
 use serde_json::Value;
 use tempfile::TempDir;
-use tokio::process::{Child, Command};
+use tokio::process::Command;
 
 use super::{ServerMessage, SystemUnderTest, SystemWithLogin};
 use crate::program::{Server, run_client};
@@ -47,22 +46,10 @@ pub struct Tansu {
 impl Tansu {
     /// A broker that keeps its records in memory, and is reached without the proxy.
     pub async fn in_memory() -> Self {
-        Self::launch(TempDir::new().unwrap(), None, false).await
+        Self::launch(TempDir::new().unwrap(), None).await
     }
 
-    /// A broker that keeps its records in memory, and the proxy through which all clients reach it.
-    pub async fn in_memory_behind_proxy() -> (Self, Proxy) {
-        let mut broker = Self::launch(TempDir::new().unwrap(), None, true).await;
-        let unused = Proxy::start(broker.port.port()).await;
-        let advertised = std::mem::replace(&mut broker.proxy, unused);
-        (broker, advertised)
-    }
-
-    async fn launch(
-        folder: TempDir,
-        storage: Option<(Server, PortLease, Proxy)>,
-        proxied: bool,
-    ) -> Self {
+    async fn launch(folder: TempDir, storage: Option<(Server, PortLease, Proxy)>) -> Self {
         let port = PortLease::take();
         let proxy = Proxy::start(port.port()).await;
         let url = |port| format!("tcp://127.0.0.1:{port}");
@@ -79,7 +66,11 @@ impl Tansu {
                 "--listener-url",
                 &url(port.port()),
                 "--advertised-listener-url",
-                &url(if proxied { proxy.port() } else { port.port() }),
+                &url(if storage.is_some() {
+                    proxy.port()
+                } else {
+                    port.port()
+                }),
             ])
             .current_dir(&folder);
         if let Some((.., s3)) = &storage {
@@ -108,11 +99,6 @@ impl Tansu {
         }
     }
 
-    /// Halts the server (SIGSTOP), or resumes it.
-    pub fn set_halted(&self, halted: bool) {
-        self.server.set_halted(halted);
-    }
-
     /// The host and the port of the broker itself.
     pub fn address(&self) -> String {
         format!("127.0.0.1:{}", self.port.port())
@@ -129,36 +115,37 @@ impl Tansu {
 
     /// Runs the client in `kafka.py` with these arguments and this input, and returns its output.
     pub async fn client(&self, arguments: &str, input: &str) -> String {
-        run_client(&mut self.python(arguments), input.as_bytes()).await
-    }
-
-    /// Starts a client that sends each line of its input once. It answers each one with the byte
-    /// `y` if the broker has acknowledged it, and otherwise with `n`.
-    pub fn producer(&self, topic: &str) -> Child {
-        let mut python = self.python(&format!("{topic} write-each"));
-        python.stdin(Stdio::piped()).stdout(Stdio::piped());
-        python
-            .kill_on_drop(true)
-            .spawn()
-            .expect("the client starts")
-    }
-
-    fn python(&self, arguments: &str) -> Command {
-        let mut python = Command::new(kafka_folder().join("bin/python"));
-        python
-            .args(["-c", include_str!("kafka.py"), &self.address()])
-            .args(arguments.split(' '));
-        python
+        run_client(&mut python(&self.address(), arguments), input.as_bytes()).await
     }
 
     /// All records of a topic, each with `partition`, `key`, `timestamp`, `payload` and `headers`.
     pub async fn records(&self, topic: &str) -> Vec<Value> {
-        let output = self.client(&format!("{topic} show"), "").await;
-        output
-            .lines()
-            .map(|line| serde_json::from_str(line).unwrap())
-            .collect()
+        records(&self.address(), topic).await
     }
+}
+
+/// The client in `kafka.py` for the broker at `address`.
+pub(super) fn python(address: &str, arguments: &str) -> Command {
+    let mut python = Command::new(kafka_folder().join("bin/python"));
+    python
+        .args(["-c", include_str!("kafka.py"), address])
+        .args(arguments.split(' '));
+    python
+}
+
+async fn records(address: &str, topic: &str) -> Vec<Value> {
+    let output = run_client(&mut python(address, &format!("{topic} show")), b"").await;
+    let record = |line| serde_json::from_str(line).unwrap();
+    output.lines().map(record).collect()
+}
+
+/// The records of a topic that have headers.
+pub(super) async fn arrivals(address: &str, topic: &str) -> Vec<ServerMessage> {
+    let arrival = |record: &Value| ServerMessage {
+        payload: record["payload"].as_str().unwrap().to_owned(),
+        headers: serde_json::from_value(record["headers"].clone()).unwrap(),
+    };
+    records(address, topic).await.iter().map(arrival).collect()
 }
 
 impl SystemWithLogin for Tansu {
@@ -190,7 +177,7 @@ impl SystemUnderTest for Tansu {
         .await;
         assert_eq!(bucket.unwrap().status, 200);
         let proxy = Proxy::start(port.port()).await;
-        let broker = Self::launch(folder, Some((s3, port, proxy)), true).await;
+        let broker = Self::launch(folder, Some((s3, port, proxy))).await;
         broker.create("numbers", 1).await;
         broker
     }
@@ -236,11 +223,7 @@ impl SystemUnderTest for Tansu {
     }
 
     async fn arrivals_at(&self, topic: &str) -> Vec<ServerMessage> {
-        let arrival = |record: &Value| ServerMessage {
-            payload: record["payload"].as_str().unwrap().to_owned(),
-            headers: serde_json::from_value(record["headers"].clone()).unwrap(),
-        };
-        self.records(topic).await.iter().map(arrival).collect()
+        arrivals(&self.address(), topic).await
     }
 
     /// The number of batches in the storage.

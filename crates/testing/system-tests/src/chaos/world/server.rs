@@ -1,7 +1,7 @@
 //! A real server, the lines to it, and their faults.
 
 use bridge_testkit::systems::{
-    JetStream, Nginx, RabbitmqServer, RedisServer, SeaweedFs, SystemUnderTest as _, Tansu,
+    ApacheKafka, JetStream, Nginx, RabbitmqServer, RedisServer, SeaweedFs, SystemUnderTest as _,
 };
 use bridge_testkit::{CutMode, Mosquitto, Postgres, ProtocolLevel, Proxy, RawClient};
 use tokio::sync::{mpsc, watch};
@@ -29,7 +29,7 @@ pub(super) struct ServerNode {
 enum ServerProgram {
     Mosquitto(Box<Mosquitto>),
     Nginx(Box<Nginx>),
-    Tansu(Box<Tansu>),
+    Kafka(Box<ApacheKafka>),
     Redis(Box<RedisServer>),
     Postgres(Box<Postgres>),
     Rabbitmq(Box<RabbitmqServer>),
@@ -93,7 +93,7 @@ impl ServerNode {
                 SourceClient::Mqtt(broker.port(), None)
             }
             ServerProgram::Nginx(_) => SourceClient::Http(http_source),
-            ServerProgram::Tansu(kafka) => SourceClient::Script(kafka.producer("commands")),
+            ServerProgram::Kafka(kafka) => SourceClient::Script(kafka.producer("commands")),
             ServerProgram::Redis(redis) => SourceClient::Redis(redis.port()),
             ServerProgram::Rabbitmq(it) => SourceClient::Script(it.client().producer("commands")),
             ServerProgram::Nats(it) => SourceClient::Script(it.client().producer("commands")),
@@ -186,7 +186,7 @@ impl ServerNode {
                 return;
             }
             ServerProgram::Nginx(nginx) => nginx.arrivals_at("readings").await,
-            ServerProgram::Tansu(kafka) => kafka.arrivals_at("readings").await,
+            ServerProgram::Kafka(kafka) => kafka.arrivals_at("readings").await,
             ServerProgram::Redis(redis) => redis.arrivals_at("readings").await,
             ServerProgram::Rabbitmq(server) => server.arrivals_at("readings").await,
             ServerProgram::Nats(server) => server.arrivals_at("readings").await,
@@ -276,10 +276,11 @@ impl ServerProgram {
                 (server.port(), Self::SeaweedFs(Box::new(server)))
             }
             Profile::Kafka => {
-                let (kafka, line) = Tansu::in_memory_behind_proxy().await;
-                kafka.create("readings", 1).await;
-                kafka.create("commands", 1).await;
-                return (Self::Tansu(Box::new(kafka)), line);
+                // Tansu would start sooner, but its consumer groups get stuck after a lost connection.
+                let (kafka, line) = ApacheKafka::behind_proxy().await;
+                kafka.client("create readings 1", "").await;
+                kafka.client("create commands 1", "").await;
+                return (Self::Kafka(Box::new(kafka)), line);
             }
             _ => {
                 let mut database = Postgres::start().await;
@@ -308,7 +309,7 @@ impl ServerProgram {
             Self::Postgres(database) if how == FaultKind::Stop => database.stop().await,
             Self::Postgres(database) => database.kill().await,
             Self::Nginx(nginx) => nginx.kill().await,
-            Self::Tansu(kafka) => kafka.kill().await,
+            Self::Kafka(kafka) => kafka.kill(0).await,
             Self::Redis(redis) => redis.kill().await,
             Self::Rabbitmq(server) => server.kill().await,
             Self::Nats(server) => server.kill().await,
@@ -321,7 +322,7 @@ impl ServerProgram {
             Self::Mosquitto(broker) => broker.restart().await,
             Self::Postgres(database) => database.restart().await,
             Self::Nginx(nginx) => nginx.restart().await,
-            Self::Tansu(kafka) => kafka.restart().await,
+            Self::Kafka(kafka) => kafka.restart(0).await,
             Self::Redis(redis) => redis.restart().await,
             Self::Rabbitmq(server) => server.restart().await,
             Self::Nats(server) => server.restart().await,
@@ -356,7 +357,7 @@ impl ServerProgram {
             Self::Postgres(database) if halted => database.pause(),
             Self::Postgres(database) => database.resume(),
             Self::Nginx(nginx) => nginx.set_halted(halted),
-            Self::Tansu(kafka) => kafka.set_halted(halted),
+            Self::Kafka(kafka) => kafka.set_halted(0, halted),
             Self::Redis(redis) => redis.set_halted(halted),
             Self::Rabbitmq(server) => server.set_halted(halted),
             Self::Nats(server) => server.set_halted(halted),
