@@ -16,7 +16,8 @@ use bridge_testkit::{
 use crate::setup::{publish, said, tested_program};
 
 const MIB: usize = 1 << 20;
-const ALLOWED: &str = "topic readwrite #\n";
+/// With `topic`, a restarted Mosquitto 2.0.11 drops the messages for the collector until that has connected again.
+const ALLOWED: &str = "pattern readwrite #\n";
 const DENIED: &str = "topic read #\ntopic write testkit/#\n";
 
 /// The value for a short test, or the one for the full size.
