@@ -147,6 +147,22 @@ fn a_line_that_flaps_explains_only_the_losses_just_before_a_kill_of_the_source()
 }
 
 #[test]
+fn a_large_message_on_a_narrow_line_explains_the_losses_behind_it_at_a_kill_of_the_source() {
+    let scenario = |size| {
+        format!(
+            "source prepared\nat 20s for 30s narrow plant 64kbit/s\n\
+             at 21s for 0s large plant {size}kB\nat 27s for 1s kill plant"
+        )
+    };
+    assert_eq!(failures(&scenario(250), lose(22..27, 0..0)), []);
+    assert_eq!(
+        failures(&scenario(250), lose(20..27, 0..0)),
+        [Anomaly::Lost]
+    );
+    assert_eq!(failures(&scenario(30), lose(22..27, 0..0)), [Anomaly::Lost]);
+}
+
+#[test]
 fn nothing_excuses_the_loss_of_a_message_that_the_bridge_has_acknowledged() {
     let found = failures("at 30s for 1s kill plant", |history| {
         lose(30..31, 30..31)(history);

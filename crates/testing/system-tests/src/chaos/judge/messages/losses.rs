@@ -107,7 +107,19 @@ impl FlowJudge<'_> {
                     |kill: &TimedFault| (sent.at..sent.at + FLAPPING_SOURCE).contains(&kill.start);
                 is_within(flap, flap.length() + FLAPPING_SOURCE) && kills().any(is_fatal)
             });
-        kill.or(flap).or_else(|| {
+        // The plain subscriber may have had no session yet when a large message began to block the narrow line.
+        let mut large_messages = self.faults_of(FaultKind::Large, self.flow.from);
+        let large = large_messages.find(|large| {
+            self.faults_of(FaultKind::Narrow, self.flow.from)
+                .any(|narrow| {
+                    let transfer = Duration::from_secs((8 * large.amount).into()) / narrow.amount;
+                    let blocked = sent.at..narrow.end.min(large.start + transfer);
+                    narrow.start <= large.start
+                        && large.start <= sent.at
+                        && kills().any(|kill| blocked.contains(&kill.start))
+                })
+        });
+        kill.or(flap).or(large).or_else(|| {
             silences.find(|silence| {
                 let is_fatal = |kill: &TimedFault| {
                     sent.at <= kill.end && kill.start < silence.start + SILENT_SOURCE
