@@ -12,6 +12,8 @@ use crate::store::{COUNT_INTERVAL, Ownership, StoreShared};
 /// If nothing is written after a failed write, successful reads end it after this time. Until then, a
 /// message that could not be written is tried again.
 const RECOVERED_AFTER: Duration = Duration::from_secs(15);
+/// Counting more dead letters than this is a noticeable load for the database.
+const MANY_DEAD_LETTERS: u64 = 10_000;
 
 /// An outage of the database.
 #[derive(Debug, Clone)]
@@ -36,10 +38,11 @@ pub(crate) async fn watch(shared: Arc<StoreShared>) {
         }
         let now = shared.clock.monotonic();
         if now >= count_at {
-            shared.count().await;
-            // A count of many dead letters takes time, so it is repeated less often.
+            // A count of many dead letters takes time, so it is repeated less often. A count of few is slow
+            // only because of the line, and new ones are not listed until the next count.
+            let are_many = shared.count().await > MANY_DEAD_LETTERS;
             let took = shared.clock.monotonic().saturating_sub(now);
-            count_at = now + COUNT_INTERVAL.max(50 * took);
+            count_at = now + if are_many { 50 * took } else { Duration::ZERO };
         }
         shared.record_result(shared.refresh_retained().await);
         let closed = ownership.wait_for(|ownership| *ownership == Ownership::Closed);
@@ -50,13 +53,15 @@ pub(crate) async fn watch(shared: Arc<StoreShared>) {
 }
 
 impl StoreShared {
-    /// Reads how many dead letters the replicas have.
-    pub(crate) async fn count(&self) {
+    /// Reads how many dead letters the replicas have, and returns their sum; 0 after a failure.
+    pub(crate) async fn count(&self) -> u64 {
         let before = self.state().dead_changes();
         let totals = self.database.totals(&self.owner()).await;
+        let sum = totals.iter().flatten().map(|(_, total)| total.all).sum();
         self.record_result(
             totals.map(|totals| self.state().set_dead_letter_totals(totals, &before)),
         );
+        sum
     }
 
     /// Reads which retained messages the replicas have sent since this was read before.

@@ -248,7 +248,8 @@ impl Store for ReplicaQueues {
     }
 
     fn has_dead_letters(&self, binding: &BindingKey) -> bool {
-        self.own.has_dead_letters(binding)
+        // A store knows of its own dead letters at once, and of the others after its next count.
+        self.stores().any(|store| store.has_dead_letters(binding))
     }
 
     fn bindings(&self) -> Vec<BindingKey> {
