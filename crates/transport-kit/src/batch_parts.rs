@@ -62,7 +62,7 @@ impl<'a> BatchParts<'a> {
     /// Takes the answer to that request. If one message may be its cause, the halves are sent next.
     /// The later messages of a bad one's key are given back, because they would spoil further requests.
     /// After an answer that is not final, nothing more is sent, because it could overtake. A close
-    /// of the session also ends the split, so that the accepted parts get their answers in time.
+    /// of the session also ends the split.
     pub fn answer(&mut self, answer: Answer) {
         let mut goes_on = !self.is_closing();
         let Some(mut part) = self.parts.pop() else {
@@ -92,6 +92,10 @@ impl<'a> BatchParts<'a> {
                 slot.size_evidence = Some(evidence);
             }
             goes_on &= answer.is_final();
+            if answer == Answer::Accepted && !self.parts.is_empty() {
+                // The other parts can take longer than a stop waits, and these would then be sent again.
+                part.iter().for_each(|slot| slot.report_accepted());
+            }
             let answers = std::iter::repeat_n(answer, part.len());
             for (slot, answer) in part.into_iter().zip(answers) {
                 (slot.answer, slot.spoils_batch) = (Some(answer), blames_a_message);

@@ -9,6 +9,7 @@ mod transfer;
 
 use std::future::poll_fn;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use bridge_core::{
@@ -331,11 +332,15 @@ impl SinkDriver {
         }
         let abandoned = async {
             self.closing.cancelled().await;
-            let unwanted = async {
-                for (_, reply) in &batch.replies {
-                    poll_fn(|cx| reply.poll_abandoned(cx)).await;
+            let unwanted = poll_fn(|cx| {
+                let replies = batch.replies.lock();
+                let mut open = replies.iter().flatten();
+                if open.all(|reply| reply.poll_abandoned(cx).is_ready()) {
+                    Poll::Ready(())
+                } else {
+                    Poll::Pending
                 }
-            };
+            });
             let _ = timeout(CLOSING, unwanted).await;
         };
         let sending = async {

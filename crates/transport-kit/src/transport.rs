@@ -10,10 +10,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::{Cursor, Settings};
-use bridge_core::{Answer, BoxFuture, Envelope, Outgoing, Topic, TopicFilter};
+use bridge_core::{Answer, BoxFuture, Envelope, Outgoing, Reply, Topic, TopicFilter};
 use bridge_net::IdleTimeout;
 use bridge_net::dial::DialError;
 use bridge_net::http::HttpError;
+use parking_lot::Mutex;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
@@ -218,6 +219,22 @@ pub struct BatchSlot {
     pub(crate) size_evidence: Option<SizeEvidence>,
     /// Cancelled when the session closes. No further request should begin then.
     pub(crate) closing: Option<CancellationToken>,
+    /// The replies of the call, and the position of this message in it.
+    pub(crate) reply: Option<(CallReplies, usize)>,
+}
+
+/// Where the answers of one call go. A reply is `None` when it has been sent.
+pub(crate) type CallReplies = Arc<Mutex<Vec<Option<Reply>>>>;
+
+impl BatchSlot {
+    /// Tells the lane now that the message was accepted, instead of at the end of the call.
+    pub(crate) fn report_accepted(&self) {
+        let reply = self.reply.as_ref();
+        let reply = reply.and_then(|(replies, position)| replies.lock().get_mut(*position)?.take());
+        if let Some(reply) = reply {
+            reply.send(Ok(Answer::Accepted));
+        }
+    }
 }
 
 /// A request has failed, and the server has then accepted both of its halves.
@@ -240,6 +257,7 @@ impl From<Outgoing> for BatchSlot {
             spoils_batch: false,
             size_evidence: None,
             closing: None,
+            reply: None,
         }
     }
 }

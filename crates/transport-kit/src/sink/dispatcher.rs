@@ -19,6 +19,7 @@ use super::isolated::IsolatedKeys;
 use super::limits::{CallLimits, CallStart};
 use super::suspects::{CLEARED_AFTER, SuspectKeys};
 use super::transfer::Transfer;
+use crate::transport::CallReplies;
 use crate::transport::health::shorten;
 use crate::{BatchSlot, Batching};
 
@@ -59,8 +60,9 @@ pub(super) struct Dispatcher {
 #[derive(Debug)]
 pub(super) struct OpenBatch {
     pub(super) slots: Vec<BatchSlot>,
-    /// For each slot: the number of its key, and its reply.
-    pub(super) replies: Vec<(usize, Reply)>,
+    /// For each slot, the number of its key.
+    keys: Vec<usize>,
+    pub(super) replies: CallReplies,
     /// The call has one message, which needs a connection of its own.
     pub(super) is_isolated: bool,
     /// The reason, if the other side has closed the shared connection during the call.
@@ -394,7 +396,8 @@ impl BindingQueue {
     ) -> OpenBatch {
         let mut batch = OpenBatch {
             slots: Vec::with_capacity(chosen.len()),
-            replies: Vec::with_capacity(chosen.len()),
+            keys: Vec::with_capacity(chosen.len()),
+            replies: CallReplies::default(),
             is_isolated: false,
             closed_by: None,
             bytes: 0,
@@ -402,7 +405,7 @@ impl BindingQueue {
             began,
             start: self.limits.begin(self.calls),
         };
-        let mut skipped = Vec::new();
+        let (mut replies, mut skipped) = (Vec::with_capacity(chosen.len()), Vec::new());
         let end = chosen.last().map_or(0, |last| last + 1);
         for (position, request) in self.waiting.drain(..end).enumerate() {
             if chosen.get(batch.slots.len()) != Some(&position) {
@@ -415,9 +418,12 @@ impl BindingQueue {
                 slot.is_suspect = key.is_suspect;
             }
             batch.bytes += slot.outgoing.message.size();
-            batch.replies.push((request.key, request.reply));
+            slot.reply = Some((batch.replies.clone(), replies.len()));
+            replies.push(Some(request.reply));
+            batch.keys.push(request.key);
             batch.slots.push(slot);
         }
+        *batch.replies.lock() = replies;
         for request in skipped.into_iter().rev() {
             self.waiting.push_front(request);
         }
@@ -457,7 +463,8 @@ impl BindingQueue {
             self.fences.retain(|_, fence| Arc::strong_count(fence) > 1);
         }
         let (mut broken, mut cleared) = (Vec::new(), 0);
-        for (slot, (key, reply)) in batch.slots.into_iter().zip(batch.replies) {
+        let replies = std::mem::take(&mut *batch.replies.lock());
+        for ((slot, key), reply) in batch.slots.into_iter().zip(batch.keys).zip(replies) {
             let interrupted = Answer::Unanswered(Unanswered::Interrupted);
             let mut answer = slot.answer.unwrap_or(interrupted);
             answer.detail_mut().into_iter().for_each(shorten);
@@ -479,7 +486,9 @@ impl BindingQueue {
             }
             broken.extend((!answer.is_final()).then_some(key));
             self.release(key, slot.outgoing.key());
-            self.reply(slot.outgoing.key(), reply, answer);
+            if let Some(reply) = reply {
+                self.reply(slot.outgoing.key(), reply, answer);
+            }
         }
         self.limits.suspects_accepted(cleared);
         if !broken.is_empty() {

@@ -1,5 +1,4 @@
-# I09: binding three: 66 was accepted after 1.107s, and again after 2.589s
-# I09: binding three: 67 was accepted after 1.72s, and again after 3.137s
+# The bridge stops while it sends a refused batch again in halves.
 bindings:
 - {"host":"west","max_dead_letters":10000,"max_deferred":10000,"max_entries":10000,"max_in_flight":50,"name":"three","on_expired":"drop","on_full":"backpressure","own_session":true,"qos":2,"route":"route"}
 ephemeral: false
