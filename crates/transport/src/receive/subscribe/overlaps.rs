@@ -53,8 +53,8 @@ struct CopyEvidence {
     in_a_row: HashMap<u32, u8>,
     /// A copy that was redundant by its identifier has arrived alone.
     has_doubt: bool,
-    /// Whether this connection has brought a message before `latest`. The other copy of its first
-    /// message may have arrived on the previous connection.
+    /// Whether a message has arrived since the connection began or the filters changed. The other
+    /// copy of the first one may have arrived before that.
     is_past_first: bool,
     /// The latest message, if it had one known identifier.
     latest: Option<ReceivedCopies>,
@@ -78,7 +78,7 @@ impl Overlaps {
     pub(in crate::receive) fn connected(&mut self, identifiers_available: bool, resumed: bool) {
         self.available = identifiers_available;
         self.granted.clear();
-        (self.evidence.latest, self.evidence.is_past_first) = (None, false);
+        self.evidence.forget_latest();
         if !resumed {
             self.evidence = CopyEvidence::default();
         }
@@ -122,7 +122,7 @@ impl Overlaps {
         }
         if self.ranked != before {
             // An equal message may come for a new filter.
-            self.evidence.latest = None;
+            self.evidence.forget_latest();
         }
     }
 
@@ -220,6 +220,10 @@ impl Overlaps {
 }
 
 impl CopyEvidence {
+    fn forget_latest(&mut self) {
+        (self.latest, self.is_past_first) = (None, false);
+    }
+
     /// `identifier` is set if the message has one known identifier, and no other.
     fn is_copy(&mut self, message: &Message, identifier: Option<u32>, is_redundant: bool) -> bool {
         let count = identifier.and_then(|identifier| self.in_a_row.get(&identifier));

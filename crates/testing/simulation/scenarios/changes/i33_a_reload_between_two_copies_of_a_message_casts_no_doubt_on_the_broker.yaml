@@ -1,7 +1,4 @@
-# I33: new1/t/a/y: in the end, a message arrives 2 times, not 1
-# I33: one/t/a/y: in the end, a message arrives 2 times, not 1
-# I33: three/t/a/y: in the end, a message arrives 2 times, not 1
-# I33: two/t/a/y: in the end, a message arrives 2 times, not 1
+# The filters change between the two copies of a message for overlapping filters.
 bindings: []
 changes: {"first":[{"filters":["t/+/+"],"receivers":["one","two"],"source":"in2"},{"filters":["t/a/#","t/b/x"],"receivers":["three"],"source":"in1"}],"max_in_flight":5,"overlap":"Each"}
 ephemeral: false
