@@ -141,10 +141,11 @@ impl Observer {
         let (mut facts, applied) = (ServiceFacts::default(), self.applied());
         facts.one_connection.clone_from(&applied.one_connection);
         facts.budgets.memory = Some(applied.config.memory.bytes());
-        self.storage.add_facts(&mut facts);
         if let Some(lease) = &self.lease {
             lease.add_facts(&mut facts);
         }
+        // The store needs to know whether this replica is on standby.
+        self.storage.add_facts(&mut facts);
         let found = &mut facts.symptoms;
         found.extend(self.file.as_ref().and_then(ConfigFile::symptom));
         let problem = self.checkpoint_problem.lock().clone();

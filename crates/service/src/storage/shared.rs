@@ -423,7 +423,10 @@ impl OpenStore for Replica {
     }
 
     fn add_facts(&self, facts: &mut ServiceFacts) {
-        facts.is_store_unread = !self.has_opened();
+        // A replica that has just become active does not see the queues of the pair yet.
+        let pair = self.queues.pair.as_ref();
+        let is_taking_over = facts.standby.is_empty() && pair.is_some_and(|pair| !pair.is_open());
+        facts.is_store_unread = !self.has_opened() || is_taking_over;
         let stores = || self.queues.stores();
         // The queues cannot tell why they have no lease.
         let refusal = self.keeper.failure();

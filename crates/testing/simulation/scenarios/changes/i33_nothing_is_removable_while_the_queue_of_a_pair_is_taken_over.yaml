@@ -1,4 +1,4 @@
-# I33: declared edits have caused QueueOrphaned
+# The standby gets the lease, and a retired binding looks empty until it has opened the queue.
 bindings: []
 changes: {"first":[{"filters":["t/b/#"],"receivers":["one","two"],"source":"in1"}],"max_in_flight":5,"overlap":"One"}
 ephemeral: false
