@@ -147,6 +147,18 @@ fn a_line_that_flaps_explains_only_the_losses_just_before_a_kill_of_the_source()
 }
 
 #[test]
+fn a_silent_database_explains_only_the_losses_between_its_start_and_a_prompt_kill_of_the_source() {
+    let scenario = |kill| {
+        format!(
+            "profile replicas\nsource prepared\nat 20s for 0s half-open database\nat {kill}s for 1s kill plant"
+        )
+    };
+    assert_eq!(failures(&scenario(24), lose(21..24, 0..0)), []);
+    assert_eq!(failures(&scenario(24), lose(18..24, 0..0)), [Anomaly::Lost]);
+    assert_eq!(failures(&scenario(30), lose(26..29, 0..0)), [Anomaly::Lost]);
+}
+
+#[test]
 fn a_large_message_on_a_narrow_line_explains_the_losses_behind_it_at_a_kill_of_the_source() {
     let scenario = |size| {
         format!(

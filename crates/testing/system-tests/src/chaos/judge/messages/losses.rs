@@ -23,6 +23,9 @@ const SILENT_SOURCE: Duration = Duration::from_secs(12);
 /// How long a line that flaps may keep the bridge from its source: the two seconds of I17, and the
 /// time to connect and to read the backlog.
 const FLAPPING_SOURCE: Duration = Duration::from_secs(3);
+/// How long the source may have to wait after the connections to a shared queue have fallen silent:
+/// four seconds to notice it, and the time to replace them and to store the backlog.
+const SILENT_DATABASE: Duration = Duration::from_secs(8);
 
 impl FlowJudge<'_> {
     pub(super) fn check_losses(&self, judgement: &mut Judgement) {
@@ -119,7 +122,13 @@ impl FlowJudge<'_> {
                         && kills().any(|kill| blocked.contains(&kill.start))
                 })
         });
-        kill.or(flap).or(large).or_else(|| {
+        // Messages wait at the source while the bridge cannot store them. The plain subscriber needs no store.
+        let mut silent_stores = self.faults_of(FaultKind::HalfOpen, Node::Database);
+        let store = silent_stores.find(|silence| {
+            let waited = sent.at..silence.start + SILENT_DATABASE;
+            is_within(silence, SILENT_DATABASE) && kills().any(|kill| waited.contains(&kill.start))
+        });
+        kill.or(flap).or(large).or(store).or_else(|| {
             silences.find(|silence| {
                 let is_fatal = |kill: &TimedFault| {
                     sent.at <= kill.end && kill.start < silence.start + SILENT_SOURCE
