@@ -8,12 +8,12 @@ sessions:
   cloud: { url: "mqtt://localhost:1884", client_id: plant-7-up }
 
 routes:
-  averages:                             # sensors/boiler  {"value": 21.5, "time": 1700000000123}
+  averages:                             # sensors/boiler  {"value": 21.5, "time": MILLISECONDS_SINCE_1970}
     from: { session: plant, topics: ["sensors/+"], retained_replays: skip }
     steps:
       - time: .time
       - aggregate: { every: 15m, value: .value }
-      - transform: '{start, mean, min, max}'
+      - transform: '{start, revision, mean, min, max}'    # of two results for one window, the higher revision is right
     bindings:
       cloud: { session: cloud, topic: "plants/7/{topic}/15m" }
 
@@ -26,4 +26,4 @@ tests:
     wait: 1h
     expect:
       averages/cloud:
-        - { at: 30m, topic: plants/7/sensors/boiler/15m, payload: '{"start": "2025-12-31T23:45:00.000Z", "mean": 21.5, "min": 20, "max": 23}' }
+        - { at: 30m, topic: plants/7/sensors/boiler/15m, payload: '{"start": "2025-12-31T23:45:00.000Z", "revision": 2, "mean": 21.5, "min": 20, "max": 23}' }

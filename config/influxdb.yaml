@@ -19,6 +19,7 @@ routes:
 # `mqtt-bridge check` runs these.
 tests:
   point:
+    start: 2023-11-14T22:14:00Z
     messages: [{ topic: sensors/boiler 2, payload: '{"value": 21.5, "time": 1700000000123}' }]
     expect: { readings/influx: ['readings,sensor=boiler\ 2 value=21.5 1700000000123000000'] }
   no-number:

@@ -1580,6 +1580,29 @@ components:
           type: string
           description: The name of the token or of the user, or what caused a reload.
           example: alice
+    AlarmView:
+      type: object
+      description: An alarm of the step `alarm` that is raised now.
+      required:
+      - route
+      - key
+      - cause
+      properties:
+        cause:
+          type: string
+          description: "`condition` or `silence`."
+        key:
+          type: string
+          description: "What the alarm is about: a topic, or the output of `key`."
+        route:
+          type: string
+          description: The route with the step.
+        since:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: When it was raised; absent if version 0.1.0 has raised it.
     BindingView:
       type: object
       description: One binding.
@@ -1693,6 +1716,17 @@ components:
       - deferred
       - dead_letters
       properties:
+        alarms:
+          type: array
+          items:
+            $ref: "#/components/schemas/AlarmView"
+          description: The newest 1,000 of these alarms.
+        alarms_raised:
+          type: integer
+          description: >-
+            How many alarms of the step `alarm` are raised now. A replica on standby has
+            none.
+          minimum: 0
         archive_begins:
           type:
           - string

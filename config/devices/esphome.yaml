@@ -8,9 +8,9 @@ sessions:
   influx: { url: "http://localhost:8086/write?db=plant" }
 routes:
   readings:
-    from: { session: devices, topics: ["+/sensor/+/state", "+/binary_sensor/+/state"], retained_replays: skip }
+    from: { session: devices, topics: ["+/sensor/+/state", "+/binary_sensor/+/state", "+/number/+/state"], retained_replays: skip }
     steps:
-      - filter: '$text | test("^(ON|OFF|-?[0-9]+([.][0-9]+)?)$")'      # not nan, and no text sensor
+      - filter: '$text | test("^(ON|OFF|-?(0|[1-9][0-9]*)([.][0-9]+)?([eE][-+]?[0-9]+)?)$")'     # not nan, and no text such as 007
       - transform: '{device: $levels[0], name: $levels[2], value: (if . == "ON" then 1 elif . == "OFF" then 0 end)}'
     bindings:
       latest:
@@ -27,6 +27,7 @@ tests:
     messages:
       - { topic: garage/sensor/temperature/state, payload: "21.50" }
       - { topic: garage/sensor/humidity/state, payload: "nan" }
+      - { topic: garage/sensor/last_card/state, payload: "0042" }
       - { topic: garage/binary_sensor/door/state, payload: "ON" }
     expect:
       readings/latest:

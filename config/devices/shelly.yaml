@@ -11,8 +11,8 @@ routes:
     from: { session: devices, topics: ["+/events/rpc"] }
     steps:
       - filter: '.method | IN("NotifyStatus", "NotifyFullStatus")'
-      - time: '(.params.ts | select(. > 1e9)) // $received'     # until its clock is set, a device counts from its start
-      - transform: '.params | del(.ts, .sys) | walk(if type == "object" then del(.id, .by_minute, .minute_ts) elif . == true then 1 elif . == false then 0 end)'
+      - time: '.params.ts // $received'
+      - transform: '.params | del(.ts) | walk(if type == "object" then del(.id) elif . == true then 1 elif . == false then 0 end)'
       - filter: 'any(.. | numbers; true)'
       - split: 'paths(numbers) as $p | {device: $levels[0], name: ($p | join("_")), value: getpath($p)}'
     bindings:
@@ -27,10 +27,13 @@ routes:
         batch: { linger: 100ms }
 tests:
   reading:
+    start: 2026-07-15T10:00:01Z
     messages:
       - topic: shellyplus1pm-a8032ab1/events/rpc
-        payload: '{"src":"shellyplus1pm-a8032ab1","method":"NotifyStatus","params":{"ts":1784109600.12,"switch:0":{"id":0,"output":true,"source":"button","aenergy":{"total":6.532,"by_minute":[45.2,0,0],"minute_ts":1784109600}}}}'
+        payload: '{"src":"shellyplus1pm-a8032ab1","method":"NotifyStatus","params":{"ts":1784109600.12,"switch:0":{"id":0,"output":true,"source":"button","aenergy":{"total":6.532,"by_minute":[45.2],"minute_ts":1784109600}}}}'
     expect:
       readings/history:
         - 'shelly,device=shellyplus1pm-a8032ab1 switch:0_output=1 1784109600120000000'
         - 'shelly,device=shellyplus1pm-a8032ab1 switch:0_aenergy_total=6.532 1784109600120000000'
+        - 'shelly,device=shellyplus1pm-a8032ab1 switch:0_aenergy_by_minute_0=45.2 1784109600120000000'
+        - 'shelly,device=shellyplus1pm-a8032ab1 switch:0_aenergy_minute_ts=1784109600 1784109600120000000'

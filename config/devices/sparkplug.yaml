@@ -10,23 +10,31 @@ routes:
   readings:
     from: { session: devices, topics: ["spBv1.0/#"], except: ["spBv1.0/STATE/#", "spBv1.0/+/NCMD/#", "spBv1.0/+/DCMD/#"] }
     steps:
-      - decode: sparkplug
-      - transform: '[.metrics[] | select(.name != "bdSeq") | .value |= (if . == true then 1 elif . == false then 0 end) | select(.value | type == "number")]'
-      - filter: 'length > 0'
-      - split: '.[] | {device: ([$levels[1, 3, 4] | values] | join("/")), name, value, timestamp}'
-      - time: '.timestamp // $received'
+      - decode: sparkplug_values
+      - filter: '.value | type != "string"'
+      - transform: 'if .value == true then .value = 1 elif .value == false then .value = 0 end'
+      - time: { from: '.timestamp // $received', key: .source }
     bindings:
       latest:
         session: database
-        table: latest
-        columns: { device: "{.device}", name: "{.name}", value: "{.value}", time: "{time}" }
-        upsert: { key: [device, name], newest: time }
+        steps: [filter: '.historical | not']
+        table: latest_metrics
+        columns: { device: "{.source}", name: "{.name}", value: "{.value}", quality: "{.quality}", time: "{time}", received: "{received}" }
+        # A death has no time of its own, so the order is that of the arrival.
+        upsert: { key: [device, name], newest: received }
       history:
         session: influx
-        steps: [influx_line: { measurement: sparkplug, tags: '{device}', fields: '{(.name): .value}' }]
+        steps:
+          # InfluxDB has no null. A value that is not good is in a field of its own, so that no mean has it.
+          - influx_line:
+              measurement: sparkplug
+              tags: '{device: .source}'
+              fields: |
+                if .quality == "good" and .value != null then {(.name): .value}
+                else {(.name): {quality: (if .quality == "good" then "null" else .quality end), doubtful: .value}} end
         batch: { linger: 100ms }
   # Without this route, the bridge never sends a command to a node.
   rebirth:
-    from: { session: devices, topics: ["spBv1.0/+/NBIRTH/+", "spBv1.0/+/NDATA/+", "spBv1.0/+/DBIRTH/+/+", "spBv1.0/+/DDATA/+/+"] }
+    from: { session: devices, topics: ["spBv1.0/#"], except: ["spBv1.0/STATE/#", "spBv1.0/+/NCMD/#", "spBv1.0/+/DCMD/#"] }
     steps: [sparkplug_rebirth: { every: 1m }]
     bindings: { node: { session: devices, topic: "spBv1.0/{topic[1]}/NCMD/{topic[3]}", qos: 0, retain: never } }

@@ -8,11 +8,10 @@ sessions:
   influx: { url: "http://localhost:8086/write?db=plant" }
 routes:
   readings:
-    from: { session: devices, topics: ["tele/+/SENSOR"] }
+    from: { session: devices, topics: ["tele/+/SENSOR", "tele/+/STATE"] }
     steps:
       - decode: lenient_json                            # some sensors print nan
-      # Write the zone that is set in the device. Until its clock is set, a device says 1970.
-      - time: { from: '(.Time | select(. > "2000")) // $received', zone: Europe/Berlin }
+      - time: { from: '.Time // $received', zone: Europe/Berlin }      # write the zone that is set in the device
       - transform: 'walk(if IN(true, "ON") then 1 elif IN(false, "OFF") then 0 end)'
       - filter: 'any(.. | numbers; true)'
       - split: 'paths(numbers) as $p | {device: $levels[1], name: ($p | join("_")), value: getpath($p)}'
@@ -28,6 +27,7 @@ routes:
         batch: { linger: 100ms }
 tests:
   reading:
+    start: 2026-07-15T10:00:01Z
     messages:
       - topic: tele/plug/SENSOR
         payload: '{"Time":"2026-07-15T12:00:00","ENERGY":{"Power":45,"Factor":nan},"DS18B20":{"Id":"01144A0CB2AA","Temperature":-3.5},"TempUnit":"C"}'

@@ -10,12 +10,12 @@ routes:
   readings:
     from: { session: devices, topics: ["v3/+/devices/+/up"], qos: 0 }
     steps:
-      - filter: '.uplink_message.decoded_payload | type == "object"'     # the application needs a payload formatter
       - time: .received_at
-      # Many formatters give numbers as strings.
+      # The application needs a payload formatter. If that gives a number as a text, add a step like
+      # `transform: 'if .moisture then .moisture |= tonumber end'` behind this one. A serial number such as "0042" stays a text.
       - transform: |
-          .uplink_message | .decoded_payload + {rssi: ([.rx_metadata[]?.rssi] | max)}
-          | walk(if . == true then 1 elif . == false then 0 else (tonumber? // .) end)
+          .uplink_message | {rssi: ([.rx_metadata[]?.rssi] | max)} + (.decoded_payload // {})
+          | walk(if . == true then 1 elif . == false then 0 end)
       - filter: 'any(.. | numbers; true)'
       - split: 'paths(numbers) as $p | {device: $levels[3], name: ($p | join("_")), value: getpath($p)}'
     bindings:
@@ -30,10 +30,11 @@ routes:
         batch: { linger: 100ms }
 tests:
   reading:
+    start: 2026-07-15T10:00:01Z
     messages:
       - topic: v3/farm@ttn/devices/soil-3/up
-        payload: '{"end_device_ids":{"device_id":"soil-3"},"received_at":"2026-07-15T10:00:00.123456789Z","uplink_message":{"f_port":2,"frm_payload":"AYk=","decoded_payload":{"moisture":39.3},"rx_metadata":[{"rssi":-101},{"rssi":-87}]}}'
+        payload: '{"end_device_ids":{"device_id":"soil-3"},"received_at":"2026-07-15T10:00:00.123456789Z","uplink_message":{"f_port":2,"frm_payload":"AYk=","decoded_payload":{"moisture":39.3,"serial":"0042"},"rx_metadata":[{"rssi":-101},{"rssi":-87}]}}'
     expect:
       readings/history:
-        - 'things_stack,device=soil-3 moisture=39.3 1784109600123000000'
-        - 'things_stack,device=soil-3 rssi=-87 1784109600123000000'
+        - 'things_stack,device=soil-3 rssi=-87 1784109600123456789'
+        - 'things_stack,device=soil-3 moisture=39.3 1784109600123456789'

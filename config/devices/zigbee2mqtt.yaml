@@ -13,7 +13,7 @@ routes:
       - filter: '$topic | test("/(availability|action)$|/(set|get)(/|$)") | not'    # these are no readings
       - filter: '$text | startswith("{")'
       - time: '.last_seen // $received'
-      - transform: 'del(.last_seen, .update, .device) | walk(if IN(true, "ON") then 1 elif IN(false, "OFF") then 0 end)'
+      - transform: 'del(.last_seen) | walk(if IN(true, "ON") then 1 elif IN(false, "OFF") then 0 end)'
       - filter: 'any(.. | numbers; true)'
       - split: 'paths(numbers) as $p | {device: ($levels[1:] | join("/")), name: ($p | join("_")), value: getpath($p)}'
     bindings:
@@ -28,6 +28,7 @@ routes:
         batch: { linger: 100ms }
 tests:
   reading:
+    start: 2026-07-15T10:00:01Z
     messages:
       - topic: zigbee2mqtt/hall/front door
         payload: '{"battery":97,"contact":false,"last_seen":"2026-07-15T12:00:00+02:00","update":{"state":"idle"},"voltage":null}'

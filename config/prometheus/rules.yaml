@@ -54,7 +54,7 @@ groups:
           runbook: alerts.md#bridgequeueblocked
 
       - alert: BridgeMessagesStopped
-        expr: sum without (severity) (bridge_conditions{type=~"source_held_up|destination_stalled|destination_refusing|route_silent"}) > 0
+        expr: sum without (severity) (bridge_conditions{type=~"source_held_up|destination_stalled|destination_refusing|step_memory_full|route_silent"}) > 0
         for: 2m
         labels: { severity: page }
         annotations:
@@ -105,6 +105,14 @@ groups:
         annotations:
           summary: "{{ $labels.route }}/{{ $labels.binding }} of {{ $labels.instance }} cannot keep refused messages as dead letters"
           runbook: alerts.md#bridgedeadlettersfull
+
+      - alert: BridgeWrongClock
+        expr: sum without (type, severity) (bridge_conditions{type="wrong_clock"}) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Devices that send to {{ $labels.instance }} have a wrong clock"
+          runbook: alerts.md#bridgewrongclock
 
       - alert: BridgeMessagesDropped
         expr: >-

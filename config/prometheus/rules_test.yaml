@@ -261,6 +261,21 @@ tests:
               summary: telemetry/cloud of a:9090 cannot keep refused messages as dead letters
               runbook: alerts.md#bridgedeadlettersfull
 
+  - name: BridgeWrongClock
+    interval: 1m
+    input_series:
+      # A device that has just started, and later one that stays wrong.
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="wrong_clock", severity="warning"}', values: 1x5 0x13 1x30 }
+    alert_rule_test:
+      - { alertname: BridgeWrongClock, eval_time: 30m }
+      - alertname: BridgeWrongClock
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090" }
+            exp_annotations:
+              summary: "Devices that send to a:9090 have a wrong clock"
+              runbook: alerts.md#bridgewrongclock
+
   - name: BridgeMessagesDropped
     interval: 1m
     input_series:

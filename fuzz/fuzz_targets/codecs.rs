@@ -2,13 +2,17 @@
 
 #![no_main]
 
+use std::cell::Cell;
 use std::collections::HashMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
 use bridge_codecs::protobuf::ProtobufType;
 use bridge_codecs::sparkplug::SparkplugTopic;
-use bridge_core::{DurableState, MessageId, Payload, StepError, Timestamp, Topic};
+use bridge_core::{
+    DurableState, EventTime, MessageId, Payload, ResultBasis, StepArrivalKind, StepError, StepInput, Timestamp, Topic,
+    UserProperties, work_budget,
+};
 use bytes::Bytes;
 
 const PROTO: &str = r#"syntax = "proto3"; import "google/protobuf/timestamp.proto"; import "google/protobuf/struct.proto";
@@ -30,6 +34,10 @@ impl DurableState for Births {
         self.0.get(key).cloned()
     }
 
+    fn has_seen(&self) -> bool {
+        false
+    }
+
     fn save(&mut self, key: &[u8], value: Bytes, _: Option<Duration>) -> Result<(), StepError> {
         self.0.insert(key.to_vec(), value);
         Ok(())
@@ -39,21 +47,33 @@ impl DurableState for Births {
         self.0.remove(key);
     }
 
-    fn result_id(&self, _: &[u8], time: Timestamp) -> MessageId {
-        MessageId::new(time, [0; 10])
+    fn result_id(&self, _: &[u8], time: EventTime) -> MessageId {
+        MessageId::new(time.to_parts().0, [0; 10])
     }
 
-    fn emit(&mut self, _: MessageId, _: Payload) {}
+    fn emit(&mut self, _: MessageId, _: Payload, _: Option<ResultBasis>) {}
 }
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     let mut results = vec![bridge_codecs::cbor::to_json(input).ok(), PROTOBUF.to_json(input).ok()];
     // The first half is a birth, and the second half is data.
     let (mut births, (birth, data)) = (Births::default(), input.split_at(input.len() / 2));
-    for (kind, payload) in [("NBIRTH", input), ("NBIRTH", birth), ("NDATA", data)] {
+    for (kind, payload) in [("NBIRTH", input), ("NBIRTH", birth), ("NDATA", data), ("NDEATH", data)] {
         let topic = Topic::parse(&format!("spBv1.0/g/{kind}/n")).expect("a topic");
+        let input = StepInput {
+            topic: &topic,
+            headers: &UserProperties::default(),
+            received: Timestamp::default(),
+            arrival: StepArrivalKind::First,
+            payload: &Payload::new(Bytes::copy_from_slice(payload)),
+            is_revision: false,
+            work_left: &Cell::new(work_budget(payload.len())),
+        };
         let topic = SparkplugTopic::parse(&topic).ok().flatten().expect("a topic of Sparkplug");
-        results.push(topic.decode(&Bytes::copy_from_slice(payload), &mut births).ok());
+        if let Ok(message) = topic.decode(&input, true, &mut births) {
+            results.extend(message.values_json(input.work_left).into_iter().flatten().map(Some));
+            results.push(Some(message.into_json()));
+        }
     }
     let value = |json: &[u8]| serde_json::from_slice::<serde_json::Value>(json);
     for json in results.into_iter().flatten() {

@@ -21,6 +21,7 @@ pub mod bundle;
 mod clock;
 pub mod codec;
 pub mod escape;
+mod event_time;
 mod id;
 mod json;
 mod memory;
@@ -50,6 +51,7 @@ pub use adaptive_limit::{AdaptiveLimit, LimitGrowth};
 pub use backoff::{Backoff, InvalidBackoff};
 pub use bytes::Bytes;
 pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};
+pub use event_time::{EventTime, InvalidEventTime, decimal_to_nanos};
 pub use id::{
     BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, QueueId, Seq,
 };
@@ -75,8 +77,9 @@ pub use source::{
 };
 pub use state::{MemoryState, StateStore};
 pub use step::{
-    Durability, DurableState, InvalidStep, Payload, Remembered, Step, StepArrivalKind, StepError,
-    StepId, StepInput, StepOutput, StepState,
+    Durability, DurableState, InvalidStep, MAX_PARTS, Payload, RaisedAlarm, Remembered,
+    ResultBasis, Step, StepArrivalKind, StepError, StepId, StepInput, StepOutput, StepState,
+    work_budget,
 };
 pub use store::selector::DeadLetterSelector;
 pub use store::{

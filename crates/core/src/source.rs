@@ -64,6 +64,11 @@ pub trait Source: Send + Sync + fmt::Debug {
         true
     }
 
+    /// Whether each message that comes again is marked as [`Delivery::redelivered`].
+    fn marks_redeliveries(&self) -> bool {
+        true
+    }
+
     /// Begins an orderly stop. Some sources lose unacknowledged messages when their session ends.
     /// Such a source ends its subscriptions now, and the caller must still take and settle the
     /// messages that it has already received: see [`UnsettledMessages`].
@@ -98,6 +103,12 @@ pub trait SourceConnection: Send + Sync {
     /// [`Source::state`] may not know of a connection that is dead. The default completes at once.
     fn round_trip(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {})
+    }
+
+    /// Completes when [`Source::next`] has given out all messages that the server had at the time of the
+    /// call, as far as the source can know. Returns `false` if the connection has ended before.
+    fn caught_up(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async { true })
     }
 
     /// Why there is no connection, if the transport knows the reason.
@@ -168,6 +179,11 @@ pub struct SourceWindow {
     pub bytes: u64,
     /// How many messages are unacknowledged now; 0 if the transport does not count them.
     pub in_use: u64,
+}
+
+impl SourceWindow {
+    /// No usual broker stops at fewer unacknowledged messages than this, unless the bridge asks for that.
+    pub const SMALLEST: u64 = 10;
 }
 
 impl Default for SourceWindow {

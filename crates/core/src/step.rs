@@ -1,8 +1,10 @@
 //! The contract of a step: one thing that is done to a message on its way. For the design see
-//! `docs/adr/0048-steps-run-before-the-store.md` and `docs/adr/0064-durable-steps.md`.
+//! `docs/adr/0048-steps-run-before-the-store.md`, `docs/adr/0064-durable-steps.md` and
+//! `docs/adr/0072-each-reading-counts-once.md`.
 
 use std::any::Any;
 use std::cell::{Cell, OnceCell};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
 use std::rc::Rc;
@@ -10,10 +12,18 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::{MessageId, Timestamp, Topic, UserProperties};
+use crate::{EventTime, MessageId, Timestamp, Topic, UserProperties};
 
 /// The most bytes of the text of a [`StepError`].
 const MAX_ERROR_BYTES: usize = 500;
+/// The most messages that the steps may make of one message, for one binding.
+pub const MAX_PARTS: usize = 20_000;
+
+/// The work that all steps of a binding may spend on a received message with this many bytes. One unit is
+/// about 10 ns. A large message may take longer, but a small one cannot.
+pub fn work_budget(payload_bytes: usize) -> u64 {
+    (2_000_000 + 640 * payload_bytes as u64).min(64_000_000)
+}
 
 /// Filters or changes messages.
 ///
@@ -41,6 +51,11 @@ pub trait Step: Send + Sync + fmt::Debug {
         Durability::Volatile
     }
 
+    /// Whether it may correct a result, by emitting another one with the same time.
+    fn revises_results(&self) -> bool {
+        false
+    }
+
     /// Tells its durable state from that of other steps of its kind in one list. If this text changes, the
     /// step begins with an empty state.
     fn state_name(&self) -> &str {
@@ -61,6 +76,22 @@ pub trait Step: Send + Sync + fmt::Debug {
         Ok(())
     }
 
+    /// The step gets no more messages, because its route or binding is retired. It emits what `key` still
+    /// owes. The key is deleted afterwards.
+    ///
+    /// # Errors
+    /// The error is logged.
+    fn on_end(&self, key: &[u8], state: &mut dyn DurableState) -> Result<(), StepError> {
+        let _ = (key, state);
+        Ok(())
+    }
+
+    /// The alarm that is raised now, if the step has saved `value` under `key` for one.
+    fn raised_alarm(&self, key: &[u8], value: &[u8]) -> Option<RaisedAlarm> {
+        let _ = (key, value);
+        None
+    }
+
     /// A digest of the files that the step has read when it was built. A reload compares it.
     fn files_digest(&self) -> &[u8] {
         &[]
@@ -72,10 +103,11 @@ pub trait Step: Send + Sync + fmt::Debug {
 pub enum Durability {
     /// Nothing.
     Volatile,
-    /// State for results, such as sums. A resend begins without it. The step sends results in place of its
+    /// State for results, such as sums. The step sends results in place of its
     /// messages, so it also drops the clearing of a retained value.
     Results,
-    /// State for reading later messages, such as their names and types. A resend gets a copy.
+    /// State for reading later messages, such as their names and types. Its changes are kept also if the
+    /// step fails on the message, because that message may have shown that the state is out of date.
     Lookup,
 }
 
@@ -84,8 +116,10 @@ pub enum Durability {
 pub enum StepArrivalKind {
     /// For the first time.
     First,
-    /// The source delivers it again, so the steps may have seen it.
+    /// The source says that it delivers it again, so the steps may have seen it: see [`DurableState::has_seen`].
     Repeated,
+    /// Its source cannot tell whether it is new. Most such messages are.
+    Unmarked,
     /// It is a retained value that a subscription has caused, and may be of any age.
     Replayed,
     /// An operator has redriven or injected it, for one binding. It is out of order, so its changes of
@@ -106,10 +140,11 @@ pub struct StepInput<'a> {
     pub arrival: StepArrivalKind,
     /// The payload, as the step before has left it.
     pub payload: &'a Payload,
-    /// The work that all steps have spent on the received message, also on the other parts of a
-    /// split. It begins at 0. A step whose work depends on the payload adds to it, and fails above
-    /// its limit.
-    pub work: &'a Cell<u64>,
+    /// Whether the message is a result that replaces an earlier one with its key and time, if there is one.
+    pub is_revision: bool,
+    /// What is left of the [`work_budget`] of the received message, which the parts of a split share. A
+    /// step whose work depends on the payload takes from it, and fails if it is used up.
+    pub work_left: &'a Cell<u64>,
 }
 
 /// What a step does with a message.
@@ -131,7 +166,7 @@ pub struct Payload {
     bytes: Bytes,
     parsed: Rc<OnceCell<Rc<dyn Any>>>,
     /// The reading's own time. Payloads that a step makes of this one inherit it.
-    pub time: Option<Timestamp>,
+    pub time: Option<EventTime>,
 }
 
 /// What one step of the configuration remembers, by key.
@@ -146,6 +181,11 @@ pub trait StepState {
 
     /// Remembers `value` under `key`. A key of any length takes 16 bytes.
     fn remember(&mut self, key: &[u8], value: Bytes);
+
+    /// Reports that the clock of `device` is wrong. The bridge shows this as a condition.
+    fn report_wrong_clock(&mut self, device: &str) {
+        let _ = device;
+    }
 
     /// The state that survives a restart.
     ///
@@ -168,11 +208,17 @@ pub trait DurableState {
     /// What the step has saved last under `key`. It may be from a step with other settings.
     fn load(&self, key: &[u8]) -> Option<Bytes>;
 
-    /// Saves `value` under `key`, and starts or removes the timer of the key. Saving the same value and
-    /// the same timer again needs no write.
+    /// Whether an equal message has changed this state before: one that came with the same topic and
+    /// payload, and has the same own time. The latest 100,000 messages are remembered, together with their changes.
     ///
-    /// A timer counts only while the source delivers messages. After a restart or an outage, it begins
-    /// again with its whole duration.
+    /// For [`Durability::Results`], this is `false` for a message without a time of its own.
+    fn has_seen(&self) -> bool;
+
+    /// Saves `value` under `key`, and starts or removes the timer of the key. Saving the same value again
+    /// needs a write only now and then, for its timer.
+    ///
+    /// A timer pauses while the source is away or behind, also across a restart. It expires only when the
+    /// source has been read up to that moment.
     ///
     /// # Errors
     /// The memory budget has no room for it.
@@ -182,11 +228,35 @@ pub trait DurableState {
     fn delete(&mut self, key: &[u8]);
 
     /// An id for a result. It depends only on the route, the step, `name` and `time`.
-    fn result_id(&self, name: &[u8], time: Timestamp) -> MessageId;
+    fn result_id(&self, name: &[u8], time: EventTime) -> MessageId;
 
     /// Sends a new message through the later steps. It has QoS 1, no headers, and the topic of the
     /// message; for a timer, that is the last message that has saved the key.
-    fn emit(&mut self, id: MessageId, payload: Payload);
+    fn emit(&mut self, id: MessageId, payload: Payload, basis: Option<ResultBasis>);
+}
+
+/// Which readings a result depends on. A resend sends it only if the archive has all of them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ResultBasis {
+    /// The own time of the earliest one.
+    pub since: EventTime,
+    /// For how much longer a reading may come and correct the result.
+    pub lateness: Duration,
+    /// Names its window in all revisions: the id of its first result.
+    pub window: MessageId,
+    /// The earlier windows with whose last readings its fields begin.
+    pub previous: BTreeSet<MessageId>,
+}
+
+/// An alarm that is raised now.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RaisedAlarm {
+    /// What it is about, such as the topic of a sensor.
+    pub key: String,
+    /// Why it is raised: `condition` or `silence`.
+    pub cause: &'static str,
+    /// When it was raised; `None` for a silence that version 0.1.0 has raised.
+    pub since: Option<EventTime>,
 }
 
 /// A value in a [`StepState`].
@@ -232,8 +302,13 @@ pub struct StepId {
 
 impl StepInput<'_> {
     /// The reading's own time, or else when it was received.
-    pub fn time(&self) -> Timestamp {
-        self.payload.time.unwrap_or(self.received)
+    pub fn time(&self) -> EventTime {
+        self.payload.time.unwrap_or(self.received.into())
+    }
+
+    /// Whether the reading has another time than that of its arrival.
+    pub fn has_own_time(&self) -> bool {
+        self.time() != self.received.into()
     }
 }
 
@@ -260,7 +335,7 @@ impl Payload {
 
     /// The same payload with a time of its own.
     #[must_use]
-    pub const fn at(mut self, time: Timestamp) -> Self {
+    pub const fn at(mut self, time: EventTime) -> Self {
         self.time = Some(time);
         self
     }

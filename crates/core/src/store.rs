@@ -10,7 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::{
-    BindingKey, DeadLetterSelector, Message, MessageId, Name, Reason, Seq, StepId, Timestamp, Topic,
+    BindingKey, DeadLetterSelector, EventTime, Message, MessageId, Name, Reason, Seq, StepId,
+    Timestamp, Topic,
 };
 
 /// A future behind a pointer, so that the contracts can be used as trait objects.
@@ -271,7 +272,7 @@ pub struct OriginalRef {
     /// Whether a resend has made the message.
     pub is_resent: bool,
     /// The reading's own time, if a step has named it.
-    pub time: Option<Timestamp>,
+    pub time: Option<EventTime>,
     /// Set if a step has emitted the message, so that it has no single original; `id` is then the id of
     /// that result. It names the state of the step and has the position 0, so it outlasts an edit.
     pub emitted_by: Option<StepId>,
@@ -398,7 +399,7 @@ impl StoredMessage {
     }
 
     /// See [`OriginalRef::time`].
-    pub fn own_time(&self) -> Option<Timestamp> {
+    pub fn own_time(&self) -> Option<EventTime> {
         self.original.as_ref()?.time
     }
 

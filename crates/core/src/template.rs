@@ -427,7 +427,7 @@ impl TemplateField {
                     .and_then(StoredMessage::own_time)
                     .filter(|_| *self == Self::Time);
                 let time = own
-                    .or(stored.map(|stored| stored.received))
+                    .or(stored.map(|stored| stored.received.into()))
                     .unwrap_or_default();
                 Some(time.to_string().into())
             }

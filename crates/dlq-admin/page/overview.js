@@ -1,5 +1,6 @@
 // The overview: the conditions, the flow of messages, the routes, and the sessions.
 
+import { alarms } from './alarms.js';
 import { get } from './api.js';
 import { conditions } from './conditions.js';
 import { h } from './dom.js';
@@ -20,7 +21,8 @@ const items = async (what) => (await get(`/api/v1/${what}`)).items;
 export function overview(hash) {
   const list = routes(new URLSearchParams(hash ?? '').get('filter') ?? '');
   const [health, picture, sums, links, others, happened] = [conditions(list.select), flow(list.select), totals(), sessions(), replicas(), events()];
-  const rest = h('div', { class: 'overview', hidden: true }, h('div', { class: 'picture' }, picture.root, sums.root), list.root, others.root, links.root, happened.root);
+  const raised = alarms();
+  const rest = h('div', { class: 'overview', hidden: true }, raised.root, h('div', { class: 'picture' }, picture.root, sums.root), list.root, others.root, links.root, happened.root);
   const watch = setInterval(health.check, 1000);
   const root = h('section', { left: () => clearInterval(watch) }, h('h1', { class: 'unseen' }, 'Overview'), health.root, rest);
   let turns = 0;
@@ -42,6 +44,7 @@ export function overview(hash) {
     const [peers, ...own] = known.lists;
     const model = join(reported, ...own);
     for (const part of [picture, list, links]) part.show(model);
+    raised.show(bridge);
     others.show(peers);
     sums.show(model.bindings, peers);
     rest.hidden = false;

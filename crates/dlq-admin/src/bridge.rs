@@ -24,6 +24,10 @@ pub trait ManagedBridge: Send + Sync + 'static {
     fn has_opened_stores(&self) -> bool {
         true
     }
+    /// The alarms of steps that are raised now, each with its route; the newest one first.
+    fn raised_alarms(&self) -> Vec<(Name, bridge_core::RaisedAlarm)> {
+        Vec::new()
+    }
     /// The current values of all metrics.
     fn metrics(&self) -> Vec<MetricFamily>;
     /// The parts of the bridge: its routes and its sessions.

@@ -44,11 +44,12 @@ macro_rules! script {
     };
 }
 
-const ASSETS: [Asset; 25] = [
+const ASSETS: [Asset; 26] = [
     asset!("/", "index.html", "text/html; charset=utf-8"),
     asset!("/page/style.css", "style.css", "text/css; charset=utf-8"),
     asset!("/page/icon.svg", "icon.svg", "image/svg+xml"),
     script!("act.js"),
+    script!("alarms.js"),
     script!("api.js"),
     script!("app.js"),
     script!("conditions.js"),

@@ -521,7 +521,14 @@ impl Intake {
             let key = routes.trail_key.clone();
             self.trail.with_key(key).record(message, record);
         }
-        let archived_as = routes.archived_as(&bindings, &delivery);
+        let may_be_repeated = || routes.may_double(&bindings) || !self.source.marks_redeliveries();
+        let kind = match delivery.replay {
+            Some(_) => StepArrivalKind::Replayed,
+            None if delivery.redelivered => StepArrivalKind::Repeated,
+            None if may_be_repeated() => StepArrivalKind::Unmarked,
+            None => StepArrivalKind::First,
+        };
+        let archived_as = routes.archived_as(&bindings, kind);
         let urgency = self.urgency(state, id, &delivery.message, &bindings);
         if let Some(replay) = &delivery.replay {
             delivery.message.qos = replay.qos;
@@ -543,11 +550,7 @@ impl Intake {
         if routes.has_steps && bindings.iter().any(|it| routes.steps_of(it).is_some()) {
             let arrival = StepArrival {
                 stored: &stored,
-                kind: match (&delivery.replay, delivery.redelivered) {
-                    (Some(_), _) => StepArrivalKind::Replayed,
-                    (None, true) => StepArrivalKind::Repeated,
-                    (None, false) => StepArrivalKind::First,
-                },
+                kind,
                 is_requested: delivery.replay.is_some_and(|it| it.bindings.is_some()),
                 urgency: &urgency,
             };

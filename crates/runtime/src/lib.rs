@@ -43,7 +43,7 @@ pub use runtime::{
     OfflineRuntime, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport,
 };
 pub use status::{BindingStatus, Budgets, RuntimeStatus, ServiceFacts, StatusReader};
-pub use steps::{StepCounts, StepFailure, StepResult, StepTrial};
+pub use steps::{ResendTrial, StepCounts, StepFailure, StepResult, StepTrial};
 pub use telemetry::condition::{Condition, ConditionType, Severity, Symptom};
 pub use telemetry::events::{DEAD_LETTER_EVENTS, EVENT_FILTERS, EventHub, EventSource};
 pub use telemetry::tap::{Annotate, TapEventKind, TapFilter, TapReceiver, TapRecord};

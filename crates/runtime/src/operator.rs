@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use bridge_core::{BindingKey, Clock, MemoryBudget, Name, Store, StoreError};
+use bridge_core::{BindingKey, Clock, Durability, MemoryBudget, Name, Store, StoreError};
 use bridge_trail::Trail;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -18,7 +18,7 @@ use crate::telemetry::tap::Taps;
 pub use crate::telemetry::tap::TooManyTaps;
 pub use crate::topology::{SharedTopology, Topology};
 use crate::{
-    BindingSpec, QueueNames, QueueRecorder, RouteSpec, StatusReader, StepTrial, TapFilter,
+    BindingSpec, QueueNames, QueueRecorder, ResendTrial, RouteSpec, StatusReader, TapFilter,
     TapReceiver,
 };
 
@@ -213,21 +213,21 @@ impl RuntimeHandle {
         }
     }
 
-    /// Whether the route of the binding with this queue has steps with a durable state.
+    /// Whether the messages of the binding with this queue go through a step with a durable state.
     pub fn has_durable_steps(&self, queue: &BindingKey) -> bool {
-        let topology = self.topology.current();
-        let mut bindings = topology.states.iter().flat_map(|(it, _)| &it.bindings);
-        bindings.any(|binding| binding.queue_key == *queue)
+        self.topology
+            .current()
+            .in_order()
+            .any(|(route, binding, _)| {
+                let mut steps = route.steps_of(binding);
+                binding.queue_key == *queue
+                    && steps.any(|it| it.step.durability() != Durability::Volatile)
+            })
     }
 
-    /// The steps of a binding with a state of their own. They know what the running steps have looked
-    /// up, such as Sparkplug births.
-    pub fn step_trial(&self, route: &RouteSpec, binding: &BindingSpec) -> StepTrial {
-        let trial = StepTrial::within(route, binding, self.queues.memory.budget);
-        let topology = self.topology.current();
-        let live = topology.states.iter().find(|(it, _)| it.name == route.name);
-        live.inspect(|(_, state)| trial.copy_lookups(state));
-        trial
+    /// The steps of a binding for a resend, with a state of their own.
+    pub fn resend_trial(&self, route: &RouteSpec, binding: &BindingSpec) -> ResendTrial {
+        ResendTrial::new(route, binding, self.queues.memory.budget)
     }
 
     // === taps and metrics ===

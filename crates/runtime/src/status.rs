@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use bridge_core::quantity::show_duration;
 use bridge_core::{
-    BindingKey, Clock, DeliveryStore, LinkState, Name, SourceState, Store, StoreUsage, Timestamp,
-    TopicFilter,
+    BindingKey, Clock, DeliveryStore, LinkState, Name, RaisedAlarm, SourceState, Store, StoreUsage,
+    Timestamp, TopicFilter,
 };
 use bridge_trail::Trail;
 use parking_lot::{Mutex, MutexGuard};
@@ -169,6 +169,17 @@ impl StatusReader {
         self.topology.current().retirement.stage(session) == DrainStage::Closed
     }
 
+    /// The alarms of steps that are raised now, each with its route. The newest one comes first.
+    pub fn raised_alarms(&self) -> Vec<(Name, RaisedAlarm)> {
+        let mut all = Vec::new();
+        for (route, state) in &self.topology.current().states {
+            let alarms = state.raised_alarms(route).into_iter();
+            all.extend(alarms.map(|alarm| (route.name.clone(), alarm)));
+        }
+        all.sort_by(|(_, a), (_, b)| (b.since, &a.key).cmp(&(a.since, &b.key)));
+        all
+    }
+
     /// The current status.
     pub fn status(&self) -> RuntimeStatus {
         let service = self.service.get().map(|facts| facts()).unwrap_or_default();
@@ -192,6 +203,13 @@ impl StatusReader {
         }
         for (route, state) in &topology.states {
             symptoms.extend(diagnosis::step_state(route, state, now.monotonic));
+        }
+        for route in &topology.routes {
+            let steps = route
+                .keys()
+                .find_map(|key| topology.bindings.get(&key)?.steps());
+            symptoms
+                .extend(steps.and_then(|it| it.route.wrong_clocks.symptom(route, now.monotonic)));
         }
         symptoms.extend(retired::check(&topology, &service, &mut status));
         symptoms.extend(topology.unrouted.symptoms());

@@ -6,33 +6,35 @@ mod state;
 mod table;
 mod trial;
 mod writer;
+mod wrong_clocks;
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::{
-    Durability, MessageId, MessageStage, Name, OriginalRef, Payload, PayloadFormat, Step,
-    StepArrivalKind, StepError, StepId, StepInput, StepOutput, StoredMessage, Timestamp, Topic,
+    Durability, DurableState as _, EventTime, MAX_PARTS, MessageId, MessageStage, Name,
+    OriginalRef, Payload, PayloadFormat, Step, StepArrivalKind, StepError, StepId, StepInput,
+    StepOutput, StoredMessage, Timestamp, Topic, work_budget,
 };
 use bridge_trail::{DropPolicy, MessageOutcome};
 use tracing::error;
 
 pub(crate) use self::durable::EmittedResult;
 pub(crate) use self::durable::RouteState;
-use self::durable::StateTransaction;
+use self::durable::{Emission, StateTransaction};
 pub(crate) use self::state::{PendingMessage, StateAccess, StepMemory};
-pub use self::trial::{StepFailure, StepResult, StepTrial};
+pub use self::trial::{ResendTrial, StepFailure, StepResult, StepTrial};
 pub(crate) use self::writer::StateWriter;
+use self::wrong_clocks::WrongClocks;
 use crate::{BindingSpec, DurableStep, RetainPolicy, RouteSpec, StepSpec};
 
 /// A receiver takes messages with the same value of this header for copies of one message.
 const IDEMPOTENCY_HEADER: &str = "idempotency-key";
-/// The most messages that the steps may make of one message, for one binding.
-const MAX_MESSAGES: usize = 1_000;
-/// The most bytes of these messages together.
+/// The most bytes of the messages that the steps make of one message, for one binding.
 const MAX_BYTES: u64 = 16 << 20;
 /// A task that has run steps for this long lets other tasks run.
 pub(crate) const TIME_SLICE: Duration = Duration::from_millis(2);
@@ -51,7 +53,11 @@ pub(crate) struct StepRun {
     pub(crate) original: Option<Arc<OriginalRef>>,
     /// The results that have taken in the merged messages.
     merged: Vec<MessageId>,
-    work: u64,
+    /// How far the latest own time of these is ahead of their arrival.
+    lead: Duration,
+    /// See [`StepInput::is_revision`].
+    is_revision: bool,
+    work_left: u64,
 }
 
 /// What one step has done with the messages of one binding.
@@ -79,6 +85,7 @@ pub(crate) struct RouteSteps {
     durable: Vec<DurableStep>,
     /// Set if there are durable steps.
     pub(crate) state: Option<Arc<RouteState>>,
+    pub(crate) wrong_clocks: WrongClocks,
 }
 
 /// The steps that the messages of one binding go through.
@@ -115,7 +122,9 @@ impl StepRun {
             failure: None,
             original: None,
             merged: Vec::new(),
-            work: 0,
+            lead: Duration::ZERO,
+            is_revision: false,
+            work_left: work_budget(stored.message.payload.len()),
         }
     }
 
@@ -136,7 +145,7 @@ impl StepRun {
         state: &mut StateAccess<'_>,
         counts: &mut StepCounts,
     ) -> Result<(), StepError> {
-        let (message, work) = (&stored.message, Cell::new(self.work));
+        let (message, work) = (&stored.message, Cell::new(self.work_left));
         // Each new message has the topic and the properties of the original.
         let envelope = message.size() - message.payload.len() as u64;
         let (mut next, mut bytes, mut is_changed) = (Vec::new(), 0, false);
@@ -147,7 +156,8 @@ impl StepRun {
                 received: stored.received,
                 arrival,
                 payload,
-                work: &work,
+                is_revision: self.is_revision,
+                work_left: &work,
             };
             state.own_time = payload.time;
             let output = without_panic(|| step.apply(&input, state))?;
@@ -162,6 +172,7 @@ impl StepRun {
                 StepOutput::Merge(result) => {
                     counts.merged += 1;
                     self.merged.push(result);
+                    self.lead = self.lead.max(input.time().since(stored.received.into()));
                 }
                 StepOutput::Replace(mut new) => {
                     for part in &mut new {
@@ -174,14 +185,14 @@ impl StepRun {
                     next.extend(new);
                 }
             }
-            if next.len() > MAX_MESSAGES || bytes > MAX_BYTES {
+            if next.len() > MAX_PARTS || bytes > MAX_BYTES {
                 return Err(StepError::new(format_args!(
-                    "the steps may make at most {MAX_MESSAGES} messages and {} MiB of one message",
+                    "the steps may make at most {MAX_PARTS} messages and {} MiB of one message",
                     MAX_BYTES >> 20
                 )));
             }
         }
-        self.work = work.get();
+        self.work_left = work.get();
         if is_changed {
             self.payloads = next.into();
         }
@@ -272,6 +283,7 @@ impl RouteSteps {
             generation,
             durable,
             state,
+            wrong_clocks: WrongClocks::default(),
         }
     }
 
@@ -287,26 +299,71 @@ impl RouteSteps {
         else {
             return Some(Vec::new());
         };
-        let mut transaction = StateTransaction::new(state, step, &topic).without_limit();
-        if let Err(error) = without_panic(|| step.spec.step.on_timer(key, now, &mut transaction)) {
+        let expire = |changes: &mut StateTransaction| step.spec.step.on_timer(key, now, changes);
+        Some(self.call_without_message(state, step, (&topic, now), expire))
+    }
+
+    /// Ends up to `most` keys of the first step that gets no more messages and still has some. Returns their
+    /// results; `None` if there is no such step. If the route `is_drained`, no step gets messages any more.
+    pub(crate) fn end_keys(
+        &self,
+        is_drained: bool,
+        most: usize,
+        now: Timestamp,
+    ) -> Option<Vec<EmittedResult>> {
+        let (state, spec) = (self.state.as_ref()?, &self.spec);
+        let is_unfed = |at| spec.bindings.get(at).is_some_and(|it| !spec.feeds(it));
+        let mut ended =
+            (self.durable.iter()).filter(|it| is_drained || it.binding.is_some_and(is_unfed));
+        let (step, keys) = ended.find_map(|step| {
+            let table = state.table.lock();
+            let own = table.iter().filter_map(|(key, saved)| {
+                Some((key.strip_prefix(&*step.name)?.to_vec(), saved.topic.clone()))
+            });
+            Some((step, own.take(most).collect::<Vec<_>>())).filter(|(_, keys)| !keys.is_empty())
+        })?;
+        state.changed.notify_one();
+        let end = |(key, topic): (Vec<u8>, Topic)| {
+            let end = |changes: &mut StateTransaction| step.spec.step.on_end(&key, changes);
+            let results = self.call_without_message(state, step, (&topic, now), end);
+            let mut deletion = StateTransaction::new(state, step, &topic);
+            deletion.delete(&key);
+            deletion.commit();
+            results
+        };
+        Some(keys.into_iter().flat_map(end).collect())
+    }
+
+    /// Lets `call` change the state of `step`, and returns what it has emitted.
+    fn call_without_message(
+        &self,
+        state: &Arc<RouteState>,
+        step: &DurableStep,
+        (topic, now): (&Topic, Timestamp),
+        call: impl FnOnce(&mut StateTransaction) -> Result<(), StepError>,
+    ) -> Vec<EmittedResult> {
+        let mut transaction = StateTransaction::new(state, step, topic).without_limit();
+        if let Err(error) = without_panic(|| call(&mut transaction)) {
             error!(event = "step_timer_failed", route = %self.spec.name, step = %step.spec.id, %topic, %error, "a timer of a step has failed, so its result is missing");
-            return Some(Vec::new());
+            return Vec::new();
         }
         let results = transaction.commit().1.into_iter();
-        Some(
-            results
-                .map(|result| self.result(state, step, result, (&self.spec.source, &topic, now)))
-                .collect(),
-        )
+        let result = |result| self.result(state, step, result, (&self.spec.source, topic, now));
+        results.map(result).collect()
     }
 
     fn result(
         &self,
         state: &Arc<RouteState>,
         step: &DurableStep,
-        result: (MessageId, Payload),
-        origin: (&Name, &Topic, Timestamp),
+        result: Emission,
+        (session, topic, now): (&Name, &Topic, Timestamp),
     ) -> EmittedResult {
+        // A reading may have waited while a timer ran. Its correction must not look older than that result.
+        let latest = state
+            .latest_result
+            .fetch_max(now.as_millis(), Ordering::Relaxed);
+        let origin = (session, topic, now.max(Timestamp::from_millis(latest)));
         let binding = step.binding.and_then(|at| self.spec.bindings.get(at));
         let queue = binding.map(|it| it.queue_key.clone());
         EmittedResult::new((state, queue, step.stable_id), result, origin)
@@ -397,6 +454,7 @@ impl<'a> StepPass<'a> {
                     added,
                     ..StepCounts::new(emitter.spec.id)
                 });
+                run.is_revision = emitter.spec.step.revises_results();
                 emitter.index + 1
             }
             Some(id) if id.is_of_binding() => steps.len(),
@@ -409,9 +467,20 @@ impl<'a> StepPass<'a> {
                 .state
                 .as_ref()
                 .zip(own.clone().find(|step| step.index == index));
-            let topic = &self.stored.message.topic;
-            self.state.transaction =
-                durable.map(|(state, step)| StateTransaction::new(state, step, topic));
+            let is_lookup = spec.step.durability() == Durability::Lookup;
+            self.state.transaction = durable.map(|(state, step)| {
+                // A time of arrival is another one in a redelivery.
+                let (mut times, arrival) = (
+                    run.payloads.iter().filter_map(|it| it.time),
+                    self.stored.received.into(),
+                );
+                let time = times
+                    .clone()
+                    .find(|time| *time != arrival)
+                    .or_else(|| times.next());
+                let digest = (is_lookup || time.is_some()).then(|| digest(self.stored, time));
+                StateTransaction::new(state, step, &self.stored.message.topic).of_message(digest)
+            });
             let mut counts = StepCounts::new(spec.id);
             let applied = run.apply(
                 &*spec.step,
@@ -419,17 +488,20 @@ impl<'a> StepPass<'a> {
                 &mut self.state,
                 &mut counts,
             );
+            for device in self.state.wrong_clocks.drain(..) {
+                route.wrong_clocks.add(&device, self.state.now);
+            }
+            let is_kept =
+                self.arrival != StepArrivalKind::Redriven && (applied.is_ok() || is_lookup);
+            if let Some((state, step)) = durable.filter(|_| is_kept) {
+                self.commit(route, state, step);
+            }
             if let Err(error) = applied {
                 run.fail(spec.id, &error);
                 break;
             }
             run.counts
                 .extend((counts != StepCounts::new(spec.id)).then_some(counts));
-            if let Some((state, step)) =
-                durable.filter(|_| self.arrival != StepArrivalKind::Redriven)
-            {
-                self.commit(route, state, step);
-            }
         }
         run
     }
@@ -471,6 +543,20 @@ impl<'a> StepPass<'a> {
         }
         Some(run)
     }
+}
+
+/// Names a reading, so that it is recognised when it comes again. Headers may differ then, and a broker reuses
+/// its packet ids.
+fn digest(stored: &StoredMessage, time: Option<EventTime>) -> u64 {
+    let mut hasher = blake3::Hasher::new();
+    hasher.update(&time.unwrap_or_default().as_nanos().to_le_bytes());
+    // No topic has a NUL.
+    hasher.update(stored.message.topic.as_str().as_bytes());
+    let digest = hasher
+        .update(&[0])
+        .update(&stored.message.payload)
+        .finalize();
+    u64::from_le_bytes(digest.as_bytes().first_chunk().copied().unwrap_or_default())
 }
 
 fn without_panic<T>(call: impl FnOnce() -> Result<T, StepError>) -> Result<T, StepError> {

@@ -289,6 +289,10 @@ impl ManagedBridge for Observer {
         self.stopping.load(Ordering::SeqCst)
     }
 
+    fn raised_alarms(&self) -> Vec<(Name, bridge_core::RaisedAlarm)> {
+        self.overview.raised_alarms()
+    }
+
     fn has_opened_stores(&self) -> bool {
         let lease = self.lease.as_ref();
         self.storage.replica().is_none_or(Replica::has_opened)

@@ -94,7 +94,9 @@ impl<'a> BatchParts<'a> {
             goes_on &= answer.is_final();
             if answer == Answer::Accepted && !self.parts.is_empty() {
                 // The other parts can take longer than a stop waits, and these would then be sent again.
-                part.iter().for_each(|slot| slot.report_accepted());
+                for slot in &part {
+                    slot.report_accepted();
+                }
             }
             let answers = std::iter::repeat_n(answer, part.len());
             for (slot, answer) in part.into_iter().zip(answers) {

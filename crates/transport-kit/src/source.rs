@@ -159,6 +159,10 @@ impl Source for ReceiverSource {
         })
     }
 
+    fn marks_redeliveries(&self) -> bool {
+        !self.inbox.state().has_unmarked_redeliveries
+    }
+
     fn connection(&self) -> &dyn SourceConnection {
         self
     }
@@ -169,6 +173,14 @@ impl Source for ReceiverSource {
 }
 
 impl SourceConnection for ReceiverSource {
+    /// A receiver cannot say what still waits at its server.
+    fn caught_up(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async {
+            self.inbox.handed_out().await;
+            self.stats().connected
+        })
+    }
+
     fn outage(&self) -> Option<Outage> {
         self.inbox
             .0

@@ -412,6 +412,10 @@ impl Source for MqttReader {
 }
 
 impl SourceConnection for MqttReader {
+    fn caught_up(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async { backlog::caught_up(self).await.is_some() })
+    }
+
     fn round_trip(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
             let line = &self.shared.acks.line;

@@ -196,7 +196,7 @@ fn scenario(path: &Path) -> Result<(String, ChaosPlan)> {
 /// The requirements of a profile beside Mosquitto.
 const fn servers(profile: Profile) -> &'static [&'static str] {
     match profile {
-        Profile::Replicas | Profile::Postgres => &["PostgreSQL"],
+        Profile::Replicas | Profile::MeterReplicas | Profile::Postgres => &["PostgreSQL"],
         Profile::Http => &["nginx"],
         Profile::Kafka => &["Python", "Tansu", "Apache Kafka"],
         Profile::Redis => &["Redis"],

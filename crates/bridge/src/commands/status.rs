@@ -26,6 +26,8 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 /// How long the status waits for the groups of dead letters, and how many it shows.
 const GROUPS_TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_GROUPS: usize = 20;
+/// How many raised alarms it shows.
+const MAX_ALARMS: usize = 20;
 
 /// Longer tables push the conditions off the screen, so they are printed after the tables too.
 const MAX_ROWS_ON_SCREEN: usize = 100;
@@ -123,6 +125,7 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
     text.raw(clear);
     add_bridge(&mut text, &bridge);
     text.conditions(&conditions);
+    add_alarms(&mut text, &bridge);
     add_sessions(&mut text, &sessions);
     text.line("");
     add_routes(&mut text, &routes);
@@ -162,6 +165,32 @@ fn add_bridge(text: &mut Text, bridge: &BridgeView) {
     }
     if let Some(begins) = &bridge.archive_begins {
         text.line(format!("the archive goes back to {begins}"));
+    }
+    text.line("");
+}
+
+/// Adds the table of the alarms that are raised now, if there are any.
+fn add_alarms(text: &mut Text, bridge: &BridgeView) {
+    if bridge.alarms.is_empty() {
+        return;
+    }
+    let rows = bridge.alarms.iter().take(MAX_ALARMS).map(|alarm| {
+        [
+            alarm.key.clone(),
+            alarm.route.clone(),
+            alarm.cause.clone(),
+            format::or_dash(alarm.since.as_ref()),
+        ]
+    });
+    text.table(
+        ["raised alarm", "route", "cause", "since"].map(Column::Left),
+        rows,
+    );
+    if bridge.alarms_raised > MAX_ALARMS {
+        let more = bridge.alarms_raised - MAX_ALARMS;
+        text.line(format!(
+            "and {more} older alarms; `--json` lists the newest 1,000"
+        ));
     }
     text.line("");
 }

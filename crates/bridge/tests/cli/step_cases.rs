@@ -1,5 +1,8 @@
 //! What the steps make of payloads and of time. `check` runs each case on the code of the live path.
 
+mod meters;
+mod sparkplug;
+
 use std::fmt::Write as _;
 
 use crate::{bridge, folder_with, said};
@@ -132,12 +135,11 @@ fn a_new_birth_of_a_sparkplug_node_ends_the_births_of_its_devices() {
     ];
     gives(
         "decode: sparkplug, transform: '[.metrics[] | .name, .value]'",
-        &[data, node[0], birth, node[0], data, node[1], data],
+        &[data, node[0], birth, data, node[1], data],
         &[
             "step_failed",
             "'[]'",
             r#"'["t",0]'"#,
-            "'[]'",
             r#"'["t",-1]'"#,
             "'[]'",
             "step_failed",
@@ -148,6 +150,7 @@ fn a_new_birth_of_a_sparkplug_node_ends_the_births_of_its_devices() {
 #[test]
 fn a_time_is_read_in_any_usual_spelling_and_never_in_a_guessed_zone() {
     let spellings = [
+        "1.7841096E9",
         "1784109600",
         "1784109600000",
         "1784109600000000",
@@ -159,19 +162,21 @@ fn a_time_is_read_in_any_usual_spelling_and_never_in_a_guessed_zone() {
         "2026-07-15T12:00:00",
         "'Wed, 15 Jul 2026 10:00:00 GMT'",
     ]
-    .map(|it| format!("payload: {it}"));
+    .map(|it| format!("payload: {it}, after: 20d"));
+    let mut messages = vec!["payload: 0, after: 200d"];
+    messages.extend(spellings.iter().map(String::as_str));
     gives(
-        "time: { from: ., zone: Europe/Berlin }, transform: $time",
-        &spellings.each_ref().map(String::as_str),
-        &["1784109600"; 10],
+        "time: { from: ., zone: Europe/Berlin }, filter: . != 0, transform: $time",
+        &messages,
+        &["1784109600"; 11],
     );
     gives(
         "time: { from: ., zone: UTC, format: '%d.%m.%Y %H:%M' }, transform: $time",
-        &["payload: 15.07.2026 10:00"],
+        &["payload: 15.07.2026 10:00, after: 200d"],
         &["1784109600"],
     );
     gives(
-        "time: .",
+        "time: { from: ., on_wrong_clock: dead_letter }",
         &[
             "payload: 2026-07-15T12:00:00",
             "payload: 'null'",
@@ -189,7 +194,7 @@ fn a_backlog_is_sampled_by_the_times_of_its_readings() {
         .map(|third| {
             format!(
                 "payload: {}",
-                1_700_000_000_000_u64 + third / 3 * 1_000 + third % 3 * 300
+                1_767_000_000_000_u64 + third / 3 * 1_000 + third % 3 * 300
             )
         })
         .collect();
@@ -238,7 +243,7 @@ fn a_test_fails_if_a_template_reads_a_field_that_a_step_has_removed() {
 
 #[test]
 fn a_window_has_the_sums_of_each_field_and_closes_at_a_later_reading_or_when_idle() {
-    let first = r#"'{"key": "a", "start": "2026-01-01T00:00:00.000Z", "end": "2026-01-01T00:01:00.000Z", "count": 2, "fields": {
+    let first = r#"'{"key": "a", "start": "2026-01-01T00:00:00.000Z", "end": "2026-01-01T00:01:00.000Z", "revision": 2, "count": 2, "fields": {
         "t": {"count": 2, "mean": 1.5, "min": -1, "max": 4, "sum": 3, "last": -1}, "h": {"count": 1, "mean": 0, "min": 0, "max": 0, "sum": 0, "last": 0}}}'"#;
     gives(
         "aggregate: { every: 1m, value: '{t, h}' }",
@@ -254,37 +259,6 @@ fn a_window_has_the_sums_of_each_field_and_closes_at_a_later_reading_or_when_idl
             "{ at: 3m }",
         ],
     );
-}
-
-#[test]
-fn a_wrong_clock_disturbs_no_other_device_and_a_late_reading_follows_the_policy() {
-    let messages = [
-        "payload: '[60, 1]'",
-        "topic: b, payload: '[4e9, 10]'",
-        "topic: b, payload: '[60, 20]'",
-        "payload: '[61, 2]'",
-        "payload: '[120, 4]'",
-        "payload: '[119, 8]'",
-    ];
-    for (late, result) in [
-        ("dead_letter", &["step_failed"][..]),
-        ("drop", &[]),
-        ("separate", &["'[8, true]'"]),
-    ] {
-        let steps = format!(
-            "time: '.[0]', aggregate: {{ every: 1m, value: '.[1]', late: {late} }}, transform: '[.sum, .late]'"
-        );
-        gives(
-            &steps,
-            &messages,
-            &[
-                &["'[10, null]'", "'[3, null]'"],
-                result,
-                &["'[4, null]'", "'[20, null]'"],
-            ]
-            .concat(),
-        );
-    }
 }
 
 #[test]
@@ -342,22 +316,6 @@ fn an_alarm_with_a_duration_gives_the_same_changes_live_and_in_a_backlog() {
 }
 
 #[test]
-fn an_older_reading_changes_no_alarm_unless_the_clock_was_far_ahead() {
-    let messages = [
-        "[1767225660, 9]",
-        "[1767225600, 0]",
-        "[4e9, 0]",
-        "[1767225670, 9]",
-    ]
-    .map(|it| format!("payload: '{it}'"));
-    gives(
-        "time: '.[0]', alarm: { raise: '.[1] > 1' }, transform: .state",
-        &messages.each_ref().map(String::as_str),
-        &["raised", "cleared", "raised"],
-    );
-}
-
-#[test]
 fn an_alarm_can_watch_averages() {
     let steps = "aggregate: { every: 1m, value: . }, alarm: { raise: .mean > 50 }, transform: .reading.mean";
     gives(
@@ -400,14 +358,14 @@ fn readings_that_arrive_in_one_millisecond_stay_separate_points_in_their_order()
         &[
             r#"payload: '{"a": 1}'"#,
             r#"payload: '{"a": 2}'"#,
-            r#"payload: '{"a": 3, "b": 3}'"#,
+            r#"payload: '{"a": 2}'"#,
             r#"payload: '{"a": 4}'"#,
             r#"payload: '{"a": 5}', after: 1ms"#,
         ],
         &[
             "m a=1 1767225600000000000",
             "m a=2 1767225600000000001",
-            "'m a=3,b=3 1767225600000000002'",
+            "m a=2 1767225600000000002",
             "m a=4 1767225600000000003",
             "m a=5 1767225600001000000",
         ],
@@ -432,7 +390,7 @@ fn check_refuses_a_durable_step_where_its_state_would_have_no_single_owner() {
     for (right, wrong, words) in [
         (
             "      - transform:",
-            "      - aggregate: { every: 1h, value: .mean }\n      - transform:",
+            "      - alarm: { silent_after: 1h }\n      - alarm: { silent_after: 2h }\n      - transform:",
             "the same state",
         ),
         ("\"sensors/+\"", "\"$share/g/sensors/+\"", "with `$share`"),

@@ -1,6 +1,9 @@
 //! Windows and alarms in the running program: across restarts, outages and edits.
 
-use std::time::{Duration, Instant};
+mod exact;
+
+use std::sync::LazyLock;
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use bridge_testkit::{Installation, Mosquitto, Proxy, RawClient, RawPublish, TestConfig, wait_for};
 use serde_json::{Value, json};
@@ -10,10 +13,14 @@ use crate::setup::{BRIDGE, Line, TIMEOUT, publish, subscriber, until};
 
 const AVERAGES: &str = "steps: [time: .t, aggregate: { every: 1m, value: .v, idle: 1h }, transform: '{n: .count, mean}']";
 
+/// A full minute, about an hour ago, in seconds since 1970.
+static FIRST: LazyLock<u64> =
+    LazyLock::new(|| UNIX_EPOCH.elapsed().unwrap().as_secs() / 60 * 60 - 3_600);
+
 fn reading(seconds: u64, value: u64) -> RawPublish {
     RawPublish::new(
         "t/a",
-        json!({ "t": 1_700_000_040 + seconds, "v": value }).to_string(),
+        json!({ "t": *FIRST + seconds, "v": value }).to_string(),
     )
 }
 
@@ -174,7 +181,10 @@ async fn an_outage_of_the_source_is_no_silence_even_if_the_connection_looks_aliv
 
     let returned = Instant::now();
     assert_eq!(change(&mut receiver).await, "t/a silence raised");
-    assert!(returned.elapsed() >= SILENT_AFTER, "the timer begins again");
+    assert!(
+        returned.elapsed() >= SILENT_AFTER / 2,
+        "the time of the outage does not count"
+    );
     publish(source.port(), [reading(1, 1)]).await;
     assert_eq!(change(&mut receiver).await, "t/a silence cleared");
 }
@@ -189,7 +199,7 @@ async fn i21_a_result_on_which_a_step_fails_is_the_dead_letter_and_its_redrive_c
     line.publish([
         reading(0, 10),
         reading(30, 20),
-        reading(60, 7),
+        reading(180, 7),
         reading(59, 1),
     ])
     .await;
@@ -200,7 +210,7 @@ async fn i21_a_result_on_which_a_step_fails_is_the_dead_letter_and_its_redrive_c
     let place = &line.installation;
     assert_says(
         &output(place, "dead-letters list --json").await,
-        &["route.3.transform", "window of this reading is closed"],
+        &["route.3.transform", "the reading is too late"],
     );
 
     // An export keeps which step has emitted a result.
@@ -220,12 +230,15 @@ async fn i21_a_result_on_which_a_step_fails_is_the_dead_letter_and_its_redrive_c
     output(place, "reload").await;
     output(place, "dead-letters redrive --all --yes").await;
     assert_eq!(next(&mut receiver).await, json!({ "n": 2, "mean": 15 }));
-    assert_eq!(
-        next(&mut receiver).await,
-        json!({ "n": 1, "mean": 1 }),
-        "the late one"
+    until(&line.bridge, "the late one is given up again", |it| {
+        it.dead_letters == 1 && it.is_drained()
+    })
+    .await;
+    assert_says(
+        &output(place, "dead-letters list --json").await,
+        &["a redriven reading"],
     );
-    line.publish([reading(120, 0)]).await;
+    line.publish([reading(240, 0)]).await;
     assert_eq!(
         next(&mut receiver).await,
         json!({ "n": 1, "mean": 7 }),

@@ -2,6 +2,7 @@
 //! The tests replace only the addresses, and add a monitor.
 
 mod devices;
+mod meters;
 
 use std::fs;
 use std::path::Path;
@@ -43,10 +44,12 @@ async fn output_of(command: &mut Command) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Runs the `mosquitto_pub` lines of a page. The brokers stand for the ports 1883 and 1884.
+/// Runs the `mosquitto_pub` lines of a page, and the line that sets their time `T`. The brokers stand for the ports 1883 and 1884.
 pub(crate) async fn publish_as_in(page: &str, brokers: &[&Mosquitto]) {
     let page = read(page);
-    let lines = page.lines().filter(|it| it.starts_with("mosquitto_pub "));
+    let lines = page
+        .lines()
+        .filter(|it| it.starts_with("mosquitto_pub ") || it.starts_with("T="));
     let mut script = lines.collect::<Vec<_>>().join("\n");
     assert!(!script.is_empty(), "the page publishes nothing");
     for (shown, broker) in (1883..).zip(brokers) {
@@ -275,11 +278,14 @@ async fn readings_become_points_in_influxdb_and_no_payload_adds_a_line() {
     let ports = [(PLANT, plant.port()), ("localhost:8086", influx.port())];
     let recipe = Recipe::run("influxdb.yaml", &ports).await;
 
-    for _repeated in 0..2 {
-        publish_as_in("docs/src/to-influxdb.md", &[&plant]).await;
-    }
+    publish_as_in("docs/src/to-influxdb.md", &[&plant]).await;
+    recipe.settled("readings", "influx", 1, 0).await;
+    let time =
+        query("SELECT+*+FROM+readings").await["results"][0]["series"][0]["values"][0][0].take();
+    let repeated = json!({ "value": 21.5, "time": time }).to_string();
     let injection = r#"{"value": "1 1\nreadings,sensor=forged value=1", "time": 1}"#;
     let others = [
+        ("sensors/boiler", &*repeated),
         ("sensors/oven", injection),
         ("sensors/oven", r#"{"value": 1, "time": "noon"}"#),
         ("sensors/a b,c=d", r#"{"value": 7, "time": 2.5}"#),
@@ -287,12 +293,11 @@ async fn readings_become_points_in_influxdb_and_no_payload_adds_a_line() {
     publish(&plant, &others).await;
 
     recipe.settled("readings", "influx", 3, 2).await;
+    // The last one has a wrong clock, so it has the time of its arrival.
+    let points = query("SELECT+*+FROM+readings").await["results"][0]["series"][0]["values"].take();
     assert_eq!(
-        query("SELECT+*+FROM+readings").await["results"][0]["series"][0]["values"],
-        json!([
-            [2500, "a b,c=d", 7],
-            [1_700_000_000_123_u64, "boiler", 21.5]
-        ])
+        points,
+        json!([[time, "boiler", 21.5], [points[1][0], "a b,c=d", 7]])
     );
 }
 
@@ -371,10 +376,18 @@ async fn a_later_reading_closes_a_window_and_find_names_the_result_of_a_reading(
 
     publish_as_in("docs/src/time.md", &[&plant]).await;
 
-    let result = r#"{"start":"2023-11-14T22:00:00.000Z","mean":21.5,"min":20,"max":23}"#;
-    assert_eq!(
-        next(&mut reader, 1).await,
-        [format!("plants/7/sensors/boiler/15m {result}")]
+    let results = next(&mut reader, 2).await;
+    assert!(
+        results[0].starts_with("plants/7/sensors/boiler/15m {"),
+        "{results:?}"
+    );
+    assert!(
+        results[0].ends_with(r#""revision":2,"mean":21.5,"min":20,"max":23}"#),
+        "{results:?}"
+    );
+    assert!(
+        results[1].ends_with(r#""revision":3,"mean":23,"min":20,"max":26}"#),
+        "{results:?}"
     );
     recipe
         .finds("sensors/# --since 10m", &["merged", "delivered"])

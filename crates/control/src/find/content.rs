@@ -111,7 +111,8 @@ impl ContentFilter {
             received,
             arrival: StepArrivalKind::First,
             payload: &Payload::new(message.payload.clone()),
-            work: &Cell::new(0),
+            is_revision: false,
+            work_left: &Cell::new(bridge_core::work_budget(message.payload.len())),
         };
         let output = condition.apply(&input, &mut NoState).inspect_err(|error| {
             let (count, first) = &mut *self.failures.lock();

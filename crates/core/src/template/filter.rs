@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use super::RenderError;
+use crate::decimal_to_nanos;
 use crate::escape::push_percent_encoded;
 
 /// How many bytes one `replace` may add to a value.
@@ -144,21 +145,11 @@ fn strftime(time: &str, format: &str) -> Option<String> {
     jiff::fmt::strtime::format(format, time.parse::<jiff::Timestamp>().ok()?).ok()
 }
 
-/// The time for a decimal number of units. A float would lose the last digits of nanoseconds.
+/// The time for a decimal number of units.
 fn rfc_3339(number: &str, digits: u32) -> Option<String> {
-    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-    if whole.len() > 21 || !is_digits(whole) || !is_digits(fraction) {
-        return None;
-    }
-    let fraction = fraction.bytes().chain(std::iter::repeat(b'0'));
-    let nanoseconds = (0..digits)
-        .zip(fraction)
-        .fold(whole.parse::<i128>().ok()?, |sum, (_, digit)| {
-            sum * 10 + i128::from(digit - b'0')
-        });
-    let seconds = i64::try_from(nanoseconds / 1_000_000_000).ok()?;
-    let rest = i32::try_from(nanoseconds % 1_000_000_000).ok()?;
+    let nanos = decimal_to_nanos(number, digits).filter(|nanos| *nanos >= 0)?;
+    let seconds = i64::try_from(nanos / 1_000_000_000).ok()?;
+    let rest = i32::try_from(nanos % 1_000_000_000).ok()?;
     Some(jiff::Timestamp::new(seconds, rest).ok()?.to_string())
 }
 

@@ -16,9 +16,12 @@ use crate::problem::{Problem, ProblemDetails};
 use crate::rates::{BindingCounts, PerSecond};
 use crate::request::{Json, Query};
 use crate::types::{
-    BindingView, BridgeView, BudgetsView, ConditionView, ConnectionView, List, MessageRates,
-    MessageTotals, QueueSize, RemovedBinding, RouteView, SessionView, StepView,
+    AlarmView, BindingView, BridgeView, BudgetsView, ConditionView, ConnectionView, List,
+    MessageRates, MessageTotals, QueueSize, RemovedBinding, RouteView, SessionView, StepView,
 };
+
+/// The most alarms that the state of the bridge lists.
+const MAX_ALARMS: usize = 1_000;
 
 impl From<&Condition> for ConditionView {
     fn from(condition: &Condition) -> Self {
@@ -100,7 +103,19 @@ pub(crate) async fn bridge(
     let lease = app.bridge.lease();
     let replicas = app.bridge.replicas();
     let holder = lease.as_ref().and_then(|lease| lease.holder.as_ref());
+    let alarms = app.bridge.raised_alarms();
     Ok(Json(BridgeView {
+        alarms_raised: alarms.len(),
+        alarms: alarms
+            .into_iter()
+            .take(MAX_ALARMS)
+            .map(|(route, alarm)| AlarmView {
+                route: route.to_string(),
+                key: alarm.key,
+                cause: alarm.cause.to_owned(),
+                since: alarm.since.map(|at| at.to_string()),
+            })
+            .collect(),
         id: described.bridge.to_string(),
         version: described.version.to_owned(),
         now: app.clock.wall().to_string(),

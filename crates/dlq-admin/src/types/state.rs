@@ -102,6 +102,27 @@ pub struct BridgeView {
     /// The budgets for memory and disk.
     #[serde(default)]
     pub budgets: BudgetsView,
+    /// How many alarms of the step `alarm` are raised now. A replica on standby has none.
+    #[serde(default)]
+    pub alarms_raised: usize,
+    /// The newest 1,000 of these alarms.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub alarms: Vec<AlarmView>,
+}
+
+/// An alarm of the step `alarm` that is raised now.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct AlarmView {
+    /// The route with the step.
+    pub route: String,
+    /// What the alarm is about: a topic, or the output of `key`.
+    pub key: String,
+    /// `condition` or `silence`.
+    pub cause: String,
+    /// When it was raised; absent if version 0.1.0 has raised it.
+    #[schema(format = DateTime)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub since: Option<String>,
 }
 
 /// The budgets for memory and disk, and the outage that they cover.

@@ -50,7 +50,8 @@ fn main() -> BenchResult<()> {
             received: Timestamp::from_millis(0),
             arrival: StepArrivalKind::First,
             payload: &Payload::new(black_box(bytes.clone())),
-            work: &Cell::new(0),
+            is_revision: false,
+            work_left: &Cell::new(bridge_core::work_budget(bytes.len())),
         };
         for step in steps {
             black_box(step.apply(&input, &mut NoState)?);

@@ -1,55 +1,105 @@
-//! The step `aggregate`: mean, min, max, sum, count and last, by key, in fixed windows.
+//! The step `aggregate`: sums, means and the increase of counters, by key, in windows of time.
 //!
-//! Each key has one window, and follows only its own readings. A closed window stays for a while without
-//! its sums, so that a late reading is recognised.
+//! Each key follows only its own readings. It keeps its windows for `lateness` after their end, so that a late
+//! reading can correct a result. All sums are exact decimal numbers, so their order does not matter (I38).
+//!
+//! | to find | look at |
+//! |---|---|
+//! | where windows begin and end | `calendar` |
+//! | the windows of one key, and when they are sent | `series` |
+//! | one window, and its result | `window` |
+//! | the arithmetic of one number | `field` |
 
+mod calendar;
+mod field;
+mod series;
 mod window;
 
 use std::time::Duration;
 
+use bigdecimal::{BigDecimal, Zero as _};
 use bridge_config::types::{Expression, duration};
+use bridge_core::quantity::show_duration;
 use bridge_core::{
-    Durability, DurableState, InvalidStep, Step, StepArrivalKind, StepError, StepInput, StepOutput,
-    StepState, Timestamp,
+    Durability, DurableState, EventTime, InvalidStep, Step, StepArrivalKind, StepError, StepInput,
+    StepOutput, StepState, Timestamp,
 };
 use jaq_json::Val;
 use jaq_std::ValT as _;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use self::window::{TimeWindow, WindowReading};
+use self::calendar::Calendar;
+use self::field::Ties;
+use self::series::{AddError, Series};
+use self::window::TimeWindow;
 use crate::failure::Failure;
-use crate::guard;
 use crate::jq::{Program, type_name};
 use crate::key::{StateKey, compile};
-use crate::own_time::was_corrected;
+use crate::own_time::is_from_the_future;
+use crate::{guard, json};
 
-/// How long a closed window is remembered.
-const FORGET_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
+/// The default of `lateness` is at most this.
+const USUAL_LATENESS: Duration = Duration::from_secs(15 * 60);
+/// `lateness` spans at most this many windows. Each reading rewrites all that its key has.
+const MAX_LATE_WINDOWS: u32 = 100;
+const RESEND: &str = "to compute its window again from the archive, correct the step, reload, and run `mqtt-bridge resend --dead-letter ID --binding ROUTE/BINDING`";
+/// A number has at most this many digits before its point, and as many count behind it.
+const MAX_PLACES: i64 = 100;
 
 /// Replaces the readings of each key in a window of time with one result.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 pub struct AggregateSettings {
-    /// The length of a window; windows count from 1970 in UTC, so those of `15m` begin at full quarter hours.
-    #[schemars(transform = duration("1s", "365d"))]
-    pub every: Duration,
+    /// The length of a window, from `1s` to `365d`, or in months such as `1mo`; those of `15m` begin at full
+    /// quarter hours.
+    pub every: String,
+    /// The time zone in which days, weeks and months begin, such as `Europe/Berlin`. The default is UTC.
+    pub zone: Option<String>,
     /// A jq expression for a number, or for an object of numbers, such as `{temp, humidity}`; a field that is
     /// `null` is left out.
     pub value: Expression,
+    /// What the numbers mean.
+    #[schemars(extend("default" = "sample"))]
+    pub kind: ReadingKind,
     /// A jq expression for what has windows of its own, such as `.device`. The default is the topic.
     pub key: Option<Expression>,
     /// A window closes at the first later reading of its key, or after this time without a reading, while the
     /// source is connected; the default is twice `every`.
     #[schemars(transform = duration("1s", "730d"))]
     pub idle: Option<Duration>,
-    /// What happens to a reading whose window is closed.
-    #[schemars(extend("default" = "dead_letter"))]
+    /// A reading may be this much older than the newest one of its key, and still corrects its window; the default
+    /// is twice `every`, but at most `15m`.
+    #[schemars(transform = duration("1s", "730d"))]
+    pub lateness: Option<Duration>,
+    /// What happens to a reading that is too late for its window.
+    #[schemars(extend(
+        "default" = "dead_letter",
+        "x-removed" = { "separate": "remove `late`: a late reading now corrects its window, within `lateness`" }
+    ))]
     pub late: LatePolicy,
+    /// What happens if a reading is published twice, with the same topic, payload and own time.
+    #[schemars(extend("default" = "count"))]
+    pub duplicates: DuplicatePolicy,
+    /// A key is forgotten this long after its last window has closed.
+    #[schemars(transform = duration("1s", "730d"), extend("default" = "35d"))]
+    pub forget_after: Duration,
     /// Tells its state from that of another such step in the same list.
     pub id: Option<String>,
 }
 
-/// What happens to a reading whose window is closed.
+/// What the numbers of readings mean.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ReadingKind {
+    /// Each one stands alone, like a temperature that is sent every minute, or the energy since the last reading.
+    Sample,
+    /// It only rises, or begins again at 0. A result also has its `increase`, its `rate` per second, and `resets`.
+    Counter,
+    /// It holds until the next reading, like a power that is sent on change. The `mean` is the mean over time.
+    Level,
+}
+
+/// What happens to a reading that is too late for its window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum LatePolicy {
@@ -57,8 +107,16 @@ pub enum LatePolicy {
     DeadLetter,
     /// It is dropped and counted.
     Drop,
-    /// It becomes a result of its own, with `"late": true`.
-    Separate,
+}
+
+/// What happens to a reading that is published twice. One that the source only delivers again never counts twice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum DuplicatePolicy {
+    /// Both count: the device has taken two readings.
+    Count,
+    /// The second one is dropped and counted: the device, or a bridge before this one, has repeated it.
+    Drop,
 }
 
 /// Replaces the readings of each key in a window of time with one result.
@@ -66,68 +124,126 @@ pub enum LatePolicy {
 pub struct Aggregate {
     key: StateKey,
     value: Program,
-    every: Duration,
+    kind: ReadingKind,
+    calendar: Calendar,
     idle: Duration,
+    lateness: Duration,
     late: LatePolicy,
+    duplicates: DuplicatePolicy,
+    forget_after: Duration,
     id: String,
 }
 
+/// The numbers of one reading. A single number has the empty name.
+type Numbers = Vec<(String, BigDecimal)>;
+
 impl Aggregate {
     /// # Errors
-    /// An expression does not compile.
+    /// An expression does not compile, or `every` does not fit `zone` or `lateness`.
     pub fn new(settings: AggregateSettings) -> Result<Self, InvalidStep> {
+        let calendar = Calendar::new(&settings.every, settings.zone.as_deref())?;
+        let every = calendar.usual_length();
+        let lateness = settings.lateness.unwrap_or(USUAL_LATENESS.min(2 * every));
+        if lateness > MAX_LATE_WINDOWS * every {
+            let longest = show_duration(MAX_LATE_WINDOWS * every);
+            let message = format!("each key would keep more than {MAX_LATE_WINDOWS} windows");
+            let remedy = format!("write at most {longest}, or use longer windows");
+            return Err(InvalidStep::new(message, remedy).in_field("lateness"));
+        }
         Ok(Self {
             key: StateKey::new("key", settings.key)?,
             value: compile("value", &settings.value)?,
-            every: settings.every,
-            idle: settings.idle.unwrap_or(2 * settings.every),
+            kind: settings.kind,
+            calendar,
+            idle: settings.idle.unwrap_or(2 * every),
+            lateness,
             late: settings.late,
+            duplicates: settings.duplicates,
+            forget_after: settings.forget_after.max(lateness + every),
             id: settings.id.unwrap_or_default(),
         })
     }
 
-    fn reading(&self, input: &StepInput<'_>) -> Result<WindowReading, Failure> {
-        let wrong = |got| Failure::WrongType {
-            field: "value",
-            got,
-            wanted: "a number or an object of numbers",
-        };
-        // A sum of such numbers stays finite.
-        let number = |value: &Val| match value.as_f64() {
-            Some(number) if number.abs() < 1e280 => Ok(number),
-            Some(_) => Err(wrong("a number that is too large")),
-            None => Err(wrong(type_name(value))),
-        };
-        let values = match self.value.output(input)? {
+    fn numbers(&self, input: &StepInput<'_>) -> Result<Numbers, Failure> {
+        let numbers = match self.value.output(input)? {
             Val::Obj(fields) => {
-                guard::charge(fields.len() * 50);
+                guard::charge(fields.len() * 100);
                 let fields = fields.iter().filter(|(_, value)| **value != Val::Null);
                 let name = |name: &Val| {
                     String::from_utf8_lossy(name.as_bytes().unwrap_or_default()).into_owned()
                 };
                 fields
-                    .map(|(it, value)| Ok((name(it), number(value)?)))
+                    .map(|(it, value)| Ok((name(it), exact(value)?)))
                     .collect::<Result<_, _>>()?
             }
-            value => vec![(String::new(), number(&value)?)],
+            value => vec![(String::new(), exact(&value)?)],
         };
-        let reading = WindowReading {
-            time: input.time(),
-            values,
-        };
-        (!reading.values.is_empty())
-            .then_some(reading)
-            .ok_or(wrong("an object without a number"))
+        (!numbers.is_empty())
+            .then_some(numbers)
+            .ok_or(wrong_value("an object without a number"))
     }
 
-    /// The id has the time of the first reading, so that a window that is opened again gets another one.
-    fn open(&self, key: &[u8], input: &StepInput<'_>, state: &dyn DurableState) -> TimeWindow {
-        let name = [key, &input.time().as_millis().to_le_bytes()].concat();
-        TimeWindow::new(
-            state.result_id(&name, input.time()),
-            input.time(),
-            self.every,
-        )
+    /// A time in the window of a reading. A counter has counted up to the time of its reading, so the end of a
+    /// window still belongs to that window.
+    fn within(&self, time: EventTime) -> EventTime {
+        time.before(Duration::from_nanos(
+            (self.kind == ReadingKind::Counter).into(),
+        ))
+    }
+
+    fn too_late(&self, time: EventTime, series: &Series) -> StepError {
+        let behind = series.watermark.after(self.lateness).since(time);
+        let behind = show_duration(Duration::from_secs(behind.as_secs() + 1));
+        let remedy = match self.kind {
+            ReadingKind::Counter => "its increase is in the window of the next reading",
+            _ => RESEND,
+        };
+        StepError::new(format_args!(
+            "the reading is too late: it is about {behind} older than the newest one of its key, and `lateness` is {}; {remedy}",
+            show_duration(self.lateness)
+        ))
+    }
+
+    fn save(
+        &self,
+        key: &[u8],
+        series: &Series,
+        state: &mut dyn DurableState,
+    ) -> Result<(), StepError> {
+        let timer = if series.has_unsent() {
+            self.idle
+        } else {
+            self.forget_after
+        };
+        state.save(key, series.encode(), Some(timer))
+    }
+}
+
+const fn wrong_value(got: &'static str) -> Failure {
+    Failure::WrongType {
+        field: "value",
+        got,
+        wanted: "a number or an object of numbers",
+    }
+}
+
+/// The number with the digits that the device has sent.
+fn exact(value: &Val) -> Result<BigDecimal, Failure> {
+    if !matches!(value, Val::Num(_)) {
+        return Err(wrong_value(type_name(value)));
+    }
+    let text = json::to_vec(value);
+    let number = str::from_utf8(&text)
+        .ok()
+        .and_then(|it| it.parse::<BigDecimal>().ok());
+    let number = number.ok_or(wrong_value("a number that is too large"))?;
+    let behind = number.fractional_digit_count();
+    match number.digits().cast_signed().saturating_sub(behind) {
+        _ if number.is_zero() => Ok(BigDecimal::default()),
+        before if before > MAX_PLACES => Err(wrong_value("a number that is too large")),
+        before if before < -MAX_PLACES => Ok(BigDecimal::default()),
+        _ if behind > MAX_PLACES => Ok(number.with_scale(MAX_PLACES)),
+        _ => Ok(number),
     }
 }
 
@@ -137,51 +253,59 @@ impl Step for Aggregate {
         input: &StepInput<'_>,
         state: &mut dyn StepState,
     ) -> Result<StepOutput, StepError> {
-        // A retained value is the copy of an earlier reading.
-        if input.arrival == StepArrivalKind::Replayed {
+        let state = state.durable()?;
+        let may_be_counted = match input.arrival {
+            // A retained value is the copy of an earlier reading.
+            StepArrivalKind::Replayed => return Ok(StepOutput::Drop),
+            // It reaches only one binding, and the window may be that of several.
+            StepArrivalKind::Redriven => {
+                return Err(StepError::new(format_args!(
+                    "a redriven reading cannot be added to its window; {RESEND}"
+                )));
+            }
+            StepArrivalKind::Repeated | StepArrivalKind::Unmarked => true,
+            StepArrivalKind::First => self.duplicates == DuplicatePolicy::Drop,
+        };
+        if may_be_counted && input.has_own_time() && state.has_seen() {
             return Ok(StepOutput::Drop);
         }
-        let (key, state) = (self.key.json(input)?, state.durable()?);
-        let reading = guard::run(input, || self.reading(input))?;
-        let separate = |state: &dyn DurableState| {
-            let mut window = self.open(&key, input, state);
-            window.add(&reading);
-            Ok(StepOutput::Replace(vec![window.result(&key, true)]))
+        let (key, time) = (self.key.json(input)?, input.time());
+        let numbers = guard::run(input, || self.numbers(input))?;
+        let mut series = Series::load(&key, state)?;
+        if is_from_the_future(series.watermark, input) {
+            series.send(&key, self, state, |_| true)?;
+            series = Series::default();
+        }
+        let within = self.within(time);
+        let ties = match self.kind {
+            ReadingKind::Counter if input.has_own_time() => Ties::ByValue,
+            _ => Ties::ByArrival,
         };
-        let mut window = match state.load(&key).and_then(|it| TimeWindow::decode(&it).ok()) {
-            _ if input.arrival == StepArrivalKind::Redriven => return separate(state),
-            Some(last)
-                if input.arrival == StepArrivalKind::Repeated && last.ends_with(&reading) =>
-            {
-                return Ok(StepOutput::Merge(last.id));
-            }
-            Some(last) if last.takes(reading.time) => last,
-            Some(last) if reading.time < last.end && !was_corrected(last.start, input) => {
-                return match (self.late, input.arrival) {
-                    (LatePolicy::Drop, _) => Ok(StepOutput::Drop),
-                    (LatePolicy::Separate, _) => separate(state),
-                    (_, StepArrivalKind::Repeated) => Err(StepError::new(
-                        "the window of this reading is closed; the source has delivered it before, so a result probably has it",
-                    )),
-                    _ => Err(StepError::new(
-                        "the window of this reading is closed; see `late` and `idle`",
-                    )),
-                };
-            }
-            last => {
-                if let Some(last) = last.filter(TimeWindow::is_open) {
-                    state.emit(last.id, last.result(&key, false));
-                }
-                self.open(&key, input, state)
-            }
+        let open = |(start, end)| TimeWindow::new(&key, (start, end), self.kind, state);
+        let added = series
+            .window_at(within, || self.calendar.window_of(within), open)
+            .and_then(|index| series.add(index, (time, ties), numbers));
+        let result = match added {
+            Ok(result) => result,
+            Err(AddError::Late) if self.late == LatePolicy::Drop => return Ok(StepOutput::Drop),
+            Err(AddError::Late) => return Err(self.too_late(time, &series)),
+            Err(error) => return Err(StepError::new(error)),
         };
-        window.add(&reading);
-        state.save(&key, window.encode()?, Some(self.idle))?;
-        Ok(StepOutput::Merge(window.id))
+        let is_due = |window: &TimeWindow| window.was_sent() || window.end <= time;
+        series.send(&key, self, state, is_due)?;
+        // A clock that is ahead must not make the right readings late.
+        let newest = within.min(input.received.into());
+        series.advance(newest.before(self.lateness), input.has_own_time())?;
+        self.save(&key, &series, state)?;
+        Ok(StepOutput::Merge(result))
     }
 
     fn durability(&self) -> Durability {
         Durability::Results
+    }
+
+    fn revises_results(&self) -> bool {
+        true
     }
 
     fn state_name(&self) -> &str {
@@ -194,13 +318,16 @@ impl Step for Aggregate {
         _: Timestamp,
         state: &mut dyn DurableState,
     ) -> Result<(), StepError> {
-        let window = state.load(key).and_then(|it| TimeWindow::decode(&it).ok());
-        let Some(mut window) = window.filter(TimeWindow::is_open) else {
+        let mut series = Series::load(key, state)?;
+        if !series.has_unsent() {
             state.delete(key);
             return Ok(());
-        };
-        state.emit(window.id, window.result(key, false));
-        window.close();
-        state.save(key, window.encode()?, Some(FORGET_AFTER.max(self.every)))
+        }
+        series.send(key, self, state, |_| true)?;
+        self.save(key, &series, state)
+    }
+
+    fn on_end(&self, key: &[u8], state: &mut dyn DurableState) -> Result<(), StepError> {
+        Series::load(key, state)?.send(key, self, state, |_| true)
     }
 }

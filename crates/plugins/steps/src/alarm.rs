@@ -6,14 +6,17 @@
 //!  condition:  clear ──raise──► pending ──for──► raised ──clear──► clear
 //!  silence:    heard ──silent_after──► silent ──any new reading──► heard
 //! ```
+//!
+//! In doubt, the alarm is raised: a new reading that raises it always does so, whatever its time, and only the
+//! newest reading of the key clears it (I38).
 
 use std::time::Duration;
 
 use bridge_config::types::{Expression, duration};
 use bridge_core::codec::{ByteReader, DecodeError, put_varint};
 use bridge_core::{
-    Durability, DurableState, InvalidStep, MessageId, Payload, Step, StepArrivalKind, StepError,
-    StepInput, StepOutput, StepState, Timestamp,
+    Durability, DurableState, EventTime, InvalidStep, MessageId, Payload, RaisedAlarm, Step,
+    StepArrivalKind, StepError, StepInput, StepOutput, StepState, Timestamp,
 };
 use bytes::Bytes;
 use schemars::JsonSchema;
@@ -21,18 +24,21 @@ use serde::Deserialize;
 
 use crate::jq::Program;
 use crate::key::{StateKey, compile_field};
-use crate::own_time::was_corrected;
+use crate::own_time::is_from_the_future;
 use crate::{guard, json};
 
 /// The first byte of a key of the state.
 const CONDITION: u8 = b'c';
 const SILENCE: u8 = b's';
-/// A redelivery may be older than the reading that has raised the alarm, which then follows it. So, unless
-/// its own time is later, a redelivery clears an alarm only after this time.
-const REDELIVERY_DELAY: Duration = Duration::from_secs(5);
+/// A redelivery without a time of its own may be older than the reading that has raised the alarm, which then
+/// follows it. So it clears the alarm only when the source has been read up to this time after it.
+const REDELIVERY_DELAY: Duration = Duration::from_secs(1);
+/// The state of a condition begins with this byte and 0. That of version 0.1.0 began with a varint, which never
+/// has these two.
+const VERSION: [u8; 2] = [0x80, 0];
 /// How long the time of an all-clear is remembered, so that older readings are recognised.
 const FORGET_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
-/// A silent key has this value, until it is forgotten.
+/// A silent key has this value, followed by the time of its alarm, until it is forgotten.
 const SILENT: &[u8] = b"silent";
 const FORGET_SILENT_AFTER: Duration = Duration::from_secs(90 * 24 * 60 * 60);
 /// A result has `null` in place of a larger reading.
@@ -77,9 +83,13 @@ struct ConditionAlarm {
     /// The number of its changes. It is raised if this is odd.
     count: u64,
     /// The time of the last change.
-    changed: Timestamp,
+    changed: EventTime,
+    /// The latest time of a reading that has come while the alarm was raised or pending.
+    newest: EventTime,
     /// The time of the next change, unless a reading prevents it, and the reading that has begun it.
-    pending: Option<(Timestamp, Vec<u8>)>,
+    pending: Option<(EventTime, Vec<u8>)>,
+    /// When that change is due on the clock of the bridge. The clock of a device may stand still.
+    pending_until: EventTime,
 }
 
 /// One alarm of one key, as a result names it.
@@ -124,16 +134,17 @@ impl Alarm {
         input: &StepInput<'_>,
         state: &mut dyn DurableState,
     ) -> Result<Option<MessageId>, StepError> {
-        let is_silent = state.load(&key.0).is_some_and(|it| it == SILENT);
+        let known = state.load(&key.0);
         // The broker also has a retained value of a device that is gone.
-        if is_silent && input.arrival != StepArrivalKind::First {
+        if known.is_some() && input.arrival == StepArrivalKind::Replayed {
             return Ok(None);
         }
+        let is_silent = known.is_some_and(|it| it.starts_with(SILENT));
         match self.silent_after {
             Some(timer) => state.save(&key.0, Bytes::new(), Some(timer))?,
             None => state.delete(&key.0),
         }
-        Ok(is_silent.then(|| key.emit(2, input.received, &reading(input), state)))
+        Ok(is_silent.then(|| key.emit(2, input.received.into(), &reading(input), state)))
     }
 
     /// Returns the id of the change that the reading has caused.
@@ -145,44 +156,64 @@ impl Alarm {
         state: &mut dyn DurableState,
     ) -> Result<Option<MessageId>, StepError> {
         let (mut alarm, time) = (ConditionAlarm::load(key, state), input.time());
-        let (raises, has_own_time) = (
-            guard::run(input, || raise.holds(input))?,
-            input.payload.time.is_some(),
-        );
-        if has_own_time && time < alarm.changed && !was_corrected(alarm.changed, input) {
+        let raises = guard::run(input, || raise.holds(input))?;
+        if is_from_the_future(alarm.newest, input) {
+            (alarm.newest, alarm.changed) = (EventTime::default(), alarm.changed.min(time));
+        }
+        let is_newest = match input.arrival {
+            _ if input.has_own_time() && time != alarm.newest => time > alarm.newest,
+            StepArrivalKind::First | StepArrivalKind::Unmarked => true,
+            StepArrivalKind::Repeated => !input.has_own_time(),
+            StepArrivalKind::Replayed | StepArrivalKind::Redriven => false,
+        };
+        if !raises && !is_newest {
             return Ok(None);
         }
-        // In a backlog, this reading is here before the timer.
-        if has_own_time {
-            alarm.change_if_due(time, key, state);
-        }
+        let is_new = matches!(
+            input.arrival,
+            StepArrivalKind::First | StepArrivalKind::Unmarked
+        );
+        let is_in_doubt = !is_new && !input.has_own_time();
+        // A new reading shows that the redelivery has ended, or, in a backlog, that the time of `for` is over.
+        let due_until = if alarm.is_raised() {
+            (!is_in_doubt).then_some(EventTime::from_nanos(u64::MAX))
+        } else {
+            input.has_own_time().then_some(time)
+        };
+        let earlier = due_until.and_then(|until| alarm.change_if_due(until, key, state));
         let (wants_change, delay) = if alarm.is_raised() {
-            let clears = self
-                .clear
-                .as_ref()
-                .map(|clear| guard::run(input, || clear.holds(input)));
-            let is_newer =
-                input.arrival == StepArrivalKind::First || (has_own_time && time > alarm.changed);
-            alarm.pending = None;
+            let clear = self.clear.as_ref().filter(|_| !raises);
+            let clears = clear.map(|clear| guard::run(input, || clear.holds(input)));
+            let delay = if is_in_doubt {
+                REDELIVERY_DELAY
+            } else {
+                Duration::ZERO
+            };
+            // Between the two limits, an all-clear that waits for its delay stays as it is.
+            let was_cleared = alarm.pending.is_some();
             (
-                !raises && clears.transpose()?.unwrap_or(true),
-                if is_newer {
-                    Duration::ZERO
-                } else {
-                    REDELIVERY_DELAY
-                },
+                !raises && (clears.transpose()?.unwrap_or(true) || was_cleared),
+                delay,
             )
         } else {
             (raises, self.delay)
         };
-        let pending = alarm
-            .pending
-            .take()
-            .filter(|(due, _)| *due <= time.after(delay));
-        alarm.pending =
-            wants_change.then(|| pending.unwrap_or_else(|| (time.after(delay), reading(input))));
+        // A clock that stands still or has jumped back must not delay the change.
+        let sets_deadline = time > alarm.newest || alarm.pending.is_none();
+        if raises || alarm.is_raised() || alarm.pending.is_some() {
+            alarm.newest = alarm.newest.max(time);
+        }
+        alarm.pending.take_if(|_| !wants_change);
+        let arrival = EventTime::from(input.received);
+        if wants_change && sets_deadline {
+            let first = || (time.after(delay), reading(input));
+            let (due, _) = alarm.pending.get_or_insert_with(first);
+            alarm.pending_until = arrival.after(due.since(time));
+        }
         let change = alarm.change_if_due(time, key, state);
-        alarm.save(key, time, state).map(|()| change)
+        alarm
+            .save(key, (time, arrival), state)
+            .map(|()| change.or(earlier))
     }
 }
 
@@ -197,11 +228,22 @@ impl Step for Alarm {
         }
         let (key, state) = (self.key.json(input)?, state.durable()?);
         let key = |cause| AlarmKey([&[cause], &key[..]].concat());
+        let is_known =
+            input.arrival != StepArrivalKind::First && input.has_own_time() && state.has_seen();
+        // Without a mark, it may be a new reading of a device whose clock stands still.
+        if is_known && input.arrival != StepArrivalKind::Unmarked {
+            return Ok(StepOutput::Drop);
+        }
         let mut change = self.check_silence(&key(SILENCE), input, state)?;
-        if let Some(raise) = &self.raise {
-            change = self
-                .check_condition(&key(CONDITION), raise, input, state)?
-                .or(change);
+        match &self.raise {
+            Some(_) if is_known => {}
+            Some(raise) => {
+                change = self
+                    .check_condition(&key(CONDITION), raise, input, state)?
+                    .or(change);
+            }
+            // An edit may have removed `raise`.
+            None => state.delete(&key(CONDITION).0),
         }
         Ok(change.map_or(StepOutput::Drop, StepOutput::Merge))
     }
@@ -222,13 +264,11 @@ impl Step for Alarm {
     ) -> Result<(), StepError> {
         let key = AlarmKey(key.to_vec());
         if key.0.first() == Some(&SILENCE) {
-            if self.silent_after.is_some() && state.load(&key.0).is_some_and(|it| it != SILENT) {
+            if self.silent_after.is_some() && state.load(&key.0).is_some_and(|it| it.is_empty()) {
+                let now = EventTime::from(now);
                 key.emit(1, now, b"null", state);
-                return state.save(
-                    &key.0,
-                    Bytes::from_static(SILENT),
-                    Some(FORGET_SILENT_AFTER),
-                );
+                let value = [SILENT, &now.as_nanos().to_le_bytes()].concat();
+                return state.save(&key.0, value.into(), Some(FORGET_SILENT_AFTER));
             }
         } else if let mut alarm @ ConditionAlarm {
             pending: Some((due, _)),
@@ -236,10 +276,38 @@ impl Step for Alarm {
         } = ConditionAlarm::load(&key, state)
         {
             alarm.change_if_due(due, &key, state);
-            return alarm.save(&key, due, state);
+            return alarm.save(&key, (due, due), state);
         }
         state.delete(&key.0);
         Ok(())
+    }
+
+    fn raised_alarm(&self, key: &[u8], value: &[u8]) -> Option<RaisedAlarm> {
+        let (cause, key) = key.split_first()?;
+        let since = if *cause == SILENCE {
+            let time = value.strip_prefix(SILENT)?.first_chunk();
+            time.map(|it| EventTime::from_nanos(u64::from_le_bytes(*it)))
+        } else {
+            Some(
+                ConditionAlarm::decode(value)
+                    .ok()
+                    .filter(ConditionAlarm::is_raised)?
+                    .changed,
+            )
+        };
+        Some(RaisedAlarm {
+            key: StateKey::shown(key),
+            cause: cause_name(*cause),
+            since,
+        })
+    }
+}
+
+const fn cause_name(cause: u8) -> &'static str {
+    if cause == SILENCE {
+        "silence"
+    } else {
+        "condition"
     }
 }
 
@@ -253,49 +321,67 @@ impl ConditionAlarm {
     /// Makes the pending change if it is due at `time`, and returns its id.
     fn change_if_due(
         &mut self,
-        time: Timestamp,
+        time: EventTime,
         key: &AlarmKey,
         state: &mut dyn DurableState,
     ) -> Option<MessageId> {
         let (due, reading) = self.pending.take_if(|(due, _)| *due <= time)?;
-        (self.count, self.changed) = (self.count + 1, due);
-        Some(key.emit(self.count, due, &reading, state))
+        // A destination may sort the changes by their times, so these never fall.
+        (self.count, self.changed) = (self.count + 1, self.changed.max(due));
+        Some(key.emit(self.count, self.changed, &reading, state))
     }
 
     fn load(key: &AlarmKey, state: &dyn DurableState) -> Self {
-        let decode = |bytes: Bytes| {
-            let mut from = ByteReader::new(&bytes);
-            let (count, changed) = (from.varint()?, Timestamp::from_millis(from.varint()?));
-            let pending = from
-                .varint()
-                .ok()
-                .map(|due| (Timestamp::from_millis(due), from.rest().to_vec()));
-            Ok::<_, DecodeError>(Self {
-                count,
-                changed,
-                pending,
-            })
-        };
-        state
-            .load(&key.0)
-            .and_then(|it| decode(it).ok())
+        let saved = state.load(&key.0);
+        saved
+            .and_then(|it| Self::decode(&it).ok())
             .unwrap_or_default()
     }
 
-    /// `time` is that of the reading.
+    fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        let current = bytes.strip_prefix(&VERSION);
+        let mut from = ByteReader::new(current.unwrap_or(bytes));
+        let count = from.varint()?;
+        // Version 0.1.0 had milliseconds, and fewer fields.
+        let unit = if current.is_some() { 1 } else { 1_000_000 };
+        let mut time = || {
+            from.varint()
+                .map(|it| EventTime::from_nanos(it.saturating_mul(unit)))
+        };
+        let changed = time()?;
+        let (newest, pending_until) = match current {
+            Some(_) => (time()?, time()?),
+            None => (changed, EventTime::from_nanos(u64::MAX)),
+        };
+        let due = time().ok();
+        Ok(Self {
+            count,
+            changed,
+            newest,
+            pending_until,
+            pending: due.map(|due| (due, from.rest().to_vec())),
+        })
+    }
+
+    /// The times are those of the reading and of its arrival.
     fn save(
         &self,
         key: &AlarmKey,
-        time: Timestamp,
+        (time, arrival): (EventTime, EventTime),
         state: &mut dyn DurableState,
     ) -> Result<(), StepError> {
-        let (mut out, mut timer) = (Vec::new(), (!self.is_raised()).then_some(FORGET_AFTER));
+        let (mut out, mut timer) = (
+            VERSION.to_vec(),
+            (!self.is_raised()).then_some(FORGET_AFTER),
+        );
         put_varint(&mut out, self.count);
-        put_varint(&mut out, self.changed.as_millis());
+        put_varint(&mut out, self.changed.as_nanos());
+        put_varint(&mut out, self.newest.as_nanos());
+        put_varint(&mut out, self.pending_until.as_nanos());
         if let Some((due, reading)) = &self.pending {
-            put_varint(&mut out, due.as_millis());
+            put_varint(&mut out, due.as_nanos());
             out.extend(reading);
-            timer = Some(due.since(time));
+            timer = Some(due.since(time).min(self.pending_until.since(arrival)));
         } else if self.count == 0 {
             state.delete(&key.0);
             return Ok(());
@@ -311,16 +397,12 @@ impl AlarmKey {
     fn emit(
         &self,
         change: u64,
-        time: Timestamp,
+        time: EventTime,
         reading: &[u8],
         state: &mut dyn DurableState,
     ) -> MessageId {
         let (cause, key) = self.0.split_first().unwrap_or((&CONDITION, &[]));
-        let cause = if *cause == SILENCE {
-            "silence"
-        } else {
-            "condition"
-        };
+        let cause = cause_name(*cause);
         let word = if change % 2 == 1 { "raised" } else { "cleared" };
         let (key, reading) = (
             String::from_utf8_lossy(key),
@@ -330,7 +412,7 @@ impl AlarmKey {
             r#"{{"key":{key},"state":"{word}","cause":"{cause}","time":"{time}","reading":{reading}}}"#
         );
         let id = state.result_id(&[&self.0[..], &change.to_le_bytes()].concat(), time);
-        state.emit(id, Payload::new(json).at(time));
+        state.emit(id, Payload::new(json).at(time), None);
         id
     }
 }

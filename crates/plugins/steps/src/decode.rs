@@ -13,6 +13,8 @@ use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::guard;
+
 /// Makes JSON of a payload in another format.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[schemars(transform = short_for("format"))]
@@ -23,6 +25,10 @@ pub struct DecodeSettings {
     pub proto_file: Option<FilePath>,
     /// For `protobuf`: the message type, if the file has several.
     pub message: Option<String>,
+    /// For Sparkplug: a gap in `seq` ends the births of a node. Turn this off if the step gets the `NBIRTH` of a
+    /// node, but not all of its other messages.
+    #[schemars(extend("default" = true))]
+    pub whole_node: bool,
 }
 
 /// The formats that `decode` reads.
@@ -37,6 +43,8 @@ pub enum DecodedFormat {
     Protobuf,
     /// Sparkplug B; the bridge keeps the births across a restart.
     Sparkplug,
+    /// The same, but each value becomes a message of its own, with its quality.
+    SparkplugValues,
 }
 
 /// Replaces Sparkplug data whose birth is missing with the command that asks its node for the births,
@@ -46,6 +54,9 @@ pub struct RebirthSettings {
     /// A node is asked at most once in this time.
     #[schemars(transform = duration("1s", "1d"), extend("default" = "1m"))]
     pub every: Duration,
+    /// As for `decode`: a gap in `seq` ends the births of a node.
+    #[schemars(extend("default" = true))]
+    pub whole_node: bool,
 }
 
 /// Makes JSON of a payload in another format.
@@ -55,11 +66,12 @@ pub struct Decode {
     /// Also `None` if the file is [withheld](FilePath::is_withheld). Such a step never runs.
     protobuf: Option<ProtobufType>,
     digest: blake3::Hash,
+    whole_node: bool,
 }
 
 /// Asks a Sparkplug node for its births.
 #[derive(Debug)]
-pub struct SparkplugRebirth(Duration);
+pub struct SparkplugRebirth(RebirthSettings);
 
 // === impl Decode ===
 
@@ -71,6 +83,7 @@ impl Decode {
             format,
             proto_file,
             message,
+            whole_node,
         } = settings;
         let protobuf = match (format, proto_file) {
             (DecodedFormat::Protobuf, None) => {
@@ -99,8 +112,39 @@ impl Decode {
             format,
             protobuf,
             digest,
+            whole_node,
         })
     }
+
+    fn sparkplug(
+        &self,
+        input: &StepInput<'_>,
+        state: &mut dyn StepState,
+    ) -> Result<StepOutput, SparkplugError> {
+        let is_split = self.format == DecodedFormat::SparkplugValues;
+        // The state of a host is JSON, and has no values.
+        let Some(topic) = SparkplugTopic::parse(input.topic)? else {
+            return Ok(if is_split {
+                StepOutput::Drop
+            } else {
+                StepOutput::Pass
+            });
+        };
+        let message = topic.decode(input, self.whole_node, state.durable()?)?;
+        let all = if is_split {
+            message.values_json(input.work_left)?
+        } else {
+            vec![message.into_json()]
+        };
+        if all.is_empty() {
+            return Ok(StepOutput::Drop);
+        }
+        Ok(StepOutput::Replace(all.into_iter().map(payload).collect()))
+    }
+}
+
+fn payload(json: Vec<u8>) -> Payload {
+    Payload::new(json.into_boxed_slice())
 }
 
 impl Step for Decode {
@@ -122,24 +166,19 @@ impl Step for Decode {
                     .ok_or_else(|| StepError::new("`proto_file` was not read"))?;
                 kind.to_json(bytes).map_err(StepError::new)?
             }
-            DecodedFormat::Sparkplug => {
-                match SparkplugTopic::parse(input.topic).map_err(StepError::new)? {
-                    Some(topic) => topic
-                        .decode(bytes, state.durable()?)
-                        .map_err(StepError::new)?,
-                    // The state of a host is JSON.
-                    None => return Ok(StepOutput::Pass),
-                }
+            DecodedFormat::Sparkplug | DecodedFormat::SparkplugValues => {
+                return self.sparkplug(input, state).map_err(StepError::new);
             }
         };
-        Ok(StepOutput::Replace(vec![Payload::new(
-            json.into_boxed_slice(),
-        )]))
+        guard::run(input, || {
+            guard::charge(bytes.len() + json.len() / 4);
+            Ok(StepOutput::Replace(vec![payload(json)]))
+        })
     }
 
     fn durability(&self) -> Durability {
         match self.format {
-            DecodedFormat::Sparkplug => Durability::Lookup,
+            DecodedFormat::Sparkplug | DecodedFormat::SparkplugValues => Durability::Lookup,
             _ => Durability::Volatile,
         }
     }
@@ -192,7 +231,7 @@ impl SparkplugRebirth {
     /// # Errors
     /// None; the registry needs this form.
     pub const fn new(settings: RebirthSettings) -> Result<Self, InvalidStep> {
-        Ok(Self(settings.every))
+        Ok(Self(settings))
     }
 }
 
@@ -205,9 +244,11 @@ impl Step for SparkplugRebirth {
         let Ok(Some(topic)) = SparkplugTopic::parse(input.topic) else {
             return Ok(StepOutput::Drop);
         };
-        match topic.decode(input.payload.bytes(), state.durable()?) {
+        match topic.decode(input, self.0.whole_node, state.durable()?) {
+            Ok(message) if !message.has_birth() => {}
             Err(
                 SparkplugError::NoBirth
+                | SparkplugError::Gap
                 | SparkplugError::UnknownMetric(_)
                 | SparkplugError::WrongValue(_),
             ) => {}
@@ -217,7 +258,7 @@ impl Step for SparkplugRebirth {
         let node = topic.node();
         if state
             .recall(node.as_bytes())
-            .is_some_and(|asked| asked.age < self.0)
+            .is_some_and(|asked| asked.age < self.0.every)
         {
             return Ok(StepOutput::Drop);
         }

@@ -4,13 +4,13 @@ use std::cell::Cell;
 
 use bridge_config::types::Expression;
 use bridge_core::{
-    InvalidStep, Payload, Step, StepArrivalKind, StepError, StepInput, StepOutput, StepState,
-    Timestamp, Topic, UserProperties,
+    InvalidStep, MAX_PARTS, Payload, Step, StepArrivalKind, StepError, StepInput, StepOutput,
+    StepState, Timestamp, Topic, UserProperties, work_budget,
 };
 use bytes::Bytes;
 use jaq_json::Val;
 
-use crate::failure::{Failure, MAX_BYTES, MAX_PARTS};
+use crate::failure::{Failure, MAX_BYTES};
 use crate::jq::Program;
 use crate::{guard, json};
 
@@ -111,8 +111,9 @@ impl Query {
             headers: &UserProperties::default(),
             received: Timestamp::default(),
             arrival: StepArrivalKind::First,
+            is_revision: false,
+            work_left: &Cell::new(work_budget(document.len())),
             payload: &Payload::new(document),
-            work: &Cell::new(0),
         };
         let output = || Ok(json::to_vec(&self.0.output(&input)?));
         guard::run_with_failure(&input, output).map_err(QueryError)
@@ -136,7 +137,7 @@ fn replace(outputs: impl IntoIterator<Item = Result<Val, Failure>>) -> Result<St
             Val::TStr(text) => Payload::new(Bytes::copy_from_slice(&text)),
             value => Payload::with_parsed(Bytes::copy_from_slice(&json::to_vec(&value)), value),
         };
-        guard::charge_bytes(payload.bytes().len());
+        guard::charge_part(payload.bytes().len());
         bytes += payload.bytes().len();
         if bytes > MAX_BYTES {
             return Err(Failure::OutputTooLarge);

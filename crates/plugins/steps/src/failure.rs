@@ -1,13 +1,13 @@
 //! Why a step fails on a message, and the limits that a message can reach.
 
+use bridge_core::MAX_PARTS;
+
 /// The largest payload that an expression reads, and the most that it writes, in bytes.
 pub(crate) const MAX_BYTES: usize = 1 << 20;
 /// How many arrays and objects may be nested.
 pub(crate) const MAX_DEPTH: usize = 128;
 /// The most characters of a number.
 pub(crate) const MAX_DIGITS: usize = 300;
-/// The most messages that `split` makes of one.
-pub(crate) const MAX_PARTS: usize = 1000;
 
 /// The error in a dead letter. It is also logged, so it names the type of a value, not the value.
 #[derive(Debug, thiserror::Error)]

@@ -11,13 +11,17 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use bridge_core::{Payload, StepError, StepInput};
 
-use crate::failure::Failure;
+use crate::failure::{Failure, MAX_BYTES};
 
 #[cfg(not(panic = "unwind"))]
 compile_error!("the steps stop an expression by unwinding: build with `panic = \"unwind\"`");
 
-/// The fuel for all steps of one message.
+/// The fuel for one call of [`run`], and how much more each byte of its payload gives. This bounds the memory
+/// that is in use at a time. All calls for one message also share its [`bridge_core::work_budget`].
 const FUEL: u64 = 2_000_000;
+const FUEL_PER_BYTE: u64 = 4;
+/// The fuel for the memory and the bookkeeping of each new message.
+const FUEL_PER_PART: usize = 200;
 /// The stack that an expression may take. Threads of Rust and of tokio have 2 MiB.
 const MAX_STACK: usize = 512 * 1024;
 /// The stack that the usual expressions stay within. Frames are larger without optimization.
@@ -48,12 +52,16 @@ pub(crate) fn run_with_failure<T>(
     input: &StepInput<'_>,
     work: impl FnOnce() -> Result<T, Failure>,
 ) -> Result<T, Failure> {
-    FUEL_LEFT.set(FUEL.saturating_sub(input.work.get()));
+    let most = FUEL + FUEL_PER_BYTE * input.payload.bytes().len().min(MAX_BYTES) as u64;
+    let fuel = input.work_left.get().min(most);
+    FUEL_LEFT.set(fuel);
     STACK_START.set(stack_address());
     PAYLOAD.set(Some(input.payload.clone()));
     let result = catch_unwind(AssertUnwindSafe(work));
     PAYLOAD.take();
-    input.work.set(FUEL - FUEL_LEFT.get());
+    input
+        .work_left
+        .update(|left| left - (fuel - FUEL_LEFT.get()));
     result.unwrap_or_else(|cause| match cause.downcast() {
         Ok(failure) => Err(*failure),
         Err(panic) => resume_unwind(panic),
@@ -84,6 +92,11 @@ pub(crate) fn charge(units: usize) {
 #[inline]
 pub(crate) fn charge_bytes(bytes: usize) {
     charge(1 + bytes / 4);
+}
+
+/// Pays for a new message with this many bytes.
+pub(crate) fn charge_part(bytes: usize) {
+    charge(FUEL_PER_PART + bytes / 4);
 }
 
 /// Takes fuel at a place that jaq can reach by recursion.

@@ -1,7 +1,11 @@
 //! The step `influx_line`, which writes the line protocol of InfluxDB.
 
+use std::collections::BTreeSet;
+
 use bridge_config::types::Expression;
-use bridge_core::{InvalidStep, Payload, Step, StepError, StepInput, StepOutput, StepState};
+use bridge_core::{
+    InvalidStep, Payload, Step, StepArrivalKind, StepError, StepInput, StepOutput, StepState,
+};
 use jaq_json::Val;
 use jaq_std::ValT as _;
 use schemars::JsonSchema;
@@ -18,7 +22,9 @@ use crate::{guard, json};
 pub struct InfluxSettings {
     /// The name of the measurement.
     #[schemars(length(min = 1))]
-    pub measurement: String,
+    pub measurement: Option<String>,
+    /// In place of `measurement`: a jq expression for its name, such as `$levels[0]`.
+    pub measurement_from: Option<Expression>,
     /// A jq expression for an object with the tags, such as `{device: $levels[1]}`.
     pub tags: Option<Expression>,
     /// A jq expression for an object with the fields; nested names are joined with `_`, and `null` is left out.
@@ -35,29 +41,51 @@ pub struct InfluxSettings {
 /// Writes the line protocol of InfluxDB.
 #[derive(Debug)]
 pub struct InfluxLine {
-    /// Escaped.
-    measurement: Vec<u8>,
+    measurement: Measurement,
     tags: Option<Program>,
     fields: Program,
     integers: Vec<String>,
     precision: TimeUnit,
 }
 
+#[derive(Debug)]
+enum Measurement {
+    /// Escaped.
+    Fixed(Vec<u8>),
+    From(Program),
+}
+
+/// A line without its time.
+struct PointLine {
+    line: Vec<u8>,
+    /// The measurement, the tags and the names of the fields. InfluxDB keeps one value for each time of these.
+    identity: Vec<u8>,
+}
+
+/// How many different points with one time are told apart from their repeats.
+const MAX_DIGESTS: usize = 16;
+
 impl InfluxLine {
     /// # Errors
     /// An expression does not compile, or InfluxDB cannot have this measurement.
     pub fn new(settings: InfluxSettings) -> Result<Self, InvalidStep> {
-        let (name, mut measurement) = (settings.measurement, Vec::new());
-        if name.starts_with(['#', '_'])
-            || name.contains(['{', '}'])
-            || escape(name.as_bytes(), b", ", &mut measurement).is_err()
-        {
-            let remedy = "write a fixed name that begins with a letter; use `tags` for what differs between messages";
-            return Err(
-                InvalidStep::new("this is not the name of a measurement", remedy)
-                    .in_field("measurement"),
-            );
-        }
+        let measurement = match (settings.measurement, settings.measurement_from) {
+            (Some(name), None) => {
+                let escaped = measurement(name.as_bytes())
+                    .ok()
+                    .filter(|_| !name.contains(['{', '}']));
+                let remedy = "write a fixed name that begins with a letter; for a name from the topic, write `measurement_from: $levels[0]`";
+                let invalid = InvalidStep::new("this is not the name of a measurement", remedy);
+                Measurement::Fixed(escaped.ok_or(invalid.in_field("measurement"))?)
+            }
+            (None, Some(from)) => Measurement::From(compile("measurement_from", &from)?),
+            _ => {
+                return Err(InvalidStep::new(
+                    "a point needs either `measurement` or `measurement_from`",
+                    "write one of them",
+                ));
+            }
+        };
         Ok(Self {
             measurement,
             tags: compile_field("tags", settings.tags)?,
@@ -67,9 +95,20 @@ impl InfluxLine {
         })
     }
 
-    /// The line without its time, and the length in bytes of its series: the measurement and the tags.
-    fn point(&self, input: &StepInput<'_>) -> Result<(Vec<u8>, usize), Failure> {
-        let mut line = self.measurement.clone();
+    fn point(&self, input: &StepInput<'_>) -> Result<PointLine, Failure> {
+        let mut line = match &self.measurement {
+            Measurement::Fixed(name) => name.clone(),
+            Measurement::From(program) => match program.output(input)? {
+                Val::TStr(name) => measurement(&name)?,
+                other => {
+                    return Err(Failure::WrongType {
+                        field: "measurement_from",
+                        got: type_name(&other),
+                        wanted: "a string",
+                    });
+                }
+            },
+        };
         if let Some(tags) = &self.tags {
             for (name, value) in pairs("tags", tags, input)? {
                 let text = value
@@ -82,8 +121,10 @@ impl InfluxLine {
                 }
             }
         }
-        let (mut separator, series_len) = (b' ', line.len());
+        let (mut separator, mut identity) = (b' ', line.clone());
         for (name, value) in pairs("fields", &self.fields, input)? {
+            identity.push(b'\n');
+            identity.extend_from_slice(&name);
             push_name(std::mem::replace(&mut separator, b','), &name, &mut line)?;
             if self.integers.iter().any(|it| it.as_bytes() == name) {
                 let exact = String::from_utf8_lossy(&json::to_vec(&value))
@@ -115,6 +156,8 @@ impl InfluxLine {
                     );
                 }
                 line.push(b'"');
+            } else if value.as_f64().is_some_and(f64::is_infinite) {
+                return Err(Failure::Influx("a number is too large for a float"));
             } else {
                 json::write(&value, &mut line);
             }
@@ -123,27 +166,72 @@ impl InfluxLine {
             return Err(Failure::Influx("the point has no field"));
         }
         (line.len() <= MAX_BYTES)
-            .then_some((line, series_len))
+            .then_some(PointLine { line, identity })
             .ok_or(Failure::OutputTooLarge)
     }
 
     /// The time of the point, in the unit `precision`.
     ///
-    /// InfluxDB keeps one value for a series, field and time, and a backlog arrives with many readings
-    /// in each millisecond. So times of arrival count up within their millisecond.
-    fn time(&self, input: &StepInput<'_>, series: &[u8], state: &mut dyn StepState) -> u128 {
-        const MILLISECOND: u128 = 1_000_000;
-        let unit = u128::from(self.precision.nanoseconds());
-        let time = u128::from(input.time().as_millis()) * MILLISECOND / unit;
-        if input.time() != input.received || unit >= MILLISECOND {
-            return time;
+    /// InfluxDB would keep only the last of several readings with one time. So each further one that follows
+    /// directly gets the next unit. Only a repeat of a reading and the correction of a result keep their time.
+    fn time(
+        &self,
+        input: &StepInput<'_>,
+        point: &PointLine,
+        state: &mut dyn StepState,
+    ) -> Result<u64, Failure> {
+        let time = input.time().as_nanos() / 10_u64.pow(self.precision.digits());
+        if input.is_revision {
+            return Ok(time);
         }
-        let next = (state.recall(series))
-            .and_then(|last| Some(u128::from_le_bytes(*last.value.first_chunk()?) + 1))
-            .filter(|next| (time..time + MILLISECOND / unit).contains(next));
-        let time = next.unwrap_or(time);
-        state.remember(series, time.to_le_bytes().to_vec().into());
-        time
+        // Readings without a time of their own may be equal.
+        let digest = input.has_own_time().then(|| {
+            let mut hasher = blake3::Hasher::new();
+            let digest = hasher
+                .update(&input.time().as_nanos().to_le_bytes())
+                .update(&point.line)
+                .finalize();
+            u64::from_le_bytes(digest.as_bytes().first_chunk().copied().unwrap_or_default())
+        });
+        // The first time of the latest readings, their number, and their digests.
+        let known = state
+            .recall(&point.identity)
+            .map(|it| it.value)
+            .unwrap_or_default();
+        let known: Vec<_> = known
+            .as_chunks()
+            .0
+            .iter()
+            .copied()
+            .map(u64::from_le_bytes)
+            .collect();
+        let (first, count, digests) = match known.as_slice() {
+            [first, count, digests @ ..] if (*first..first + count).contains(&time) => {
+                (*first, *count, digests)
+            }
+            _ => (time, 0, &[][..]),
+        };
+        // A new reading that returns to an earlier value is no repeat.
+        let is_last = |at: &usize| *at as u64 + 1 == count;
+        let equal = digests.iter().rposition(|it| Some(*it) == digest);
+        if let Some(at) = equal.filter(|at| input.arrival != StepArrivalKind::First || is_last(at))
+        {
+            return Ok(first + at as u64);
+        }
+        if count > 0 && matches!(self.precision, TimeUnit::S | TimeUnit::Ms) {
+            return Err(Failure::Influx(
+                "it would overwrite the reading before it, which has the same series and time; use the `precision` ns",
+            ));
+        }
+        let digests = digests.iter().copied().chain([digest.unwrap_or_default()]);
+        let numbers = [first, count + 1]
+            .into_iter()
+            .chain(digests.take(MAX_DIGESTS));
+        state.remember(
+            &point.identity,
+            numbers.flat_map(u64::to_le_bytes).collect(),
+        );
+        Ok(first + count)
     }
 }
 
@@ -153,8 +241,9 @@ impl Step for InfluxLine {
         input: &StepInput<'_>,
         state: &mut dyn StepState,
     ) -> Result<StepOutput, StepError> {
-        let (mut line, series_len) = guard::run(input, || self.point(input))?;
-        let time = self.time(input, line.get(..series_len).unwrap_or_default(), state);
+        let point = guard::run(input, || self.point(input))?;
+        let time = self.time(input, &point, state).map_err(StepError::new)?;
+        let mut line = point.line;
         line.extend(format!(" {time}").bytes());
         Ok(StepOutput::Replace(vec![Payload::new(
             line.into_boxed_slice(),
@@ -193,7 +282,24 @@ fn pairs(
         });
     }
     add(Vec::new(), &object, &mut all);
+    let names: BTreeSet<_> = all.iter().map(|(name, _)| name).collect();
+    if names.len() < all.len() {
+        return Err(Failure::Influx(
+            "two nested names are equal when they are joined with `_`",
+        ));
+    }
     Ok(all)
+}
+
+/// The escaped name of a measurement.
+fn measurement(name: &[u8]) -> Result<Vec<u8>, Failure> {
+    if matches!(name.first(), None | Some(b'#' | b'_')) {
+        return Err(Failure::Influx(
+            "the name of the measurement is empty, or begins with `#` or `_`",
+        ));
+    }
+    let mut escaped = Vec::new();
+    escape(name, b", ", &mut escaped).map(|()| escaped)
 }
 
 fn push_name(separator: u8, name: &[u8], line: &mut Vec<u8>) -> Result<(), Failure> {

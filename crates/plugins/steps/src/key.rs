@@ -93,6 +93,11 @@ impl StateKey {
         })
     }
 
+    /// The key for people, from its [JSON](Self::json): a text has no quotes.
+    pub(crate) fn shown(json: &[u8]) -> String {
+        serde_json::from_slice(json).unwrap_or_else(|_| String::from_utf8_lossy(json).into_owned())
+    }
+
     /// All messages without the field would have one key, so `null` is a failure.
     fn output(&self, program: &Program, input: &StepInput<'_>) -> Result<Val, Failure> {
         match program.output(input)? {

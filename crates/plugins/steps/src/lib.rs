@@ -33,12 +33,12 @@ mod own_time;
 mod repeats;
 mod validate;
 
-pub use self::aggregate::{Aggregate, AggregateSettings, LatePolicy};
+pub use self::aggregate::{Aggregate, AggregateSettings, DuplicatePolicy, LatePolicy, ReadingKind};
 pub use self::alarm::{Alarm, AlarmSettings};
 pub use self::decode::{Decode, DecodeSettings, DecodedFormat, RebirthSettings, SparkplugRebirth};
 pub use self::expressions::{Filter, Query, QueryError, Split, Transform};
 pub use self::influx::{InfluxLine, InfluxSettings};
 pub use self::on_change::{OnChange, OnChangeSettings};
-pub use self::own_time::{OwnTime, TimeSettings, TimeUnit};
+pub use self::own_time::{OwnTime, TimeSettings, TimeUnit, WrongClockPolicy};
 pub use self::repeats::{Dedupe, DedupeSettings, SampleSettings, Sampler};
 pub use self::validate::{Validate, ValidateSettings};

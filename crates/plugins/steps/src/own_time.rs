@@ -1,9 +1,12 @@
-//! The step `time`, which says when a reading was taken.
+//! The step `time`, which says when a reading was taken. It is the only place that decides whether the clock
+//! of a device is right.
 
 use std::time::Duration;
 
-use bridge_config::types::{Expression, short_for};
-use bridge_core::{InvalidStep, Step, StepError, StepInput, StepOutput, StepState, Timestamp};
+use bridge_config::types::{Expression, duration, short_for};
+use bridge_core::{
+    EventTime, InvalidStep, Step, StepError, StepInput, StepOutput, StepState, decimal_to_nanos,
+};
 use jaq_json::Val;
 use jiff::civil::DateTime;
 use jiff::fmt::strtime::BrokenDownTime;
@@ -13,11 +16,13 @@ use serde::Deserialize;
 
 use crate::failure::Failure;
 use crate::jq::{Program, type_name};
-use crate::key::compile;
+use crate::key::{StateKey, compile};
 use crate::{guard, json};
 
-/// A clock that is further ahead of that of the bridge is wrong.
-const MAX_AHEAD: Duration = Duration::from_secs(10 * 60);
+/// A reading is live if it arrives within a minute of its own time.
+const LIVE_NANOS: i128 = 60_000_000_000;
+/// How much the interval of a device may vary.
+const JITTER_NANOS: i128 = 5_000_000_000;
 const UNKNOWN_FORMAT: Failure =
     Failure::Time("is neither a number nor a date with a time of day; describe it with `format`");
 
@@ -33,6 +38,24 @@ pub struct TimeSettings {
     pub unit: Option<TimeUnit>,
     /// The format of any other text, as for `strptime`: `%d.%m.%Y %H:%M:%S`.
     pub format: Option<String>,
+    /// A time is wrong if it is more than this before the arrival of its reading, or more than ten minutes after it.
+    #[schemars(transform = duration("1s", "36500d"), extend("default" = "365d"))]
+    pub max_age: Duration,
+    /// What happens to a reading with a wrong time. The condition `wrong_clock` names its device.
+    #[schemars(extend("default" = "use_arrival"))]
+    pub on_wrong_clock: WrongClockPolicy,
+    /// A jq expression for the device that has the clock, such as `.device`. The default is the topic.
+    pub key: Option<Expression>,
+}
+
+/// What happens to a reading whose time cannot be right.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum WrongClockPolicy {
+    /// It gets the time of its arrival.
+    UseArrival,
+    /// It becomes a dead letter.
+    DeadLetter,
 }
 
 /// The unit of a time since 1970.
@@ -56,33 +79,46 @@ pub struct OwnTime {
     zone: Option<TimeZone>,
     unit: Option<TimeUnit>,
     format: Option<String>,
+    max_age: Duration,
+    on_wrong_clock: WrongClockPolicy,
+    key: StateKey,
+}
+
+/// What a payload says, in nanoseconds since 1970.
+enum StatedTime {
+    Absolute(i128),
+    /// A local time, and its two meanings. They differ only while the clocks are changed.
+    Local {
+        earlier: i128,
+        later: i128,
+    },
 }
 
 impl TimeUnit {
-    pub(crate) const fn nanoseconds(self) -> u32 {
+    /// The unit has 10^`digits` nanoseconds.
+    pub(crate) const fn digits(self) -> u32 {
         match self {
-            Self::S => 1_000_000_000,
-            Self::Ms => 1_000_000,
-            Self::Us => 1_000,
-            Self::Ns => 1,
+            Self::S => 9,
+            Self::Ms => 6,
+            Self::Us => 3,
+            Self::Ns => 0,
         }
     }
 }
 
+/// The time zone with this name, for the setting `zone`.
+pub(crate) fn zone_named(name: &str) -> Result<TimeZone, InvalidStep> {
+    let zone = TimeZone::get(name).ok().filter(|zone| !zone.is_unknown());
+    zone.ok_or_else(|| {
+        let remedy = "write a name such as Europe/Berlin, or UTC";
+        InvalidStep::new("there is no such time zone", remedy).in_field("zone")
+    })
+}
+
 impl OwnTime {
     /// # Errors
-    /// The expression does not compile, or the zone or the format is not valid.
+    /// An expression does not compile, or the zone or the format is not valid.
     pub fn new(settings: TimeSettings) -> Result<Self, InvalidStep> {
-        let zone = settings.zone.map(|name| {
-            let invalid = InvalidStep::new(
-                "there is no such time zone",
-                "write a name such as Europe/Berlin, or UTC",
-            );
-            TimeZone::get(&name)
-                .ok()
-                .filter(|zone| !zone.is_unknown())
-                .ok_or(invalid.in_field("zone"))
-        });
         if let Some(Err(error)) = settings
             .format
             .as_ref()
@@ -94,99 +130,142 @@ impl OwnTime {
         }
         Ok(Self {
             from: compile("from", &settings.from)?,
-            zone: zone.transpose()?,
+            zone: settings.zone.as_deref().map(zone_named).transpose()?,
             unit: settings.unit,
             format: settings.format,
+            max_age: settings.max_age,
+            on_wrong_clock: settings.on_wrong_clock,
+            key: StateKey::new("key", settings.key)?,
         })
     }
 
-    /// Milliseconds since 1970.
-    fn read(&self, text: &str, received: Timestamp) -> Result<i64, Failure> {
+    fn stated(&self, input: &StepInput<'_>) -> Result<StatedTime, Failure> {
+        let text = match self.from.output(input)? {
+            Val::TStr(text) => text.to_vec(),
+            number @ Val::Num(_) => json::to_vec(&number),
+            other => {
+                return Err(Failure::WrongType {
+                    field: "time",
+                    got: type_name(&other),
+                    wanted: "a number or a string",
+                });
+            }
+        };
+        guard::charge(100 + text.len());
+        self.read(String::from_utf8_lossy(&text).trim())
+    }
+
+    fn read(&self, text: &str) -> Result<StatedTime, Failure> {
+        let absolute = |time: jiff::Timestamp| Ok(StatedTime::Absolute(time.as_nanosecond()));
         if let Some(format) = &self.format {
             let unfit = |_| Failure::Time("does not match `format`");
             let parsed = BrokenDownTime::parse(format, text).map_err(unfit)?;
             return match parsed.to_timestamp() {
-                Ok(time) => Ok(time.as_millisecond()),
-                Err(_) => self.in_zone(parsed.to_datetime().map_err(unfit)?, received),
+                Ok(time) => absolute(time),
+                Err(_) => self.in_zone(parsed.to_datetime().map_err(unfit)?),
             };
         }
-        if let Ok(number) = text.parse::<f64>() {
-            let units = [
-                (1e11, TimeUnit::S),
-                (1e14, TimeUnit::Ms),
-                (1e17, TimeUnit::Us),
-            ];
-            let guessed = units
-                .iter()
-                .find(|(below, _)| number < *below)
-                .map_or(TimeUnit::Ns, |it| it.1);
-            // A float lacks the last digits of nanoseconds, so they must not decide the millisecond.
-            let micros =
-                (number * f64::from(self.unit.unwrap_or(guessed).nanoseconds()) / 1e3).round();
-            #[expect(
-                clippy::cast_possible_truncation,
-                reason = "the caller checks the range"
-            )]
-            return Ok(if micros.is_nan() {
-                -1
-            } else {
-                (micros as i64).div_euclid(1_000)
+        if let Some(whole) = decimal_to_nanos(text, 0) {
+            let unit = self.unit.unwrap_or(match whole {
+                ..100_000_000_000 => TimeUnit::S,
+                100_000_000_000..100_000_000_000_000 => TimeUnit::Ms,
+                100_000_000_000_000..100_000_000_000_000_000 => TimeUnit::Us,
+                _ => TimeUnit::Ns,
             });
+            let nanos = decimal_to_nanos(text, unit.digits());
+            return Ok(StatedTime::Absolute(nanos.unwrap_or(i128::MAX)));
         }
         let time = text
             .parse()
             .or_else(|_| jiff::fmt::rfc2822::parse(text).map(|it| it.timestamp()));
         match time {
-            Ok(time) => Ok(time.as_millisecond()),
-            Err(_) => self.in_zone(text.parse().map_err(|_| UNKNOWN_FORMAT)?, received),
+            Ok(time) => absolute(time),
+            Err(_) => self.in_zone(text.parse().map_err(|_| UNKNOWN_FORMAT)?),
         }
     }
 
-    /// Of an hour that the clocks show twice, this takes the one that is nearer to the arrival.
-    fn in_zone(&self, local: DateTime, received: Timestamp) -> Result<i64, Failure> {
+    fn in_zone(&self, local: DateTime) -> Result<StatedTime, Failure> {
         let zone = self.zone.as_ref().ok_or(Failure::Time(
             "has no offset; name the `zone` of the device",
         ))?;
         let both = zone.to_ambiguous_timestamp(local);
-        let both = [both.earlier(), both.later()]
-            .into_iter()
-            .flatten()
-            .map(jiff::Timestamp::as_millisecond);
-        both.min_by_key(|it| it.abs_diff(received.as_millis().cast_signed()))
-            .ok_or(UNKNOWN_FORMAT)
+        let [earlier, later] = [both.earlier(), both.later()]
+            .map(|time| time.map_or(i128::MAX, jiff::Timestamp::as_nanosecond));
+        Ok(StatedTime::Local { earlier, later })
+    }
+}
+
+/// Of an hour that the clocks show twice, this takes the one that keeps the time of the device rising. `history`
+/// has the times of its last two readings, the latest one first, and then the arrival of the latest one.
+fn choose([earlier, later]: [i128; 2], arrival: i128, history: Option<[i128; 3]>) -> i128 {
+    let (shift, is_possible) = (
+        later - earlier,
+        later <= arrival + EventTime::MAX_AHEAD.as_nanos().cast_signed(),
+    );
+    let is_live = |time: i128, arrival: i128| (time - arrival).abs() <= LIVE_NANOS;
+    let is_later = match history {
+        Some([last, _, arrived]) if is_live(last, arrived) && is_live(later, arrival) => true,
+        // A device that reports once an hour says the same time twice.
+        Some([last, before, _]) if (last - earlier).abs() <= JITTER_NANOS => {
+            last - before >= shift - JITTER_NANOS
+        }
+        // Readings may change places, so a time that is a little earlier than the last one still follows it.
+        Some([last, ..]) if earlier - last <= shift => later - last <= last - earlier,
+        _ => later.abs_diff(arrival) <= earlier.abs_diff(arrival),
+    };
+    if is_later && is_possible {
+        later
+    } else {
+        earlier
     }
 }
 
 impl Step for OwnTime {
-    fn apply(&self, input: &StepInput<'_>, _: &mut dyn StepState) -> Result<StepOutput, StepError> {
-        guard::run(input, || {
-            let text = match self.from.output(input)? {
-                Val::TStr(text) => text.to_vec(),
-                number @ Val::Num(_) => json::to_vec(&number),
-                other => {
-                    return Err(Failure::WrongType {
-                        field: "time",
-                        got: type_name(&other),
-                        wanted: "a number or a string",
-                    });
+    fn apply(
+        &self,
+        input: &StepInput<'_>,
+        state: &mut dyn StepState,
+    ) -> Result<StepOutput, StepError> {
+        let arrival = EventTime::from(input.received);
+        let plausible = arrival.before(self.max_age)..=arrival.after(EventTime::MAX_AHEAD);
+        let checked = |nanos: i128| {
+            let time = u64::try_from(nanos).ok().map(EventTime::from_nanos);
+            time.filter(|time| plausible.contains(time))
+        };
+        let time = match guard::run(input, || self.stated(input))? {
+            StatedTime::Absolute(nanos) => checked(nanos),
+            StatedTime::Local { earlier, later } => {
+                let key = self.key.of(input)?;
+                let history = state.recall(&key).and_then(|known| {
+                    let times: [[u8; 8]; 3] = known.value.as_chunks().0.try_into().ok()?;
+                    Some(times.map(u64::from_le_bytes))
+                });
+                let wide = history.map(|times| times.map(i128::from));
+                let time = checked(choose([earlier, later], arrival.as_nanos().into(), wide));
+                if let Some(nanos) = time.map(EventTime::as_nanos) {
+                    let before = history.map_or(nanos, |[last, ..]| last);
+                    let times = [nanos, before, arrival.as_nanos()];
+                    state.remember(&key, times.map(u64::to_le_bytes).concat().into());
                 }
-            };
-            guard::charge(100 + text.len());
-            let millis = self.read(String::from_utf8_lossy(&text).trim(), input.received)?;
-            let millis = u64::try_from(millis)
-                .ok()
-                .filter(|_| jiff::Timestamp::from_millisecond(millis).is_ok());
-            let time = Timestamp::from_millis(millis.ok_or(Failure::Time(
-                "is before 1970 in UTC, or after 9999; the clock of the device may not be set",
-            ))?);
-            Ok(StepOutput::Replace(vec![input.payload.clone().at(time)]))
-        })
+                time
+            }
+        };
+        if let Some(time) = time {
+            return Ok(StepOutput::Replace(vec![input.payload.clone().at(time)]));
+        }
+        state.report_wrong_clock(&StateKey::shown(&self.key.json(input)?));
+        match self.on_wrong_clock {
+            WrongClockPolicy::UseArrival => Ok(StepOutput::Pass),
+            WrongClockPolicy::DeadLetter => Err(StepError::new(format_args!(
+                "the clock of the device is wrong: its time is not between {} (`max_age`) and {}",
+                plausible.start(),
+                plausible.end()
+            ))),
+        }
     }
 }
 
-/// Whether the clock of a device was set back to the right time, after it had shown `before`. Then `before` must
-/// not make its readings late.
-pub(crate) fn was_corrected(before: Timestamp, input: &StepInput<'_>) -> bool {
-    let plausible = input.received.after(MAX_AHEAD);
-    before > plausible && input.time() <= plausible
+/// Whether `time` was saved before the clock of the bridge was set back. It must not make readings late then.
+pub(crate) fn is_from_the_future(time: EventTime, input: &StepInput<'_>) -> bool {
+    time > EventTime::from(input.received).after(EventTime::MAX_AHEAD)
 }

@@ -91,6 +91,8 @@ impl HttpEndpoint {
         keys: KnownKeys,
         saves: mpsc::Sender<SaveRequest>,
     ) -> Self {
+        // A client repeats a request whose answer it has missed.
+        inbox.expect_unmarked_redeliveries();
         Self {
             settings,
             filters: filters.iter().map(|filter| (filter, ())).collect(),

@@ -133,6 +133,7 @@ impl KafkaReceiver {
 
     /// Consumes, and keeps a copy of the positions in the store of the bridge.
     async fn receive(&mut self, inbox: &SourceInbox) -> Result<(), LinkFault> {
+        inbox.expect_unmarked_redeliveries();
         let mut saved = self.saved.clone().lock_owned().await;
         self.positions = Arc::new(match saved.get(inbox).await {
             Ok(known) => GroupPositions::new(

@@ -31,7 +31,8 @@ pub(crate) const COLUMNS: &str = "\
         quote_ident(current_user), \
         (SELECT relname::text FROM pg_index JOIN pg_class ON pg_class.oid = indexrelid \
           WHERE indrelid = attrelid AND indisunique AND indnkeyatts = 1 AND indkey[0] = attnum \
-            AND pg_get_serial_sequence($1, attname) IS NOT NULL ORDER BY indexrelid LIMIT 1) \
+            AND pg_get_serial_sequence($1, attname) IS NOT NULL ORDER BY indexrelid LIMIT 1), \
+        has_column_privilege(attrelid, attnum, 'UPDATE') \
       FROM pg_attribute own WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped \
      ORDER BY attnum";
 
@@ -51,6 +52,7 @@ pub(crate) struct TableColumn {
     is_in_key: bool,
     may_insert: bool,
     may_select: bool,
+    may_update: bool,
     /// The sequence of a `serial` column, if the user may not use it.
     forbidden_sequence: Option<String>,
     user: String,
@@ -85,6 +87,7 @@ impl TableColumn {
             forbidden_sequence: row.try_get(7)?,
             user: row.try_get(8)?,
             sequence_index: row.try_get(9)?,
+            may_update: row.try_get(10)?,
         })
     }
 }
@@ -175,7 +178,8 @@ fn insert_sql(
         let mut is_newer = format!("stored.{time} IS NULL OR stored.{time} <= excluded.{time}");
         if written.iter().any(|it| it.name == upsert.newest && it.base_type == TIME) {
             // One reading from a wrong clock must not block its key.
-            is_newer = format!("{is_newer} OR now() + interval '1 day' BETWEEN excluded.{time} AND stored.{time}");
+            let ahead = bridge_core::EventTime::MAX_AHEAD.as_secs();
+            is_newer = format!("{is_newer} OR now() + interval '{ahead} s' BETWEEN excluded.{time} AND stored.{time}");
         }
         (format!("{} DESC NULLS LAST, n DESC", alias(&upsert.newest).unwrap_or_default()), format!("UPDATE SET {values} WHERE {is_newer}"))
     });
@@ -267,6 +271,14 @@ fn check_rights(
     let unreadable = list(columns.iter().filter(|it| it.is_in_key && !it.may_select));
     if !unreadable.is_empty() {
         grants.push(format!("SELECT ({unreadable}) ON {table}"));
+    }
+    // An upsert reads all that it writes, and updates all of it but the key.
+    if let Some(upsert) = &layout.upsert {
+        let is_allowed =
+            |it: &TableColumn| it.may_select && (it.may_update || upsert.key.contains(&it.name));
+        if !columns.iter().filter(is_written).all(is_allowed) {
+            grants.push(format!("SELECT, UPDATE ON {table}"));
+        }
     }
     let others = columns.iter().filter(|column| !is_written(column));
     let sequences = others.filter_map(|column| column.forbidden_sequence.as_ref());

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bridge_core::{BindingKey, Delivery, FilterTrie, Name, RetainedReplay, Topic};
+use bridge_core::{BindingKey, Delivery, FilterTrie, Name, RetainedReplay, StepArrivalKind, Topic};
 use bridge_trail::{ReceiveKind, TrailKey};
 
 use crate::delivery::binding::RunningBinding;
 use crate::delivery::binding::in_one_order;
 use crate::delivery::queues::NewestValues;
-use crate::steps::{BindingSteps, RouteState, RouteSteps};
+use crate::steps::{BindingSteps, EmittedResult, RouteState, RouteSteps};
 use crate::telemetry::unrouted::UnroutedMessages;
-use crate::topology::Topology;
+use crate::topology::{DrainStage, RetirementProgress, Topology};
 use crate::{ArchivePolicy, ReplayPolicy, RetainPolicy, RouteSpec};
 
 /// The routes of one session at one moment.
@@ -41,6 +41,9 @@ pub(super) struct RouteTable {
     steps: BTreeMap<BindingKey, BindingSteps>,
     /// The steps of each route that has durable ones, and the index of that route.
     durable: Vec<(Arc<RouteSteps>, usize)>,
+    /// The retired bindings of these routes that get no messages, but the last results of their own steps.
+    unfed: Vec<Arc<RunningBinding>>,
+    retirement: Arc<RetirementProgress>,
     /// The id of the session, if the archive keeps the messages of one of its routes.
     archived_as: Option<Name>,
     /// Whether the archive keeps all messages of the session.
@@ -97,10 +100,21 @@ impl RouteTable {
             .zip(0..)
             .filter_map(|((_, fed), index)| Some((fed.first()?.steps()?.route, index)));
         let fed = routes.iter().flat_map(|(_, fed)| fed);
+        let unfed = all().flat_map(|route| {
+            let unfed = route
+                .keys()
+                .zip(&route.bindings)
+                .filter(|(_, spec)| !route.feeds(spec));
+            unfed.filter_map(|(key, _)| topology.bindings.get(&key).cloned())
+        });
+        let unfed: Vec<_> = unfed.collect();
         Self {
             steps: fed
+                .chain(&unfed)
                 .filter_map(|it| Some((it.queue_key.clone(), it.steps()?)))
                 .collect(),
+            unfed,
+            retirement: topology.retirement.clone(),
             durable: steps.filter(|(steps, _)| steps.state.is_some()).collect(),
             session: session.clone(),
             archived_as: is_archived.then(|| id.unwrap_or(session).clone()),
@@ -147,13 +161,32 @@ impl RouteTable {
         all.filter(|steps| steps.spec.subscribes_at(&self.session))
     }
 
+    /// The durable steps of the routes that read from this session, each with whether its route is retired
+    /// and has got its last message.
+    pub(super) fn with_ends(&self) -> impl Iterator<Item = (&RouteSteps, bool)> {
+        let is_drained = |source| self.retirement.stage(source) >= DrainStage::Fetching;
+        let all = self.durable.iter().map(|(steps, _)| &**steps);
+        let own = all.filter(|steps| steps.spec.source == self.session);
+        own.map(move |steps| {
+            (
+                steps,
+                steps.spec.retired && steps.spec.sources().all(is_drained),
+            )
+        })
+    }
+
     /// A durable state that no message may pass yet.
     pub(super) fn unloaded_state(&self) -> Option<Arc<RouteState>> {
         self.states().find(|state| !state.is_loaded()).cloned()
     }
 
-    /// The bindings of the route that has this state.
-    pub(super) fn bindings_with(&self, state: &RouteState) -> Vec<Arc<RunningBinding>> {
+    /// The bindings that get a result: the one whose step has emitted it, or all of its route.
+    pub(super) fn bindings_of(&self, result: &EmittedResult) -> Vec<Arc<RunningBinding>> {
+        if let Some(queue) = &result.queue {
+            let all = self.bindings().chain(&self.unfed);
+            return all.filter(|it| it.queue_key == *queue).cloned().collect();
+        }
+        let state = &result.state;
         let has_it = |steps: &RouteSteps| {
             steps
                 .state
@@ -204,19 +237,31 @@ impl RouteTable {
     pub(super) fn archived_as(
         &self,
         bindings: &[Arc<RunningBinding>],
-        delivery: &Delivery,
+        arrival: StepArrivalKind,
     ) -> Option<(&Name, ReceiveKind)> {
         let session = self.archived_as.as_ref()?;
         let routes = || bindings.iter().filter_map(|binding| self.route_of(binding));
-        let kind = if self.unpacks && routes().any(|route| !route.unpack.is_empty()) {
-            ReceiveKind::Unpacked
-        } else if delivery.replay.is_some() {
-            ReceiveKind::Replay
-        } else {
-            ReceiveKind::Published
+        let kind = match arrival {
+            _ if self.unpack_for(bindings) => ReceiveKind::Unpacked,
+            StepArrivalKind::Replayed => ReceiveKind::Replay,
+            StepArrivalKind::Repeated => ReceiveKind::Redelivered,
+            StepArrivalKind::Unmarked => ReceiveKind::Unmarked,
+            StepArrivalKind::First | StepArrivalKind::Redriven => ReceiveKind::Published,
         };
         let is_kept = self.archives_all || routes().any(|it| it.archive != ArchivePolicy::Off);
         is_kept.then_some((session, kind))
+    }
+
+    /// Whether a message for these bindings may come twice without a mark: from both sessions of a move, or in
+    /// a bundle that its sender has repeated.
+    pub(super) fn may_double(&self, bindings: &[Arc<RunningBinding>]) -> bool {
+        let mut routes = bindings.iter().filter_map(|binding| self.route_of(binding));
+        (self.has_moves && routes.any(|it| it.moved_from.is_some())) || self.unpack_for(bindings)
+    }
+
+    fn unpack_for(&self, bindings: &[Arc<RunningBinding>]) -> bool {
+        let mut routes = bindings.iter().filter_map(|binding| self.route_of(binding));
+        self.unpacks && routes.any(|route| !route.unpack.is_empty())
     }
 
     /// Reports a message that no route takes, unless the file leaves its topic out with `except`.

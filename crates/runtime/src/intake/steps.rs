@@ -158,13 +158,7 @@ impl Intake {
         kind: StepArrivalKind,
         debt: &mut StepDebt,
     ) {
-        let mut bindings = routes.bindings_with(&result.state);
-        bindings.retain(|it| {
-            result
-                .queue
-                .as_ref()
-                .is_none_or(|queue| it.queue_key == *queue)
-        });
+        let bindings = routes.bindings_of(&result);
         let share = self.unsettled.clone().try_acquire_many_owned(0).ok();
         // Without its binding, the result stays in the state.
         let Some(share) = share.filter(|_| !bindings.is_empty()) else {

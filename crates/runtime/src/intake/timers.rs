@@ -1,9 +1,12 @@
-//! Runs the timers of the durable steps of one source. Their clock stands still while the source
-//! cannot deliver, so that an outage does not look like the silence of a device.
+//! Runs the timers of the durable steps of one source, and ends the steps that are retired.
+//!
+//! The clock of the timers stands still while the source is away or behind. A timer that has expired runs only
+//! when the source has been read up to that moment. So neither an outage nor a backlog looks like the silence
+//! of a device.
 
 use std::time::Duration;
 
-use bridge_core::SourceState;
+use bridge_core::{SourceState, SourceWindow};
 use tokio::time::sleep;
 
 use super::Intake;
@@ -14,10 +17,10 @@ use crate::steps::RouteSteps;
 const TICK: Duration = Duration::from_millis(100);
 /// A message that is unacknowledged for longer, or a later answer to a ping, is a sign of a delay.
 const LATE_AFTER: Duration = Duration::from_secs(1);
-/// A broker may stop at this many unacknowledged messages, whatever the bridge has allowed.
-const SMALLEST_WINDOW: u64 = 10;
 /// So many timers run before the intake waits for the memory of their results.
 const TIMERS_AT_ONCE: usize = 128;
+/// The longest pause after a slow answer of the source.
+const MAX_PAUSE: Duration = Duration::from_secs(5);
 
 impl Intake {
     /// Never returns.
@@ -26,25 +29,96 @@ impl Intake {
         loop {
             if self.router.routes().states().next().is_none() {
                 self.router.replaced_for_timers.notified().await;
+            }
+            // The second one goes on while the first one waits for the source.
+            tokio::select! {
+                biased;
+                () = self.count_time(&mut debt) => {}
+                () = self.send_last_results() => {}
+            }
+        }
+    }
+
+    /// Never returns.
+    async fn count_time(&self, debt: &mut StepDebt) {
+        // The time that the timers have counted since the connection was last known to work.
+        let (mut unproven, mut received) = (Duration::ZERO, self.metrics.received.get());
+        let mut next_look = Duration::ZERO;
+        loop {
+            let began = self.clock.monotonic();
+            sleep(TICK).await;
+            let now = self.clock.monotonic();
+            // A process that was halted has received nothing meanwhile.
+            let passed = now.saturating_sub(began).min(2 * TICK);
+            let before = std::mem::replace(&mut received, self.metrics.received.get());
+            if before != received || self.source.state() == SourceState::Down {
+                unproven = Duration::ZERO;
+            }
+            if self.is_held_up() {
                 continue;
             }
-            let (began, received) = (self.clock.monotonic(), self.metrics.received.get());
-            sleep(TICK).await;
-            // A process that was halted has received nothing meanwhile.
-            let passed = self.clock.monotonic().saturating_sub(began).min(2 * TICK);
-            self.resend_results(&mut debt);
-            if !self.is_held_up() && self.advance_timers(passed) {
-                if self.metrics.received.get() == received {
-                    self.confirm_connection().await;
-                }
-                while self.advance_timers(Duration::ZERO) {
-                    self.run_expired_timers(&mut debt);
-                    self.pay(&mut debt).await;
-                    tokio::task::yield_now().await;
-                }
+            unproven += passed;
+            if self.advance_timers(passed) && now >= next_look {
+                self.run_when_caught_up(std::mem::take(&mut unproven), debt)
+                    .await;
+                // Under load, asking the source takes long and may slow it down.
+                let took = self.clock.monotonic().saturating_sub(now);
+                next_look = now + took + (4 * took).min(MAX_PAUSE);
             }
-            self.pay(&mut debt).await;
         }
+    }
+
+    /// Sends the results that have not settled, and those of retired steps. Returns when no route has a state.
+    async fn send_last_results(&self) {
+        let mut debt = StepDebt::default();
+        while self.router.routes().states().next().is_some() {
+            sleep(TICK).await;
+            self.resend_results(&mut debt);
+            self.pay(&mut debt).await;
+            while self.end_retired_steps(&mut debt) {
+                self.pay(&mut debt).await;
+                tokio::task::yield_now().await;
+            }
+        }
+    }
+
+    /// Runs the timers that have expired, as soon as the source has been read up to now.
+    async fn run_when_caught_up(&self, unproven: Duration, debt: &mut StepDebt) {
+        let (asked, received) = (self.clock.monotonic(), self.metrics.received.get());
+        let mut is_caught_up = self.source.connection().caught_up().await;
+        let took = self.clock.monotonic().saturating_sub(asked);
+        if is_caught_up && took > LATE_AFTER {
+            // The broker may have been halted, and has yet to read what the devices have sent.
+            sleep(took.min(MAX_PAUSE)).await;
+            is_caught_up = self.source.connection().caught_up().await;
+        }
+        if !is_caught_up {
+            if self.metrics.received.get() == received {
+                // The connection may have been dead for all that time.
+                let routes = self.router.routes();
+                let states = routes.with_timers().filter_map(|it| it.state.as_ref());
+                states.for_each(|state| state.table.lock().rewind(unproven));
+            }
+            return;
+        }
+        while !self.is_held_up() && self.advance_timers(Duration::ZERO) {
+            self.run_expired_timers(debt);
+            self.pay(debt).await;
+            tokio::task::yield_now().await;
+        }
+        self.advance_timers(took.min(LATE_AFTER));
+    }
+
+    /// Ends some keys of the steps that get no more messages. Returns whether there were any.
+    fn end_retired_steps(&self, debt: &mut StepDebt) -> bool {
+        let (routes, now) = (self.router.routes(), self.clock.wall());
+        let _lock = self.memory.steps.state_lock.lock();
+        let mut all = routes.with_ends();
+        let emitted =
+            all.find_map(|(steps, is_drained)| steps.end_keys(is_drained, TIMERS_AT_ONCE, now));
+        emitted
+            .map(|emitted| self.dispatch_results(&routes, emitted, debt))
+            .is_some()
     }
 
     fn resend_results(&self, debt: &mut StepDebt) {
@@ -55,36 +129,24 @@ impl Intake {
             .for_each(|state| self.dispatch_unsent(&routes, state, debt));
     }
 
-    /// Whether the source may have messages that it cannot deliver, because earlier ones do not settle.
+    /// Whether the state cannot be written, or the source may have messages that it cannot deliver because earlier
+    /// ones do not settle.
     fn is_held_up(&self) -> bool {
         let (window, routes, now) = (
             self.source.flow_control().window(),
             self.router.routes(),
             self.clock.monotonic(),
         );
-        let may_be_full =
-            window.in_use >= window.messages.min(SMALLEST_WINDOW) || self.is_short_of_memory();
+        let may_be_full = window.in_use >= window.messages.min(SourceWindow::SMALLEST)
+            || self.is_short_of_memory();
         let mut writes = routes
             .states()
             .filter_map(|state| Some(now.saturating_sub(state.waiting.lock().as_ref()?.0)));
         let mut lanes = routes.bindings().map(|binding| binding.status());
-        may_be_full
-            && (writes.any(|waited| waited > LATE_AFTER)
-                || lanes
+        writes.any(|waited| waited > LATE_AFTER)
+            || (may_be_full
+                && lanes
                     .any(|lane| lane.waits_for_room || lane.unacknowledged_for > Some(LATE_AFTER)))
-    }
-
-    /// Waits for a proof that the connection is alive. After a late answer it waits as long again, because the
-    /// broker may have been halted, and has yet to read what the devices have sent.
-    async fn confirm_connection(&self) {
-        let asked = self.clock.monotonic();
-        self.source.connection().round_trip().await;
-        let took = self.clock.monotonic().saturating_sub(asked);
-        if took <= LATE_AFTER {
-            self.advance_timers(took);
-        } else if self.advance_timers(Duration::ZERO) {
-            sleep(took).await;
-        }
     }
 
     /// Returns whether a timer has expired.
@@ -100,8 +162,6 @@ impl Intake {
                 table.advance(time);
                 let until = table.clock().saturating_sub(TICK);
                 has_expired |= table.first_deadline(until).is_some();
-            } else {
-                table.restart_timers();
             }
         }
         has_expired

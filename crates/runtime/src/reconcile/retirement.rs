@@ -77,9 +77,24 @@ pub(crate) fn backlog(
             && !standby.contains(*source)
             && topology.retirement.stage(source) < DrainStage::Fetching
     });
+    let has_state = || {
+        let (_, state) = topology
+            .states
+            .iter()
+            .find(|(it, _)| it.name == route.name)?;
+        let is_own = |at: usize| {
+            (route.bindings.get(at)).is_some_and(|it| it.queue_key == binding.queue_key)
+        };
+        let has_keys = state.has_keys(route, |step| step.binding.map_or(route.retired, is_own));
+        let is_unread = !state.is_loaded() && !standby.contains(&route.source);
+        (has_keys || is_unread).then(|| "its steps have yet to send their open windows".to_owned())
+    };
+    // The state is read first, because its windows become waiting messages.
+    let in_steps = has_state();
     let waiting = binding.status().open.max(binding.usage().waiting());
     let own = (waiting > 0).then(|| format!("waiting messages: {waiting}"));
     own.or_else(|| draining.map(|source| format!("source {source} may still have messages")))
+        .or(in_steps)
 }
 
 /// Fetches the retained values for the chosen bindings, and waits until they have arrived.

@@ -632,5 +632,18 @@ pub(crate) fn step_state(
                 .because(cause)
                 .at(route.keys())
         });
-    held_up.into_iter().chain(orphaned)
+    let refused = state.refused.load(Ordering::Relaxed);
+    let full = (refused > 0).then(|| {
+        let summary = format!(
+            "the steps of the route {} have no memory for more state",
+            route.name
+        );
+        Symptom::new(Type::StepMemoryFull, summary)
+            .because(format!(
+                "{refused} readings since the start have become dead letters"
+            ))
+            .at(route.keys())
+            .counted(refused)
+    });
+    held_up.into_iter().chain(orphaned).chain(full)
 }

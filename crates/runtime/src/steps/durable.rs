@@ -10,13 +10,14 @@ use std::time::Duration;
 
 use bridge_core::quantity::show_size;
 use bridge_core::{
-    Acknowledge, BindingKey, Bytes, DurableState, MessageId, Name, Payload, Receipt, StepError,
-    Timestamp, Topic,
+    Acknowledge, BindingKey, Bytes, DurableState, EventTime, MessageId, Name, Payload, RaisedAlarm,
+    Receipt, ResultBasis, StepError, Topic,
 };
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tracing::warn;
 
+pub(super) use self::result::Emission;
 pub(crate) use self::result::EmittedResult;
 use super::table::{DurableTable, SavedValue, TableKey};
 use crate::RouteSpec;
@@ -48,6 +49,10 @@ pub(crate) struct RouteState {
     steps: Mutex<Vec<(Bytes, bool)>>,
     /// How many keys belong to steps that the route does not have.
     pub(crate) orphaned: AtomicU64,
+    /// How many messages have failed because the budget had no room for their state.
+    pub(crate) refused: AtomicU64,
+    /// When the latest result was emitted, in milliseconds since 1970.
+    pub(super) latest_result: AtomicU64,
     /// Whether the table has what the store has. No message may pass before.
     pub(super) is_loaded: watch::Sender<bool>,
     /// Wakes the writer.
@@ -82,10 +87,13 @@ pub(super) struct StateTransaction {
     state: Arc<RouteState>,
     step: Bytes,
     topic: Topic,
-    changes: BTreeMap<TableKey, Option<SavedValue>>,
+    /// The digest of the message, if the step should recognise it when it comes again.
+    digest: Option<u64>,
+    /// Each key with its value and its timer; `None` if it is deleted.
+    changes: BTreeMap<TableKey, Option<(SavedValue, Option<Duration>)>>,
     /// How many more bytes the changes may take.
     room: u64,
-    emitted: Vec<(MessageId, Payload)>,
+    emitted: Vec<Emission>,
 }
 
 // === impl StateBudget ===
@@ -108,6 +116,8 @@ impl RouteState {
             unwritten: Mutex::default(),
             results: Mutex::default(),
             orphaned: AtomicU64::default(),
+            refused: AtomicU64::default(),
+            latest_result: AtomicU64::default(),
             steps: Mutex::default(),
             is_loaded: watch::Sender::default(),
             changed: Notify::new(),
@@ -186,6 +196,29 @@ impl RouteState {
             .store(orphaned.count() as u64, Ordering::Relaxed);
     }
 
+    /// Whether a step of `route` that is `chosen` has a state.
+    pub(crate) fn has_keys(
+        &self,
+        route: &RouteSpec,
+        chosen: impl Fn(&DurableStep) -> bool,
+    ) -> bool {
+        let (mut steps, table) = (route.durable_steps(), self.table.lock());
+        steps.retain(chosen);
+        (steps.iter()).any(|step| table.iter().any(|(key, _)| key.starts_with(&step.name)))
+    }
+
+    /// The alarms of the steps of `route` that are raised now.
+    pub(crate) fn raised_alarms(&self, route: &RouteSpec) -> Vec<RaisedAlarm> {
+        let (steps, table) = (route.durable_steps(), self.table.lock());
+        let alarm = |(key, saved): (&TableKey, &SavedValue)| {
+            let mut steps = steps.iter();
+            steps.find_map(|it| {
+                (it.spec.step).raised_alarm(key.strip_prefix(&*it.name)?, &saved.value)
+            })
+        };
+        table.iter().filter_map(alarm).collect()
+    }
+
     /// Settles `token` when the changes so far are on disk.
     pub(crate) fn settle_after_write(&self, token: SettlementToken) {
         self.unwritten.lock().push(token);
@@ -197,7 +230,7 @@ impl RouteState {
         let mut results = self.results.lock();
         let key: TableKey = [RESULT, &results.next_number.to_be_bytes()].concat().into();
         results.next_number += 1;
-        self.table.lock().set(key.clone(), Some(result.to_saved()));
+        self.table.lock().set(key.clone(), result.to_saved(), None);
         self.changed.notify_one();
         self.receipt(results.generation, key)
     }
@@ -244,7 +277,7 @@ impl Drop for ResultReceipt {
             return;
         }
         if self.is_settled {
-            self.state.table.lock().set(self.key.clone(), None);
+            self.state.table.lock().delete(&self.key);
             self.state.changed.notify_one();
         } else {
             results.unsent.insert(self.key.clone());
@@ -263,10 +296,17 @@ impl StateTransaction {
             state: state.clone(),
             step: step.name.clone(),
             topic: topic.clone(),
+            digest: None,
             changes: BTreeMap::new(),
             room: (left / 4 * 3).saturating_sub(own),
             emitted: Vec::new(),
         }
+    }
+
+    /// The changes belong to the message with this digest: see [`DurableState::has_seen`].
+    pub(super) const fn of_message(mut self, digest: Option<u64>) -> Self {
+        self.digest = digest;
+        self
     }
 
     /// A timer has no message that could become a dead letter, so the limit does not apply.
@@ -276,10 +316,16 @@ impl StateTransaction {
     }
 
     /// Returns whether the table has to be written, and the emitted results.
-    pub(super) fn commit(self) -> (bool, Vec<(MessageId, Payload)>) {
+    pub(super) fn commit(self) -> (bool, Vec<Emission>) {
         let (mut table, mut is_changed) = (self.state.table.lock(), !self.emitted.is_empty());
-        for (key, saved) in self.changes {
-            is_changed |= table.set(key, saved);
+        for (key, change) in self.changes {
+            is_changed |= match change {
+                Some((saved, timer)) => table.set(key, saved, timer),
+                None => table.delete(&key),
+            };
+        }
+        if let Some(digest) = self.digest.filter(|_| is_changed) {
+            table.add_seen(&self.step, digest);
         }
         (is_changed, self.emitted)
     }
@@ -290,7 +336,7 @@ impl StateTransaction {
 
     fn get<T>(&self, key: &[u8], read: impl FnOnce(&SavedValue) -> T) -> Option<T> {
         match self.changes.get(key) {
-            Some(changed) => changed.as_ref().map(read),
+            Some(changed) => changed.as_ref().map(|(saved, _)| read(saved)),
             None => self.state.table.lock().get(key).map(read),
         }
     }
@@ -301,13 +347,17 @@ impl DurableState for StateTransaction {
         self.get(&self.key(key), |saved| saved.value.clone())
     }
 
+    fn has_seen(&self) -> bool {
+        let has = |digest| self.state.table.lock().has_seen(&self.step, digest);
+        self.digest.is_some_and(has)
+    }
+
     fn save(&mut self, key: &[u8], value: Bytes, timer: Option<Duration>) -> Result<(), StepError> {
         // A slice could keep a large buffer alive.
         let (key, value) = (self.key(key), Bytes::copy_from_slice(&value));
         let saved = SavedValue {
             value,
             topic: self.topic.clone(),
-            timer,
         };
         let before = self.get(&key, |old| old.size(&key)).unwrap_or(0);
         let room = self
@@ -315,12 +365,13 @@ impl DurableState for StateTransaction {
             .saturating_add(before)
             .checked_sub(saved.size(&key));
         self.room = room.ok_or_else(|| {
+            self.state.refused.fetch_add(1, Ordering::Relaxed);
             StepError::new(format_args!(
                 "the steps of this route have used their part of the {} for durable state; raise `limits.memory`, or use fewer keys",
                 show_size(self.state.budget.max_bytes)
             ))
         })?;
-        self.changes.insert(key, Some(saved));
+        self.changes.insert(key, Some((saved, timer)));
         Ok(())
     }
 
@@ -328,7 +379,7 @@ impl DurableState for StateTransaction {
         self.changes.insert(self.key(key), None);
     }
 
-    fn result_id(&self, name: &[u8], time: Timestamp) -> MessageId {
+    fn result_id(&self, name: &[u8], time: EventTime) -> MessageId {
         let mut hasher = blake3::Hasher::new();
         let queue = self.state.queue.to_string();
         hasher
@@ -337,12 +388,12 @@ impl DurableState for StateTransaction {
             .update(name);
         let digest = hasher.finalize();
         MessageId::new(
-            time,
+            time.to_parts().0,
             digest.as_bytes().first_chunk().copied().unwrap_or_default(),
         )
     }
 
-    fn emit(&mut self, id: MessageId, payload: Payload) {
-        self.emitted.push((id, payload));
+    fn emit(&mut self, id: MessageId, payload: Payload, basis: Option<ResultBasis>) {
+        self.emitted.push((id, payload, basis));
     }
 }

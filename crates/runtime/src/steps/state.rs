@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Bytes, DurableState, MemoryBudget, Message, Remembered, StepError, StepState, Timestamp, Topic,
+    Bytes, DurableState, EventTime, MemoryBudget, Message, Remembered, StepError, StepState, Topic,
 };
 use foldhash::fast::RandomState;
 use parking_lot::{Mutex, MutexGuard};
@@ -76,9 +76,11 @@ enum PendingState {
 pub(crate) struct StateAccess<'a> {
     memory: &'a StepMemory,
     topic: &'a Topic,
-    now: Duration,
+    pub(super) now: Duration,
     /// The reading's own time, which counts in place of `now`.
-    pub(super) own_time: Option<Timestamp>,
+    pub(super) own_time: Option<EventTime>,
+    /// The devices whose clocks a step has found to be wrong.
+    pub(super) wrong_clocks: Vec<String>,
     /// Set while a durable step runs.
     pub(super) transaction: Option<StateTransaction>,
     /// The generation of the route, the binding, and the position of the step.
@@ -207,6 +209,7 @@ impl<'a> StateAccess<'a> {
             topic,
             now,
             own_time: None,
+            wrong_clocks: Vec::new(),
             transaction: None,
             step: [0; 3],
             bypass: false,
@@ -251,7 +254,7 @@ impl<'a> StateAccess<'a> {
 
     fn time(&self) -> Duration {
         self.own_time
-            .map_or(self.now, |time| Duration::from_millis(time.as_millis()))
+            .map_or(self.now, |time| Duration::from_nanos(time.as_nanos()))
     }
 
     fn clearing_key(&self, generation: u64) -> KeyDigest {
@@ -317,6 +320,12 @@ impl StepState for StateAccess<'_> {
             .get_or_insert_with(|| Arc::new(unsettled()))
             .clone();
         self.write(key, &value, Some(own));
+    }
+
+    fn report_wrong_clock(&mut self, device: &str) {
+        if self.wrong_clocks.last().is_none_or(|last| last != device) {
+            self.wrong_clocks.push(device.to_owned());
+        }
     }
 
     fn durable(&mut self) -> Result<&mut dyn DurableState, StepError> {

@@ -7,9 +7,14 @@
 //! | key: the name of the step, NUL, and the key of the step; or NUL and the number of a result | length u32, bytes |
 //! | topic; empty if the key is deleted, and then nothing follows | length u32, bytes |
 //! | value | length u32, bytes |
-//! | timer in milliseconds plus one; 0 without a timer | varint |
+//! | when its timer expires on the clock of the table, in milliseconds plus one; 0 without a timer | varint |
+//!
+//! Two kinds of key are no entries. The key [`CLOCK`] has the time of that clock in place of a timer. The key
+//! [`SEEN`] with the name of a step has further digests of messages for that step, eight bytes each.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+mod seen;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -18,7 +23,14 @@ use bridge_core::codec::{ByteReader, DecodeError, put_long, put_varint};
 use bridge_core::{Bytes, Topic};
 use foldhash::fast::RandomState;
 
-const VERSION: u8 = 1;
+use self::seen::SeenMessages;
+
+/// Version 1 had no clock, so its timers read like those of a clock at 0.
+const VERSION: u8 = 2;
+const SEEN: &[u8] = b"\x01";
+const CLOCK: &[u8] = b"\x02";
+/// The topic of a change that is no entry.
+const NO_TOPIC: &str = "-";
 /// The memory of one key beside its bytes: its places in the tables, and their free places.
 const KEY_OVERHEAD: u64 = 300;
 /// The size at which a snapshot continues in another record.
@@ -32,20 +44,21 @@ pub(super) struct SavedValue {
     pub(super) value: Bytes,
     /// For the results of the timer.
     pub(super) topic: Topic,
-    pub(super) timer: Option<Duration>,
 }
 
 #[derive(Debug)]
 pub(crate) struct DurableTable {
     entries: HashMap<TableKey, TableEntry, RandomState>,
     /// No timer expires before its place here. A timer that is started again keeps its place.
-    deadlines: BTreeSet<(Duration, TableKey)>,
+    places: BTreeSet<(Duration, TableKey)>,
     /// The keys that have changed since the last record.
     changed: HashSet<TableKey, RandomState>,
-    /// For how long the source has delivered messages.
+    /// The messages that have changed the state, by the name of each step.
+    seen: BTreeMap<Bytes, SeenMessages>,
+    /// For how long the source has delivered messages, in all runs of the bridge.
     clock: Duration,
-    /// The timers count from this time at the earliest.
-    restarted: Duration,
+    /// Whether a record is needed even if no key has changed.
+    is_clock_due: bool,
     bytes: u64,
     /// The bytes of the tables of all routes.
     all_bytes: Arc<AtomicU64>,
@@ -54,9 +67,17 @@ pub(crate) struct DurableTable {
 #[derive(Debug)]
 struct TableEntry {
     saved: SavedValue,
-    started: Duration,
-    /// Its place in [`DurableTable::deadlines`].
-    deadline: Option<Duration>,
+    timer: Option<Timer>,
+    /// Its place in [`DurableTable::places`].
+    place: Option<Duration>,
+}
+
+/// The times are those of the clock of the table.
+#[derive(Debug, Clone, Copy)]
+struct Timer {
+    expires: Duration,
+    /// What the records say. It may be a little later, so that not each new start of the timer needs a write.
+    written: Duration,
 }
 
 impl SavedValue {
@@ -70,10 +91,11 @@ impl DurableTable {
     pub(super) fn new(all_bytes: Arc<AtomicU64>) -> Self {
         Self {
             entries: HashMap::default(),
-            deadlines: BTreeSet::new(),
+            places: BTreeSet::new(),
             changed: HashSet::default(),
+            seen: BTreeMap::new(),
             clock: Duration::ZERO,
-            restarted: Duration::ZERO,
+            is_clock_due: false,
             bytes: 0,
             all_bytes,
         }
@@ -87,53 +109,104 @@ impl DurableTable {
         self.entries.iter().map(|(key, entry)| (key, &entry.saved))
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
     pub(super) const fn bytes(&self) -> u64 {
         self.bytes
     }
 
-    /// Saves or deletes a key, and starts its timer. Returns whether this has to be written.
-    pub(super) fn set(&mut self, key: TableKey, new: Option<SavedValue>) -> bool {
-        let old = self.entries.remove_entry(&key);
-        let is_changed = old.as_ref().map(|(_, old)| &old.saved) != new.as_ref();
-        let (key, old) = old.map_or((key, None), |(key, old)| (key, Some(old)));
-        let old_size = old.as_ref().map_or(0, |old| old.saved.size(&key));
-        let new_size = new.as_ref().map_or(0, |new| new.size(&key));
-        self.bytes = self.bytes + new_size - old_size;
-        (self.all_bytes).fetch_add(new_size.wrapping_sub(old_size), Ordering::Relaxed);
-
-        let wanted =
-            (new.as_ref().and_then(|new| new.timer)).map(|it| self.clock.saturating_add(it));
-        let before = old.and_then(|old| old.deadline);
-        let deadline = wanted.map(|wanted| wanted.min(before.unwrap_or(wanted)));
-        if deadline != before {
-            before.inspect(|at| _ = self.deadlines.remove(&(*at, key.clone())));
-            self.deadlines.extend(deadline.map(|at| (at, key.clone())));
-        }
-        if is_changed {
-            self.changed.insert(key.clone());
-        }
-        let started = self.clock;
-        self.entries.extend(new.map(|saved| {
-            (
-                key,
-                TableEntry {
-                    saved,
-                    started,
-                    deadline,
-                },
-            )
-        }));
+    /// Saves a key, and starts its timer. Returns whether this has to be written.
+    pub(super) fn set(
+        &mut self,
+        key: TableKey,
+        saved: SavedValue,
+        timer: Option<Duration>,
+    ) -> bool {
+        let same = self.entries.get(&key).filter(|old| old.saved == saved);
+        let before = same.map(|old| old.timer.map(|timer| timer.written));
+        let timer = timer.map(|length| {
+            let expires = self.clock.saturating_add(length);
+            let is_near = |written: Duration| (expires..expires + length / 2).contains(&written);
+            let written = match before {
+                Some(Some(written)) if is_near(written) => written,
+                Some(_) => expires + length / 4,
+                None => expires,
+            };
+            Timer { expires, written }
+        });
+        let is_changed = before != Some(timer.map(|timer| timer.written));
+        let key = self.insert(key, saved, timer);
+        self.changed.extend(is_changed.then_some(key));
         is_changed
     }
 
-    /// Deletes the keys that begin with `prefix`, and returns their number.
-    pub(super) fn delete_all(&mut self, prefix: &[u8]) -> usize {
-        let keys = self.entries.keys().filter(|key| key.starts_with(prefix));
+    /// Deletes a key. Returns whether this has to be written.
+    pub(super) fn delete(&mut self, key: &[u8]) -> bool {
+        let removed = self.remove(key);
+        let was_there = removed.is_some();
+        self.changed.extend(removed);
+        was_there
+    }
+
+    /// Returns the key that the table keeps.
+    fn insert(&mut self, key: TableKey, saved: SavedValue, timer: Option<Timer>) -> TableKey {
+        let old = self.entries.remove_entry(&key);
+        let (key, old) = old.map_or((key, None), |(key, old)| (key, Some(old)));
+        let old_size = old.as_ref().map_or(0, |old| old.saved.size(&key));
+        self.resize(old_size, saved.size(&key));
+        let before = old.and_then(|old| old.place);
+        let place = timer.map(|timer| timer.expires.min(before.unwrap_or(timer.expires)));
+        if place != before {
+            before.inspect(|at| _ = self.places.remove(&(*at, key.clone())));
+            self.places.extend(place.map(|at| (at, key.clone())));
+        }
+        let entry = TableEntry {
+            saved,
+            timer,
+            place,
+        };
+        self.entries.insert(key.clone(), entry);
+        key
+    }
+
+    fn remove(&mut self, key: &[u8]) -> Option<TableKey> {
+        let (key, old) = self.entries.remove_entry(key)?;
+        self.resize(old.saved.size(&key), 0);
+        (old.place).inspect(|at| _ = self.places.remove(&(*at, key.clone())));
+        Some(key)
+    }
+
+    fn resize(&mut self, old: u64, new: u64) {
+        self.bytes = self.bytes + new - old;
+        (self.all_bytes).fetch_add(new.wrapping_sub(old), Ordering::Relaxed);
+    }
+
+    /// Deletes the state of a step, and returns the number of its keys.
+    pub(super) fn delete_all(&mut self, step: &[u8]) -> usize {
+        let keys = self.entries.keys().filter(|key| key.starts_with(step));
         let keys: Vec<_> = keys.cloned().collect();
         for key in &keys {
-            self.set(key.clone(), None);
+            self.delete(key);
         }
+        let seen = self.seen.remove(step);
+        self.resize(seen.map_or(0, |seen| seen.bytes()), 0);
         keys.len()
+    }
+
+    // === the messages that a step has seen ===
+
+    pub(super) fn has_seen(&self, step: &[u8], digest: u64) -> bool {
+        self.seen.get(step).is_some_and(|it| it.contains(digest))
+    }
+
+    pub(super) fn add_seen(&mut self, step: &Bytes, digest: u64) {
+        let seen = self.seen.entry(step.clone()).or_default();
+        let before = seen.bytes();
+        seen.insert(digest);
+        let after = seen.bytes();
+        self.resize(before, after);
     }
 
     // === timers ===
@@ -146,105 +219,144 @@ impl DurableTable {
         self.clock = self.clock.saturating_add(time);
     }
 
-    /// Lets each timer begin again with its whole duration.
-    pub(crate) const fn restart_timers(&mut self) {
-        self.restarted = self.clock;
+    /// Takes back time that should not have counted.
+    pub(crate) fn rewind(&mut self, time: Duration) {
+        self.clock = self.clock.saturating_sub(time);
+    }
+
+    /// Lets the next record say how far the timers are.
+    pub(super) fn save_clock(&mut self) {
+        self.is_clock_due = !self.places.is_empty();
     }
 
     /// When the first timer expires, if that is not after `until`.
     pub(crate) fn first_deadline(&mut self, until: Duration) -> Option<Duration> {
         loop {
-            let (at, key) = self.deadlines.first().filter(|(at, _)| *at <= until)?;
+            let (at, key) = self.places.first().filter(|(at, _)| *at <= until)?;
             let entry = self.entries.get_mut(key)?;
-            let real = (entry.started.max(self.restarted)).saturating_add(entry.saved.timer?);
-            if real <= *at {
+            let expires = entry.timer?.expires;
+            if expires <= *at {
                 return Some(*at);
             }
-            entry.deadline = Some(real);
-            let (_, key) = self.deadlines.pop_first()?;
-            self.deadlines.insert((real, key));
+            entry.place = Some(expires);
+            let (_, key) = self.places.pop_first()?;
+            self.places.insert((expires, key));
         }
     }
 
     /// Runs only the timers of the keys that are `wanted`. The others keep theirs for later.
     pub(super) fn select_timers(&mut self, wanted: impl Fn(&[u8]) -> bool) {
-        self.deadlines.clear();
+        self.places.clear();
         for (key, entry) in &mut self.entries {
-            if entry.deadline.is_none() {
-                entry.started = self.clock;
-            }
-            entry.deadline = entry
-                .saved
-                .timer
-                .filter(|_| wanted(key))
-                .map(|timer| entry.started.saturating_add(timer));
-            self.deadlines
-                .extend(entry.deadline.map(|at| (at, key.clone())));
+            entry.place = entry.timer.filter(|_| wanted(key)).map(|it| it.expires);
+            self.places.extend(entry.place.map(|at| (at, key.clone())));
         }
     }
 
     /// Removes the first timer that expires at `until` or earlier, and returns its key with its topic.
     pub(super) fn expire(&mut self, until: Duration) -> Option<(TableKey, Topic)> {
         self.first_deadline(until)?;
-        let (_, key) = self.deadlines.first()?.clone();
-        let saved = SavedValue {
-            timer: None,
-            ..self.get(&key)?.clone()
-        };
+        let (_, key) = self.places.first()?.clone();
+        let saved = self.get(&key)?.clone();
         let topic = saved.topic.clone();
-        self.set(key.clone(), Some(saved));
+        self.set(key.clone(), saved, None);
         Some((key, topic))
     }
 
     // === records ===
 
     pub(super) fn has_changes(&self) -> bool {
-        !self.changed.is_empty()
+        !self.changed.is_empty() || self.is_clock_due
     }
 
-    /// For a table that is never written.
+    /// For a table that is never written, or has just been read.
     pub(super) fn forget_changes(&mut self) {
         self.changed.clear();
+        for seen in self.seen.values_mut() {
+            seen.take_new();
+        }
     }
 
     /// The records to write. The first one has all changes, so that a crash cannot divide them. A
     /// snapshot goes on with the other keys, and then no older record is needed.
     pub(super) fn take_records(&mut self, is_snapshot: bool) -> Vec<Vec<u8>> {
+        let has_changes = self.has_changes();
         let changed = std::mem::take(&mut self.changed);
         let (mut records, mut record) = (Vec::new(), vec![VERSION]);
-        for key in &changed {
-            encode(&mut record, key, self.get(key));
+        self.is_clock_due = false;
+        if self.is_empty() {
+            // No window is left that a redelivery could spoil.
+            self.seen.clear();
+            self.resize(self.bytes, 0);
         }
-        let others = is_snapshot.then(|| self.iter()).into_iter().flatten();
-        for (key, saved) in others.filter(|(key, _)| !changed.contains(*key)) {
+        if !has_changes && (!is_snapshot || self.is_empty()) {
+            return records;
+        }
+        encode(&mut record, CLOCK, Some((NO_TOPIC, &[], Some(self.clock))));
+        for key in &changed {
+            encode(
+                &mut record,
+                key,
+                self.entries.get(key).map(TableEntry::parts),
+            );
+        }
+        for (step, seen) in &mut self.seen {
+            let new = seen.take_new();
+            // A snapshot has them all here, because the oldest one has to be read first.
+            let digests = if is_snapshot { seen.all() } else { new };
+            if !digests.is_empty() {
+                let key = [SEEN, step].concat();
+                encode(&mut record, &key, Some((NO_TOPIC, &digests, None)));
+            }
+        }
+        let others = is_snapshot
+            .then(|| self.entries.iter())
+            .into_iter()
+            .flatten();
+        for (key, entry) in others.filter(|(key, _)| !changed.contains(*key)) {
             if record.len() >= SNAPSHOT_RECORD_BYTES {
                 records.push(std::mem::replace(&mut record, vec![VERSION]));
             }
-            encode(&mut record, key, Some(saved));
+            encode(&mut record, key, Some(entry.parts()));
         }
-        records.extend((record.len() > 1).then_some(record));
+        records.push(record);
         records
     }
 
     /// Applies a record that was read from the store.
     pub(super) fn replay(&mut self, record: &[u8]) -> Result<(), DecodeError> {
         let mut reader = ByteReader::new(record);
-        if reader.u8()? != VERSION {
+        if reader.u8()? > VERSION {
             return Err(DecodeError("the state is from a newer version"));
         }
         while !reader.is_empty() {
-            let key: TableKey = reader.long()?.into();
-            let saved = match reader.text()? {
-                "" => None,
-                topic => Some(SavedValue {
+            let (key, topic) = (reader.long()?, reader.text()?);
+            if topic.is_empty() {
+                self.remove(key);
+                continue;
+            }
+            let value = reader.long()?;
+            let time = reader.varint()?.checked_sub(1).map(Duration::from_millis);
+            if key == CLOCK {
+                self.clock = time.unwrap_or_default();
+            } else if let Some(step) = key.strip_prefix(SEEN) {
+                let step = Bytes::copy_from_slice(step);
+                for digest in value.as_chunks().0 {
+                    self.add_seen(&step, u64::from_le_bytes(*digest));
+                }
+            } else {
+                let saved = SavedValue {
                     topic: Topic::parse(topic).map_err(|_| DecodeError("a topic is invalid"))?,
-                    value: Bytes::copy_from_slice(reader.long()?),
-                    timer: reader.varint()?.checked_sub(1).map(Duration::from_millis),
-                }),
-            };
-            self.set(key.clone(), saved);
-            self.changed.remove(&key);
+                    value: Bytes::copy_from_slice(value),
+                };
+                let timer = time.map(|written| Timer {
+                    expires: written,
+                    written,
+                });
+                self.insert(key.into(), saved, timer);
+            }
         }
+        self.forget_changes();
         Ok(())
     }
 }
@@ -255,13 +367,23 @@ impl Drop for DurableTable {
     }
 }
 
-fn encode(out: &mut Vec<u8>, key: &[u8], saved: Option<&SavedValue>) {
+/// The topic, the value and the time of a change.
+type ChangeParts<'a> = (&'a str, &'a [u8], Option<Duration>);
+
+impl TableEntry {
+    fn parts(&self) -> ChangeParts<'_> {
+        let SavedValue { value, topic } = &self.saved;
+        (topic.as_str(), value, self.timer.map(|it| it.written))
+    }
+}
+
+fn encode(out: &mut Vec<u8>, key: &[u8], parts: Option<ChangeParts<'_>>) {
     put_long(out, key);
-    put_long(out, saved.map_or("", |it| it.topic.as_str()).as_bytes());
-    if let Some(saved) = saved {
-        put_long(out, &saved.value);
-        let timer = saved.timer.map_or(0, |timer| timer.as_millis() + 1);
-        put_varint(out, u64::try_from(timer).unwrap_or(u64::MAX));
+    put_long(out, parts.map_or("", |(topic, ..)| topic).as_bytes());
+    if let Some((_, value, time)) = parts {
+        put_long(out, value);
+        let time = time.map_or(0, |time| time.as_millis() + 1);
+        put_varint(out, u64::try_from(time).unwrap_or(u64::MAX));
     }
 }
 
@@ -275,9 +397,8 @@ mod tests {
         let saved = SavedValue {
             value: value.to_owned().into(),
             topic: Topic::parse("t").unwrap(),
-            timer: timer.map(|seconds| SECOND * seconds),
         };
-        table.set(key.as_bytes().into(), Some(saved))
+        table.set(key.as_bytes().into(), saved, timer.map(|it| SECOND * it))
     }
 
     fn expired_after(table: &mut DurableTable, seconds: u32) -> String {
@@ -287,19 +408,38 @@ mod tests {
     }
 
     #[test]
-    fn a_timer_counts_from_its_last_start_and_from_the_last_outage() {
+    fn a_timer_counts_from_its_last_start() {
         let mut table = DurableTable::new(Arc::default());
         for (key, seconds) in [("a", 10), ("b", 10), ("c", 30), ("d", 30)] {
             save(&mut table, key, "", Some(seconds));
         }
         assert_eq!(expired_after(&mut table, 9), "");
-        assert!(!save(&mut table, "a", "", Some(10)), "nothing to write");
+        save(&mut table, "a", "", Some(10));
         save(&mut table, "d", "", Some(2));
         assert_eq!(expired_after(&mut table, 2), "bd");
-        table.restart_timers();
-        assert_eq!(expired_after(&mut table, 9), "");
-        assert_eq!(expired_after(&mut table, 20), "a");
+        assert_eq!(expired_after(&mut table, 7), "");
+        assert_eq!(expired_after(&mut table, 1), "a");
         assert_eq!(expired_after(&mut table, 1_000), "c");
+    }
+
+    #[test]
+    fn a_timer_goes_on_after_a_restart_and_is_never_early() {
+        let (mut table, mut log) = (DurableTable::new(Arc::default()), Vec::new());
+        for _ in 0..1_000 {
+            table.advance(SECOND);
+            save(&mut table, "a", "", Some(100));
+            log.extend(table.take_records(false));
+        }
+        assert!(log.len() <= 41, "{} writes", log.len());
+        table.advance(60 * SECOND);
+        table.save_clock();
+        log.extend(table.take_records(false));
+        let mut read = DurableTable::new(Arc::default());
+        for record in &log {
+            read.replay(record).unwrap();
+        }
+        assert_eq!(expired_after(&mut read, 39), "");
+        assert_eq!(expired_after(&mut read, 26), "a");
     }
 
     #[test]
@@ -316,7 +456,8 @@ mod tests {
                     Some(round).filter(|it| it % 2 == 0),
                 );
             }
-            table.set(round.to_string().as_bytes().into(), None);
+            table.delete(round.to_string().as_bytes());
+            table.add_seen(&"step".into(), round.into());
             if round % 25 == 0 {
                 log.clear();
             }
@@ -326,6 +467,7 @@ mod tests {
                 read.replay(record).unwrap();
             }
             assert!(read.bytes() == table.bytes() && !read.has_changes());
+            assert!((0..=round.into()).all(|digest| read.has_seen(b"step", digest)));
             assert!(
                 table
                     .iter()

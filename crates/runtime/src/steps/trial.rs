@@ -1,15 +1,18 @@
 //! Runs the steps and the templates of one binding without a bridge: for `tests`, `explain` and a resend.
 
+mod resend;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    ConnectionLimits, Durability, MemoryBudget, MessageId, Outgoing, QoS, Reason, StepArrivalKind,
+    ConnectionLimits, MemoryBudget, MessageId, Outgoing, QoS, Reason, StepArrivalKind,
     StoredMessage, Timestamp,
 };
 
-use super::{BindingSteps, RouteState, RouteSteps, StepMemory, StepPass};
+pub use self::resend::ResendTrial;
+use super::{BindingSteps, EmittedResult, RouteState, RouteSteps, StepMemory, StepPass, StepRun};
 use crate::route::mapping::{self, MappingError};
 use crate::{BindingSpec, RouteSpec};
 
@@ -37,7 +40,7 @@ impl StepTrial {
         Self::within(route, binding, MemoryBudget::default())
     }
 
-    pub(crate) fn within(route: &RouteSpec, binding: &BindingSpec, budget: MemoryBudget) -> Self {
+    fn within(route: &RouteSpec, binding: &BindingSpec, budget: MemoryBudget) -> Self {
         let memory = StepMemory::new(budget);
         let state = route
             .state_queue()
@@ -56,65 +59,66 @@ impl StepTrial {
         }
     }
 
-    /// Copies the state of the `live` steps that is for [lookups](Durability::Lookup).
-    pub(crate) fn copy_lookups(&self, live: &RouteState) {
-        let route = &self.steps.route;
-        let lookups =
-            (route.durable.iter()).filter(|it| it.spec.step.durability() == Durability::Lookup);
-        let Some(state) = &route.state else { return };
-        for step in lookups {
-            let (live, mut own) = (live.table.lock(), state.table.lock());
-            for (key, saved) in live.iter().filter(|(key, _)| key.starts_with(&step.name)) {
-                own.set(key.clone(), Some(saved.clone()));
-            }
-        }
-    }
-
     /// Runs the steps on a message that arrives at its time `received`.
     pub fn receive(&mut self, stored: StoredMessage) -> Vec<StepResult> {
         let (mut waiting, mut results) = (VecDeque::from([stored]), Vec::new());
         while let Some(stored) = waiting.pop_front() {
-            let now = Duration::from_millis(stored.received.as_millis());
-            let mut pass = StepPass::new(&stored, &self.memory, now, StepArrivalKind::First);
-            let run = pass.run(&self.steps, true);
-            let messages =
-                run.messages(&stored, &|| MessageId::new(stored.received, rand::random()));
-            results.extend(messages.into_iter().map(|it| Ok(Arc::unwrap_or_clone(it))));
-            results.extend(run.failure.map(StepFailure).map(Err));
+            let (run, emitted) = self.run(&stored, StepArrivalKind::First);
+            results.extend(results_of(&stored, run));
             waiting.extend(
-                pass.emitted
+                emitted
                     .into_iter()
                     .map(|it| Arc::unwrap_or_clone(it.stored)),
             );
         }
+        results
+    }
+
+    /// Runs the steps on one message, and not on the results that they emit.
+    fn run(
+        &self,
+        stored: &StoredMessage,
+        arrival: StepArrivalKind,
+    ) -> (StepRun, Vec<EmittedResult>) {
+        let now = Duration::from_millis(stored.received.as_millis());
+        let mut pass = StepPass::new(stored, &self.memory, now, arrival);
+        let run = pass.run(&self.steps, true);
         if let Some(state) = &self.steps.route.state {
             state.table.lock().forget_changes();
         }
-        results
+        (run, pass.emitted)
     }
 
     /// Lets the time pass until `until`, and returns the results of the timers that expire. The first call
     /// sets the clock.
     pub fn advance_to(&mut self, until: Timestamp) -> Vec<StepResult> {
-        let (route, mut results) = (self.steps.route.clone(), Vec::new());
-        let mut now = *self.now.get_or_insert(until);
-        while let Some(state) = &route.state {
-            let mut table = state.table.lock();
-            let (before, end) = (table.clock(), table.clock() + until.since(now));
-            let deadline = table.first_deadline(end);
-            let passed = deadline.unwrap_or(end).saturating_sub(before);
-            table.advance(passed);
-            drop(table);
-            now = now.after(passed);
-            let Some(emitted) = route.run_timer(before + passed, now) else {
-                break;
-            };
+        let mut results = Vec::new();
+        while let Some(emitted) = self.next_timer(until) {
             for result in emitted {
                 results.extend(self.receive(Arc::unwrap_or_clone(result.stored)));
             }
         }
-        self.now = Some(now);
         results
+    }
+
+    /// Lets the time pass until the next timer expires, and runs it; `None` if `until` comes first.
+    fn next_timer(&mut self, until: Timestamp) -> Option<Vec<EmittedResult>> {
+        let (route, now) = (&self.steps.route, self.now.get_or_insert(until));
+        let mut table = route.state.as_ref()?.table.lock();
+        let (before, end) = (table.clock(), table.clock() + until.since(*now));
+        let passed = table
+            .first_deadline(end)
+            .unwrap_or(end)
+            .saturating_sub(before);
+        table.advance(passed);
+        drop(table);
+        *now = now.after(passed);
+        route.run_timer(before + passed, *now)
+    }
+
+    /// The devices whose times the step `time` has taken for wrong.
+    pub fn wrong_clocks(&self) -> Vec<String> {
+        self.steps.route.wrong_clocks.devices()
     }
 
     /// `text` without the secrets of the headers and parameters of the binding.
@@ -145,4 +149,11 @@ impl StepTrial {
             MappingError::Template(reason, detail) => (reason, detail),
         })
     }
+}
+
+/// The messages that go on, or the failure.
+fn results_of(stored: &StoredMessage, run: StepRun) -> impl Iterator<Item = StepResult> + use<> {
+    let messages = run.messages(stored, &|| MessageId::new(stored.received, rand::random()));
+    let messages = messages.into_iter().map(|it| Ok(Arc::unwrap_or_clone(it)));
+    messages.chain(run.failure.map(StepFailure).map(Err))
 }

@@ -75,12 +75,15 @@ impl StateWriter {
         let (table, mut log) = self.stop.run_until_cancelled(load).await??;
         self.state.replace_table(Some(table));
         loop {
-            if !self.write_batch(&mut log).await? {
-                self.stop
-                    .run_until_cancelled(self.state.changed.notified())
-                    .await?;
+            let changed = self.state.changed.notified();
+            if !self.write_batch(&mut log).await?
+                && self.stop.run_until_cancelled(changed).await.is_none()
+            {
+                break;
             }
         }
+        self.state.table.lock().save_clock();
+        self.write_batch(&mut log).await.map(drop)
     }
 
     async fn load(&self) -> Result<(DurableTable, StateLog), StoreError> {
@@ -126,7 +129,7 @@ impl StateWriter {
                 return Some(false);
             }
             // An empty table leaves no queue behind.
-            let is_empty = table.bytes() == 0;
+            let is_empty = table.is_empty();
             let is_snapshot = is_empty || log.bytes > table.bytes() + COMPACTION_BYTES;
             (
                 messages,

@@ -377,7 +377,10 @@ async fn i34_a_message_of_which_the_steps_make_too_many_is_one_dead_letter() {
     fixture.go_live().await;
     arrive(
         &fixture,
-        &[&["1"; 1_001].join(","), &["2"; 1_000].join(",")],
+        &[
+            &vec!["1"; bridge_core::MAX_PARTS + 1].join(","),
+            &["2"; 1_000].join(","),
+        ],
     );
     fixture.acknowledges(2).await;
     gets(&fixture, 0, &["2"; 1_000]).await;

@@ -1,5 +1,6 @@
 //! The section `tests`, which tries messages on the steps and the templates of the file.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -9,15 +10,15 @@ use bridge_config::{Cursor, Schema};
 use bridge_core::escape::escape;
 use bridge_core::quantity::show_duration;
 use bridge_core::{
-    BindingKey, Message, MessageId, Outgoing, Reason, StoredMessage, TemplateValue, Timestamp,
-    Topic,
+    BindingKey, EventTime, Message, MessageId, Outgoing, Reason, StoredMessage, TemplateValue,
+    Timestamp, Topic,
 };
 use bridge_runtime::{RouteSpec, StepTrial};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-/// When a test begins: 2026-01-01T00:00:00Z.
+/// When a test begins by default: 2026-01-01T00:00:00Z.
 const TEST_START: Timestamp = Timestamp::from_millis(1_767_225_600_000);
 /// How many characters of a value an error shows.
 const SHOWN_CHARACTERS: usize = 300;
@@ -28,6 +29,9 @@ pub(super) struct TestSection {
     /// The messages, in the order of their arrival; each test begins with an empty state.
     #[schemars(transform = at_least_one("message"))]
     messages: Vec<TestMessage>,
+    /// When the test begins, as in `2026-07-15T10:00:00Z`; the step `time` takes a reading from a much later or earlier
+    /// time for one with a wrong clock. The default is 2026-01-01T00:00:00Z.
+    start: Option<String>,
     /// The time that passes after the last message, so that windows close and alarms are raised.
     #[schemars(transform = duration("0s", "730d"), extend("default" = "0s"))]
     wait: Duration,
@@ -49,7 +53,7 @@ struct TestMessage {
     headers: Pairs<String>,
     /// Whether the message is retained.
     retain: bool,
-    /// The time since the message before; the first one counts from 2026-01-01T00:00:00Z.
+    /// The time since the message before; the first one counts from `start`.
     #[schemars(transform = duration("0s", "365d"), extend("default" = "0s"))]
     after: Duration,
 }
@@ -123,7 +127,17 @@ impl TestMessage {
 
 impl TestSection {
     fn run(&self, section: &Cursor<'_>, routes: &[RouteSpec]) -> Option<()> {
-        let (mut messages, mut now) = (Vec::new(), TEST_START);
+        let start = match self.start.as_deref().map(str::parse::<EventTime>) {
+            Some(start) => {
+                section
+                    .at("start")
+                    .accept(start, "write it like 2026-07-15T10:00:00Z")?
+                    .to_parts()
+                    .0
+            }
+            None => TEST_START,
+        };
+        let (mut messages, mut now) = (Vec::new(), start);
         for (index, given) in self.messages.iter().enumerate() {
             now = now.after(given.after);
             messages.push((
@@ -134,8 +148,8 @@ impl TestSection {
         for (name, expected) in self.expect.iter() {
             let field = section.at("expect").key(name);
             let key = name.parse::<BindingKey>().ok();
-            let Some(got) =
-                key.and_then(|key| results_at(&key, routes, &messages, now.after(self.wait)))
+            let Some(got) = key
+                .and_then(|key| results_at(&key, routes, &messages, start..now.after(self.wait)))
             else {
                 let remedy = "write the names of a route and of its binding, as in `alarms/chat`";
                 field.error("the file has no such binding", remedy);
@@ -152,19 +166,19 @@ impl TestSection {
             let item = section.at("expect").at(name).item(at);
             (if item.exists() { item } else { field }).error(
                 format_args!("the test fails: as message {}, {name} gets {found}", at + 1),
-                "`mqtt-bridge explain TOPIC --payload …` shows the result of each step; `wait: 1h` lets timers expire",
+                "`mqtt-bridge explain TOPIC --payload …` shows the result of each step; `wait: 1h` lets timers expire; `start` has to be near the times in the messages",
             );
         }
         Some(())
     }
 }
 
-/// What a binding sends for `messages` until the time `end`.
+/// What a binding sends for `messages` during a test.
 fn results_at(
     key: &BindingKey,
     routes: &[RouteSpec],
     messages: &[(Message, Timestamp)],
-    end: Timestamp,
+    Range { start, end }: Range<Timestamp>,
 ) -> Option<Vec<TestResult>> {
     let route = routes.iter().find(|route| route.name == key.route)?;
     let binding = route.bindings.iter().find(|it| it.name == key.binding)?;
@@ -182,7 +196,7 @@ fn results_at(
     results.extend(trial.advance_to(end));
     let results = results.into_iter().map(|result| {
         let stored = result.map_err(|failure| (Reason::StepFailed, failure.to_string()))?;
-        Ok((trial.outgoing(&stored)?, stored.received.since(TEST_START)))
+        Ok((trial.outgoing(&stored)?, stored.received.since(start)))
     });
     Some(results.collect())
 }

@@ -298,6 +298,9 @@ impl Bridge {
         for route in routes.iter_mut().filter(|_| plan.has_steps) {
             set_steps(route, false);
         }
+        if let Some((meters, route)) = plan.meters.as_ref().zip(routes.first_mut()) {
+            meters.set_steps(route);
+        }
         if let Some(back) = &plan.way_back
             && let Some(forward) = plan.bindings.iter().find(|one| one.host == back.host)
         {
@@ -557,9 +560,17 @@ impl Bridge {
         self.reload().await;
     }
 
-    /// Corrects the step that fails, if the world has steps, and reloads it if a process runs.
+    /// Retires all routes, and reloads them if a process runs.
+    pub async fn retire_routes(&mut self) {
+        for route in &mut self.routes {
+            route.retired = true;
+        }
+        self.reload().await;
+    }
+
+    /// Corrects the step that fails, if the world has one, and reloads it if a process runs.
     pub async fn correct_steps(&mut self) {
-        if let Some(route) = self.routes.iter_mut().find(|route| route.has_steps()) {
+        if let Some(route) = self.routes.iter_mut().find(|route| !route.steps.is_empty()) {
             set_steps(route, true);
             self.reload().await;
         }

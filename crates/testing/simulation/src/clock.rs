@@ -11,7 +11,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 /// The first time of the wall clock: a date in December 2026.
-const BEGINNING: Timestamp = Timestamp::from_millis(1_797_000_000_000);
+pub(crate) const BEGINNING: Timestamp = Timestamp::from_millis(1_797_000_000_000);
 
 /// A monotonic clock that follows the virtual time, and a wall clock that can jump.
 #[derive(Debug)]

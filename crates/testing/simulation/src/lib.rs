@@ -19,6 +19,7 @@
 //! [server] that takes batches and parallel requests.
 //!
 //! The seeds from [`STEPPING`](plan::STEPPING) on give worlds with steps that drop, split and fail.
+//! Those from [`METERING`](plan::METERING) on give worlds with windows, alarms and a Sparkplug node.
 //!
 //! ```text
 //!   seed ─► Plan ─► World ─┬─ Bridge: Reader ─► Runtime ─► Writer    (real)

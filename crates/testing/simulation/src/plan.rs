@@ -4,6 +4,7 @@ mod changes;
 mod edit;
 mod layout;
 mod load;
+pub(crate) mod meters;
 pub(crate) mod scenario;
 mod server;
 mod steps;
@@ -27,6 +28,7 @@ pub use changes::{Activation, CHANGING, ChangeSetup, FirstRoute, Rollout};
 pub use edit::Edit;
 pub use layout::{Layout, LayoutBinding, LayoutQueue, LayoutRoute, LayoutSession, TOPICS};
 pub use load::{Bottleneck, CONGESTED};
+pub use meters::{METERING, MeterJob, MeterSetup};
 pub use scenario::InvalidScenario;
 pub use server::{BATCHING, ServerFault, ServerSetup};
 pub use steps::{FILTERED, PARTS, STEPPING, set_steps};
@@ -115,6 +117,8 @@ pub struct Plan {
     pub changes: Option<ChangeSetup>,
     /// Set if all bindings send to a server, and not to brokers.
     pub server: Option<ServerSetup>,
+    /// Set if the messages are readings, and the bindings have steps with a durable state.
+    pub meters: Option<MeterSetup>,
 }
 
 /// One binding.
@@ -336,6 +340,9 @@ impl Plan {
     }
 
     fn with_enough_memory(seed: u64) -> Self {
+        if seed >= METERING {
+            return Self::with_meters(seed);
+        }
         if seed >= STEPPING {
             return Self::with_steps(seed);
         }
@@ -397,6 +404,7 @@ impl Plan {
             unfenced: false,
             cache_limit: None,
             has_steps: false,
+            meters: None,
             shared,
             segment_bytes: draw.pick(&[16 << 10, 64 << 10]),
             disk_budget: (!shared && matches!(seed % 16, 3 | 6))
@@ -774,6 +782,9 @@ impl fmt::Display for Plan {
         }
         if let Some(size) = self.max_packet_size {
             writeln!(f, "  the destinations take packets of up to {size} bytes")?;
+        }
+        if let Some(meters) = &self.meters {
+            writeln!(f, "  {meters:?}")?;
         }
         if let Some(server) = &self.server {
             writeln!(f, "  {server:?}")?;

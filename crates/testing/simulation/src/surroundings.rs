@@ -92,7 +92,7 @@ impl Surroundings {
     pub(crate) fn publish_one(&self, publish: &RawPublish) {
         self.trace.note("publisher", format_args!("{publish:?}"));
         if let Some(source) = self.brokers.get(SOURCE) {
-            source.publish(publish);
+            source.publish(&crate::plan::meters::encode(publish));
         }
     }
 }

@@ -26,7 +26,7 @@ const SHORT_QUIET: Duration = Duration::from_secs(60);
 /// The time between two messages that are sent after the faults.
 const PACE: Duration = Duration::from_secs(30);
 /// How long the bridge gets to subscribe before the first message.
-const BEFORE: Duration = Duration::from_secs(5);
+pub(crate) const BEFORE: Duration = Duration::from_secs(5);
 
 /// The result of a world.
 #[derive(Debug)]
@@ -87,6 +87,11 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
         ));
         attend(&mut bridges, Instant::now() + pace).await;
     }
+    if plan.meters.as_ref().is_some_and(|meters| meters.retires) {
+        for bridge in &mut bridges {
+            bridge.retire_routes().await;
+        }
+    }
     let is_short = plan
         .bottleneck
         .is_some_and(|it| it != Bottleneck::ClosesAtSize)
@@ -100,6 +105,7 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     };
     attend(&mut bridges, Instant::now() + quiet).await;
     let mut findings = match &bridges[..] {
+        all if plan.meters.is_some() => judge::judge_meters(plan, all, &around),
         all if plan.has_steps => judge::judge_steps(plan, all, &around).await,
         all if plan.changes.is_some() => judge::judge_changes(plan, &operator, all, &around, times),
         [bridge] if plan.server.is_some() => {

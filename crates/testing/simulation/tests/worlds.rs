@@ -12,7 +12,7 @@ use std::time::Duration;
 use bridge_simulation::Finding;
 use bridge_simulation::broker::{BrokerRefusal, Rule, Which};
 use bridge_simulation::plan::{
-    BATCHING, Bottleneck, CHANGING, Fault, Plan, SOURCE, STEPPING, TWO_WAY, Trouble,
+    BATCHING, Bottleneck, CHANGING, Fault, METERING, Plan, SOURCE, STEPPING, TWO_WAY, Trouble,
 };
 use bridge_testkit::{ProtocolLevel, RawPublish};
 
@@ -144,6 +144,12 @@ fn i35_worlds_with_batches_and_parallel_requests_keep_the_promises() {
 #[ignore = "long suite: it runs many worlds"]
 fn i07_worlds_with_steps_lose_no_change_and_no_redriven_failure() {
     keep_the_promises(STEPPING..STEPPING + 16);
+}
+
+#[test]
+#[ignore = "long suite: it runs many worlds"]
+fn i38_worlds_with_meters_have_exact_sums_and_alarms() {
+    keep_the_promises(METERING..METERING + 48);
 }
 
 #[test]

@@ -8,6 +8,7 @@
 mod anomaly;
 mod history;
 mod judge;
+mod meters;
 mod plan;
 mod profile;
 mod world;

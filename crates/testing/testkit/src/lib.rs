@@ -13,6 +13,7 @@
 //!   client library with itself.
 //! - **The bridge:** [`BridgeProcess`] runs the program under test in its own [`Installation`], and
 //!   a [`Browser`](browser::Browser) opens its page.
+//! - **Steps:** [`readings`] computes the right windows and alarms from what was published.
 //! - **Stores and sinks:** [`store_conformance`] has the tests that every implementation of the
 //!   store contract has to pass. [`MemoryStore`] is a simple store; [`FailingStore`] and
 //!   [`SteadySink`] are for tests of the runtime.
@@ -49,6 +50,7 @@ pub mod browser;
 pub mod codec;
 pub mod http;
 pub mod memory_broker;
+pub mod readings;
 pub mod store_conformance;
 pub mod systems;
 pub mod transport_conformance;

@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 use bridge_core::{
     Message, MessageStage, Move, MoveResult, OriginalRef, PayloadFormat, Placement, Properties,
-    PutTarget, QoS, Quantity, ReadLimit, RedriveOrigin, Seq, StepId, Store, StoreFuture, Timestamp,
-    Topic, View,
+    PutTarget, QoS, Quantity, ReadLimit, RedriveOrigin, Seq, StepId, Store, StoreFuture, Topic,
+    View,
 };
 use futures_executor::block_on;
 
@@ -145,7 +145,9 @@ pub fn a_message_comes_back_as_it_was(test: &mut dyn StoreUnderTest) {
     empty.stage = MessageStage::BeforeSteps;
     empty.original = Some(Arc::new(OriginalRef {
         key: Some("4711".to_owned()),
-        time: Some(Timestamp::from_millis(1_700_000_000_123)),
+        time: Some(bridge_core::EventTime::from_nanos(
+            1_700_000_000_123_456_789,
+        )),
         emitted_by: Some(StepId::new(true, 0, "alarm")),
         ..OriginalRef::of(id(8))
     }));

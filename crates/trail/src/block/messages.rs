@@ -29,12 +29,18 @@ const RETAIN: u8 = 0b0_0100;
 const REPLAY: u8 = 0b0_1000;
 const PROPERTIES: u8 = 0b1_0000;
 const UNPACKED: u8 = 0b10_0000;
+const REDELIVERED: u8 = 0b100_0000;
+const UNMARKED: u8 = 0b1000_0000;
 
 /// How a message came to the bridge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReceiveKind {
     /// Somebody has published it.
     Published,
+    /// Its source has delivered it again.
+    Redelivered,
+    /// Its source cannot tell whether it has delivered it before.
+    Unmarked,
     /// It is a retained value that a subscription has caused.
     Replay,
     /// It was in a bundle.
@@ -106,6 +112,8 @@ impl MessageColumns {
                 | flag(message.retain, RETAIN)
                 | flag(kind == ReceiveKind::Replay, REPLAY)
                 | flag(kind == ReceiveKind::Unpacked, UNPACKED)
+                | flag(kind == ReceiveKind::Redelivered, REDELIVERED)
+                | flag(kind == ReceiveKind::Unmarked, UNMARKED)
                 | flag(has_properties, PROPERTIES),
         );
         put_varint(numbers, message.payload.len() as u64);
@@ -180,8 +188,10 @@ impl<'a> MessageBlock<'a> {
                 id,
                 session: session.ok_or(DecodeError("a name is invalid"))?,
                 received,
-                kind: match flags & (REPLAY | UNPACKED) {
+                kind: match flags & (REPLAY | UNPACKED | REDELIVERED | UNMARKED) {
                     0 => ReceiveKind::Published,
+                    REDELIVERED => ReceiveKind::Redelivered,
+                    UNMARKED => ReceiveKind::Unmarked,
                     REPLAY => ReceiveKind::Replay,
                     _ => ReceiveKind::Unpacked,
                 },

@@ -44,6 +44,8 @@ pub(crate) struct InboxState {
     /// The end of the pause after a message was left.
     not_before: Option<Instant>,
     pub(crate) draining: bool,
+    /// See [`SourceInbox::expect_unmarked_redeliveries`].
+    pub(crate) has_unmarked_redeliveries: bool,
     pub(crate) documents: Option<Arc<dyn StateStore>>,
     pub(crate) owned: Vec<TopicFilter>,
     pub(crate) refused: RefusedFilters,
@@ -239,6 +241,20 @@ impl SourceInbox {
         drop(state);
         self.0.arrived.notify_one();
         progress
+    }
+
+    /// Says that a message may come again although [`Self::put`] is not told so, because the server does
+    /// not know it. The steps then take equal readings for one (I38).
+    pub fn expect_unmarked_redeliveries(&self) {
+        self.state().has_unmarked_redeliveries = true;
+    }
+
+    /// Waits until the messages that are here now are handed out.
+    pub(crate) async fn handed_out(&self) {
+        let last = self.state().next_number;
+        while self.state().waiting.range(..=last).next().is_some() {
+            tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+        }
     }
 
     /// Whether the subscription is [owned](bridge_core::Source::mark_subscription_owned), so that

@@ -12,10 +12,10 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use bridge_core::SourceState;
+use bridge_core::{SourceConnection as _, SourceState, SourceWindow};
 use tokio::time::{Instant, sleep};
 
-use super::ReaderShared;
+use super::{MqttReader, ReaderShared};
 
 /// The request is an UNSUBSCRIBE for this filter, which has no subscription.
 const UNUSED_FILTER: &str = "mqtt-bridge/end-of-backlog";
@@ -28,10 +28,32 @@ const MIN_DELAY: Duration = Duration::from_millis(100);
 /// A delay slows a real backlog down. So the next one comes after this multiple of its length.
 const DELAY_SPACING: u32 = 8;
 
+/// Completes when the messages that the broker has now are given out; `None` if the connection ends before.
+/// A ping is enough for this if the window cannot have been full meanwhile.
+pub(super) async fn caught_up(reader: &MqttReader) -> Option<()> {
+    let (shared, line) = (&*reader.shared, &reader.shared.acks.line);
+    let (connection, before) = (shared.counters.connects.get(), line.unacknowledged());
+    reader.round_trip().await;
+    let open = line.unacknowledged().end.saturating_sub(before.start);
+    let received = line.received_count();
+    if open >= SourceWindow::SMALLEST.min(shared.config.window(0).messages) {
+        settled_on_this_connection(shared, false).await?;
+    }
+    // The messages before the answer may still wait in the inbox, which also gets later ones.
+    loop {
+        sleep(PAUSE).await;
+        let is_same = shared.counters.connects.get() == connection;
+        (is_same && shared.state.get() != SourceState::Down).then_some(())?;
+        if shared.inbox.len() as u64 <= line.received_count().saturating_sub(received) {
+            return Some(());
+        }
+    }
+}
+
 /// Completes when the broker has answered the subscriptions and ended the old ones, and the messages
 /// that it had at that time have settled. A lost connection only delays this.
 pub(super) async fn settled(shared: &ReaderShared) {
-    while settled_on_this_connection(shared).await.is_none() {
+    while settled_on_this_connection(shared, true).await.is_none() {
         sleep(PAUSE).await;
         if shared.state.get() == SourceState::Down {
             shared.state.changed(SourceState::Down).await;
@@ -39,9 +61,10 @@ pub(super) async fn settled(shared: &ReaderShared) {
     }
 }
 
-async fn settled_on_this_connection(shared: &ReaderShared) -> Option<()> {
+async fn settled_on_this_connection(shared: &ReaderShared, drains: bool) -> Option<()> {
     let probe = WindowProbe {
         shared,
+        drains,
         connection: shared.counters.connects.get(),
     };
     let line = &shared.acks.line;
@@ -94,6 +117,8 @@ async fn settled_on_this_connection(shared: &ReaderShared) -> Option<()> {
 struct WindowProbe<'a> {
     shared: &'a ReaderShared,
     connection: u64,
+    /// Whether the old subscriptions must have ended too.
+    drains: bool,
 }
 
 impl WindowProbe<'_> {
@@ -101,7 +126,7 @@ impl WindowProbe<'_> {
         sleep(PAUSE).await;
         let is_same = self.shared.counters.connects.get() == self.connection;
         let is_leaving = self.shared.leaving.load(Ordering::Relaxed);
-        let has_stale = self.shared.has_stale.load(Ordering::Relaxed);
+        let has_stale = self.drains && self.shared.has_stale.load(Ordering::Relaxed);
         (is_same && !is_leaving && !has_stale && self.shared.is_answered()).then_some(())
     }
 

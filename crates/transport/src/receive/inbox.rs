@@ -100,6 +100,10 @@ impl Inbox {
         self.with(|waiting| waiting.full)
     }
 
+    pub(super) fn len(&self) -> usize {
+        self.with(|waiting| waiting.deliveries.len())
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.with(|waiting| waiting.deliveries.is_empty())
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bridge_config::ColorMode;
-use bridge_core::{Message, MessageId, StepId, StoredMessage, Timestamp};
+use bridge_core::{EventTime, Message, MessageId, StepId, StoredMessage, Timestamp};
 use bridge_runtime::{BindingSpec, RouteSpec, StepFailure, StepResult, StepTrial};
 use serde_json::{Value, json};
 
@@ -25,12 +25,14 @@ pub(super) struct ExplainedStep {
     outputs: Option<Result<Vec<ShownMessage>, StepFailure>>,
     /// The messages before it.
     inputs: Vec<ShownMessage>,
+    /// Whether this step has taken the time of the message for wrong.
+    has_wrong_clock: bool,
 }
 
 #[derive(Clone, PartialEq)]
 struct ShownMessage {
     payload: String,
-    time: Option<Timestamp>,
+    time: Option<EventTime>,
     /// How long after the message a timer has made it.
     delay: Duration,
 }
@@ -88,12 +90,21 @@ impl ExplainedStep {
                     .collect::<Result<Vec<_>, _>>(),
             )
         };
+        let is_wrong = |count| {
+            message.is_some_and(|it| {
+                !SingleTrial::of(route, binding, count, it)
+                    .trial
+                    .wrong_clocks()
+                    .is_empty()
+            })
+        };
         let outcomes = route.steps_of(binding).enumerate().map(|(index, spec)| {
             let inputs = after(index).and_then(Result::ok).unwrap_or_default();
             Self {
                 step: spec.id,
                 outputs: inputs.first().and_then(|_| after(index + 1)),
                 inputs,
+                has_wrong_clock: is_wrong(index + 1) && !is_wrong(index),
             }
         });
         outcomes.collect()
@@ -123,6 +134,10 @@ impl ExplainedStep {
         };
         match &self.outputs {
             None => vec![format!("step {step}")],
+            Some(Ok(_)) if self.has_wrong_clock => vec![format!(
+                "step {step}: {}: the time is older than `max_age`, or more than ten minutes ahead; the reading gets the time of its arrival",
+                paint.red("wrong clock")
+            )],
             Some(Ok(outputs)) if *outputs == self.inputs => vec![format!("step {step}: passes")],
             Some(Err(failure)) => {
                 let why = paint.red(&output::escape(&failure.to_string()));

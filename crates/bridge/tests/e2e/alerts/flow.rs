@@ -26,6 +26,7 @@ pub(super) async fn all(views: &Views) {
         retired(views),
         unrouted(views),
         unrecognised_replays(views),
+        steps(views),
     );
 }
 
@@ -224,6 +225,30 @@ async fn slow(views: &Views) {
         () = steady => {}
     }
     views.end(&line.bridge, Type::QueueGrowing).await;
+}
+
+/// A device with a wrong clock has more alarms than the memory takes.
+async fn steps(views: &Views) {
+    let steps = r#"steps: [time: '0', split: 'range(1000) + .', alarm: { raise: 'true', for: 1h, key: '"\(.) \($topic)"' }]"#;
+    let line = Line::start(|config| {
+        with_admin(config)
+            .route(steps)
+            .top("limits: { memory: 64 MiB }")
+    })
+    .await;
+    let topic = "t".repeat(900);
+    line.publish((0..5).map(|n| RawPublish::new(&topic, (n * 1_000).to_string())))
+        .await;
+    views
+        .show(&line.bridge, Type::WrongClock, "have a wrong clock")
+        .await;
+    views
+        .show(
+            &line.bridge,
+            Type::StepMemoryFull,
+            "have no memory for more state",
+        )
+        .await;
 }
 
 /// The source withdraws the right to read, and does not say so.

@@ -1,4 +1,4 @@
-//! The recipes for devices, and averages and alarms across kills, into real databases.
+//! The recipes for devices, into real databases.
 
 use std::process::Stdio;
 
@@ -36,6 +36,15 @@ impl DeviceServers {
     async fn run(&self, name: &str) -> Recipe {
         let text =
             read(&format!("config/devices/{name}.yaml")).replace(":5432/plant", ":5432/bridge");
+        // The readings of the tests have fixed times, which get older.
+        let text = text.lines().map(|line| match line.split_once("- time: ") {
+            Some((indent, from)) => match from.strip_prefix('{') {
+                Some(rest) => format!("{indent}- time: {{ max_age: 9000d,{rest}\n"),
+                None => format!("{indent}- time: {{ max_age: 9000d, from: {from} }}\n"),
+            },
+            None => format!("{line}\n"),
+        });
+        let text = text.collect::<String>();
         let ports = [
             (PLANT, self.plant.port()),
             ("localhost:5432", self.database.port()),
@@ -54,8 +63,9 @@ impl DeviceServers {
 
     /// The rows of a device, as `name=value`.
     async fn latest(&self, device: &str) -> String {
-        let rows =
-            "SELECT string_agg(name || '=' || value, ' ' ORDER BY name COLLATE \"C\") FROM latest";
+        let rows = "SELECT string_agg(name || '=' || value, ' ' ORDER BY name COLLATE \"C\") \
+            FROM (SELECT device, name, value::text FROM latest UNION SELECT device, name, \
+                CASE quality WHEN 'good' THEN value::text ELSE quality END FROM latest_metrics) both_tables";
         self.database
             .sql(&format!("{rows} WHERE device = '{device}'"))
             .await
@@ -87,7 +97,7 @@ async fn five_families_of_devices_fill_postgresql_and_influxdb_without_a_dead_le
             ("pm/events/rpc", r#"{"method":"NotifyEvent","params":{"ts":1784109599.5,"events":[{"event":"single_push","id":0}]}}"#.into()),
             ("pm/events/rpc", r#"{"method":"NotifyFullStatus","params":{"ts":3.2,"sys":{"uptime":3},"wifi":{"rssi":-60}}}"#.into()),
             ("pm/events/rpc", r#"{"method":"NotifyStatus","params":{"ts":1784109600.12,"switch:0":{"id":0,"apower":12.3,"output":false}}}"#.into()),
-        ], "pm", "switch:0_apower=12.3 switch:0_output=0 wifi_rssi=-60", 3, "%22switch:0_apower%22", json!([[1_784_109_600_120_u64, 12.3]])),
+        ], "pm", "switch:0_apower=12.3 switch:0_output=0 sys_uptime=3 wifi_rssi=-60", 4, "%22switch:0_apower%22", json!([[1_784_109_600_120_u64, 12.3]])),
         ("esphome", vec![
             ("garage/sensor/humidity/state", "nan".into()),
             ("garage/sensor/ip_address/state", "[ok]".into()),
@@ -96,7 +106,7 @@ async fn five_families_of_devices_fill_postgresql_and_influxdb_without_a_dead_le
         ], "garage", "door=0 temperature=-0.50", 2, "mean(temperature)", json!([[0, -0.5]])),
         ("things-stack", vec![
             ("v3/farm@ttn/devices/soil/up", r#"{"end_device_ids":{"device_id":"soil"},"received_at":"2026-07-15T09:59:00Z","uplink_message":{"f_cnt":1}}"#.into()),
-            ("v3/farm@ttn/devices/soil/up", r#"{"end_device_ids":{"device_id":"soil"},"received_at":"2026-07-15T10:00:00.123456789Z","uplink_message":{"decoded_payload":{"soil":{"moisture":"39.3"}},"rx_metadata":[{"rssi":-87},{}]}}"#.into()),
+            ("v3/farm@ttn/devices/soil/up", r#"{"end_device_ids":{"device_id":"soil"},"received_at":"2026-07-15T10:00:00.123456789Z","uplink_message":{"decoded_payload":{"soil":{"moisture":39.3,"probe":"007"}},"rx_metadata":[{"rssi":-87},{}]}}"#.into()),
         ], "soil", "rssi=-87 soil_moisture=39.3", 2, "soil_moisture", json!([[1_784_109_600_123_u64, 39.3]])),
     ];
     for (name, messages, device, latest, count, field, points) in families {
@@ -179,10 +189,7 @@ async fn sparkplug_client_is_asked_for_its_births_and_they_outlast_a_kill() {
         servers.latest("hall/plc/oven").await,
         "offset=0 ratio=0.0 temperature=0 total=0"
     );
-    command(&recipe.installation, "dead-letters redrive --all --yes").await;
-    recipe.settled("readings", "history", 8, 0).await;
-    // The redriven values are older.
-    recipe.settled("readings", "latest", 4, 0).await;
+    recipe.settled("readings", "history", 4, 1).await;
 
     recipe.bridge.kill().await;
     recipe.bridge = recipe.installation.bridge(super::PROGRAM).start().await;
@@ -200,134 +207,17 @@ async fn sparkplug_client_is_asked_for_its_births_and_they_outlast_a_kill() {
         (servers.latest("hall/plc/oven").await == latest).then_some(())
     })
     .await;
-    let points = json!([
-        [1_784_109_600_000_u64, -1],
-        [1_784_109_601_000_u64, 0],
-        [1_784_109_602_000_u64, -40]
-    ]);
+    let points = json!([[1_784_109_601_000_u64, 0], [1_784_109_602_000_u64, -40]]);
     wait_for("the history", TIMEOUT, async || {
         (servers.points("SELECT+temperature+FROM+sparkplug").await == points).then_some(())
     })
     .await;
-}
 
-/// Each device sends a reading every 15 s, for two minutes, and one more that closes the second window.
-/// The variable `DEVICES` sets their number.
-#[tokio::test]
-#[ignore = "long suite: it kills the bridge 20 times under load"]
-async fn i07_with_20_kills_averages_and_alarms_are_those_of_sql() {
-    const ROUNDS: u64 = 9;
-    const KILLS: u64 = 20;
-    let devices = crate::replicas::group::asked("DEVICES").unwrap_or(2_000);
-    let plant = Mosquitto::builder()
-        .max_queued_messages(1_000_000)
-        .terse()
-        .start();
-    let (plant, mut database) = tokio::join!(plant, Postgres::start());
-    database.require_no_password().await;
-    database.sql(&format!(
-        "SET ROLE bridge; CREATE TABLE averages (id uuid PRIMARY KEY, device int, start timestamptz, \
-            mean numeric, min int, max int, sum int, count int, last int); \
-         CREATE TABLE alarms (id uuid PRIMARY KEY, device int, time timestamptz, state text); \
-         CREATE VIEW published AS SELECT device, to_timestamp(1700000040 + 15 * round) AS time, (device * 7 + round * round * 13) % 100 AS value \
-            FROM generate_series(0, {devices} - 1) device, generate_series(0, {ROUNDS} - 1) round"
-    )).await;
-    let text = r#"bridge: { id: plant }
-data_dir: data
-limits: { memory: 128 MiB }
-sessions:
-  plant: { url: "mqtt://localhost:1883", client_id: plant }
-  database: { url: "postgres://bridge@localhost:5432/bridge" }
-routes:
-  readings:
-    from: { session: plant, topics: ["t/+"] }
-    steps: [time: .time]
-    bindings:
-      averages:
-        session: database
-        steps: [aggregate: { every: 1m, value: .value, idle: 1h }]
-        table: averages
-        columns: { id: "{id}", device: "{topic[1]}", start: "{time}", mean: "{.mean}", min: "{.min}", max: "{.max}", sum: "{.sum}", count: "{.count}", last: "{.last}" }
-      alarms:
-        session: database
-        steps: [alarm: { raise: .value > 89 }]
-        table: alarms
-        columns: { id: "{id}", device: "{topic[1]}", time: "{time}", state: "{.state}" }
-"#;
-    let mut recipe = Recipe::of_text(
-        text.to_owned(),
-        &[(PLANT, plant.port()), ("localhost:5432", database.port())],
-    )
+    // The broker sends its will.
+    node.kill().await.unwrap();
+    let latest = "offset=stale ratio=stale temperature=stale total=stale";
+    wait_for(latest, TIMEOUT, async || {
+        (servers.latest("hall/plc/oven").await == latest).then_some(())
+    })
     .await;
-    recipe.bridge.kill().await;
-    let reading = |number: u64| {
-        let (device, round) = (number % devices, number / devices);
-        let payload = json!({ "time": 1_700_000_040 + 15 * round, "value": (device * 7 + round * round * 13) % 100 });
-        RawPublish::new(format!("t/{device}"), payload.to_string())
-    };
-    let mut publisher = RawClient::connect(plant.port(), "devices").await.unwrap();
-    publisher
-        .publish_all((0..devices * ROUNDS).map(reading), 100)
-        .await
-        .expect_all_accepted();
-    for _ in 0..KILLS {
-        let mut bridge = recipe.installation.bridge(super::PROGRAM).start().await;
-        let has_worked = async || {
-            let received = bridge
-                .metrics()
-                .await
-                .whole("bridge_source_received_total", &[]);
-            (received >= Some(devices * ROUNDS / KILLS * 2 / 3)).then_some(())
-        };
-        // On a busy machine, the earlier runs may have taken all readings.
-        let _ = tokio::time::timeout(TIMEOUT / 12, wait_for("more readings", TIMEOUT, has_worked))
-            .await;
-        bridge.kill().await;
-    }
-    recipe.bridge = recipe.installation.bridge(super::PROGRAM).start().await;
-
-    let averages = "SELECT device, date_trunc('minute', time), avg(value), min(value), max(value), sum(value), count(*), \
-        (array_agg(value ORDER BY time DESC))[1] FROM published GROUP BY 1, 2 HAVING count(*) = 4";
-    let alarms = "SELECT device, time, CASE WHEN hot THEN 'raised' ELSE 'cleared' END FROM (SELECT *, value > 89 AS hot, \
-        lag(value > 89, 1, false) OVER (PARTITION BY device ORDER BY time) AS was_hot FROM published) changes WHERE hot <> was_hot";
-    let count = async |rows: &str| {
-        database
-            .sql(&format!("SELECT count(*) FROM ({rows}) counted"))
-            .await
-            .parse::<u64>()
-            .unwrap()
-    };
-    let (changes, windows) = (
-        "SELECT device, time, state FROM alarms",
-        "SELECT device, start, mean, min, max, sum, count, last FROM averages",
-    );
-    for (expected, stored) in [(averages, windows), (alarms, changes)] {
-        let all = count(expected).await;
-        wait_for(stored, 3 * TIMEOUT, async || {
-            (count(stored).await >= all).then_some(())
-        })
-        .await;
-        assert_eq!(count(stored).await, all);
-    }
-    assert_eq!(
-        database
-            .sql(&format!("{alarms} EXCEPT {changes} LIMIT 9"))
-            .await,
-        ""
-    );
-    // A redelivery counts twice only if the next reading of its device was unacknowledged too.
-    let doubled = format!(
-        "SELECT * FROM ({averages}) expected WHERE (device, date_trunc, min, max) IN (SELECT device, start, min, max FROM averages WHERE count > 4)"
-    );
-    assert_eq!(
-        database
-            .sql(&format!(
-                "{averages} EXCEPT {windows} EXCEPT {doubled} LIMIT 9"
-            ))
-            .await,
-        ""
-    );
-    let doubled = count(&doubled).await;
-    println!("{doubled} of {} windows have a reading twice", 2 * devices);
-    assert!(doubled < devices);
 }

@@ -8,8 +8,7 @@ use crate::replicas::group::{Group, Reading, TIMEOUT};
 #[ignore = "long suite: it waits three times for a lease to end"]
 async fn i07_an_open_window_moves_to_the_next_active_replica_and_back() {
     let mut group = Group::prepare(Reading::Exclusive).await;
-    group.route =
-        "steps: [time: .t, aggregate: { every: 1m, value: .v, idle: 1h }, transform: .sum]";
+    group.route = "steps: [time: { from: .t, max_age: 36500d }, aggregate: { every: 1m, value: .v, idle: 1h }, transform: .sum]";
     group.add().await;
     group.add().await;
     let mut receiver = RawClient::connect(group.destination.port(), "receiver")

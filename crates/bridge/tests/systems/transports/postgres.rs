@@ -263,6 +263,21 @@ async fn i35_a_table_that_does_not_fit_holds_the_binding_and_the_check_says_what
 }
 
 #[tokio::test]
+async fn the_rights_that_the_check_advises_are_enough_for_an_upsert() {
+    let server = Postgres::start().await;
+    let create = "CREATE TABLE t (k text PRIMARY KEY, at timestamptz)";
+    server.sql(create).await;
+    let binding = "table: t, deferred: { retry_interval: 1s }, \
+        columns: { k: '{topic}', at: '{received}' }, upsert: { key: k, newest: at }";
+    let site = inserting(&server, &server.url(), binding).await;
+    let (_, output) = command(&site, "check --connect").await;
+    let advice = &output[output.rfind("GRANT INSERT").unwrap()..];
+    server.sql(advice.lines().next().unwrap()).await;
+    site.publish([RawPublish::new("a", "1")]).await;
+    site.until(|ledger| ledger.delivered == 1).await;
+}
+
+#[tokio::test]
 async fn i35_a_table_from_the_message_is_only_a_name_and_delays_only_its_key() {
     let server = Postgres::start().await;
     server

@@ -5,9 +5,11 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bridge_core::{BindingKey, MessageId, OriginalRef, RedriveOrigin, StoredMessage};
-use bridge_runtime::{ReplayPolicy, RouteSpec, StepFailure, StepTrial};
-use bridge_trail::{ArchiveQuery, ArchivedMessage, GapCause, ReceiveKind, TrailGap, TrailPosition};
+use bridge_core::{BindingKey, MessageId, OriginalRef, RedriveOrigin, StoredMessage, Timestamp};
+use bridge_runtime::{ReplayPolicy, ResendTrial, RouteSpec, StepFailure, StepResult};
+use bridge_trail::{
+    ArchiveQuery, ArchivedMessage, GapCause, ReceiveKind, TrailGap, TrailPosition, TrailQuery,
+};
 use tokio::sync::mpsc;
 
 use super::values::LatestValues;
@@ -15,7 +17,8 @@ use crate::find::selects_original;
 use crate::{ControlError, ControlShared, MessageFilter};
 
 /// The names under which a job counts what it could not resend.
-pub(super) const FAILURES: [&str; 7] = [
+pub(super) const FAILURES: [&str; 8] = [
+    INCOMPLETE,
     EXPIRED,
     STEP_FAILED,
     TOO_LARGE,
@@ -29,9 +32,15 @@ pub(super) const STEP_FAILED: &str = "step_failed";
 pub(super) const TOO_LARGE: &str = "too_large";
 pub(super) const NOT_FOUND: &str = "not_found";
 const NOT_ARCHIVED: &str = "not_archived";
+const INCOMPLETE: &str = "incomplete_windows";
 const DAMAGED: &str = "damaged_blocks";
 const DELETED: &str = "deleted_blocks";
 
+const WITHHELD: &str =
+    "some windows get no result, because the archive may lack some of their readings";
+
+/// The trail and the archive of one start of the bridge begin within this time.
+const SAME_START: Duration = Duration::from_secs(5);
 /// A batch ends with this many messages or bytes, or after this time. A crash repeats at most one.
 const BATCH_MESSAGES: usize = 256;
 const BATCH_BYTES: u64 = 1 << 20;
@@ -40,8 +49,7 @@ const BATCH_TIME: Duration = Duration::from_millis(500);
 /// What the reader has found since its previous batch.
 #[derive(Debug, Default)]
 pub(super) struct ResendBatch {
-    /// For each selected original: its position, and the results of the steps or their error.
-    pub(super) originals: Vec<(TrailPosition, Result<Vec<StoredMessage>, StepFailure>)>,
+    pub(super) originals: Vec<ReadOriginal>,
     /// The position after the batch.
     pub(super) end: Option<TrailPosition>,
     pub(super) looked_at: u64,
@@ -54,17 +62,51 @@ pub(super) struct ResendBatch {
     bytes: u64,
 }
 
+/// An original that is selected, or has closed a window with a selected reading.
+#[derive(Debug)]
+pub(super) struct ReadOriginal {
+    /// `None` for the results that come after the last original.
+    pub(super) position: Option<TrailPosition>,
+    pub(super) is_selected: bool,
+    /// The results of the steps, or their error.
+    pub(super) results: Result<Vec<StoredMessage>, StepFailure>,
+}
+
 /// The reading half of a resend.
 pub(super) struct OriginalReader {
     pub(super) shared: Arc<ControlShared>,
     pub(super) queue: BindingKey,
     pub(super) filter: MessageFilter,
     pub(super) query: ArchiveQuery,
+    /// When the job was started. It reads no later message.
+    pub(super) started: Timestamp,
     /// The only originals that are wanted. Each is removed when it is found.
     pub(super) wanted: Option<BTreeSet<MessageId>>,
 }
 
 impl ResendBatch {
+    fn add(&mut self, original: ReadOriginal) {
+        let sizes = original
+            .results
+            .iter()
+            .flatten()
+            .map(|it| it.message.size());
+        if original.is_selected || !original.results.as_ref().is_ok_and(Vec::is_empty) {
+            self.messages += sizes.clone().count().max(1);
+            self.bytes += sizes.sum::<u64>();
+            self.originals.push(original);
+        }
+    }
+
+    fn add_withheld(&mut self, windows: u64) {
+        if windows > 0 {
+            self.failed.push((INCOMPLETE, windows));
+            if !self.notes.iter().any(|note| note == WITHHELD) {
+                self.notes.push(WITHHELD.to_owned());
+            }
+        }
+    }
+
     fn add_gap(&mut self, gap: &TrailGap) {
         self.failed.extend(match gap.cause {
             GapCause::Damaged(_) => Some((DAMAGED, 1)),
@@ -83,17 +125,26 @@ impl OriginalReader {
         let unreadable = |error: io::Error| ControlError::Archive(error.to_string());
         let (archive, mut batch) = (shared.runtime.trail.archive(), ResendBatch::default());
         let (is_resumed, resumed_after) = (query.after.is_some(), query.after);
-        // Durable steps need the earlier originals again, or their next results would lack them.
-        let is_durable = shared.runtime.has_durable_steps(&self.queue);
-        query.after.take_if(|_| is_durable);
         // The first run has counted these.
         if !is_resumed {
             for gap in archive.coverage(&query).map_err(unreadable)?.1 {
                 batch.add_gap(&gap);
             }
         }
+        // Durable steps need all originals, or their results would lack those that are not selected.
+        let is_durable = shared.runtime.has_durable_steps(&self.queue);
+        let mut gaps = Vec::new();
+        if is_durable {
+            query = ArchiveQuery {
+                since: Some(Timestamp::default()),
+                until: Some(self.started.after(Duration::from_millis(1))),
+                oldest_first: true,
+                ..ArchiveQuery::default()
+            };
+            gaps = self.all_gaps(&query).map_err(unreadable)?;
+        }
         // The steps get a state of their own, so that they thin out the messages as they did live.
-        let mut trial: Option<(RouteSpec, StepTrial)> = None;
+        let mut trial: Option<(RouteSpec, ResendTrial)> = None;
         let mut values = LatestValues::default();
         let (mut scan, mut began) = (archive.scan(&query).map_err(unreadable)?, Instant::now());
         let mut send_if_due = |batch: &mut ResendBatch, percent| {
@@ -108,6 +159,7 @@ impl OriginalReader {
         };
         while let Some(block) = scan.next_block().map_err(unreadable)? {
             batch.looked_at += block.count;
+            gaps.extend(block.gap.clone());
             if let Some(gap) = &block.gap {
                 // The retention has been faster than the job.
                 batch
@@ -122,31 +174,55 @@ impl OriginalReader {
                 .flat_map(|route| route.bindings.iter().map(move |binding| (route, binding)));
             let target = bindings.find(|(_, binding)| binding.queue_key == self.queue);
             let (route, binding) = target.ok_or(ControlError::NoSuchBinding)?;
+            if is_durable && trial.as_ref().is_some_and(|(known, _)| known != route) {
+                return Err(ControlError::Failed(
+                    "the route has changed while its windows were computed; start the resend again"
+                        .to_owned(),
+                ));
+            }
             trial.take_if(|(known, _)| known != route);
-            let new_trial = || (route.clone(), shared.runtime.step_trial(route, binding));
+            let new_trial = || (route.clone(), shared.runtime.resend_trial(route, binding));
             let (_, trial) = trial.get_or_insert_with(new_trial);
+            gaps.drain(..).for_each(|gap| trial.add_gap(&gap));
             for (position, original) in block.messages {
-                if self.selects(route, &original) {
-                    let mut results = run_steps(trial, route, original);
+                let is_selected = self.selects(route, &original, is_durable);
+                if is_selected || (is_durable && takes(route, &original)) {
+                    let kind = original.kind;
+                    let results = trial.receive(stored_of(route, original), kind, is_selected);
+                    let withheld = trial.take_withheld();
                     if Some(position) <= resumed_after {
                         continue;
                     }
+                    batch.add_withheld(withheld);
+                    let mut results = self.marked(results);
                     for stored in results.iter_mut().flatten().filter(|it| it.message.retain) {
                         values
                             .refresh(archive, stored.received, &topology.routes, binding)
                             .map_err(unreadable)?;
                         stored.message.retain = !values.has_newer(stored, route, binding);
                     }
-                    let sizes = results.iter().flatten().map(|it| it.message.size());
-                    batch.messages += sizes.clone().count().max(1);
-                    batch.bytes += sizes.sum::<u64>();
-                    batch.originals.push((position, results));
+                    batch.add(ReadOriginal {
+                        position: Some(position),
+                        is_selected,
+                        results,
+                    });
                 }
                 batch.end = Some(position).max(resumed_after);
                 send_if_due(&mut batch, scan.percent())?;
             }
             batch.end = Some(block.end).max(resumed_after);
             send_if_due(&mut batch, scan.percent())?;
+        }
+        if let Some((_, trial)) = &mut trial {
+            for result in trial.finish(self.started) {
+                batch.add(ReadOriginal {
+                    position: None,
+                    is_selected: false,
+                    results: self.marked(vec![result]),
+                });
+                send_if_due(&mut batch, 100)?;
+            }
+            batch.add_withheld(trial.take_withheld());
         }
         batch.percent = 100;
         // After a restart, the originals before the position were not looked for.
@@ -168,24 +244,62 @@ impl OriginalReader {
             .map_err(|_| ControlError::Stopping)
     }
 
-    fn selects(&mut self, route: &RouteSpec, original: &ArchivedMessage) -> bool {
+    /// The gaps of the whole archive.
+    fn all_gaps(&self, query: &ArchiveQuery) -> io::Result<Vec<TrailGap>> {
+        let trail = &self.shared.runtime.trail;
+        let (begins, mut gaps) = trail.archive().coverage(query)?;
+        // Nothing is missing before the beginning only if the trail shows that no message has come before it.
+        let before = TrailQuery {
+            until: begins,
+            ..TrailQuery::default()
+        };
+        let covers_it =
+            (trail.begins().zip(begins)).is_some_and(|(ran, kept)| ran.since(kept) < SAME_START);
+        if covers_it && trail.search(&before, 1)?.records.is_empty() {
+            gaps.retain(|gap| gap.cause != GapCause::BeforeBeginning);
+        }
+        Ok(gaps)
+    }
+
+    /// If the scan `reads_all` originals, it has not looked for the text.
+    fn selects(&mut self, route: &RouteSpec, original: &ArchivedMessage, reads_all: bool) -> bool {
+        let has_text = || self.filter.content.has_text(&original.message);
         self.wanted
             .as_mut()
             .is_none_or(|wanted| wanted.remove(&original.id))
-            && route.takes_archived(original)
-            && !(original.kind == ReceiveKind::Replay
-                && route.retained_replays == ReplayPolicy::Skip)
+            && takes(route, original)
             && selects_original(&self.filter, [route], original)
-            && (self.wanted.is_none() || self.filter.content.has_text(&original.message))
+            && ((self.wanted.is_none() && !reads_all) || has_text())
+    }
+
+    /// The messages for the binding. They get their ids when they are queued.
+    fn marked(&self, results: Vec<StepResult>) -> Result<Vec<StoredMessage>, StepFailure> {
+        let mark = |mut stored: StoredMessage| {
+            if stored.emitted_by().is_some() {
+                // It replaces each result for its window that was computed before.
+                stored.received = self.started;
+            }
+            if let Some(original) = stored.original.as_mut().map(Arc::make_mut) {
+                original.is_resent = true;
+                // With a cause, a message never replaces a newer retained value (I08).
+                stored.cause = Some(RedriveOrigin {
+                    id: original.id,
+                    redrives: 0,
+                });
+            }
+            stored
+        };
+        results.into_iter().map(|it| it.map(mark)).collect()
     }
 }
 
-/// The messages that the binding gets for an original. They get their ids when they are queued.
-fn run_steps(
-    trial: &mut StepTrial,
-    route: &RouteSpec,
-    original: ArchivedMessage,
-) -> Result<Vec<StoredMessage>, StepFailure> {
+/// Whether the steps of `route` have got this message when it arrived.
+fn takes(route: &RouteSpec, original: &ArchivedMessage) -> bool {
+    route.takes_archived(original)
+        && !(original.kind == ReceiveKind::Replay && route.retained_replays == ReplayPolicy::Skip)
+}
+
+fn stored_of(route: &RouteSpec, original: ArchivedMessage) -> StoredMessage {
     let ArchivedMessage {
         id,
         received,
@@ -193,27 +307,11 @@ fn run_steps(
         ..
     } = original;
     let key = route.trail_key.as_ref().and_then(|key| key.of(&message));
-    let stored = StoredMessage {
+    StoredMessage {
         original: Some(Arc::new(OriginalRef {
             key,
             ..OriginalRef::of(id)
         })),
         ..StoredMessage::new(id, route.source.clone(), received, message)
-    };
-    let mark = |mut stored: StoredMessage| {
-        if let Some(original) = stored.original.as_mut().map(Arc::make_mut) {
-            original.is_resent = true;
-            // With a cause, a message never replaces a newer retained value (I08).
-            stored.cause = Some(RedriveOrigin {
-                id: original.id,
-                redrives: 0,
-            });
-        }
-        stored
-    };
-    trial
-        .receive(stored)
-        .into_iter()
-        .map(|result| result.map(mark))
-        .collect()
+    }
 }

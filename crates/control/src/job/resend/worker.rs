@@ -141,6 +141,7 @@ impl ResendWorker {
             queue: self.queue.clone(),
             filter: resend.filter,
             query,
+            started,
             wanted,
         };
         let (sender, mut batches) = mpsc::channel(1);
@@ -165,8 +166,8 @@ impl ResendWorker {
             job.among = job.looked_at * 100 / u64::from(batch.percent.max(1));
         });
         self.note(batch.notes);
-        for (position, results) in batch.originals {
-            let failure = match results {
+        for original in batch.originals {
+            let failure = match original.results {
                 Ok(messages) => self.resend_original(messages).await?,
                 Err(error) => {
                     self.change(|job| {
@@ -179,12 +180,12 @@ impl ResendWorker {
                 }
             };
             self.change(|job| {
-                job.matched += 1;
+                job.matched += u64::from(original.is_selected);
                 if let Some(name) = failure {
                     *job.failed.entry(name).or_default() += 1;
                 }
             });
-            self.position = Some(position);
+            self.position = original.position.or(self.position);
             if self.saved_at.elapsed() >= SAVE_INTERVAL {
                 self.save(keeper).await?;
             }

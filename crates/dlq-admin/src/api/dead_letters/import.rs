@@ -177,7 +177,7 @@ impl ImportLine {
         let step = |text: &str| StepId::parse(text).ok_or(InvalidValue::Step);
         let time = self
             .time
-            .map(|text| field("time", &text, moment))
+            .map(|text| field("time", &text, str::parse::<bridge_core::EventTime>))
             .transpose()?;
         let emitted_by = self
             .emitted_by

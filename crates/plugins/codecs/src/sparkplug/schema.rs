@@ -85,6 +85,8 @@ pub(crate) struct TemplateInstance {
     /// Each is a [`SparkplugMetric`].
     #[prost(bytes = "bytes", repeated, tag = "2")]
     pub(crate) metrics: Vec<Bytes>,
+    #[prost(bool, tag = "5")]
+    pub(crate) is_definition: bool,
 }
 
 #[derive(Message)]

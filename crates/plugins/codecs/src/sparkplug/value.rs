@@ -1,16 +1,19 @@
 //! The JSON of metrics. Protobuf carries all integers without a sign, so only the type gives their value.
 
+use std::cell::Cell;
+use std::sync::LazyLock;
+
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use prost::Message as _;
 use prost::bytes::Bytes;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
-use super::birth::{DeclaredMetrics, declare};
+use super::birth::{Birth, Declaration};
 use super::schema::{
     DataSet, DataSetRow, DataSetValue, MetricValue, PropertySet, PropertyValue, SparkplugMetric,
 };
-use super::{MAX_BYTES, SparkplugError};
+use super::{MAX_BYTES, SparkplugError, pay};
 
 /// The names of the types, by their numbers (Sparkplug 3.0 §6.4.16).
 const TYPES: &str = "Unknown Int8 Int16 Int32 Int64 UInt8 UInt16 UInt32 UInt64 Float Double Boolean String DateTime Text UUID \
@@ -19,110 +22,141 @@ const TYPES: &str = "Unknown Int8 Int16 Int32 Int64 UInt8 UInt16 UInt32 UInt64 F
 pub(crate) const BOOLEAN: u32 = 11;
 const MAX_VALUES: usize = 50_000;
 const MAX_DEPTH: usize = 16;
+/// The work for one metric or value, beside that for the bytes of its name.
+const WORK_PER_VALUE: usize = 100;
+
+/// A metric with its name and its type.
+#[derive(Debug)]
+pub(crate) struct Metric {
+    pub(crate) name: String,
+    pub(crate) datatype: u32,
+    /// `null` for a template that has members.
+    pub(crate) value: Value,
+    pub(crate) members: Option<Vec<Self>>,
+    /// Its own, or else that of its template or message.
+    pub(crate) timestamp: Option<u64>,
+    pub(crate) is_historical: bool,
+    /// It describes a type of template, and has no values of a device.
+    pub(crate) is_definition: bool,
+    pub(crate) properties: Option<Value>,
+}
+
+impl Metric {
+    /// The value of a template is an object with those of its members.
+    pub(crate) fn into_value(self) -> Value {
+        let member = |mut member: Self| (std::mem::take(&mut member.name), member.into_value());
+        self.members.map_or(self.value, |members| {
+            members.into_iter().map(member).collect()
+        })
+    }
+}
+
+/// What a metric takes from the template or the message around it.
+#[derive(Clone, Copy)]
+struct Outer<'a> {
+    /// See [`Declaration::path`].
+    path: &'a str,
+    depth: usize,
+    timestamp: Option<u64>,
+    is_historical: bool,
+    is_definition: bool,
+}
 
 /// Reads the metrics of one message.
 pub(crate) struct MetricReader<'a> {
-    declared: DeclaredMetrics<'a>,
+    birth: Option<&'a Birth>,
     /// Set for a birth.
-    declarations: Option<Vec<u8>>,
+    declarations: Option<Vec<Declaration>>,
     values_left: usize,
     /// For the names that the JSON repeats.
     bytes_left: usize,
+    work_left: &'a Cell<u64>,
 }
 
 impl<'a> MetricReader<'a> {
-    pub(crate) fn new(declared: DeclaredMetrics<'a>, is_birth: bool) -> Self {
-        let declarations = is_birth.then(Vec::new);
+    pub(crate) fn new(birth: Option<&'a Birth>, is_birth: bool, work_left: &'a Cell<u64>) -> Self {
         Self {
-            declared,
-            declarations,
+            birth,
+            declarations: is_birth.then(Vec::new),
             values_left: MAX_VALUES,
-            bytes_left: 2 * MAX_BYTES,
+            bytes_left: 4 * MAX_BYTES,
+            work_left,
         }
     }
 
-    pub(crate) fn into_declarations(self) -> Option<Vec<u8>> {
+    pub(crate) fn into_declarations(self) -> Option<Vec<Declaration>> {
         self.declarations
     }
 
-    /// The list of the metrics. Those without a time get that of the message.
     pub(crate) fn metrics(
         &mut self,
         all: &[Bytes],
         timestamp: Option<u64>,
-    ) -> Result<Value, SparkplugError> {
-        let metric = |(index, bytes): (usize, &Bytes)| {
-            let mut metric = SparkplugMetric::decode(bytes.clone())?;
-            let (own_time, is_historical, properties) = (
-                metric.timestamp,
-                metric.is_historical,
-                metric.properties.take(),
-            );
-            let (name, datatype, value) = self.metric(metric, index, &[])?;
-            let fields = [
-                ("name", name.into()),
-                ("type", type_name(datatype).into()),
-                ("value", value),
-                ("timestamp", own_time.or(timestamp).into()),
-            ];
-            let properties = properties.map(|it| self.properties(it)).transpose()?;
-            let further = [
-                is_historical.then_some(("historical", true.into())),
-                properties.map(|it| ("properties", it)),
-            ];
-            Ok(fields
-                .into_iter()
-                .chain(further.into_iter().flatten())
-                .collect::<Value>())
+    ) -> Result<Vec<Metric>, SparkplugError> {
+        let outer = Outer {
+            path: "",
+            depth: 1,
+            timestamp,
+            is_historical: false,
+            is_definition: false,
         };
-        all.iter().enumerate().map(metric).collect()
+        let all = all.iter().enumerate();
+        all.map(|(index, bytes)| self.metric(bytes.clone(), index, outer))
+            .collect()
     }
 
-    /// The name, the type and the value. `outer` has the names of the templates around the metric.
+    /// `index` is the place in the message of the metric, or of the template around it.
     fn metric(
         &mut self,
-        metric: SparkplugMetric,
+        bytes: Bytes,
         index: usize,
-        outer: &[&str],
-    ) -> Result<(String, u32, Value), SparkplugError> {
-        let by_alias = || Some((*self.declared.names.get(&metric.alias?)?).to_owned());
-        let name = metric
-            .name
-            .clone()
-            .filter(|it| !it.is_empty())
-            .or_else(by_alias);
+        outer: Outer<'_>,
+    ) -> Result<Metric, SparkplugError> {
+        let metric = SparkplugMetric::decode(bytes)?;
+
+        let by_alias = || Some(self.birth?.name_of(outer.path, metric.alias?)?.to_owned());
+        let name = metric.name.filter(|it| !it.is_empty()).or_else(by_alias);
         let name = name.ok_or(SparkplugError::UnknownMetric(index))?;
-        let levels = [outer, &[&name]].concat();
-        let path = levels.join("\0");
+        let path = if outer.depth == 1 {
+            name.clone()
+        } else {
+            format!("{}\0{name}", outer.path)
+        };
         self.count(1, path.len())?;
-        if levels.len() > MAX_DEPTH {
+        if outer.depth > MAX_DEPTH {
             return Err(SparkplugError::TooLarge);
         }
-        let datatype = metric
-            .datatype
-            .filter(|it| *it != 0)
-            .or_else(|| self.declared.types.get(path.as_str()).copied());
+        let datatype = metric.datatype.filter(|it| *it != 0);
+        let datatype = datatype.or_else(|| self.birth?.type_of(&path));
         let datatype = datatype.ok_or(SparkplugError::UnknownMetric(index))?;
-        if let Some(out) = &mut self.declarations {
-            declare(
-                out,
-                &path,
+        let own = Outer {
+            path: &path,
+            depth: outer.depth + 1,
+            timestamp: metric.timestamp.or(outer.timestamp),
+            is_historical: metric.is_historical || outer.is_historical,
+            is_definition: outer.is_definition
+                || matches!(&metric.value, Some(MetricValue::Template(it)) if it.is_definition),
+        };
+        if let Some(all) = self.declarations.as_mut().filter(|_| !own.is_definition) {
+            let (path, alias) = (path.clone(), metric.alias);
+            all.push(Declaration {
+                path,
                 datatype,
-                metric.alias.filter(|_| outer.is_empty()),
-            );
+                alias,
+            });
         }
+        let mut members = None;
         let value = match (
             metric.value.filter(|_| !metric.is_null),
             type_name(datatype),
         ) {
             (Some(MetricValue::Template(template)), "Template") => {
-                let mut members = Map::new();
-                for member in template.metrics {
-                    let (name, _, value) =
-                        self.metric(SparkplugMetric::decode(member)?, index, &levels)?;
-                    members.insert(name, value);
-                }
-                members.into()
+                let all = template
+                    .metrics
+                    .into_iter()
+                    .map(|it| self.metric(it, index, own));
+                members = Some(all.collect::<Result<_, _>>()?);
+                Value::Null
             }
             (Some(MetricValue::DataSet(table)), "DataSet") => self.rows(table)?,
             (Some(MetricValue::Bytes(bytes)), kind) if kind.ends_with("Array") => {
@@ -133,7 +167,19 @@ impl<'a> MetricReader<'a> {
             }
             (value, _) => scalar(value, datatype)?,
         };
-        Ok((name, datatype, value))
+        Ok(Metric {
+            name,
+            datatype,
+            value,
+            members,
+            timestamp: own.timestamp,
+            is_historical: own.is_historical,
+            is_definition: own.is_definition,
+            properties: metric
+                .properties
+                .map(|it| self.properties(it))
+                .transpose()?,
+        })
     }
 
     /// An object for each row.
@@ -174,15 +220,13 @@ impl<'a> MetricReader<'a> {
             .checked_sub(values)
             .zip(self.bytes_left.checked_sub(bytes));
         (self.values_left, self.bytes_left) = left.ok_or(SparkplugError::TooLarge)?;
-        Ok(())
+        pay(self.work_left, values * WORK_PER_VALUE + bytes / 4)
     }
 }
 
-fn type_name(datatype: u32) -> &'static str {
-    TYPES
-        .split_ascii_whitespace()
-        .nth(datatype as usize)
-        .unwrap_or("Unknown")
+pub(crate) fn type_name(datatype: u32) -> &'static str {
+    static NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| TYPES.split_ascii_whitespace().collect());
+    NAMES.get(datatype as usize).copied().unwrap_or("Unknown")
 }
 
 fn scalar(value: Option<MetricValue>, datatype: u32) -> Result<Value, SparkplugError> {

@@ -4,9 +4,9 @@ use std::fmt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, MessageStage, Name, OriginalRef,
-    PayloadFormat, Placement, Properties, QoS, Reason, ReasonCode, RedriveOrigin, Seq, StepId,
-    StoreError, StoredEntry, StoredMessage, Timestamp, Topic, UserProperties,
+    BindingKey, DeadLetterInfo, DeferInfo, EventTime, Message, MessageId, MessageStage, Name,
+    OriginalRef, PayloadFormat, Placement, Properties, QoS, Reason, ReasonCode, RedriveOrigin, Seq,
+    StepId, StoreError, StoredEntry, StoredMessage, Timestamp, Topic, UserProperties,
 };
 use data_encoding::BASE64;
 use serde::de::{SeqAccess, Visitor};
@@ -76,6 +76,9 @@ struct OriginalJson {
     /// In milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     time: Option<u64>,
+    /// The nanoseconds within that millisecond.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    time_nanos: Option<u32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     emitted_by: Option<String>,
 }
@@ -116,7 +119,8 @@ pub(super) fn properties(stored: &StoredMessage) -> Option<String> {
             id: original.id.to_string(),
             key: original.key.clone(),
             resent: original.is_resent,
-            time: original.time.map(Timestamp::as_millis),
+            time: original.time.map(|it| it.to_parts().0.as_millis()),
+            time_nanos: original.time.map(|it| it.to_parts().1).filter(|it| *it > 0),
             emitted_by: original.emitted_by.map(|step| step.to_string()),
         }),
         payload_format: properties.payload_format.map(|format| format as u8),
@@ -154,7 +158,12 @@ fn parsed(json: &str) -> Option<(Properties, MessageStage, Option<OriginalRef>)>
             id: original.id.parse().ok()?,
             key: original.key,
             is_resent: original.resent,
-            time: original.time.map(Timestamp::from_millis),
+            time: original.time.map(|millis| {
+                EventTime::from_parts(
+                    Timestamp::from_millis(millis),
+                    original.time_nanos.unwrap_or(0),
+                )
+            }),
             emitted_by: match original.emitted_by {
                 Some(name) => Some(StepId::parse(&name)?),
                 None => None,

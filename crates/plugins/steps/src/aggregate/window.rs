@@ -1,192 +1,209 @@
-//! The sums of one window. They name their own times and fields, so they stay valid when the settings change.
+//! One window of one key. It names its own times and fields, so it stays valid when the settings change.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::time::Duration;
 
+use bigdecimal::BigDecimal;
 use bridge_core::codec::{ByteReader, DecodeError, put_long, put_varint};
-use bridge_core::{MessageId, Payload, StepError, Timestamp};
+use bridge_core::{DurableState, EventTime, MessageId, Payload, Timestamp};
 use bytes::Bytes;
 use serde_json::Value;
 
-/// The most bytes of a window: about 300 fields.
-const MAX_WINDOW_BYTES: usize = 16 << 10;
+use super::ReadingKind;
+use super::field::{FieldSums, Point};
+use super::series::AddError;
 
-/// The numbers of one message. A single number has the empty name.
-pub(super) struct WindowReading {
-    pub(super) time: Timestamp,
-    pub(super) values: Vec<(String, f64)>,
-}
+/// The most fields of a window, and the most bytes of their names.
+const MAX_FIELDS: usize = 500;
+const MAX_NAME_BYTES: usize = 16 << 10;
+/// The place of a kind in this list is its number in the state.
+const KINDS: [ReadingKind; 3] = [
+    ReadingKind::Sample,
+    ReadingKind::Counter,
+    ReadingKind::Level,
+];
 
+pub(super) type Fields = BTreeMap<String, FieldSums>;
+
+#[derive(Debug)]
 pub(super) struct TimeWindow {
-    /// The id of its result.
-    pub(super) id: MessageId,
-    pub(super) start: Timestamp,
-    /// The first time that is not in the window.
-    pub(super) end: Timestamp,
-    /// A digest of the reading that came last.
-    last_digest: u64,
-    count: u64,
-    /// Empty when the window is closed.
-    fields: BTreeMap<String, FieldSums>,
-}
-
-struct FieldSums {
-    count: u64,
-    sum: f64,
-    min: f64,
-    max: f64,
-    /// The value with the latest time, and that time.
-    last: (f64, Timestamp),
-}
-
-impl WindowReading {
-    fn digest(&self) -> u64 {
-        let mut hasher = blake3::Hasher::new();
-        hasher.update(&self.time.as_millis().to_le_bytes());
-        for (name, value) in &self.values {
-            hasher.update(name.as_bytes()).update(&value.to_le_bytes());
-        }
-        u64::from_le_bytes(
-            hasher
-                .finalize()
-                .as_bytes()
-                .first_chunk()
-                .copied()
-                .unwrap_or_default(),
-        )
-    }
+    pub(super) start: EventTime,
+    /// The start of the next window.
+    pub(super) end: EventTime,
+    pub(super) kind: ReadingKind,
+    pub(super) count: u64,
+    /// Counts the changes of its result. This does not depend on when results were sent, so the same readings
+    /// give the same revision after a crash, and in a resend.
+    pub(super) revision: u64,
+    /// The revision of its latest result; 0 before the first one.
+    sent: u64,
+    /// The id of its next result. The trail needs it as soon as a reading is merged.
+    pub(super) next_id: MessageId,
+    /// Encoded, because most readings change only one of the windows of their key.
+    fields: Bytes,
 }
 
 impl TimeWindow {
-    /// The empty window of this `length` that has `time`.
-    pub(super) fn new(id: MessageId, time: Timestamp, length: Duration) -> Self {
-        let into = time
-            .as_millis()
-            .checked_rem(length.as_millis().try_into().unwrap_or(0));
-        let start = Timestamp::from_millis(time.as_millis() - into.unwrap_or(0));
+    /// An empty window.
+    pub(super) fn new(
+        key: &[u8],
+        (start, end): (EventTime, EventTime),
+        kind: ReadingKind,
+        state: &dyn DurableState,
+    ) -> Self {
         Self {
-            id,
             start,
-            end: start.after(length),
-            last_digest: 0,
+            end,
+            kind,
             count: 0,
-            fields: BTreeMap::new(),
+            revision: 0,
+            sent: 0,
+            next_id: result_id(key, start, 0, state),
+            fields: Bytes::new(),
         }
     }
 
-    pub(super) fn is_open(&self) -> bool {
-        !self.fields.is_empty()
+    pub(super) const fn was_sent(&self) -> bool {
+        self.sent > 0
     }
 
-    pub(super) fn takes(&self, time: Timestamp) -> bool {
-        self.is_open() && (self.start..self.end).contains(&time)
+    /// Whether it has changed since its latest result.
+    pub(super) const fn is_unsent(&self) -> bool {
+        self.sent < self.revision
     }
 
-    /// Whether the reading that came last has the same time and the same values.
-    pub(super) fn ends_with(&self, reading: &WindowReading) -> bool {
-        self.last_digest == reading.digest()
+    /// Its present revision is sent.
+    pub(super) fn note_sent(&mut self, key: &[u8], state: &dyn DurableState) {
+        self.sent = self.revision;
+        self.next_id = result_id(key, self.start, self.revision, state);
     }
 
-    pub(super) fn add(&mut self, reading: &WindowReading) {
-        (self.count, self.last_digest) = (self.count + 1, reading.digest());
-        for (name, value) in &reading.values {
-            let (value, last) = (*value, (*value, reading.time));
-            let new = FieldSums {
-                count: 0,
-                sum: 0.0,
-                min: value,
-                max: value,
-                last,
-            };
-            let sums = self.fields.entry(name.clone()).or_insert(new);
-            (sums.count, sums.sum) = (sums.count + 1, sums.sum + value);
-            (sums.min, sums.max) = (sums.min.min(value), sums.max.max(value));
-            if reading.time >= sums.last.1 {
-                sums.last = last;
-            }
+    pub(super) fn fields(&self) -> Result<Fields, DecodeError> {
+        let (mut from, mut fields) = (ByteReader::new(&self.fields), Fields::new());
+        while !from.is_empty() {
+            fields.insert(
+                from.text()?.to_owned(),
+                FieldSums::decode(&mut from, self.kind)?,
+            );
         }
+        Ok(fields)
     }
 
-    pub(super) fn close(&mut self) {
-        self.fields.clear();
+    pub(super) fn set_fields(&mut self, fields: &Fields) -> Result<(), AddError> {
+        if fields.len() > MAX_FIELDS
+            || fields.keys().map(String::len).sum::<usize>() > MAX_NAME_BYTES
+        {
+            return Err(AddError::TooManyFields);
+        }
+        let mut out = Vec::with_capacity(self.fields.len() + 64);
+        for (name, sums) in fields {
+            put_long(&mut out, name.as_bytes());
+            sums.encode(&mut out);
+        }
+        self.fields = out.into();
+        Ok(())
     }
 
-    /// `key` is JSON. The time of the result is the start of the window.
-    pub(super) fn result(&self, key: &[u8], is_late: bool) -> Payload {
+    /// `key` is JSON. `before` has the last reading of each field before the window. The time of the result is the
+    /// start of the window.
+    pub(super) fn result(
+        &self,
+        key: &[u8],
+        fields: &Fields,
+        before: &BTreeMap<String, Point>,
+    ) -> Payload {
         let Self {
-            start, end, count, ..
+            start,
+            end,
+            count,
+            revision,
+            ..
         } = self;
         let key = String::from_utf8_lossy(key);
-        let mut json = format!(r#"{{"key":{key},"start":"{start}","end":"{end}","count":{count}"#);
+        let mut json = format!(
+            r#"{{"key":{key},"start":"{start}","end":"{end}","revision":{revision},"count":{count}"#
+        );
+        let numbers =
+            |name: &str, sums: &FieldSums| sums.json(self.kind, (*start, *end), before.get(name));
         // Writing into a String cannot fail.
-        if let Some(sums) = self.fields.get("") {
-            let _ = write!(json, ",{}", sums.json());
+        if let Some(sums) = fields.get("") {
+            let _ = write!(json, ",{}", numbers("", sums));
         }
-        let named = self.fields.iter().filter(|(name, _)| !name.is_empty());
+        let named = fields.iter().filter(|(name, _)| !name.is_empty());
         let named = named.map(|(name, sums)| {
-            format!(
-                r#"{}:{{"count":{},{}}}"#,
-                Value::from(name.as_str()),
-                sums.count,
-                sums.json()
-            )
+            let (text, count) = (Value::from(name.as_str()), sums.count);
+            format!(r#"{text}:{{"count":{count},{}}}"#, numbers(name, sums))
         });
         let named = named.collect::<Vec<_>>().join(",");
         if !named.is_empty() {
             let _ = write!(json, r#","fields":{{{named}}}"#);
         }
-        json.push_str(if is_late { r#","late":true}"# } else { "}" });
+        json.push_str(if self.was_sent() {
+            r#","correction":true}"#
+        } else {
+            "}"
+        });
         Payload::new(json).at(self.start)
     }
 
-    pub(super) fn encode(&self) -> Result<Bytes, StepError> {
-        let mut out = Vec::with_capacity(128);
-        out.extend(
-            self.id
-                .to_bytes()
-                .into_iter()
-                .chain(self.last_digest.to_le_bytes()),
-        );
-        for number in [self.start.as_millis(), self.end.as_millis(), self.count] {
-            put_varint(&mut out, number);
+    pub(super) fn encode(&self, out: &mut Vec<u8>) {
+        out.extend(self.start.as_nanos().to_le_bytes());
+        out.extend(self.end.as_nanos().to_le_bytes());
+        let kind = KINDS
+            .iter()
+            .position(|kind| *kind == self.kind)
+            .unwrap_or(0);
+
+        for number in [kind as u64, self.count, self.revision, self.sent] {
+            put_varint(out, number);
         }
-        for (name, sums) in &self.fields {
-            put_long(&mut out, name.as_bytes());
-            put_varint(&mut out, sums.count);
-            out.extend(
-                [sums.sum, sums.min, sums.max, sums.last.0]
-                    .map(f64::to_le_bytes)
-                    .as_flattened(),
-            );
-            put_varint(&mut out, sums.last.1.as_millis());
-        }
-        let too_many = || {
-            StepError::new(
-                "the window has too many different fields; name those that you need in `value`",
-            )
-        };
-        (out.len() <= MAX_WINDOW_BYTES)
-            .then(|| out.into())
-            .ok_or_else(too_many)
+
+        out.extend(self.next_id.to_bytes());
+        put_long(out, &self.fields);
     }
 
-    pub(super) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        let mut from = ByteReader::new(bytes);
-        let mut window = Self {
-            id: MessageId::from_bytes(from.array()?),
-            last_digest: from.u64()?,
-            start: Timestamp::from_millis(from.varint()?),
-            end: Timestamp::from_millis(from.varint()?),
+    /// `from` reads a part of `whole`.
+    pub(super) fn decode(from: &mut ByteReader<'_>, whole: &Bytes) -> Result<Self, DecodeError> {
+        Ok(Self {
+            start: EventTime::from_nanos(from.u64()?),
+            end: EventTime::from_nanos(from.u64()?),
+            kind: *KINDS
+                .get(usize::from(from.u8()?))
+                .ok_or(DecodeError("the kind of a window is unknown"))?,
             count: from.varint()?,
-            fields: BTreeMap::new(),
-        };
+            revision: from.varint()?,
+            sent: from.varint()?,
+            next_id: MessageId::from_bytes(from.array()?),
+            fields: whole.slice_ref(from.long()?),
+        })
+    }
+
+    /// Reads the only window that version 0.1.0 kept for a key. It has no fields if it is closed.
+    pub(super) fn decode_first_version(bytes: &[u8]) -> Result<(Self, Fields), DecodeError> {
+        let mut from = ByteReader::new(bytes);
+        let time =
+            |from: &mut ByteReader<'_>| from.varint().map(|it| Timestamp::from_millis(it).into());
+        let (next_id, _digest) = (MessageId::from_bytes(from.array()?), from.u64()?);
+        let (start, end, count) = (time(&mut from)?, time(&mut from)?, from.varint()?);
+        let mut fields = Fields::new();
         while !from.is_empty() {
             let (name, count) = (from.text()?.to_owned(), from.varint()?);
-            let mut float = || from.array().map(f64::from_le_bytes);
-            let (sum, min, max, last) = (float()?, float()?, float()?, float()?);
-            let last = (last, Timestamp::from_millis(from.varint()?));
-            window.fields.insert(
+            let mut number = || {
+                let text = f64::from_le_bytes(from.array()?).to_string();
+                let number = text.parse::<BigDecimal>().unwrap_or_default();
+                Ok::<_, DecodeError>(
+                    number.with_scale(number.fractional_digit_count().min(super::MAX_PLACES)),
+                )
+            };
+            let (sum, min, max, value) = (number()?, number()?, number()?, number()?);
+            let (last, progress) = (
+                Point {
+                    time: time(&mut from)?,
+                    value,
+                },
+                None,
+            );
+            fields.insert(
                 name,
                 FieldSums {
                     count,
@@ -194,25 +211,31 @@ impl TimeWindow {
                     min,
                     max,
                     last,
+                    progress,
                 },
             );
         }
-        Ok(window)
+        let window = Self {
+            start,
+            end,
+            kind: ReadingKind::Sample,
+            count,
+            revision: count,
+            sent: 0,
+            next_id,
+            fields: Bytes::new(),
+        };
+        Ok((window, fields))
     }
 }
 
-impl FieldSums {
-    /// Its fields without braces. A whole number has no fraction.
-    fn json(&self) -> String {
-        let Self {
-            count,
-            sum,
-            min,
-            max,
-            last: (last, _),
-        } = self;
-        #[expect(clippy::cast_precision_loss, reason = "a count is far below 2^53")]
-        let mean = sum / *count as f64;
-        format!(r#""mean":{mean},"min":{min},"max":{max},"sum":{sum},"last":{last}"#)
-    }
+/// The id of the result that follows the one with the revision `sent`.
+pub(super) fn result_id(
+    key: &[u8],
+    start: EventTime,
+    sent: u64,
+    state: &dyn DurableState,
+) -> MessageId {
+    let numbers = [start.as_nanos(), sent].map(u64::to_le_bytes);
+    state.result_id(&[key, numbers.as_flattened()].concat(), start)
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use std::mem::take;
+use std::time::Duration;
 
 use bridge_core::{InvalidStep, StepInput};
 use jaq_core::compile::Undefined;
@@ -10,7 +11,7 @@ use jaq_core::load::lex::{StrPart, Tok, Token};
 use jaq_core::load::parse::Def;
 use jaq_core::load::{self, Arena, File, Lexer, Loader};
 use jaq_core::{Compiler, Ctx, Exn, ValR, ValT as _, Vars};
-use jaq_json::Val;
+use jaq_json::{Num, Val};
 
 use super::builtins::{DEFINITIONS, functions};
 use super::rewrite::{UnboundedPath, read_payload_lazily, rewrite};
@@ -48,7 +49,16 @@ const VARIABLES: [Variable; 7] = [
         Ok((input.received.as_millis() as f64 / 1000.0).into())
     }),
     ("$time", |input| {
-        Ok((input.time().as_millis() as f64 / 1000.0).into())
+        let time = Duration::from_nanos(input.time().as_nanos());
+        Ok(if time.subsec_nanos().is_multiple_of(1_000_000) {
+            (time.as_millis() as f64 / 1000.0).into()
+        } else {
+            // A float would lose the last digits.
+            let digits = format!("{}.{:09}", time.as_secs(), time.subsec_nanos());
+            Metered(Val::Num(Num::Dec(
+                digits.trim_end_matches('0').to_owned().into(),
+            )))
+        })
     }),
     ("$text", |input| {
         Ok(Metered::text(&String::from_utf8_lossy(raw_payload(input))))

@@ -69,7 +69,8 @@ impl TestChain {
     }
 
     fn run_on(&mut self, topic: &str, payload: &[u8]) -> Result<Vec<String>, String> {
-        let (topic, work) = (Topic::parse(topic).unwrap(), Cell::new(0));
+        let budget = bridge_core::work_budget(payload.len());
+        let (topic, work) = (Topic::parse(topic).unwrap(), Cell::new(budget));
         let mut payloads = vec![Payload::new(Bytes::copy_from_slice(payload))];
         for (step, state) in &mut self.steps {
             for payload in std::mem::take(&mut payloads) {
@@ -79,10 +80,11 @@ impl TestChain {
                     received: Timestamp::from_millis(1_800_000_000_123),
                     arrival: StepArrivalKind::First,
                     payload: &payload,
-                    work: &work,
+                    is_revision: false,
+                    work_left: &work,
                 };
                 let output = step.apply(&input, state);
-                self.work = work.get();
+                self.work = budget - work.get();
                 match output.map_err(|error| error.to_string())? {
                     StepOutput::Pass => payloads.push(payload),
                     StepOutput::Drop | StepOutput::Merge(_) => {}

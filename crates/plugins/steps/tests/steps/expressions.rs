@@ -45,7 +45,11 @@ fn a_split_makes_a_message_of_each_output_or_fails_as_a_whole() {
     assert_fails(readings.run("[]"), "no output");
     assert_fails(split(".[] + 1").run(r#"[1,"x"]"#), "cannot calculate");
     assert_eq!(split("range(.)").run("1000").unwrap().len(), 1000);
-    assert_fails(split("range(.)").run("1001"), "more than 1000 outputs");
+    // A large message has a larger budget of work than a small one.
+    assert_fails(split("range(.)").run("10000"), "too much work");
+    let large = |count| format!("[{}]", vec![format!("{:>51}", 1); count].join(","));
+    assert_eq!(split(".[]").run(large(15_000)).unwrap().len(), 15_000);
+    assert_fails(split(".[]").run(large(20_001)), "more than 20000 outputs");
 }
 
 #[test]

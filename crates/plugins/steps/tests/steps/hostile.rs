@@ -76,7 +76,11 @@ fn i25_a_payload_that_is_too_deep_or_too_large_is_a_failure() {
             "as a number",
         ),
         (".", &format!("[{}]", list(300_000, |_| "{}".into())), FUEL),
-        (".", &format!("[{}]", list(250_000, |_| "1.5".into())), FUEL),
+        (
+            "map(. + 1)",
+            &format!("[{}]", list(250_000, |_| "1.5".into())),
+            FUEL,
+        ),
         (
             ".",
             &format!("[{}]", list(130_000, |_| "{\"\":0}".into())),

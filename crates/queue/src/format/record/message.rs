@@ -7,8 +7,8 @@ use bridge_core::codec::{
     put_long, put_short,
 };
 use bridge_core::{
-    Message, MessageId, MessageStage, Name, OriginalRef, Properties, QoS, RedriveOrigin, StepId,
-    StoredMessage, Timestamp, Topic, UserProperties,
+    EventTime, Message, MessageId, MessageStage, Name, OriginalRef, Properties, QoS, RedriveOrigin,
+    StepId, StoredMessage, Timestamp, Topic, UserProperties,
 };
 use bytes::Bytes;
 
@@ -73,6 +73,8 @@ const ORIGINAL: u8 = BEFORE_STEPS | INVALID_BUNDLE;
 const RESENT: u8 = 0b0000_0001;
 const OWN_TIME: u8 = 0b0000_0010;
 const EMITTED: u8 = 0b0000_0100;
+/// The own time is not a whole millisecond: a u32 with the further nanoseconds follows it.
+const OWN_NANOS: u8 = 0b0000_1000;
 
 /// Appends a message. The payload comes last and has no length field.
 pub(crate) fn encode_message(out: &mut Vec<u8>, stored: &StoredMessage) {
@@ -102,16 +104,22 @@ pub(crate) fn encode_message(out: &mut Vec<u8>, stored: &StoredMessage) {
         }
     }
     if let Some(original) = &stored.original {
+        let time = original.time.map(EventTime::to_parts);
+        let nanos = time.map(|(_, nanos)| nanos).filter(|nanos| *nanos > 0);
         out.push(
             stage
                 | flag(original.is_resent, RESENT)
-                | flag(original.time.is_some(), OWN_TIME)
+                | flag(time.is_some(), OWN_TIME)
+                | flag(nanos.is_some(), OWN_NANOS)
                 | flag(original.emitted_by.is_some(), EMITTED),
         );
         out.extend_from_slice(&original.id.to_bytes());
         put_short(out, original.key.as_deref().unwrap_or_default().as_bytes());
-        if let Some(time) = original.time {
-            out.extend_from_slice(&time.as_millis().to_le_bytes());
+        if let Some((millisecond, _)) = time {
+            out.extend_from_slice(&millisecond.as_millis().to_le_bytes());
+        }
+        if let Some(nanos) = nanos {
+            out.extend_from_slice(&nanos.to_le_bytes());
         }
         if let Some(step) = original.emitted_by {
             put_short(out, step.to_string().as_bytes());
@@ -195,13 +203,14 @@ fn decode_original(
     let (flags, id) = (reader.u8()?, MessageId::from_bytes(reader.array()?));
     let key = str::from_utf8(reader.short()?).map_err(|_| DecodeError("a key is not UTF-8"))?;
     let time = (flags & OWN_TIME != 0).then(|| reader.u64()).transpose()?;
+    let nanos = (flags & OWN_NANOS != 0).then(|| reader.u32()).transpose()?;
     let step = (flags & EMITTED != 0).then(|| reader.short()).transpose()?;
     let step = step.map(|name| {
         let step = str::from_utf8(name).ok().and_then(StepId::parse);
         step.ok_or(DecodeError("the name of a step is invalid"))
     });
     let original = OriginalRef {
-        time: time.map(Timestamp::from_millis),
+        time: time.map(|it| EventTime::from_parts(Timestamp::from_millis(it), nanos.unwrap_or(0))),
         emitted_by: step.transpose()?,
         id,
         key: (!key.is_empty()).then(|| key.to_owned()),

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use bridge_core::codec::{ByteReader, put_short, put_varint};
 use bridge_core::{
-    BindingKey, Bytes, Message, MessageId, Name, OriginalRef, Payload, QoS, StepId, StoredMessage,
-    Timestamp, Topic,
+    BindingKey, Bytes, EventTime, Message, MessageId, Name, OriginalRef, Payload, QoS, ResultBasis,
+    StepId, StoredMessage, Timestamp, Topic,
 };
 
 use super::RouteState;
@@ -16,12 +16,17 @@ pub(crate) struct EmittedResult {
     pub(crate) state: Arc<RouteState>,
     /// The queue of the binding of the step; `None` for a step of the route.
     pub(crate) queue: Option<BindingKey>,
+    /// Only a resend needs this, so the state does not keep it.
+    pub(in crate::steps) basis: Option<ResultBasis>,
 }
+
+/// What a step has emitted.
+pub(in crate::steps) type Emission = (MessageId, Payload, Option<ResultBasis>);
 
 impl EmittedResult {
     pub(in crate::steps) fn new(
         (state, queue, step): (&Arc<RouteState>, Option<BindingKey>, StepId),
-        (id, payload): (MessageId, Payload),
+        (id, payload, basis): Emission,
         (session, topic, now): (&Name, &Topic, Timestamp),
     ) -> Self {
         let mut message = Message::new(topic.clone(), payload.bytes().clone());
@@ -39,22 +44,23 @@ impl EmittedResult {
             stored: Arc::new(stored),
             state: state.clone(),
             queue,
+            basis,
         }
     }
 
-    /// The value has the id, the time of emission, the own time plus one, the step, the queue and the payload.
+    /// The value has the id, the time of emission, the millisecond of the own time plus one, the step, the queue
+    /// and the payload. If the own time has further nanoseconds, they follow the name of the step and a space.
     pub(super) fn to_saved(&self) -> SavedValue {
         let Self { stored, queue, .. } = self;
         let mut value = stored.id.to_bytes().to_vec();
         put_varint(&mut value, stored.received.as_millis());
-        put_varint(
-            &mut value,
-            stored
-                .own_time()
-                .map_or(0, |time| time.as_millis().saturating_add(1)),
-        );
+        let time = stored.own_time().map(EventTime::to_parts);
+        put_varint(&mut value, time.map_or(0, |(it, _)| it.as_millis() + 1));
         for name in [
-            stored.emitted_by().map(|it| it.to_string()),
+            stored.emitted_by().map(|step| match time {
+                Some((_, nanos @ 1..)) => format!("{step} {nanos}"),
+                _ => step.to_string(),
+            }),
             queue.as_ref().map(ToString::to_string),
         ] {
             put_short(&mut value, name.unwrap_or_default().as_bytes());
@@ -63,7 +69,6 @@ impl EmittedResult {
         SavedValue {
             value: value.into_boxed_slice().into(),
             topic: stored.message.topic.clone(),
-            timer: None,
         }
     }
 
@@ -83,12 +88,14 @@ impl EmittedResult {
             .checked_sub(1)
             .map(Timestamp::from_millis);
         let mut name = || str::from_utf8(from.short().ok()?).ok();
-        let (step, queue) = (StepId::parse(name()?)?, name()?.parse().ok());
+        let (step, queue) = (name()?, name()?.parse().ok());
+        let (step, nanos) = step.split_once(' ').unwrap_or((step, "0"));
+        let (step, nanos) = (StepId::parse(step)?, nanos.parse().ok()?);
         let mut payload = Payload::new(Bytes::copy_from_slice(from.rest()));
-        payload.time = time;
+        payload.time = time.map(|it| EventTime::from_parts(it, nanos));
         Some(Self::new(
             (state, queue, step),
-            (id, payload),
+            (id, payload, None),
             (session, &saved.topic, now),
         ))
     }

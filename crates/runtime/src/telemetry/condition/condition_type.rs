@@ -107,6 +107,9 @@ condition_types! {
     /// A source is not acknowledged, so it sends no more.
     SourceHeldUp "source_held_up", Critical, "BridgeMessagesStopped",
         "remove the cause quickly: a broker drops messages when its own queue is full, and does not tell the bridge";
+    /// Readings have recently become dead letters, because the state of the steps had no room for them.
+    StepMemoryFull "step_memory_full", Critical, "BridgeMessagesStopped",
+        "these readings are in no window and raise no alarm; raise `limits.memory` and restart, or use fewer keys or a shorter `lateness`; then `mqtt-bridge resend` computes the windows again";
     /// A route has received nothing for longer than its `expect_every`.
     RouteSilent "route_silent", Critical, "BridgeMessagesStopped",
         "check the publishers, and whether the source still allows the bridge to read these topics";
@@ -118,7 +121,7 @@ condition_types! {
         "allow these topics at the destination, or create what is missing there, before the messages become dead letters; the log has its words, and `mqtt-bridge find --state deferred` lists them";
     /// Bindings have dead letters.
     DeadLetters "dead_letters", Warning, "BridgeDeadLetters",
-        "look at them with `mqtt-bridge dead-letters list`, remove the cause, then redrive or delete them; if the result of a step was refused, `dead-letters show` says how to resend the original";
+        "look at them with `mqtt-bridge dead-letters list`, remove the cause, then redrive or delete them; if the result of a step was refused, or `aggregate` could not add a reading, `dead-letters show` says how to resend the original";
     /// A policy has recently dropped messages.
     MessagesDropped "messages_dropped", Warning, "BridgeMessagesDropped",
         "`mqtt-bridge find --state dropped` lists them; change the limit or the policy if this is not intended";
@@ -128,6 +131,9 @@ condition_types! {
     /// A route that skips replays gets them, because they look like live messages.
     ReplaysUnrecognised "replays_unrecognised", Warning, "BridgeSubscriptionRefused",
         "with MQTT 5, allow the filters that fetch values; else add a session with its own login and without `bridge_bit`, let only this route read from it, and name the old session in `from.moved_from`";
+    /// The step `time` has recently read times that cannot be right.
+    WrongClock "wrong_clock", Warning, "BridgeWrongClock",
+        "set the clocks of these devices, or correct `zone`, `unit` or `max_age` of the step `time`; if all devices are named, check the clock of the bridge";
     /// Messages were recently lost before the bridge could take them (I29).
     SourceLoss "source_loss", Warning, "BridgeMessagesLostAtSource",
         "only their publishers can send them again; the runbook says how to prevent this";

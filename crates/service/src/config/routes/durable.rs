@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use bridge_config::Cursor;
 use bridge_core::Name;
+use bridge_runtime::{DurableStep, RouteSpec};
 use bridge_transport_kit::{ConfiguredSession, Mode};
 
-use super::PendingRoutes;
+use super::{PendingRoute, PendingRoutes};
 
 impl PendingRoutes<'_> {
     pub(in crate::config) fn check_durable_steps(
@@ -17,6 +19,9 @@ impl PendingRoutes<'_> {
         for pending in &self.routes {
             let route = &pending.spec;
             let steps = route.durable_steps();
+            for step in steps.iter().filter(|it| it.spec.step.revises_results()) {
+                check_aggregate(route, step, &pending.place_of(step));
+            }
             let twin = steps
                 .iter()
                 .enumerate()
@@ -65,13 +70,39 @@ impl PendingRoutes<'_> {
             } else {
                 continue;
             };
-            let own = pending.source.root().at("routes").at(route.name.as_str());
-            let owner = step
-                .binding
-                .and_then(|at| pending.bindings.get(at))
-                .unwrap_or(&own);
             let message = format!("this step keeps state across restarts, and {why}");
-            owner.at("steps").item(step.index).error(message, remedy);
+            pending.place_of(step).error(message, remedy);
         }
+    }
+}
+
+impl<'a> PendingRoute<'a> {
+    fn place_of(&self, step: &DurableStep) -> Cursor<'a> {
+        let own = self.source.root().at("routes").at(self.spec.name.as_str());
+        let owner = step.binding.and_then(|at| self.bindings.get(at));
+        owner.unwrap_or(&own).at("steps").item(step.index)
+    }
+}
+
+/// Each reading counts once only if it has a time of its own, and is no result that may be corrected (I38).
+fn check_aggregate(route: &RouteSpec, step: &DurableStep, place: &Cursor<'_>) {
+    let before: Vec<_> = match step.binding.and_then(|at| route.bindings.get(at)) {
+        Some(binding) => route
+            .steps_of(binding)
+            .take(route.steps.len() + step.index)
+            .collect(),
+        None => route.steps.iter().take(step.index).collect(),
+    };
+    let has = |kind: &str| before.iter().any(|it| it.id.kind() == kind);
+    if before.iter().any(|it| it.step.revises_results()) {
+        place.error(
+            "this step would count the correction of an earlier `aggregate` as a further reading",
+            "give each `aggregate` the readings themselves, in a binding of its own",
+        );
+    } else if !has("time") && !has("alarm") {
+        place.warn(
+            "without a time of its own, a reading counts in the window of its arrival, and may count twice after a crash",
+            "put the step `time` before this one; if the readings have no time and this is acceptable, `time: $received` ends the warning",
+        );
     }
 }

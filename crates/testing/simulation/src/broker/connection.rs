@@ -339,6 +339,7 @@ impl SimClient {
             connected: state.record.opened[&self.number],
             expiry: expiry_of(publish),
             topic: publish.topic.clone(),
+            payload: publish.payload.clone(),
             retain: publish.retain,
             number,
             refusal,

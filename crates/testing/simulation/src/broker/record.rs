@@ -87,6 +87,8 @@ pub struct Arrival {
     pub expiry: Option<Duration>,
     /// Its topic.
     pub topic: String,
+    /// Its payload.
+    pub payload: bytes::Bytes,
     /// Its retain flag.
     pub retain: bool,
     /// The number of the message. A message that clears a retained value has none.

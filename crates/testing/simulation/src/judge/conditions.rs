@@ -216,6 +216,8 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         Type::DestinationOverloaded
         | Type::DeadLettersFull
         | Type::RouteSilent
+        | Type::StepMemoryFull
+        | Type::WrongClock
         | Type::StoreNearlyFull
         | Type::TrailIncomplete
         | Type::QueueOrphaned

@@ -122,6 +122,7 @@ impl Plan {
             unfenced: false,
             cache_limit: None,
             has_steps: false,
+            meters: None,
             shared,
             longest_sync: Duration::from_millis(10),
             segment_bytes: 16 << 10,

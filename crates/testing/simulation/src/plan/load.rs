@@ -226,6 +226,7 @@ impl Bottleneck {
             unfenced: false,
             cache_limit: None,
             has_steps: false,
+            meters: None,
             way_back: None,
             server: None,
             changes: None,

@@ -17,6 +17,8 @@ pub enum Anomaly {
     DeadLettered,
     /// At the end, a destination retains another value than its source.
     WrongRetainedValue,
+    /// The last result of a window, or the changes of an alarm, are not those of the readings (I38).
+    WrongResult,
     /// A delivered message is not in the trail (I30).
     NotInTrail,
     /// Messages were late after the faults, or on a way without any fault.

@@ -46,6 +46,9 @@ pub(crate) fn judge(plan: &ChaosPlan, history: &RunHistory) -> Judgement {
     };
     messages::check(plan, history, &mut judgement);
     timing::check(plan, history, &mut judgement);
+    for problem in crate::chaos::meters::wrong_results(plan, history) {
+        judgement.record(Anomaly::WrongResult, None, problem);
+    }
     for incident in &history.incidents {
         judgement.record(Anomaly::Malfunction, None, incident);
     }

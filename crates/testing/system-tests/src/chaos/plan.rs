@@ -127,14 +127,12 @@ impl FaultKind {
         let is_receiver = profile.flows().iter().any(|flow| flow.to == node);
         let possible = match self {
             Self::Reload => node.is_bridge(),
-            Self::Pause => {
-                node == Node::Bridge || (node, profile) == (Node::Peer, Profile::Replicas)
-            }
+            Self::Pause => node == Node::Bridge || (node == Node::Peer && profile.has_replicas()),
             // Both replicas get the edit. A two-way route cannot move, and no receiver sees the bundles.
             Self::Move | Self::Rename | Self::Replace => {
                 node == Node::Bridge && !matches!(profile, Profile::TwoWay | Profile::Bundles)
             }
-            Self::DiskFull => node == Node::Bridge && profile != Profile::Replicas,
+            Self::DiskFull => node == Node::Bridge && !profile.has_replicas(),
             // The nginx of the tests takes only small requests.
             Self::Large => node == Node::Plant && profile != Profile::Http,
             // With MQTT 3.1.1, Mosquitto acknowledges a denied message.

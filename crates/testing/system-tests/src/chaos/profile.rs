@@ -4,6 +4,8 @@ use bridge_testkit::systems::SeaweedFs;
 use clap::ValueEnum;
 use serde_json::{Value, json};
 
+use crate::chaos::meters;
+
 /// The largest number of messages in a bundle. This carries 100 a second over a line of 600 ms,
 /// with room to catch up.
 const BUNDLE: u64 = 1_000;
@@ -46,6 +48,10 @@ pub enum Profile {
     Nats,
     /// To objects in SeaweedFS
     S3,
+    /// Like plain, and further bindings with `aggregate` and `alarm`
+    Meters,
+    /// The same with two replicas, and their state in PostgreSQL
+    MeterReplicas,
 }
 
 /// A process of a run. The bridge reaches each server over a line of its own.
@@ -88,9 +94,18 @@ impl Profile {
         match self {
             Self::FanOut => &[Bridge, Plant, Cloud, Mirror],
             Self::Bundles => &[Bridge, Peer, Plant, Cloud, Mirror],
-            Self::Replicas => &[Bridge, Peer, Plant, Cloud, Database],
+            Self::Replicas | Self::MeterReplicas => &[Bridge, Peer, Plant, Cloud, Database],
             _ => &[Bridge, Plant, Cloud],
         }
+    }
+
+    /// Whether two replicas share one queue.
+    pub const fn has_replicas(self) -> bool {
+        matches!(self, Self::Replicas | Self::MeterReplicas)
+    }
+
+    pub(crate) const fn has_meters(self) -> bool {
+        matches!(self, Self::Meters | Self::MeterReplicas)
     }
 
     pub(crate) const fn is_mqtt(self, node: Node) -> bool {
@@ -199,7 +214,7 @@ impl Profile {
         let other =
             |field: &str| json!({ "session": "cloud", field: "readings", "headers": address });
         match self {
-            Self::Plain => {}
+            Self::Plain | Self::Meters => {}
             Self::Mqtt311 => {
                 sessions["plant"]["protocol"] = json!("3.1.1");
                 sessions["cloud"]["protocol"] = json!("3.1.1");
@@ -239,7 +254,7 @@ impl Profile {
                 up["bindings"]["cloud"]["batch"] =
                     json!({ "topic": "bundles", "max_messages": BUNDLE, "linger": "200ms" });
             }
-            Self::Replicas => {
+            Self::Replicas | Self::MeterReplicas => {
                 sessions["plant"]["session_mode"] = json!("exclusive");
                 sessions["cloud"]["session_mode"] = json!("exclusive");
                 config["store"] = json!({ "postgres": { "url": database(Node::Database) } });
@@ -291,6 +306,9 @@ impl Profile {
                 up["bindings"]["cloud"] =
                     json!({ "session": "cloud", "table": "readings", "columns": columns });
             }
+        }
+        for (name, binding) in meters::bindings().into_iter().filter(|_| self.has_meters()) {
+            routes["up"]["bindings"][name] = binding;
         }
         config["sessions"] = sessions;
         config["routes"] = routes;

@@ -23,7 +23,7 @@ use crate::chaos::anomaly::Anomaly;
 use crate::chaos::history::{RunHistory, number_in};
 use crate::chaos::judge::{judge, recovery_deadline};
 use crate::chaos::plan::{ChaosPlan, FaultKind, TimedFault};
-use crate::chaos::profile::{MessageFlow, Node, Profile, name};
+use crate::chaos::profile::{MessageFlow, Node, name};
 
 const TICK: Duration = Duration::from_millis(50);
 const POLL: Duration = Duration::from_millis(500);
@@ -155,7 +155,7 @@ impl<'a> ChaosWorld<'a> {
     async fn begin(&mut self, fault: TimedFault) {
         if fault.kind.is_operation() {
             let is_replica =
-                |node: &&Node| **node != fault.node && self.plan.profile == Profile::Replicas;
+                |node: &&Node| **node != fault.node && self.plan.profile.has_replicas();
             let others = self.bridges.keys().filter(is_replica);
             let nodes = [&fault.node].into_iter().chain(others);
             let ends = self.plan.faults.iter().map(|it| it.end);
@@ -199,7 +199,7 @@ impl<'a> ChaosWorld<'a> {
         for bridge in self.bridges.values_mut() {
             bridge.supervise(&self.history).await;
         }
-        let replicas = self.plan.profile == Profile::Replicas;
+        let replicas = self.plan.profile.has_replicas();
         let (now, history) = (self.history.now(), self.history.lock());
         for (source, server) in &self.servers {
             let delay = |fault: &TimedFault| match fault.node {
@@ -319,7 +319,7 @@ impl<'a> ChaosWorld<'a> {
         for server in self.servers.values() {
             server.read(&self.history).await;
         }
-        while self.awaits_retained_values() {
+        while self.awaits_last_values() {
             sleep(FRESH).await;
             for server in self.servers.values() {
                 server.read(&self.history).await;
@@ -333,12 +333,14 @@ impl<'a> ChaosWorld<'a> {
         }
     }
 
-    /// Whether a retained value is wrong, and the time for the recovery is not over. No condition
-    /// says that the bridge has yet to restore values.
-    fn awaits_retained_values(&self) -> bool {
+    /// Whether a retained value or a window is wrong, and the time for the recovery is not over. No
+    /// condition says that the bridge has yet to restore values, or to close idle windows.
+    fn awaits_last_values(&self) -> bool {
         let (now, history) = (self.history.now(), self.history.lock());
+        let judgement = judge(self.plan, &history);
         now < recovery_deadline(self.plan, &history)
-            && judge(self.plan, &history).fails_with(Anomaly::WrongRetainedValue)
+            && (judgement.fails_with(Anomaly::WrongRetainedValue)
+                || judgement.fails_with(Anomaly::WrongResult))
     }
 
     /// Sends on what was refused. If the bridges are idle, returns how much the subscribers have got.

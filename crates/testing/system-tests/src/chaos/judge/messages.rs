@@ -14,6 +14,7 @@ use crate::chaos::history::{
     DENIED_TOPIC, ExportedLetter, ObservedMessage, PublishRecord, RunHistory, SourceTransfer,
     digest, number_in,
 };
+use crate::chaos::meters;
 use crate::chaos::plan::{ChaosPlan, FaultKind, TimedFault};
 use crate::chaos::profile::{MessageFlow, Node, OPERATED_BINDING, Profile, name};
 
@@ -92,7 +93,8 @@ pub(super) fn check(plan: &ChaosPlan, history: &RunHistory, judgement: &mut Judg
         for receipt in &server.receipts {
             let is_bundle = (plan.profile, *node, &*receipt.topic)
                 == (Profile::Bundles, Node::Cloud, "bundles");
-            if is_bundle || flows.iter_mut().any(|flow| flow.takes(*node, receipt)) {
+            let is_result = plan.profile.has_meters() && receipt.topic.starts_with(meters::PREFIX);
+            if is_bundle || is_result || flows.iter_mut().any(|flow| flow.takes(*node, receipt)) {
                 continue;
             }
             // A receiver also gets each message of the publisher beside it, once.
@@ -382,7 +384,7 @@ impl<'a> FlowJudge<'a> {
         let pauses = self.history.pauses.iter();
         for pause in pauses.filter(|_| self.flow.binding == OPERATED_BINDING) {
             let mut since = pause.start;
-            if self.plan.profile == Profile::Replicas {
+            if self.plan.profile.has_replicas() {
                 // The active replica may be the other one, which has to read the pause first.
                 let delay = PAUSE_DELAY + self.plan.short_slack();
                 let unread = self.faults.iter().filter(|it| {

@@ -127,7 +127,7 @@ impl ChaosPlan {
                 }
             }
             // An order or an edit matters most while another replica takes over.
-            kind if kind.is_operation() && self.profile == Profile::Replicas => {
+            kind if kind.is_operation() && self.profile.has_replicas() => {
                 let start = fault.start + up_to(rng, Duration::from_secs(2));
                 let failover = TimedFault {
                     start,

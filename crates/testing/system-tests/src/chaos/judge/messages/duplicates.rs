@@ -14,7 +14,7 @@ use crate::chaos::anomaly::Anomaly;
 use crate::chaos::history::PublishRecord;
 use crate::chaos::judge::Judgement;
 use crate::chaos::plan::{FaultKind, TimedFault};
-use crate::chaos::profile::{Node, Profile};
+use crate::chaos::profile::Node;
 
 /// A store records a delivery within 100 ms. The rest is for the sync.
 const RECORD_DELAY: Duration = Duration::from_secs(1);
@@ -98,7 +98,7 @@ impl FlowJudge<'_> {
         match fault.kind {
             _ if fault.node == Node::Database => true,
             FaultKind::Kill | FaultKind::Stop => fault.node.is_bridge(),
-            FaultKind::Halt => fault.node.is_bridge() && self.plan.profile == Profile::Replicas,
+            FaultKind::Halt => fault.node.is_bridge() && self.plan.profile.has_replicas(),
             _ => false,
         }
     }

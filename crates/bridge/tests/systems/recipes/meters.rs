@@ -1,0 +1,238 @@
+//! Windows and alarms in PostgreSQL, compared with SQL over what was published (I38).
+
+use std::time::UNIX_EPOCH;
+
+use bridge_testkit::{Mosquitto, Postgres, RawClient, RawPublish, wait_for};
+
+use super::{PLANT, PROGRAM, Recipe, TIMEOUT, block, command, publish, publish_as_in, read};
+
+async fn database(tables: &str) -> Postgres {
+    let mut database = Postgres::start().await;
+    database.require_no_password().await;
+    database.sql(&format!("SET ROLE bridge; {tables}")).await;
+    database
+}
+
+async fn until_rows(database: &Postgres, query: &str, rows: &str) {
+    wait_for(
+        &format!("{query} gives `{rows}`"),
+        3 * TIMEOUT,
+        async || (database.sql(query).await == rows).then_some(()),
+    )
+    .await;
+}
+
+#[tokio::test]
+async fn the_recipe_for_energy_meters_corrects_its_rows() {
+    let table = block("docs/src/energy.md", "sql");
+    let (plant, database) = tokio::join!(Mosquitto::start(), database(&table));
+    let text = read("config/energy.yaml").replace(":5432/plant", ":5432/bridge");
+    let ports = [(PLANT, plant.port()), ("localhost:5432", database.port())];
+    let _recipe = Recipe::of_text(text, &ports).await;
+    publish_as_in("docs/src/energy.md", &[&plant]).await;
+    let quarters =
+        "SELECT string_agg(kwh::text, ' ' ORDER BY start) FROM energy WHERE period = 'quarter'";
+    until_rows(&database, quarters, "0 0.25 0.5").await;
+}
+
+#[tokio::test]
+async fn the_latest_value_follows_a_device_whose_clock_was_hours_ahead() {
+    let table = "CREATE TABLE latest (sensor text PRIMARY KEY, value int, time timestamptz)";
+    let (plant, database) = tokio::join!(Mosquitto::start(), database(table));
+    for (steps, time) in [("[time: .t]", "{time}"), ("[]", "{.t|unix_time('s')}")] {
+        let text = format!(
+            r#"bridge: {{ id: plant }}
+data_dir: data
+sessions:
+  plant: {{ url: "mqtt://localhost:1883", client_id: plant }}
+  database: {{ url: "postgres://bridge@localhost:5432/bridge" }}
+routes:
+  r:
+    from: {{ session: plant, topics: [t] }}
+    steps: {steps}
+    bindings:
+      latest:
+        session: database
+        table: latest
+        columns: {{ sensor: "{{topic}}", value: "{{.v}}", time: "{time}" }}
+        upsert: {{ key: [sensor], newest: time }}
+"#
+        );
+        let ports = [(PLANT, plant.port()), ("localhost:5432", database.port())];
+        let _recipe = Recipe::of_text(text, &ports).await;
+        for (ahead, value) in [(6 * 3_600, "1"), (1, "2")] {
+            let time = UNIX_EPOCH.elapsed().unwrap().as_secs() + ahead;
+            publish(
+                &plant,
+                &[("t", format!(r#"{{"t": {time}, "v": {value}}}"#))],
+            )
+            .await;
+            until_rows(&database, "SELECT value FROM latest", value).await;
+        }
+        database.sql("DELETE FROM latest").await;
+    }
+}
+
+const METERS: &str = r#"bridge: { id: plant }
+data_dir: data
+archive: { keep: 1h }
+sessions:
+  plant: { url: "mqtt://localhost:1883", client_id: plant }
+  database: { url: "postgres://bridge@localhost:5432/bridge" }
+routes:
+  readings:
+    from: { session: plant, topics: ["t/+"] }
+    steps: [time: .time]
+    bindings:
+      sums:
+        session: database
+        steps: [aggregate: { every: 1m, value: .value, idle: 2s }]
+        table: sums
+        columns: { meter: "{topic[1]}", start: "{time}", min: "{.min}", max: "{.max}", sum: "{.sum}", count: "{.count}", last: "{.last}", computed: "{received}" }
+        upsert: { key: [meter, start], newest: computed }
+      increases:
+        session: database
+        steps: [aggregate: { every: 1m, value: .value, kind: counter, idle: 2s }]
+        table: increases
+        columns: { meter: "{topic[1]}", start: "{time}", increase: "{.increase}", computed: "{received}" }
+        upsert: { key: [meter, start], newest: computed }
+      alarms:
+        session: database
+        steps: [filter: .meter % 2 == 0, alarm: { raise: .value > 89 }]
+        table: alarms
+        columns: { id: "{id}", meter: "{topic[1]}", time: "{time}", state: "{.state}" }
+"#;
+
+/// What each table should have, and what it has.
+const COMPARISONS: [[&str; 2]; 3] = [
+    [
+        "SELECT meter, date_trunc('minute', time), min(value), max(value), sum(value), count(*), \
+            (array_agg(value ORDER BY time DESC))[1] FROM published GROUP BY 1, 2",
+        "SELECT meter, start, min, max, sum, count, last FROM sums",
+    ],
+    [
+        "SELECT meter, date_trunc('minute', time - interval '1 ms'), sum(CASE WHEN value < before * 0.9 THEN value ELSE value - before END) \
+            FROM (SELECT *, lag(value, 1, value) OVER (PARTITION BY meter ORDER BY time) AS before FROM published) steps GROUP BY 1, 2",
+        "SELECT meter, start, increase FROM increases",
+    ],
+    [
+        "SELECT meter, time, CASE WHEN hot THEN 'raised' ELSE 'cleared' END FROM (SELECT *, value > 89 AS hot, \
+            lag(value > 89, 1, false) OVER (PARTITION BY meter ORDER BY time) AS was_hot FROM published WHERE meter % 2 = 0) changes \
+            WHERE hot <> was_hot",
+        "SELECT meter, time, state FROM alarms",
+    ],
+];
+
+/// Each meter sends nine readings, 15 s apart; those of the meters with odd numbers change places. The bridge
+/// ends 20 times while it reads them. The variable `METERS` sets their number.
+async fn count_while_ending(kills: bool) -> (Recipe, Postgres, Mosquitto) {
+    const ROUNDS: u64 = 9;
+    const ENDS: u64 = 20;
+    let meters = crate::replicas::group::asked("METERS").unwrap_or(10_000);
+    let first = UNIX_EPOCH.elapsed().unwrap().as_secs() / 60 * 60 - 600;
+    let tables = format!(
+        "CREATE TABLE sums (meter int, start timestamptz, min numeric, max numeric, sum numeric, count int, \
+            last numeric, computed timestamptz, PRIMARY KEY (meter, start)); \
+         CREATE TABLE increases (meter int, start timestamptz, increase numeric, computed timestamptz, PRIMARY KEY (meter, start)); \
+         CREATE TABLE alarms (id uuid PRIMARY KEY, meter int, time timestamptz, state text); \
+         CREATE TABLE published AS SELECT meter, to_timestamp({first} + 15 * round) AS time, \
+            (meter * 7919 + round * round * 13337) % 100000 / 1000.0 AS value \
+            FROM generate_series(0, {meters} - 1) meter, generate_series(0, {ROUNDS} - 1) round"
+    );
+    let plant = Mosquitto::builder()
+        .max_queued_messages(1_000_000)
+        .terse()
+        .start();
+    let (plant, database) = tokio::join!(plant, database(&tables));
+    let ports = [(PLANT, plant.port()), ("localhost:5432", database.port())];
+    let mut recipe = Recipe::of_text(METERS.to_owned(), &ports).await;
+    let reading = |number: u64| {
+        let (meter, turn) = (number % meters, number / meters);
+        let round = if meter % 2 == 0 {
+            turn
+        } else {
+            [0, 2, 1, 4, 5, 3, 8, 6, 7][usize::try_from(turn).unwrap()]
+        };
+        let (time, value) = (
+            first + 15 * round,
+            (meter * 7919 + round * round * 13337) % 100_000,
+        );
+        let payload = format!(
+            r#"{{"meter":{meter},"time":{time},"value":{}.{:03}}}"#,
+            value / 1_000,
+            value % 1_000
+        );
+        RawPublish::new(format!("t/{meter}"), payload)
+    };
+    let mut publisher = RawClient::connect(plant.port(), "meters").await.unwrap();
+    for end in 0..=ENDS {
+        if kills {
+            recipe.bridge.kill().await;
+        } else {
+            recipe.bridge.sigterm();
+            assert!(recipe.bridge.wait().await.success());
+        }
+        let readings = (0..meters * ROUNDS).filter(|_| end == 0).map(reading);
+        publisher
+            .publish_all(readings, 100)
+            .await
+            .expect_all_accepted();
+        recipe.bridge = recipe.installation.bridge(PROGRAM).start().await;
+        let has_worked = async || {
+            let received = recipe
+                .bridge
+                .metrics()
+                .await
+                .whole("bridge_source_received_total", &[]);
+            (received >= Some(meters * ROUNDS / ENDS * 2 / 3)).then_some(())
+        };
+        // On a busy machine, the earlier runs may have taken all readings.
+        let _ = tokio::time::timeout(TIMEOUT / 12, wait_for("more readings", TIMEOUT, has_worked))
+            .await;
+    }
+    for comparison in COMPARISONS {
+        until_equal(&database, comparison).await;
+    }
+    (recipe, database, plant)
+}
+
+async fn until_equal(database: &Postgres, [expected, stored]: [&str; 2]) {
+    let count = database
+        .sql(&format!("SELECT count(*) FROM ({expected}) counted"))
+        .await;
+    until_rows(
+        database,
+        &format!("SELECT count(*) FROM ({stored}) counted"),
+        &count,
+    )
+    .await;
+    until_rows(
+        database,
+        &format!("({expected}) EXCEPT ({stored}) LIMIT 9"),
+        "",
+    )
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it kills the bridge 20 times under load"]
+async fn i38_with_20_kills_the_sums_and_alarms_of_10_000_meters_are_those_of_sql() {
+    count_while_ending(true).await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it stops the bridge 20 times under load"]
+async fn i38_after_20_restarts_a_resend_gives_the_sums_of_sql_again() {
+    let (recipe, database, _plant) = count_while_ending(false).await;
+    database
+        .sql("DELETE FROM sums; DELETE FROM increases")
+        .await;
+    for (binding, comparison) in ["sums", "increases"].into_iter().zip(COMPARISONS) {
+        command(
+            &recipe.installation,
+            &format!("resend --all --binding readings/{binding} --yes"),
+        )
+        .await;
+        until_equal(&database, comparison).await;
+    }
+}
