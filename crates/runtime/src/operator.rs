@@ -1,5 +1,6 @@
 //! What `bridge-control` needs of a runtime to carry out the requests of an operator.
 
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
 use bridge_core::{BindingKey, Clock, Durability, MemoryBudget, Name, Store, StoreError};
@@ -202,12 +203,13 @@ impl RuntimeHandle {
     // === steps ===
 
     /// Lets the steps forget all messages, because another replica may have sent newer ones. The durable
-    /// steps of the sessions for which `is_exclusive` holds read their state again.
-    pub fn forget_step_state(&self, is_exclusive: impl Fn(&Name) -> bool) {
+    /// steps of the sessions for which `is_exclusive` holds read their state again, when this replica `has_lease`.
+    pub fn forget_step_state(&self, has_lease: bool, is_exclusive: impl Fn(&Name) -> bool) {
         self.queues.memory.steps.forget_all();
         for (route, state) in &self.topology.current().states {
             // With a lease, only the routes of exclusive sessions move to another replica.
             if is_exclusive(&route.source) {
+                state.has_lost_lease.store(!has_lease, Ordering::Relaxed);
                 state.outdated.notify_one();
             }
         }

@@ -196,7 +196,6 @@ impl Runtime {
             store: self.store.store.clone(),
             clock: clock.clone(),
             state_lock: memory.steps.state_lock.clone(),
-            backoff: self.backoff,
             stop,
         };
         self.state_tasks.spawn(process_task(clock, writer.run()));

@@ -5,7 +5,7 @@ mod result;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use bridge_core::quantity::show_size;
@@ -59,6 +59,8 @@ pub(crate) struct RouteState {
     pub(super) changed: Notify,
     /// Tells the writer that the store may have a newer state.
     pub(crate) outdated: Notify,
+    /// Another replica may change the state, so a copy of it would be out of date.
+    pub(crate) has_lost_lease: AtomicBool,
     /// The monotonic time since which the writer waits for the store, and the last error.
     pub(crate) waiting: Mutex<Option<(Duration, Option<String>)>>,
 }
@@ -122,6 +124,7 @@ impl RouteState {
             is_loaded: watch::Sender::default(),
             changed: Notify::new(),
             outdated: Notify::new(),
+            has_lost_lease: AtomicBool::default(),
             waiting: Mutex::default(),
         })
     }

@@ -4,11 +4,12 @@
 //! their source, and reads the log again, as after a crash.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, Clock, Message, MessageId, Name, Placement, PutTarget, ReadLimit, Seq, Store,
-    StoreError, StoredMessage, Topic, View,
+    Clock, Message, MessageId, Name, Placement, PutTarget, ReadLimit, Seq, Store, StoreError,
+    StoredMessage, Topic, View,
 };
 use parking_lot::Mutex;
 use tokio::time::sleep;
@@ -27,6 +28,8 @@ const READ_LIMIT: ReadLimit = ReadLimit {
 };
 /// How often a replica on standby looks whether it has become active.
 const STANDBY_CHECK: Duration = Duration::from_millis(100);
+/// How often a failing store is tried. This does not grow, because the queue of the source fills up meanwhile.
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 /// What a record costs in the store beside its changes, in bytes.
 const RECORD_OVERHEAD: u64 = 200;
 /// A snapshot replaces the records when they are this much larger than the table.
@@ -38,7 +41,6 @@ pub(crate) struct StateWriter {
     pub(crate) clock: Arc<dyn Clock>,
     /// See [`StepMemory::state_lock`](super::StepMemory::state_lock).
     pub(crate) state_lock: Arc<Mutex<()>>,
-    pub(crate) backoff: Backoff,
     /// The writer writes what is left, and ends.
     pub(crate) stop: CancellationToken,
 }
@@ -67,7 +69,10 @@ impl StateWriter {
     /// Returns when it has to stop, or to begin again.
     async fn load_and_write(&self) -> Option<()> {
         let load = async {
-            while !self.store.queue_ownership().sends(&self.state.queue) {
+            // The store may learn only later that another replica has taken over.
+            while self.state.has_lost_lease.load(Ordering::Relaxed)
+                || !self.store.queue_ownership().sends(&self.state.queue)
+            {
                 sleep(STANDBY_CHECK).await;
             }
             self.retry(|| self.load()).await
@@ -185,7 +190,7 @@ impl StateWriter {
     ) -> Option<T> {
         let since = self.clock.monotonic();
         *self.state.waiting.lock() = Some((since, None));
-        for failures in 1.. {
+        for failures in 1_u64.. {
             let error = match call().await {
                 Ok(result) => {
                     *self.state.waiting.lock() = None;
@@ -202,7 +207,7 @@ impl StateWriter {
                 );
             }
             *self.state.waiting.lock() = Some((since, Some(error.to_string())));
-            let delay = sleep(self.backoff.delay(failures, rand::random()));
+            let delay = sleep(RETRY_INTERVAL);
             self.stop.run_until_cancelled(delay).await?;
         }
         None

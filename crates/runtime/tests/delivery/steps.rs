@@ -404,6 +404,20 @@ async fn i07_neither_a_message_nor_its_repeat_is_acknowledged_before_its_state_i
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_source_goes_on_within_a_second_when_the_state_can_be_written_again() {
+    let (fixture, _) = start(stores(), vec![TextStep::Saved], Vec::new());
+    fixture.go_live().await;
+    for round in 1..=5 {
+        fixture.store.fail(true);
+        arrive(&fixture, &[&round.to_string()]);
+        tokio::time::sleep(Duration::from_secs(300)).await;
+        fixture.store.fail(false);
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        assert_eq!(fixture.source.acknowledged().len(), round);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn i34_a_message_for_which_the_durable_state_has_no_room_costs_only_itself() {
     let (fixture, _) = start(stores(), vec![TextStep::Saved], Vec::new());
     arrive(&fixture, &["many", "1"]);

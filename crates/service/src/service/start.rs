@@ -205,10 +205,13 @@ impl Service {
         let (runtime, observer) = (self.runtime.handle().clone(), self.observer());
         self.background
             .spawn(process_task(self.clock.clone(), async move {
+                let mut seen = term(permit.as_ref());
                 loop {
-                    term_changed(permit.as_ref(), term(permit.as_ref())).await;
+                    term_changed(permit.as_ref(), seen).await;
+                    seen = term(permit.as_ref());
                     let config = observer.config();
-                    runtime.forget_step_state(|session| config.is_exclusive(session));
+                    runtime
+                        .forget_step_state(seen.is_some(), |session| config.is_exclusive(session));
                 }
             }));
     }

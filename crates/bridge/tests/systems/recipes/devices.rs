@@ -3,7 +3,7 @@
 use std::process::Stdio;
 
 use bridge_testkit::systems::InfluxDb;
-use bridge_testkit::{Mosquitto, Postgres, RawClient, RawPublish, http, npm_folder, wait_for};
+use bridge_testkit::{Mosquitto, Postgres, http, npm_folder, wait_for};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::Command;

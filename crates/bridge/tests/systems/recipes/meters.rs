@@ -177,7 +177,9 @@ async fn count_while_ending(kills: bool) -> (Recipe, Postgres, Mosquitto) {
             .publish_all(readings, 100)
             .await
             .expect_all_accepted();
-        recipe.bridge = recipe.installation.bridge(PROGRAM).start().await;
+        // Mosquitto 2.0.11 may answer a SUBSCRIBE only behind its whole backlog, so this does not wait until it is ready.
+        let bridge = recipe.installation.bridge(PROGRAM).ready_path("/livez");
+        recipe.bridge = bridge.start().await;
         let has_worked = async || {
             let received = recipe
                 .bridge
@@ -228,11 +230,9 @@ async fn i38_after_20_restarts_a_resend_gives_the_sums_of_sql_again() {
         .sql("DELETE FROM sums; DELETE FROM increases")
         .await;
     for (binding, comparison) in ["sums", "increases"].into_iter().zip(COMPARISONS) {
-        command(
-            &recipe.installation,
-            &format!("resend --all --binding readings/{binding} --yes"),
-        )
-        .await;
+        let resend = format!("resend --all --binding readings/{binding} --yes");
+        let resent = tokio::time::timeout(3 * TIMEOUT, command(&recipe.installation, &resend));
+        resent.await.expect("the resend is too slow");
         until_equal(&database, comparison).await;
     }
 }

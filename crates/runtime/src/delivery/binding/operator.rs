@@ -222,6 +222,11 @@ pub fn inject(
             placement: Placement::Queue,
         });
     }
+    if let Some(binding) = bindings.first() {
+        // The message may have the session of a source whose puts wait for a common sync. A resend would then
+        // get only one window of messages into the queue for each of these waits.
+        (binding.store.store.resources()).delay_puts(&message.session, None);
+    }
     put(message, destinations, &parts);
     Ok(is_stored)
 }
