@@ -47,9 +47,12 @@ async fn i38_readings_behind_a_message_for_a_full_queue_count_once_after_a_resta
         (merged == Some(10)).then_some(())
     })
     .await;
+    // While it stops, the bridge would acknowledge the readings, if it could reach the source.
+    line.source.stop().await;
     line.bridge.sigterm();
     assert!(line.bridge.wait().await.success());
 
+    line.source.restart().await;
     let bridge = line.installation.bridge(BRIDGE).start().await;
     line.publish([reading(60, 0)]).await;
     let result = json!({ "n": 10, "mean": 4.5 });
@@ -108,20 +111,26 @@ async fn i38_an_alarm_follows_the_new_readings_behind_a_redelivery() {
 #[tokio::test]
 async fn i38_a_retired_route_or_binding_sends_its_open_windows_before_it_is_removable() {
     for is_of_binding in [false, true] {
-        let line = Line::start(|config| match is_of_binding {
-            true => config.binding(AVERAGES),
-            false => config.route(AVERAGES),
+        let line = Line::start(|config| {
+            if is_of_binding {
+                config.binding(AVERAGES)
+            } else {
+                config.route(AVERAGES)
+            }
         })
         .await;
         let (mut receiver, place) = (line.subscriber().await, &line.installation);
         line.publish([reading(0, 10), reading(1, 20)]).await;
         until_merged(&line, 2).await;
-        place.edit(|text| match is_of_binding {
-            true => text.replace(
-                "      out:\n",
-                "      new: { session: cloud }\n      out:\n        retired: true\n",
-            ),
-            false => text.replace("  all:\n", "  all:\n    retired: true\n"),
+        place.edit(|text| {
+            if is_of_binding {
+                text.replace(
+                    "      out:\n",
+                    "      new: { session: cloud }\n      out:\n        retired: true\n",
+                )
+            } else {
+                text.replace("  all:\n", "  all:\n    retired: true\n")
+            }
         });
         output(place, "reload").await;
         until_status(place, "all/out is retired and empty").await;
@@ -229,7 +238,7 @@ async fn i38_a_resend_sends_no_window_that_has_begun_before_the_archive() {
 #[tokio::test]
 async fn i38_old_sparkplug_data_never_gets_the_names_of_a_new_birth() {
     let steps =
-        r#"steps: [decode: sparkplug_values, filter: '.value > 0', transform: '{name, value}']"#;
+        "steps: [decode: sparkplug_values, filter: '.value > 0', transform: '{name, value}']";
     let line = Line::start(|config| config.route(steps).top(ARCHIVE)).await;
     let (mut receiver, place) = (line.subscriber().await, &line.installation);
     let birth = |births| {

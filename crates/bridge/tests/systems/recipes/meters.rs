@@ -231,8 +231,8 @@ async fn i38_after_20_restarts_a_resend_gives_the_sums_of_sql_again() {
         .await;
     for (binding, comparison) in ["sums", "increases"].into_iter().zip(COMPARISONS) {
         let resend = format!("resend --all --binding readings/{binding} --yes");
-        let resent = tokio::time::timeout(3 * TIMEOUT, command(&recipe.installation, &resend));
-        resent.await.expect("the resend is too slow");
+        let job = tokio::time::timeout(3 * TIMEOUT, command(&recipe.installation, &resend));
+        job.await.expect("the resend is too slow");
         until_equal(&database, comparison).await;
     }
 }
