@@ -39,8 +39,8 @@ tests:
     wait: 2h
     expect:
       energy/quarters:
-        - columns: { meter: "4711", start: "2026-07-15T21:45:00.000Z", kwh: 0.3 }
-        - columns: { meter: "4711", start: "2026-07-15T22:00:00.000Z", kwh: 0.2 }
+        - columns: { meter: "4711", start: "2026-07-15T21:45:00.000Z", kwh: "0.3" }
+        - columns: { meter: "4711", start: "2026-07-15T22:00:00.000Z", kwh: "0.2" }
       energy/days:
-        - columns: { start: "2026-07-14T22:00:00.000Z", kwh: 0.3 }
-        - columns: { start: "2026-07-15T22:00:00.000Z", kwh: 0.2 }
+        - columns: { start: "2026-07-14T22:00:00.000Z", kwh: "0.3" }
+        - columns: { start: "2026-07-15T22:00:00.000Z", kwh: "0.2" }

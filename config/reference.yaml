@@ -584,6 +584,8 @@ routes:
 # Tests of the steps, each with a name. `mqtt-bridge check` runs them. Example; by default there are none.
 # tests:
 #   small-changes:
+#     # The time at which the test begins. Set it near the times in the payloads.
+#     start: 2026-01-01T00:00:00Z
 #     # Required. The messages, in the order of their arrival.
 #     messages:
 #       - topic: sensors/boiler

@@ -1,6 +1,7 @@
 //! Compares a history with the guarantees. It excuses an anomaly only by naming an [`Exception`].
 
 mod messages;
+mod meters;
 #[cfg(test)]
 mod tests;
 mod timing;
@@ -46,7 +47,7 @@ pub(crate) fn judge(plan: &ChaosPlan, history: &RunHistory) -> Judgement {
     };
     messages::check(plan, history, &mut judgement);
     timing::check(plan, history, &mut judgement);
-    for problem in crate::chaos::meters::wrong_results(plan, history) {
+    for problem in meters::wrong_results(plan, history) {
         judgement.record(Anomaly::WrongResult, None, problem);
     }
     for incident in &history.incidents {
