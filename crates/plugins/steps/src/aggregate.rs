@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use bigdecimal::{BigDecimal, Zero as _};
 use bridge_config::types::{Expression, duration};
+use bridge_core::codec::DecodeError;
 use bridge_core::quantity::show_duration;
 use bridge_core::{
     Durability, DurableState, EventTime, InvalidStep, Step, StepArrivalKind, StepError, StepInput,
@@ -31,7 +32,7 @@ use serde::Deserialize;
 
 use self::calendar::Calendar;
 use self::field::Ties;
-use self::series::{AddError, Series};
+use self::series::Series;
 use self::window::TimeWindow;
 use crate::failure::Failure;
 use crate::jq::{Program, type_name};
@@ -217,6 +218,19 @@ impl Aggregate {
         };
         state.save(key, series.encode(), Some(timer))
     }
+}
+
+/// Why a reading is in no window.
+#[derive(Debug, thiserror::Error)]
+enum AddError {
+    #[error("the reading is too late")]
+    Late,
+    #[error("the window has too many different fields; name those that you need in `value`")]
+    TooManyFields,
+    #[error("the time of the reading is in no window")]
+    NoWindow,
+    #[error("the state of this key cannot be read: {0}")]
+    Damaged(#[from] DecodeError),
 }
 
 const fn wrong_value(got: &'static str) -> Failure {

@@ -35,6 +35,8 @@ pub use steps::{FILTERED, PARTS, STEPPING, set_steps};
 pub use way_back::{BACK, TWO_WAY, WayBack};
 pub use without::{InvalidWithout, Without};
 
+/// How long the bridge gets to subscribe before the first message.
+pub(crate) const BEFORE: Duration = Duration::from_secs(5);
 /// The host of the source broker.
 pub const SOURCE: &str = "source";
 /// The hosts of the destination brokers.

@@ -13,7 +13,7 @@ use crate::judge::{self, Finding, Times};
 use crate::machine;
 use crate::network::{Direction, Reach};
 use crate::operator::{Operator, attend};
-use crate::plan::{Bottleneck, Fault, Plan, SOURCE, Trouble};
+use crate::plan::{BEFORE, Bottleneck, Fault, Plan, SOURCE, Trouble};
 use crate::surroundings::Surroundings;
 
 /// How long a world stays quiet before it is judged. Most of its CPU time goes to idle timers, so this
@@ -25,8 +25,6 @@ const LONG_QUIET: Duration = Duration::from_secs(1800);
 const SHORT_QUIET: Duration = Duration::from_secs(60);
 /// The time between two messages that are sent after the faults.
 const PACE: Duration = Duration::from_secs(30);
-/// How long the bridge gets to subscribe before the first message.
-pub(crate) const BEFORE: Duration = Duration::from_secs(5);
 
 /// The result of a world.
 #[derive(Debug)]

@@ -8,8 +8,7 @@ use bigdecimal::{BigDecimal, ToPrimitive as _, Zero as _};
 use bridge_core::EventTime;
 use bridge_core::codec::{ByteReader, DecodeError, put_long, put_short, put_varint};
 
-use super::ReadingKind;
-use super::series::AddError;
+use super::{AddError, ReadingKind};
 
 /// A late reading of a counter or a level has to find its neighbours among this many readings.
 const MAX_RECENT: u64 = 1_000;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 
 use super::field::{FieldSums, Point, Ties};
 use super::window::{Fields, TimeWindow, result_id};
-use super::{Aggregate, Numbers, ReadingKind};
+use super::{AddError, Aggregate, Numbers, ReadingKind};
 
 /// The first byte of the state of a key. That of version 0.1.0 began with a time, so with a lower byte.
 const VERSION: u8 = 0xff;
@@ -29,19 +29,6 @@ pub(super) struct Series {
     carried: Bytes,
     /// In the order of their times. They do not overlap.
     windows: Vec<TimeWindow>,
-}
-
-/// Why a reading is in no window.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum AddError {
-    #[error("the reading is too late")]
-    Late,
-    #[error("the window has too many different fields; name those that you need in `value`")]
-    TooManyFields,
-    #[error("the time of the reading is in no window")]
-    NoWindow,
-    #[error("the state of this key cannot be read: {0}")]
-    Damaged(#[from] DecodeError),
 }
 
 impl Series {

@@ -9,9 +9,8 @@ use bridge_core::{DurableState, EventTime, MessageId, Payload, Timestamp};
 use bytes::Bytes;
 use serde_json::Value;
 
-use super::ReadingKind;
 use super::field::{FieldSums, Point};
-use super::series::AddError;
+use super::{AddError, ReadingKind};
 
 /// The most fields of a window, and the most bytes of their names.
 const MAX_FIELDS: usize = 500;

@@ -18,10 +18,9 @@ use bridge_testkit::readings::{SparkplugNode, decimal};
 use bridge_testkit::{RawPublish, SeededRng};
 use serde::{Deserialize, Serialize};
 
-use super::{BINDINGS, Bottleneck, Draw, Fault, Plan, SOURCE, TWO_WAY, Trouble};
+use super::{BEFORE, BINDINGS, Bottleneck, Draw, Fault, Plan, SOURCE, TWO_WAY, Trouble};
 use crate::clock::BEGINNING;
 use crate::network::Link;
-use crate::world::BEFORE;
 
 /// The first seed of these worlds.
 pub const METERING: u64 = 5_000_000_000;
