@@ -4,8 +4,11 @@
 
 use std::cell::Cell;
 
-use bridge_core::{StepArrivalKind, Payload, Remembered, Step, StepInput, StepOutput, StepState, Timestamp, Topic, UserProperties};
 use bridge_config::types::Expression;
+use bridge_core::{
+    Payload, Remembered, Step, StepArrivalKind, StepInput, StepOutput, StepState, Timestamp, Topic,
+    UserProperties,
+};
 use bridge_steps::{OnChange, OnChangeSettings, Split};
 use bytes::Bytes;
 
@@ -38,15 +41,19 @@ libfuzzer_sys::fuzz_target!(|input: &[u8]| {
             return;
         }
     };
-    let (topic, work) = (Topic::parse("a/b").expect("a topic"), Cell::new(0));
+    let (topic, work) = (
+        Topic::parse("a/b").expect("a topic"),
+        Cell::new(bridge_core::work_budget(input.len())),
+    );
     let apply = |step: &dyn Step, payload: &Payload, state: &mut LastValue| {
         let input = StepInput {
             topic: &topic,
             headers: &UserProperties::default(),
             received: Timestamp::from_millis(1_800_000_000_123),
-arrival: StepArrivalKind::First,
+            arrival: StepArrivalKind::First,
             payload,
-            work: &work,
+            is_revision: false,
+            work_left: &work,
         };
         step.apply(&input, state)
     };
