@@ -366,7 +366,10 @@ impl RouteSteps {
         let origin = (session, topic, now.max(Timestamp::from_millis(latest)));
         let binding = step.binding.and_then(|at| self.spec.bindings.get(at));
         let queue = binding.map(|it| it.queue_key.clone());
-        EmittedResult::new((state, queue, step.stable_id), result, origin)
+        EmittedResult {
+            waits_for_write: step.spec.step.revises_results(),
+            ..EmittedResult::new((state, queue, step.stable_id), result, origin)
+        }
     }
 }
 

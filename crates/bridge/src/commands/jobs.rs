@@ -242,10 +242,13 @@ fn summary(job: &JobView) -> String {
         "resend" => "resent",
         _ => "deleted",
     };
-    let mut text = format!(
-        "{kind} of {about}: {state}; {} of {} {verb}",
-        job.done, job.matched
-    );
+    let (done, matched) = (job.done, job.matched);
+    // A step can make several messages of one original.
+    let mut text = if done > matched {
+        format!("{kind} of {about}: {state}; {done} {verb}, which the steps made of {matched}")
+    } else {
+        format!("{kind} of {about}: {state}; {done} of {matched} {verb}")
+    };
     // The other failures are not among the matching messages.
     let failed = ["expired", "step_failed", "too_large"].map(|it| job.failed.get(it).unwrap_or(&0));
     let filtered = job
@@ -346,7 +349,7 @@ mod tests {
             "held_up": [],
             "started": "2026-11-30T08:00:00.000Z",
         });
-        let job = serde_json::from_value::<JobView>(job).unwrap();
+        let mut job = serde_json::from_value::<JobView>(job).unwrap();
         assert_eq!(obstacle(&job), None);
         assert_eq!(
             summary(&job),
@@ -354,6 +357,8 @@ mod tests {
              binding_not_found 2, store_failed 1"
         );
         assert_eq!(exit_status(&job), exit::status(false));
+        (job.kind, job.matched) = ("resend".to_owned(), 1);
+        assert!(summary(&job).contains("2 resent, which the steps made of 1"));
     }
 
     #[test]

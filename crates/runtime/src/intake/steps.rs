@@ -134,20 +134,22 @@ impl Intake {
         debt: &mut StepDebt,
     ) {
         for result in results {
-            let receipt = result.state.keep(&result);
-            self.dispatch_result(routes, (result, receipt), StepArrivalKind::First, debt);
+            if let Some(receipt) = result.state.keep(&result) {
+                self.dispatch_result(routes, (result, receipt), StepArrivalKind::First, debt);
+            }
         }
     }
 
-    /// Sends the results that have not settled before a restart, or were left. Hold the `state_lock`.
+    /// Sends the results that have waited for a write of the state, have not settled before a restart, or were left.
+    /// Hold the `state_lock`.
     pub(super) fn dispatch_unsent(
         &self,
         routes: &RouteTable,
         state: &Arc<RouteState>,
         debt: &mut StepDebt,
     ) {
-        for unsent in state.take_unsent(&self.session) {
-            self.dispatch_result(routes, unsent, StepArrivalKind::Repeated, debt);
+        for (result, kind) in state.take_unsent(&self.session) {
+            self.dispatch_result(routes, result, kind, debt);
         }
     }
 

@@ -68,12 +68,12 @@ impl Intake {
         }
     }
 
-    /// Sends the results that have not settled, and those of retired steps. Returns when no route has a state.
+    /// Sends the results that no binding has yet, and those of retired steps. Returns when no route has a state.
     async fn send_last_results(&self) {
         let mut debt = StepDebt::default();
         while self.router.routes().states().next().is_some() {
             sleep(TICK).await;
-            self.resend_results(&mut debt);
+            self.send_unsent_results(&mut debt);
             self.pay(&mut debt).await;
             while self.end_retired_steps(&mut debt) {
                 self.pay(&mut debt).await;
@@ -121,7 +121,7 @@ impl Intake {
             .is_some()
     }
 
-    fn resend_results(&self, debt: &mut StepDebt) {
+    fn send_unsent_results(&self, debt: &mut StepDebt) {
         let routes = self.router.routes();
         let _lock = self.memory.steps.state_lock.lock();
         routes

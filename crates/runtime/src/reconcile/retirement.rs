@@ -82,12 +82,9 @@ pub(crate) fn backlog(
             .states
             .iter()
             .find(|(it, _)| it.name == route.name)?;
-        let is_own = |at: usize| {
-            (route.bindings.get(at)).is_some_and(|it| it.queue_key == binding.queue_key)
-        };
-        let has_keys = state.has_keys(route, |step| step.binding.map_or(route.retired, is_own));
         let is_unread = !state.is_loaded() && !standby.contains(&route.source);
-        (has_keys || is_unread).then(|| "its steps have yet to send their open windows".to_owned())
+        (state.owes_results(route, &binding.queue_key) || is_unread)
+            .then(|| "its steps have yet to send their open windows".to_owned())
     };
     // The state is read first, because its windows become waiting messages.
     let in_steps = has_state();

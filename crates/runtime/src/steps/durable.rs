@@ -3,7 +3,7 @@
 
 mod result;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -11,7 +11,7 @@ use std::time::Duration;
 use bridge_core::quantity::show_size;
 use bridge_core::{
     Acknowledge, BindingKey, Bytes, DurableState, EventTime, MessageId, Name, Payload, RaisedAlarm,
-    Receipt, ResultBasis, StepError, Topic,
+    Receipt, ResultBasis, StepArrivalKind, StepError, Topic,
 };
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -71,8 +71,10 @@ struct ResultLedger {
     /// Counts the tables, so that a receipt changes no later one.
     generation: u64,
     next_number: u64,
-    /// The results that no binding has: they were loaded, or left.
-    unsent: BTreeSet<TableKey>,
+    /// The results that may be sent when the changes so far are written.
+    unwritten: Vec<TableKey>,
+    /// The results that are due, and that no binding has. Those that were loaded or left may have been sent before.
+    unsent: BTreeMap<TableKey, StepArrivalKind>,
 }
 
 #[derive(Debug)]
@@ -149,15 +151,12 @@ impl RouteState {
             loaded.unwrap_or_else(|| self.empty_table()),
             self.results.lock(),
         );
-        results.unsent = (table
-            .iter()
-            .map(|(key, _)| key.clone())
-            .filter(|key| key.starts_with(RESULT)))
-        .collect();
-        let last = results
-            .unsent
-            .last()
-            .and_then(|key| key.last_chunk().copied());
+        let keys = table.iter().map(|(key, _)| key);
+        results.unsent = (keys.filter(|key| key.starts_with(RESULT)))
+            .map(|key| (key.clone(), StepArrivalKind::Repeated))
+            .collect();
+        results.unwritten.clear();
+        let last = (results.unsent.keys().next_back()).and_then(|key| key.last_chunk().copied());
         results.next_number = last.map_or(0, |last| u64::from_be_bytes(last).saturating_add(1));
         results.generation += 1;
         *self.table.lock() = table;
@@ -199,15 +198,25 @@ impl RouteState {
             .store(orphaned.count() as u64, Ordering::Relaxed);
     }
 
-    /// Whether a step of `route` that is `chosen` has a state.
-    pub(crate) fn has_keys(
-        &self,
-        route: &RouteSpec,
-        chosen: impl Fn(&DurableStep) -> bool,
-    ) -> bool {
+    /// Whether the steps have a state or an unsettled result that keeps the retired binding with this `queue` in use.
+    pub(crate) fn owes_results(self: &Arc<Self>, route: &RouteSpec, queue: &BindingKey) -> bool {
+        // The steps of the route itself go on until the whole route is retired.
+        let is_own = |owner: Option<&BindingKey>| owner.map_or(route.retired, |it| it == queue);
         let (mut steps, table) = (route.durable_steps(), self.table.lock());
-        steps.retain(chosen);
-        (steps.iter()).any(|step| table.iter().any(|(key, _)| key.starts_with(&step.name)))
+        steps.retain(|step| {
+            is_own(
+                step.binding
+                    .and_then(|at| Some(&route.bindings.get(at)?.queue_key)),
+            )
+        });
+        table.iter().any(|(key, saved)| {
+            if key.starts_with(RESULT) {
+                EmittedResult::of_saved(saved, self, &route.source)
+                    .is_some_and(|it| is_own(it.queue.as_ref()))
+            } else {
+                steps.iter().any(|step| key.starts_with(&step.name))
+            }
+        })
     }
 
     /// The alarms of the steps of `route` that are raised now.
@@ -228,29 +237,43 @@ impl RouteState {
         self.changed.notify_one();
     }
 
-    /// Keeps a result in the table until its receipt is settled.
-    pub(crate) fn keep(self: &Arc<Self>, result: &EmittedResult) -> Receipt {
+    /// Keeps a result in the table until its receipt is settled. Returns that receipt if the result may be sent now.
+    /// Otherwise [`Self::take_unsent`] returns it after the next write.
+    pub(crate) fn keep(self: &Arc<Self>, result: &EmittedResult) -> Option<Receipt> {
         let mut results = self.results.lock();
         let key: TableKey = [RESULT, &results.next_number.to_be_bytes()].concat().into();
         results.next_number += 1;
         self.table.lock().set(key.clone(), result.to_saved(), None);
         self.changed.notify_one();
-        self.receipt(results.generation, key)
+        if result.waits_for_write {
+            results.unwritten.push(key);
+            return None;
+        }
+        Some(self.receipt(results.generation, key))
+    }
+
+    /// The results that wait for the next write. Give them to [`Self::release_results`] after it.
+    pub(super) fn take_unwritten_results(&self) -> Vec<TableKey> {
+        std::mem::take(&mut self.results.lock().unwritten)
+    }
+
+    pub(super) fn release_results(&self, written: Vec<TableKey>) {
+        let new = written.into_iter().map(|key| (key, StepArrivalKind::First));
+        self.results.lock().unsent.extend(new);
     }
 
     /// The results that no binding has, in their order. They stay in the table until their receipts are settled.
-    pub(crate) fn take_unsent(self: &Arc<Self>, session: &Name) -> Vec<(EmittedResult, Receipt)> {
+    pub(crate) fn take_unsent(
+        self: &Arc<Self>,
+        session: &Name,
+    ) -> Vec<((EmittedResult, Receipt), StepArrivalKind)> {
         let mut results = self.results.lock();
-        let result = |key: TableKey| {
+        let unsent = std::mem::take(&mut results.unsent);
+        let result = |(key, kind): (TableKey, _)| {
             let result = EmittedResult::of_saved(self.table.lock().get(&key)?, self, session)?;
-            Some((result, key))
+            Some(((result, self.receipt(results.generation, key)), kind))
         };
-        let unsent = std::mem::take(&mut results.unsent)
-            .into_iter()
-            .filter_map(result);
-        unsent
-            .map(|(result, key)| (result, self.receipt(results.generation, key)))
-            .collect()
+        unsent.into_iter().filter_map(result).collect()
     }
 
     fn receipt(self: &Arc<Self>, generation: u64, key: TableKey) -> Receipt {
@@ -283,7 +306,7 @@ impl Drop for ResultReceipt {
             self.state.table.lock().delete(&self.key);
             self.state.changed.notify_one();
         } else {
-            results.unsent.insert(self.key.clone());
+            (results.unsent).insert(self.key.clone(), StepArrivalKind::Repeated);
         }
     }
 }

@@ -126,8 +126,9 @@ impl StateWriter {
 
     /// Writes the changes so far. Returns whether there were any; `None` after a failure during a stop.
     async fn write_batch(&self, log: &mut StateLog) -> Option<bool> {
-        let (messages, records, is_snapshot, is_empty) = {
+        let (messages, results, records, is_snapshot, is_empty) = {
             let _lock = self.state_lock.lock();
+            let results = self.state.take_unwritten_results();
             let mut table = self.state.table.lock();
             let messages = std::mem::take(&mut *self.state.unwritten.lock());
             if !table.has_changes() && messages.is_empty() {
@@ -138,6 +139,7 @@ impl StateWriter {
             let is_snapshot = is_empty || log.bytes > table.bytes() + COMPACTION_BYTES;
             (
                 messages,
+                results,
                 table.take_records(is_snapshot),
                 is_snapshot,
                 is_empty,
@@ -159,6 +161,7 @@ impl StateWriter {
         if !obsolete.is_empty() {
             self.store.settle(&self.state.queue, &obsolete);
         }
+        self.state.release_results(results);
         let mut settled = SettledRun::default();
         for token in messages {
             settled.push(token);

@@ -27,14 +27,20 @@ enum TextStep {
     Changed,
     /// Saves the payload under itself, and drops the message. `many` saves one MiB for each new key until that fails.
     Saved,
+    /// Emits the payload as a result, which it may correct later if this is `true`.
+    Emit(bool),
 }
 
 impl Step for TextStep {
     fn durability(&self) -> Durability {
         match self {
-            Self::Saved => Durability::Results,
+            Self::Saved | Self::Emit(_) => Durability::Results,
             _ => Durability::Volatile,
         }
+    }
+
+    fn revises_results(&self) -> bool {
+        matches!(self, Self::Emit(true))
     }
 
     fn apply(
@@ -66,6 +72,12 @@ impl Step for TextStep {
             Self::Saved => {
                 state.durable()?.save(bytes, bytes.clone(), None)?;
                 StepOutput::Drop
+            }
+            Self::Emit(_) => {
+                let state = state.durable()?;
+                let id = state.result_id(bytes, input.time());
+                state.emit(id, input.payload.clone(), None);
+                StepOutput::Merge(id)
             }
             Self::Fussy => StepOutput::Pass,
             Self::Split => {
@@ -401,6 +413,20 @@ async fn i07_neither_a_message_nor_its_repeat_is_acknowledged_before_its_state_i
     assert!(fixture.source.acknowledged().is_empty());
     fixture.store.fail(false);
     fixture.acknowledges(2).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn i38_only_a_result_that_can_be_corrected_waits_until_its_state_is_on_disk() {
+    for (is_revised, early) in [(true, &[][..]), (false, &["1"])] {
+        let (fixture, _) = start(stores(), vec![TextStep::Emit(is_revised)], Vec::new());
+        fixture.go_live().await;
+        fixture.store.fail(true);
+        arrive(&fixture, &["1"]);
+        tokio::time::sleep(Duration::from_secs(60)).await;
+        gets(&fixture, 0, early).await;
+        fixture.store.fail(false);
+        gets(&fixture, 0, &["1"]).await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -57,6 +57,16 @@ fn i38_one_wrong_clock_does_not_make_the_rest_of_a_backlog_late() {
     let readings = [(7_200, "1"), (START, "2"), (7_190, "4"), (7_000, "8")];
     let steps = "aggregate: { every: 1m, value: '.[1]' }, transform: .sum";
     of_readings(steps, &readings, &["1", "5", "8", "2"]);
+    // The bridge has never seen this key with a right clock.
+    let readings = [(START, "1"), (START, "2"), (7_190, "4"), (7_000, "8")];
+    of_readings(steps, &readings, &["4", "8", "3"]);
+}
+
+#[test]
+fn a_hot_reading_with_a_wrong_clock_is_newer_than_the_backlog_around_it() {
+    let readings = [(7_200, "70"), (START, "95"), (7_190, "70")];
+    let steps = "alarm: { raise: '.[1] > 80', for: 1m }, transform: .state";
+    of_readings(steps, &readings, &["raised"]);
 }
 
 #[test]

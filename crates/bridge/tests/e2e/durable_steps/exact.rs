@@ -1,7 +1,5 @@
 //! Each reading counts once, and no alarm is missed or invented (I38).
 
-use std::time::Duration;
-
 use bridge_testkit::readings::SparkplugNode;
 use bridge_testkit::{
     Installation, Mosquitto, RawPacket, RawPublish, ScriptedBroker, TestConfig, wait_for,
@@ -158,8 +156,10 @@ async fn i38_a_resend_sends_whole_windows_and_none_that_a_gap_touches() {
     line.bridge.kill().await;
     let _bridge = line.installation.bridge(BRIDGE).start().await;
     // This window begins after the gap.
-    let start = (std::time::UNIX_EPOCH.elapsed().unwrap().as_secs_f64() + 1.0).ceil();
-    tokio::time::sleep(Duration::from_secs(4)).await;
+    let now = || std::time::UNIX_EPOCH.elapsed().unwrap().as_secs_f64();
+    let start = (now() + 1.0).ceil();
+    let is_over = async || (now() > start + 2.0).then_some(());
+    wait_for("the window and its lateness are over", TIMEOUT, is_over).await;
     line.publish([at(start, 10), at(start + 0.5, 770), at(start + 1.0, 0)])
         .await;
     let whole = json!({ "n": 2, "mean": 390 });

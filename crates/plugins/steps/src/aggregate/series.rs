@@ -18,8 +18,11 @@ const MAX_CARRIED: usize = 1_000;
 /// Some readings with a wrong clock must not make the rest of a backlog late. After this many in a row, their
 /// arrival moves the watermark, or a clock that stays wrong would keep all windows in memory.
 const MAX_IGNORED_ARRIVALS: u8 = 100;
+/// A new key may begin with a wrong clock too. But with more windows than this, it is taken for a key without a
+/// clock, and its arrivals move the watermark.
+const MAX_WINDOWS_WITHOUT_WATERMARK: usize = 2;
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Series {
     /// A window that ends at this time or earlier is forgotten, so its readings are too late.
     pub(super) watermark: EventTime,
@@ -29,6 +32,17 @@ pub(super) struct Series {
     carried: Bytes,
     /// In the order of their times. They do not overlap.
     windows: Vec<TimeWindow>,
+}
+
+impl Default for Series {
+    fn default() -> Self {
+        Self {
+            watermark: EventTime::default(),
+            ignored_arrivals: MAX_IGNORED_ARRIVALS,
+            carried: Bytes::new(),
+            windows: Vec::new(),
+        }
+    }
 }
 
 impl Series {
@@ -163,6 +177,10 @@ impl Series {
     ) -> Result<(), StepError> {
         if is_own_time {
             self.ignored_arrivals = MAX_IGNORED_ARRIVALS;
+        } else if self.watermark == EventTime::default()
+            && self.windows.len() > MAX_WINDOWS_WITHOUT_WATERMARK
+        {
+            self.ignored_arrivals = 0;
         } else if self.ignored_arrivals > 0 {
             self.ignored_arrivals -= 1;
             return Ok(());

@@ -22,6 +22,9 @@ use crate::telemetry::tap::TapEventKind;
 
 /// A fault of an address is logged again only after this time without one.
 const UNAVAILABLE_LOG_INTERVAL: Duration = Duration::from_secs(120);
+/// A binding at the limit of its rate falls behind and catches up many times a second. So after `binding_live`, a
+/// backlog has to exist at least this much later for the next such line.
+const LIVE_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// What a binding currently does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -99,6 +102,8 @@ pub(super) struct Reporter {
     phase: LanePhase,
     /// Whether messages have had to wait since the log has said that the binding is live.
     has_waited: bool,
+    /// The end of [`LIVE_LOG_INTERVAL`], on the monotonic clock.
+    quiet_until: Duration,
     activity: LaneActivity,
     /// Set while the dead letters are full: how many of the waiting ones were counted.
     overflow: Option<u64>,
@@ -134,6 +139,7 @@ impl Reporter {
             watchers: Watchers::default(),
             phase: LanePhase::LinkDown,
             has_waited: true,
+            quiet_until: Duration::ZERO,
             activity: LaneActivity::default(),
             overflow: None,
             unavailable: None,
@@ -595,11 +601,12 @@ impl Reporter {
     // === the binding ===
 
     /// Messages wait in the queue although the binding sends.
-    pub(super) const fn slow(&mut self) {
-        (self.phase, self.has_waited) = (LanePhase::Replaying, true);
+    pub(super) fn slow(&mut self, now: Duration) {
+        self.phase = LanePhase::Replaying;
+        self.has_waited |= now >= self.quiet_until;
     }
 
-    pub(super) fn phase(&mut self, phase: LanePhase) {
+    pub(super) fn phase(&mut self, phase: LanePhase, now: Duration) {
         if std::mem::replace(&mut self.phase, phase) == phase {
             return;
         }
@@ -608,6 +615,7 @@ impl Reporter {
             LanePhase::LinkDown | LanePhase::Blocked | LanePhase::Paused
         );
         if phase == LanePhase::Live && std::mem::take(&mut self.has_waited) {
+            self.quiet_until = now + LIVE_LOG_INTERVAL;
             info!(
                 event = "binding_live",
                 binding = %self.config.key,

@@ -207,7 +207,7 @@ impl Lane {
 
     /// Logs a change of the phase.
     pub(crate) fn log_phase(&mut self) {
-        let is_slow = self.is_slow();
+        let (is_slow, now) = (self.is_slow(), self.now());
         match self.phase() {
             // A broker at its quota refuses several times a second, so this is not logged.
             LanePhase::Blocked
@@ -217,8 +217,8 @@ impl Lane {
                     .is_some_and(|held| held.next_attempt.since(held.since) < SLOW_AFTER / 2) => {}
             // A broker that refuses by closing ends the connection often, so this is not logged.
             LanePhase::LinkDown if !is_slow && self.blame.is_probing() => {}
-            LanePhase::Replaying if is_slow => self.reporter.slow(),
-            phase => self.reporter.phase(phase),
+            LanePhase::Replaying if is_slow => self.reporter.slow(now),
+            phase => self.reporter.phase(phase, now),
         }
     }
 }

@@ -18,6 +18,9 @@ pub(crate) struct EmittedResult {
     pub(crate) queue: Option<BindingKey>,
     /// Only a resend needs this, so the state does not keep it.
     pub(in crate::steps) basis: Option<ResultBasis>,
+    /// Whether it may be sent only when the state that it comes from is on disk. Otherwise a crash could take that
+    /// state back, and a later correction would have a lower revision than this result (I38).
+    pub(in crate::steps) waits_for_write: bool,
 }
 
 /// What a step has emitted.
@@ -45,6 +48,7 @@ impl EmittedResult {
             state: state.clone(),
             queue,
             basis,
+            waits_for_write: false,
         }
     }
 

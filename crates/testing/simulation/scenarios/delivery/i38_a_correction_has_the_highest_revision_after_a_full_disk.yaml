@@ -1,5 +1,5 @@
-# A result is sent while the disk is full, so its revision is not saved. After the restart, two equal readings
-# count once, and the correction has a lower revision than that result.
+# A window closes while the disk is full. After the restart, two equal readings count once. If the result had been
+# sent before its state was written, the correction would have a lower revision.
 bindings:
 - {"host":"east","max_dead_letters":10000,"max_deferred":3,"max_entries":50,"max_in_flight":1,"name":"three","on_expired":"dead_letter","on_full":"backpressure","own_session":true,"qos":null,"route":"route"}
 ephemeral: false
