@@ -127,6 +127,46 @@ fn i38_a_clock_that_is_wrong_for_one_reading_does_not_reset_a_counter() {
 }
 
 #[test]
+fn i38_a_negative_counter_that_falls_was_not_reset() {
+    let steps =
+        "aggregate: { every: 1h, value: '.[1]', kind: counter }, transform: '[.increase, .resets]'";
+    let readings = [(900, "1"), (800, "-5"), (700, "-1000"), (600, "-1001")];
+    of_readings(steps, &readings, &["'[-1002, 0]'"]);
+}
+
+#[test]
+fn i38_a_backlog_of_a_slow_device_keeps_its_interval_in_the_repeated_hour() {
+    for times in [
+        ["01:30:00", "02:00:00", "02:30:00", "02:00:01"],
+        ["01:20:00", "02:00:00", "02:40:00", "02:20:00"],
+        ["00:25:00", "01:15:00", "02:05:00", "02:55:00"],
+        ["01:15:00", "02:05:00", "02:55:00", "02:45:20"],
+    ] {
+        let messages = times.map(|time| format!("payload: 2025-10-26T{time}"));
+        // Each reading is in a later minute than the one before it, so none is late.
+        gives(
+            "time: { from: ., zone: Europe/Berlin }, aggregate: { every: 1m, value: '1' }, transform: .count",
+            &messages.each_ref().map(String::as_str),
+            &["1"; 4],
+        );
+    }
+}
+
+#[test]
+fn check_warns_of_a_counter_whose_wrong_clocks_get_the_time_of_arrival() {
+    for (time, is_warned) in [
+        (".t", true),
+        ("$received", false),
+        ("{ from: .t, on_wrong_clock: dead_letter }", false),
+    ] {
+        let steps =
+            format!("steps: [time: {time}, aggregate: {{ every: 1m, value: .t, kind: counter }}]");
+        let output = check(&steps, "session: cloud", &test(&["payload: 1"], &["{}"]));
+        assert_eq!(output.contains("look like a reset"), is_warned, "{output}");
+    }
+}
+
+#[test]
 fn i38_live_readings_in_the_repeated_hour_get_the_meaning_of_their_arrival() {
     let steps = r#"steps: [time: { from: ., zone: Europe/Berlin }, transform: '$time | strftime("%H:%M")']"#;
     for (second, minutes, expected) in [

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use bigdecimal::num_bigint::BigInt;
-use bigdecimal::{BigDecimal, ToPrimitive as _, Zero as _};
+use bigdecimal::{BigDecimal, Signed as _, ToPrimitive as _, Zero as _};
 use bridge_core::EventTime;
 use bridge_core::codec::{ByteReader, DecodeError, put_long, put_short, put_varint};
 
@@ -74,7 +74,8 @@ impl Change {
         let (amount, resets) = match kind {
             // A small fall comes from a clock that was set back. As a reset, it would add the whole count.
             // Home Assistant has the same limit of 10 % for its sensors of the class `total_increasing`.
-            ReadingKind::Counter if to.value < from.value && &to.value * 10 < &from.value * 9 => {
+            // A counter that has begun again at 0 is not negative; that of a net meter can be.
+            ReadingKind::Counter if !to.value.is_negative() && &to.value * 10 < &from.value * 9 => {
                 (to.value.clone(), 1)
             }
             ReadingKind::Counter => (&to.value - &from.value, 0),

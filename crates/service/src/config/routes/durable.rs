@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bridge_config::Cursor;
 use bridge_core::Name;
-use bridge_runtime::{DurableStep, RouteSpec};
+use bridge_runtime::{DurableStep, RouteSpec, StepSpec};
 use bridge_transport_kit::{ConfiguredSession, Mode};
 
 use super::{PendingRoute, PendingRoutes};
@@ -94,6 +94,7 @@ fn check_aggregate(route: &RouteSpec, step: &DurableStep, place: &Cursor<'_>) {
         None => route.steps.iter().take(step.index).collect(),
     };
     let has = |kind: &str| before.iter().any(|it| it.id.kind() == kind);
+    let is_counter = (step.spec.settings.get("kind")).is_some_and(|kind| kind == "counter");
     if before.iter().any(|it| it.step.revises_results()) {
         place.error(
             "this step would count the correction of an earlier `aggregate` as a further reading",
@@ -104,5 +105,19 @@ fn check_aggregate(route: &RouteSpec, step: &DurableStep, place: &Cursor<'_>) {
             "without a time of its own, a reading counts in the window of its arrival, and may count twice after a crash",
             "put the step `time` before this one; if the readings have no time and this is acceptable, `time: $received` ends the warning",
         );
+    } else if is_counter && before.iter().any(|it| replaces_wrong_clocks(it)) {
+        place.warn(
+            "a reading with a wrong clock gets the time of its arrival, and in a backlog it may then look like a reset of the counter",
+            "write `on_wrong_clock: dead_letter` in the step `time`; the next reading of the counter has the increase",
+        );
     }
+}
+
+/// Whether this is a step `time` that may give some readings the time of their arrival, but not all.
+fn replaces_wrong_clocks(step: &StepSpec) -> bool {
+    let has = |field: &str, value: &str| step.settings.get(field).is_some_and(|it| it == value);
+    step.id.kind() == "time"
+        && !has("on_wrong_clock", "dead_letter")
+        && !has("from", "$received")
+        && step.settings != "$received"
 }
