@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bridge_core::{Name, QueueId, Store, StoreUsage, Timestamp};
 use bridge_dlq_admin::ReloadPlan;
 use bridge_dlq_admin::types::{PlannedQueue, QueueFate};
-use bridge_runtime::{QueueNames, QueueRecord, RouteSpec, RuntimeStatus};
+use bridge_runtime::{BindingSpec, DurableStep, QueueNames, QueueRecord, RouteSpec, RuntimeStatus};
 use bridge_transport_kit::Roles;
 
 use crate::config::routes::BACK;
@@ -66,7 +66,7 @@ pub(crate) async fn plan_with(
         }
     }
     let mut objections = lost_sources(old, new, status);
-    objections.extend(lost_steps(old, new, stored.map(|it| it.store)));
+    objections.extend(lost_steps(old, new, stored));
     for kept in new.routes.iter().filter_map(RouteSpec::state_queue) {
         usages.remove(&kept);
     }
@@ -207,8 +207,18 @@ fn lost_binding(
 }
 
 /// The objections to a file that lacks a durable step of `old`, if its route may have a state.
-fn lost_steps(old: &Config, new: &Config, store: Option<&dyn Store>) -> Vec<Objection> {
-    let mut objections = Vec::new();
+fn lost_steps(old: &Config, new: &Config, stored: Option<&StoredQueues<'_>>) -> Vec<Objection> {
+    let (mut objections, status) = (Vec::new(), stored.and_then(|it| it.status.as_ref()));
+    // The steps of a removable binding have sent their last results, whatever the other steps of its route have.
+    let is_removable = |spec: &BindingSpec| {
+        let binding = old
+            .bindings()
+            .find(|it| it.spec.queue_key == spec.queue_key);
+        spec.retired
+            && binding
+                .zip(status)
+                .is_some_and(|(it, status)| !status.draining_bindings.contains_key(&it.name))
+    };
     for (route, queue) in old
         .routes
         .iter()
@@ -219,9 +229,11 @@ fn lost_steps(old: &Config, new: &Config, store: Option<&dyn Store>) -> Vec<Obje
             .iter()
             .find(|it| it.state_queue().as_ref() == Some(&queue));
         let kept = later.map(RouteSpec::durable_steps).unwrap_or_default();
-        let mut steps = route.durable_steps().into_iter();
+        let binding_of = |step: &DurableStep| route.bindings.get(step.binding?);
+        let mut steps = (route.durable_steps().into_iter())
+            .filter(|step| !binding_of(step).is_some_and(is_removable));
         if let Some(lost) = steps.find(|step| !kept.iter().any(|it| it.name == step.name))
-            && store.is_none_or(|store| store.usage(&queue).waiting() > 0)
+            && stored.is_none_or(|it| it.store.usage(&queue).waiting() > 0)
         {
             objections.push(Objection {
                 text: format!(
