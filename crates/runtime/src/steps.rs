@@ -16,7 +16,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::{
-    Durability, DurableState as _, EventTime, MAX_PARTS, MessageId, MessageStage, Name,
+    BindingKey, Durability, DurableState as _, EventTime, MAX_PARTS, MessageId, MessageStage, Name,
     OriginalRef, Payload, PayloadFormat, Step, StepArrivalKind, StepError, StepId, StepInput,
     StepOutput, StoredMessage, Timestamp, Topic, work_budget,
 };
@@ -304,7 +304,7 @@ impl RouteSteps {
     }
 
     /// Ends up to `most` keys of the first step that gets no more messages and still has some. Returns their
-    /// results; `None` if there is no such step. If the route `is_drained`, no step gets messages any more.
+    /// results; `None` if there is no such step, or if it has to wait. If the route `is_drained`, no step gets messages any more.
     pub(crate) fn end_keys(
         &self,
         is_drained: bool,
@@ -322,6 +322,16 @@ impl RouteSteps {
             });
             Some((step, own.take(most).collect::<Vec<_>>())).filter(|(_, keys)| !keys.is_empty())
         })?;
+        // An alarm behind an `aggregate` has to see the last windows before it ends.
+        let binding = step.binding.and_then(|at| spec.bindings.get(at));
+        let reaches_step = |owner: Option<&BindingKey>| {
+            owner.map_or(is_drained, |queue| {
+                binding.is_some_and(|it| it.queue_key == *queue)
+            })
+        };
+        if !step.spec.step.revises_results() && state.has_postponed(spec, reaches_step) {
+            return None;
+        }
         state.changed.notify_one();
         let end = |(key, topic): (Vec<u8>, Topic)| {
             let end = |changes: &mut StateTransaction| step.spec.step.on_end(&key, changes);

@@ -134,13 +134,16 @@ impl Intake {
         debt: &mut StepDebt,
     ) {
         for result in results {
-            if let Some(receipt) = result.state.keep(&result) {
+            if result.waits_for_write {
+                result.state.postpone(&result);
+            } else {
+                let receipt = result.state.keep(&result);
                 self.dispatch_result(routes, (result, receipt), StepArrivalKind::First, debt);
             }
         }
     }
 
-    /// Sends the results that have waited for a write of the state, have not settled before a restart, or were left.
+    /// Sends the results that were postponed, have not settled before a restart, or were left.
     /// Hold the `state_lock`.
     pub(super) fn dispatch_unsent(
         &self,
@@ -148,8 +151,8 @@ impl Intake {
         state: &Arc<RouteState>,
         debt: &mut StepDebt,
     ) {
-        for (result, kind) in state.take_unsent(&self.session) {
-            self.dispatch_result(routes, result, kind, debt);
+        for (result, receipt, kind) in state.take_unsent(&self.session) {
+            self.dispatch_result(routes, (result, receipt), kind, debt);
         }
     }
 

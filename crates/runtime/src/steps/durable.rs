@@ -3,7 +3,7 @@
 
 mod result;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -24,8 +24,13 @@ use crate::RouteSpec;
 use crate::route::spec::DurableStep;
 use crate::settlement::SettlementToken;
 
-/// The key of a result that has not settled begins with this.
+/// The key of a result that has not settled begins with this, and with the number of the result.
 const RESULT: &[u8] = b"\0";
+/// The key ends with this while the result is postponed: no later step has seen it. So after a restart, these steps
+/// do not take it for a repeat.
+const POSTPONED: &[u8] = b"p";
+/// The length of the key of a result without [`POSTPONED`].
+const RESULT_KEY_BYTES: usize = RESULT.len() + size_of::<u64>();
 
 /// The memory that the durable state of all routes shares (I34).
 #[derive(Debug, Clone)]
@@ -71,10 +76,10 @@ struct ResultLedger {
     /// Counts the tables, so that a receipt changes no later one.
     generation: u64,
     next_number: u64,
-    /// The results that may be sent when the changes so far are written.
-    unwritten: Vec<TableKey>,
-    /// The results that are due, and that no binding has. Those that were loaded or left may have been sent before.
-    unsent: BTreeMap<TableKey, StepArrivalKind>,
+    /// The postponed results that are in no write yet.
+    postponed: Vec<TableKey>,
+    /// The results that are due, and that no binding has: they were postponed, loaded, or left.
+    unsent: BTreeSet<TableKey>,
 }
 
 #[derive(Debug)]
@@ -152,11 +157,13 @@ impl RouteState {
             self.results.lock(),
         );
         let keys = table.iter().map(|(key, _)| key);
-        results.unsent = (keys.filter(|key| key.starts_with(RESULT)))
-            .map(|key| (key.clone(), StepArrivalKind::Repeated))
+        results.unsent = keys
+            .filter(|key| key.starts_with(RESULT))
+            .cloned()
             .collect();
-        results.unwritten.clear();
-        let last = (results.unsent.keys().next_back()).and_then(|key| key.last_chunk().copied());
+        results.postponed.clear();
+        let last = (results.unsent.last())
+            .and_then(|key| key.strip_prefix(RESULT)?.first_chunk().copied());
         results.next_number = last.map_or(0, |last| u64::from_be_bytes(last).saturating_add(1));
         results.generation += 1;
         *self.table.lock() = table;
@@ -180,7 +187,9 @@ impl RouteState {
             .filter(|(name, _)| steps.iter().all(|it| it.name != name))
         {
             let keys = self.table.lock().delete_all(name);
-            warn!(event = "step_state_deleted", route = %route.name, keys, "the route no longer has a step, so its state is deleted");
+            if keys > 0 {
+                warn!(event = "step_state_deleted", route = %route.name, keys, "the route no longer has a step, so its state is deleted");
+            }
             self.changed.notify_one();
         }
         self.follow_steps();
@@ -198,24 +207,46 @@ impl RouteState {
             .store(orphaned.count() as u64, Ordering::Relaxed);
     }
 
-    /// Whether the steps have a state or an unsettled result that keeps the retired binding with this `queue` in use.
+    /// Whether the retired binding with this `queue` has yet to get results from the steps.
     pub(crate) fn owes_results(self: &Arc<Self>, route: &RouteSpec, queue: &BindingKey) -> bool {
-        // The steps of the route itself go on until the whole route is retired.
-        let is_own = |owner: Option<&BindingKey>| owner.map_or(route.retired, |it| it == queue);
-        let (mut steps, table) = (route.durable_steps(), self.table.lock());
-        steps.retain(|step| {
-            is_own(
-                step.binding
-                    .and_then(|at| Some(&route.bindings.get(at)?.queue_key)),
-            )
-        });
-        table.iter().any(|(key, saved)| {
-            if key.starts_with(RESULT) {
-                EmittedResult::of_saved(saved, self, &route.source)
-                    .is_some_and(|it| is_own(it.queue.as_ref()))
-            } else {
-                steps.iter().any(|step| key.starts_with(&step.name))
-            }
+        let mut steps = route.durable_steps();
+        steps.retain(
+            |step| match step.binding.and_then(|at| route.bindings.get(at)) {
+                Some(binding) => binding.queue_key == *queue,
+                // The steps of the route itself go on until the whole route is retired.
+                None => route.retired,
+            },
+        );
+        let is_of_step = |key: &[u8]| steps.iter().any(|step| key.starts_with(&step.name));
+        // The keys are read first, because they become results.
+        let has_keys = self.table.lock().iter().any(|(key, _)| is_of_step(key));
+        has_keys
+            || self.has_result(route, |_, owner| {
+                owner.map_or(route.retired, |it| it == queue)
+            })
+    }
+
+    /// Whether a postponed result has an owner that is `chosen`: the queue of a binding, or `None` for the route.
+    pub(super) fn has_postponed(
+        self: &Arc<Self>,
+        route: &RouteSpec,
+        chosen: impl Fn(Option<&BindingKey>) -> bool,
+    ) -> bool {
+        self.has_result(route, |key, owner| {
+            key.len() > RESULT_KEY_BYTES && chosen(owner)
+        })
+    }
+
+    fn has_result(
+        self: &Arc<Self>,
+        route: &RouteSpec,
+        chosen: impl Fn(&[u8], Option<&BindingKey>) -> bool,
+    ) -> bool {
+        let table = self.table.lock();
+        let mut results = table.iter().filter(|(key, _)| key.starts_with(RESULT));
+        results.any(|(key, saved)| {
+            let result = EmittedResult::of_saved(saved, self, &route.source);
+            result.is_some_and(|result| chosen(key, result.queue.as_ref()))
         })
     }
 
@@ -237,43 +268,64 @@ impl RouteState {
         self.changed.notify_one();
     }
 
-    /// Keeps a result in the table until its receipt is settled. Returns that receipt if the result may be sent now.
-    /// Otherwise [`Self::take_unsent`] returns it after the next write.
-    pub(crate) fn keep(self: &Arc<Self>, result: &EmittedResult) -> Option<Receipt> {
+    /// Keeps a result in the table until its receipt is settled.
+    pub(crate) fn keep(self: &Arc<Self>, result: &EmittedResult) -> Receipt {
         let mut results = self.results.lock();
-        let key: TableKey = [RESULT, &results.next_number.to_be_bytes()].concat().into();
+        let key = self.insert(&mut results, result, &[]);
+        self.receipt(results.generation, key)
+    }
+
+    /// Keeps a result in the table. [`Self::take_unsent`] returns it when the changes so far are on disk.
+    pub(crate) fn postpone(&self, result: &EmittedResult) {
+        let mut results = self.results.lock();
+        let key = self.insert(&mut results, result, POSTPONED);
+        results.postponed.push(key);
+    }
+
+    fn insert(
+        &self,
+        results: &mut ResultLedger,
+        result: &EmittedResult,
+        suffix: &[u8],
+    ) -> TableKey {
+        let key: TableKey = [RESULT, &results.next_number.to_be_bytes(), suffix]
+            .concat()
+            .into();
         results.next_number += 1;
         self.table.lock().set(key.clone(), result.to_saved(), None);
         self.changed.notify_one();
-        if result.waits_for_write {
-            results.unwritten.push(key);
-            return None;
-        }
-        Some(self.receipt(results.generation, key))
+        key
     }
 
-    /// The results that wait for the next write. Give them to [`Self::release_results`] after it.
-    pub(super) fn take_unwritten_results(&self) -> Vec<TableKey> {
-        std::mem::take(&mut self.results.lock().unwritten)
+    /// The results that wait for the next write. Give them to [`Self::release`] after it.
+    pub(super) fn take_postponed(&self) -> Vec<TableKey> {
+        std::mem::take(&mut self.results.lock().postponed)
     }
 
-    pub(super) fn release_results(&self, written: Vec<TableKey>) {
-        let new = written.into_iter().map(|key| (key, StepArrivalKind::First));
-        self.results.lock().unsent.extend(new);
+    pub(super) fn release(&self, written: Vec<TableKey>) {
+        self.results.lock().unsent.extend(written);
     }
 
     /// The results that no binding has, in their order. They stay in the table until their receipts are settled.
+    /// Hold the `state_lock` until the later steps have seen them.
     pub(crate) fn take_unsent(
         self: &Arc<Self>,
         session: &Name,
-    ) -> Vec<((EmittedResult, Receipt), StepArrivalKind)> {
+    ) -> Vec<(EmittedResult, Receipt, StepArrivalKind)> {
         let mut results = self.results.lock();
         let unsent = std::mem::take(&mut results.unsent);
-        let result = |(key, kind): (TableKey, _)| {
-            let result = EmittedResult::of_saved(self.table.lock().get(&key)?, self, session)?;
-            Some(((result, self.receipt(results.generation, key)), kind))
+        let take = |mut key: TableKey| {
+            let (mut table, mut kind) = (self.table.lock(), StepArrivalKind::Repeated);
+            let saved = table.get(&key)?.clone();
+            let result = EmittedResult::of_saved(&saved, self, session)?;
+            if let Some((plain, POSTPONED)) = key.split_at_checked(RESULT_KEY_BYTES) {
+                table.delete(&key);
+                (key, kind) = (plain.into(), StepArrivalKind::First);
+                table.set(key.clone(), saved, None);
+            }
+            Some((result, self.receipt(results.generation, key), kind))
         };
-        unsent.into_iter().filter_map(result).collect()
+        unsent.into_iter().filter_map(take).collect()
     }
 
     fn receipt(self: &Arc<Self>, generation: u64, key: TableKey) -> Receipt {
@@ -306,7 +358,7 @@ impl Drop for ResultReceipt {
             self.state.table.lock().delete(&self.key);
             self.state.changed.notify_one();
         } else {
-            (results.unsent).insert(self.key.clone(), StepArrivalKind::Repeated);
+            results.unsent.insert(self.key.clone());
         }
     }
 }

@@ -4,7 +4,7 @@
 //!
 //! | field | encoding |
 //! |---|---|
-//! | key: the name of the step, NUL, and the key of the step; or NUL and the number of a result | length u32, bytes |
+//! | key: the name of the step, NUL, and the key of the step; or NUL, the number of a result, and `p` while it is postponed | length u32, bytes |
 //! | topic; empty if the key is deleted, and then nothing follows | length u32, bytes |
 //! | value | length u32, bytes |
 //! | when its timer expires on the clock of the table, in milliseconds plus one; 0 without a timer | varint |

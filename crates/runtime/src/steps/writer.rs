@@ -128,7 +128,7 @@ impl StateWriter {
     async fn write_batch(&self, log: &mut StateLog) -> Option<bool> {
         let (messages, results, records, is_snapshot, is_empty) = {
             let _lock = self.state_lock.lock();
-            let results = self.state.take_unwritten_results();
+            let results = self.state.take_postponed();
             let mut table = self.state.table.lock();
             let messages = std::mem::take(&mut *self.state.unwritten.lock());
             if !table.has_changes() && messages.is_empty() {
@@ -161,7 +161,7 @@ impl StateWriter {
         if !obsolete.is_empty() {
             self.store.settle(&self.state.queue, &obsolete);
         }
-        self.state.release_results(results);
+        self.state.release(results);
         let mut settled = SettledRun::default();
         for token in messages {
             settled.push(token);

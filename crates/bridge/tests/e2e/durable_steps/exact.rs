@@ -143,6 +143,48 @@ async fn i38_a_retired_route_or_binding_sends_its_open_windows_before_it_is_remo
 }
 
 #[tokio::test]
+async fn i38_an_alarm_behind_an_aggregate_sees_each_result_despite_stops_and_a_retirement() {
+    let steps = "steps: [time: .t, aggregate: { every: 1m, value: .v, idle: 1h }, alarm: { raise: .mean > 80 }]";
+    let mut line = Line::start(|config| config.route(steps)).await;
+    let mut receiver = line.subscriber().await;
+    line.publish([reading(0, 90), reading(60, 10)]).await;
+    assert_eq!(change(&mut receiver).await, "t/a condition raised");
+    // Each late reading corrects the mean. The stop usually comes before the alarm has seen that correction.
+    for (value, state) in [
+        (10, "cleared"),
+        (200, "raised"),
+        (0, "cleared"),
+        (200, "raised"),
+    ] {
+        line.publish([reading(1, value)]).await;
+        line.bridge.sigterm();
+        assert!(line.bridge.wait().await.success());
+        line.bridge = line.installation.bridge(BRIDGE).start().await;
+        assert_eq!(next(&mut receiver).await["state"], state);
+    }
+    (line.installation).edit(|text| text.replace("  all:\n", "  all:\n    retired: true\n"));
+    output(&line.installation, "reload").await;
+    assert_eq!(change(&mut receiver).await, "t/a condition cleared");
+}
+
+#[tokio::test]
+async fn a_removable_binding_with_windows_can_be_removed_while_another_one_has_open_windows() {
+    let line = Line::start(|config| config.binding(AVERAGES)).await;
+    let place = &line.installation;
+    let second = format!("      second: {{ session: cloud, {AVERAGES} }}\n");
+    let retired = second.replace("session:", "retired: true, session:");
+    place.edit(|text| text.replace("      out:\n", &format!("{second}      out:\n")));
+    output(place, "reload").await;
+    line.publish([reading(0, 10)]).await;
+    until_merged(&line, 2).await;
+    place.edit(|text| text.replace(&second, &retired));
+    output(place, "reload").await;
+    until_status(place, "all/second is retired and empty").await;
+    place.edit(|text| text.replace(&retired, ""));
+    output(place, "reload").await;
+}
+
+#[tokio::test]
 async fn i38_a_resend_sends_whole_windows_and_none_that_a_gap_touches() {
     let steps = AVERAGES.replace("every: 1m", "every: 1s, lateness: 1s");
     let mut line = Line::start(|config| config.route(&steps).top(ARCHIVE)).await;

@@ -22,8 +22,8 @@ use crate::telemetry::tap::TapEventKind;
 
 /// A fault of an address is logged again only after this time without one.
 const UNAVAILABLE_LOG_INTERVAL: Duration = Duration::from_secs(120);
-/// A binding at the limit of its rate falls behind and catches up many times a second. So after `binding_live`, a
-/// backlog has to exist at least this much later for the next such line.
+/// For this time after a `binding_live`, the log ignores a backlog. A binding at the limit of its rate falls behind
+/// and catches up many times a second.
 const LIVE_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// What a binding currently does.

@@ -20,7 +20,7 @@ pub(crate) struct EmittedResult {
     pub(in crate::steps) basis: Option<ResultBasis>,
     /// Whether it may be sent only when the state that it comes from is on disk. Otherwise a crash could take that
     /// state back, and a later correction would have a lower revision than this result (I38).
-    pub(in crate::steps) waits_for_write: bool,
+    pub(crate) waits_for_write: bool,
 }
 
 /// What a step has emitted.
