@@ -205,10 +205,13 @@ fn choose([earlier, later]: [i128; 2], arrival: i128, history: Option<[i128; 3]>
     let is_live = |time: i128, arrival: i128| (time - arrival).abs() <= LIVE_NANOS;
     let is_later = match history {
         Some([last, _, arrived]) if is_live(last, arrived) && is_live(later, arrival) => true,
-        // The time has not risen, and the later meaning keeps the interval of the device. A device that reports once
-        // an hour even says the same time twice.
+        // A device that reports once an hour says the same time twice.
+        Some([last, before, _]) if (last - earlier).abs() <= JITTER_NANOS => {
+            last - before >= shift - JITTER_NANOS
+        }
+        // The time has fallen, and its later meaning keeps the interval of the device.
         Some([last, before, _])
-            if earlier <= last + JITTER_NANOS && later - last <= last - before + LIVE_NANOS =>
+            if earlier < last && ((later - last) - (last - before)).abs() <= LIVE_NANOS =>
         {
             true
         }

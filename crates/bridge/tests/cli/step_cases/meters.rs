@@ -150,6 +150,14 @@ fn i38_a_backlog_of_a_slow_device_keeps_its_interval_in_the_repeated_hour() {
             &["1"; 4],
         );
     }
+    // A gap of almost an hour is no interval, if the time rises behind it.
+    let messages =
+        ["01:06:00", "02:05:30", "02:05:32"].map(|it| format!("payload: 2025-10-26T{it}"));
+    gives(
+        "time: { from: ., zone: Europe/Berlin }, aggregate: { every: 1m, value: '1' }, transform: .count",
+        &messages.each_ref().map(String::as_str),
+        &["1", "2"],
+    );
 }
 
 #[test]
