@@ -82,7 +82,7 @@ sessions:
 routes:
   readings:
     from: { session: plant, topics: ["t/+"] }
-    steps: [time: .time]
+    steps: [time: { from: .time, on_wrong_clock: dead_letter }]
     bindings:
       sums:
         session: database
