@@ -547,7 +547,11 @@ impl Intake {
         if let Some((session, kind)) = archived_as {
             self.trail.archive().keep(&stored, session, kind);
         }
-        if routes.has_steps && bindings.iter().any(|it| routes.steps_of(it).is_some()) {
+        let has_steps = routes.has_steps && bindings.iter().any(|it| routes.steps_of(it).is_some());
+        if !has_steps {
+            routes.note_moved_value(&stored, &bindings);
+        }
+        if has_steps {
             let arrival = StepArrival {
                 stored: &stored,
                 kind,

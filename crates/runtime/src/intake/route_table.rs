@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bridge_core::{BindingKey, Delivery, FilterTrie, Name, RetainedReplay, StepArrivalKind, Topic};
+use bridge_core::{
+    BindingKey, Delivery, FilterTrie, Name, RetainedReplay, StepArrivalKind, StoredMessage, Topic,
+};
 use bridge_trail::{ReceiveKind, TrailKey};
 
 use crate::delivery::binding::RunningBinding;
@@ -281,22 +283,40 @@ impl RouteTable {
         if !self.has_moves || !delivery.message.retain {
             return;
         }
-        let mut is_outdated = true;
-        for binding in bindings {
+        let is_outdated = |binding: &Arc<RunningBinding>| {
             let place = (&binding.queue_key, &delivery.message.topic);
-            let moving = self
-                .route_of(binding)
-                .filter(|route| route.moved_from.is_some());
-            is_outdated &= match moving.map(|route| &route.source) {
-                Some(new) if *new == self.session => {
-                    self.moved_values.insert((new, place), delivery.received);
-                    false
-                }
-                Some(new) => self.moved_values.get((new, place)).is_some(),
-                None => false,
-            };
+            let new = self
+                .new_session(binding)
+                .filter(|new| **new != self.session);
+            new.is_some_and(|new| self.moved_values.get((new, place)).is_some())
+        };
+        delivery.message.retain = !bindings.iter().all(is_outdated);
+    }
+
+    /// Notes a retained message of the new session of a move. Call this only for the `bindings` that get it: a
+    /// message that a step has dropped replaces no older one.
+    pub(super) fn note_moved_value(
+        &self,
+        stored: &StoredMessage,
+        bindings: &[Arc<RunningBinding>],
+    ) {
+        if !self.has_moves || !stored.message.retain {
+            return;
         }
-        delivery.message.retain = !is_outdated;
+        for binding in bindings
+            .iter()
+            .filter(|it| self.new_session(it) == Some(&self.session))
+        {
+            let place = (&binding.queue_key, &stored.message.topic);
+            self.moved_values
+                .insert((&self.session, place), stored.received);
+        }
+    }
+
+    /// The session to which the route of `binding` moves, if it does.
+    fn new_session(&self, binding: &RunningBinding) -> Option<&Name> {
+        let route = self.route_of(binding)?;
+        route.moved_from.is_some().then_some(&route.source)
     }
 
     /// Removes the bindings of the routes that unpack bundles, and returns them.

@@ -278,6 +278,7 @@ impl Intake {
         }
         let now = ClockReading::of(&*self.clock);
         for (message, group) in outputs {
+            routes.note_moved_value(&message, group);
             binding::dispatch(&message, group, tokens.by_ref().take(group.len()), now);
         }
         for ((binding, failure, reference), token) in failures.into_iter().zip(tokens) {

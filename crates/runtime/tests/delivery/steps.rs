@@ -8,12 +8,13 @@ use bridge_control::{
     DeadLetterFilter, EntryOutcome, InjectTarget, RedriveOptions, RedriveVerdict, Selection,
 };
 use bridge_core::{
-    Durability, Message, Payload, Reason, Step, StepError, StepId, StepInput, StepOutput,
-    StepState, Topic, View,
+    Durability, Message, Payload, Reason, Sink, Source, Step, StepError, StepId, StepInput,
+    StepOutput, StepState, Topic, View,
 };
 use bridge_runtime::{DeliveryMode, OnFull, RouteSpec, StepSpec, TapFilter, TrailQuery};
+use bridge_testkit::TokioClock;
 
-use crate::fixture::{Fixture, Setup, SinkReply, name, wait_until};
+use crate::fixture::{Fixture, Setup, SinkReply, TestSource, name, wait_until};
 
 /// Steps that take the payload as text.
 #[derive(Debug)]
@@ -426,6 +427,40 @@ async fn i38_only_a_result_that_can_be_corrected_waits_until_its_state_is_on_dis
         gets(&fixture, 0, early).await;
         fixture.store.fail(false);
         gets(&fixture, 0, &["1"]).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn i08_during_a_move_only_a_value_that_passes_the_steps_outdates_those_of_the_old_session() {
+    for (newest, expected) in [
+        ("-2", &[("1", true)][..]),
+        ("2", &[("2", true), ("1", false)]),
+    ] {
+        let (mut fixture, mut route) = start(stores(), vec![positive()], Vec::new());
+        fixture.go_live().await;
+        let new = Arc::new(TestSource::new(Arc::new(TokioClock::new())));
+        (route.source, route.moved_from) = (name("new"), Some(name("source")));
+        let sources = [("new", &new), ("source", &fixture.source)];
+        let sources = sources.map(|(it, source)| (name(it), source.clone() as Arc<dyn Source>));
+        let sinks = [(name("b0"), fixture.sinks[0].clone() as Arc<dyn Sink>)];
+        (fixture
+            .runtime
+            .change(vec![route], &sources.into(), sinks.into()))
+        .unwrap();
+        for (source, payload) in [(&new, newest), (&fixture.source, "1")] {
+            source.arrive_with("t", |message| {
+                (message.payload, message.retain) = (payload.into(), true)
+            });
+            wait_until("the acknowledgement", || source.acknowledged().len() == 1).await;
+        }
+        gets(
+            &fixture,
+            0,
+            &expected.iter().map(|it| it.0).collect::<Vec<_>>(),
+        )
+        .await;
+        let flags = fixture.sink().messages().into_iter().map(|it| it.retain);
+        assert!(flags.eq(expected.iter().map(|it| it.1)), "after {newest}");
     }
 }
 
