@@ -159,6 +159,28 @@ fn a_silent_database_explains_only_the_losses_between_its_start_and_a_prompt_kil
 }
 
 #[test]
+fn a_message_that_no_client_can_receive_explains_losses_only_if_the_plain_subscriber_has_missed_it()
+{
+    let scenario = |size| {
+        format!(
+            "source stock\nat 10s for 30s narrow plant 512kbit/s\nat 10s for 30s flap plant 1200ms\n\
+             at 12s for 0s large plant {size}kB"
+        )
+    };
+    assert_eq!(failures(&scenario(250), lose(25..40, 12..13)), []);
+    for (size, lost, missed) in [
+        (250, 25..40, 0..0),
+        (30, 25..40, 12..13),
+        (250, 25..42, 12..13),
+    ] {
+        assert_eq!(
+            failures(&scenario(size), lose(lost, missed)),
+            [Anomaly::Lost]
+        );
+    }
+}
+
+#[test]
 fn a_large_message_on_a_narrow_line_explains_the_losses_behind_it_at_a_kill_of_the_source() {
     let scenario = |size| {
         format!(

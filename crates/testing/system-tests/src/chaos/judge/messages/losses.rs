@@ -54,7 +54,8 @@ impl FlowJudge<'_> {
                 if is_missed(number) || missed_nearby.next().is_some() && spare.next().is_some() {
                     return true;
                 }
-                let cause = self.cause_of_loss(sent);
+                let cause = (self.cause_of_loss(sent))
+                    .or_else(|| self.impassable_message(sent, &missed_at));
                 cause.is_some_and(|fault| {
                     *explained.entry(fault.to_string()).or_default() += 1;
                     true
@@ -90,6 +91,31 @@ impl FlowJudge<'_> {
         }
         // At a high rate, the whole queue of the source would fit into the usual margin.
         MARGIN.min(Duration::from_secs(SOURCE_WINDOW) / self.plan.rate)
+    }
+
+    /// The large message behind which `sent` had to wait, because the line broke before any client could receive it.
+    /// It counts only if the plain subscriber had no session then, and so is no measure for this run.
+    fn impassable_message(
+        &self,
+        sent: &PublishRecord,
+        missed_at: &BTreeSet<Duration>,
+    ) -> Option<&TimedFault> {
+        let faults = |kind| self.faults_of(kind, self.flow.from);
+        faults(FaultKind::Large).find(|large| {
+            let lasts = |fault: &TimedFault| fault.start <= large.start && sent.at < fault.end;
+            let blocks = |narrow: &TimedFault| {
+                let transfer = Duration::from_secs((8 * large.amount).into()) / narrow.amount;
+                let breaks =
+                    |flap: &TimedFault| Duration::from_millis(flap.amount.into()) < transfer;
+                faults(FaultKind::Flap).any(|flap| lasts(flap) && breaks(flap))
+            };
+            large.start <= sent.at
+                && missed_at
+                    .range(large.start..large.start + TRANSIT)
+                    .next()
+                    .is_some()
+                && faults(FaultKind::Narrow).any(|narrow| lasts(narrow) && blocks(narrow))
+        })
     }
 
     /// The fault that can have kept this message from the bridge, but not from the plain subscriber.
