@@ -113,6 +113,8 @@ pub struct Bridge {
     sessions: BTreeMap<Name, SessionConfig>,
     /// When processes have ended.
     ends: Vec<Instant>,
+    /// The conditions at the beginning of each orderly stop. The checks of each second end then.
+    stops: Vec<(Instant, Vec<Condition>)>,
     /// Those of the ends that were kills.
     kills: Vec<Instant>,
     life: u32,
@@ -363,6 +365,7 @@ impl Bridge {
             earlier_writes: 0,
             sessions,
             ends: Vec::new(),
+            stops: Vec::new(),
             kills: Vec::new(),
             life: instance * LIVES,
             running: None,
@@ -455,6 +458,11 @@ impl Bridge {
     /// The conditions that the processes have shown, by time.
     pub fn conditions(&self) -> BTreeMap<Instant, Vec<Condition>> {
         self.conditions.lock().unwrap().clone()
+    }
+
+    /// The conditions that `status` shows at the beginning of each orderly stop.
+    pub fn conditions_at_stops(&self) -> &[(Instant, Vec<Condition>)] {
+        &self.stops
     }
 
     fn instance_id(&self) -> String {
@@ -772,6 +780,8 @@ impl Bridge {
         self.go_on();
         if let Some(running) = self.running.take() {
             let observer = running.service.observer();
+            self.stops
+                .push((Instant::now(), observer.snapshot().conditions));
             stop(running.service).await;
             self.ends.push(Instant::now());
             self.trace

@@ -209,7 +209,14 @@ impl ChangeJudge<'_> {
     }
 
     fn unrouted_messages_are_a_condition(&self) -> Option<Finding> {
-        let shown = self.times_of(ConditionType::MessagesUnrouted);
+        let kind = ConditionType::MessagesUnrouted;
+        let mut shown = self.times_of(kind);
+        let stops = self.bridges.iter().flat_map(Bridge::conditions_at_stops);
+        shown.extend(
+            stops
+                .filter(|(_, all)| all.iter().any(|it| it.kind == kind))
+                .map(|(at, _)| *at),
+        );
         // The bridge skips a replay that no route has asked for.
         let mut messages = self.plan.messages.iter().filter(|(_, one)| !one.retain);
         messages.find_map(|(_, publish)| {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bridge_runtime::ConditionType;
+use bridge_testkit::Exception;
 use bridge_testkit::readings::{
     self, MeterReading, SparkplugNode, alarm_changes, differences, final_numbers, millis_of,
 };
@@ -13,7 +14,7 @@ use crate::bridge::Bridge;
 use crate::plan::meters::{
     ALARM_LIMITS, LOCAL_METER, MeterJob, NODE, ORDERLY_METERS, WINDOW_MILLIS,
 };
-use crate::plan::{Plan, SOURCE};
+use crate::plan::{Plan, SOURCE, Trouble};
 use crate::surroundings::Surroundings;
 
 /// One published reading.
@@ -55,25 +56,24 @@ pub fn judge_meters(plan: &Plan, bridges: &[Bridge], around: &Surroundings) -> V
     meters.retain(|topic, _| is_undisturbed || *topic != LOCAL_METER);
     let mut findings = Vec::new();
     for binding in &plan.bindings {
-        let results = |topic: &str| -> Vec<Value> {
-            let (topic, mut seen) = (format!("{}/{topic}", binding.name), BTreeSet::new());
+        let arrivals = |topic: &str| -> Vec<Value> {
+            let topic = format!("{}/{topic}", binding.name);
             around.brokers[binding.host].with_record(|record| {
                 let own = record.arrivals.iter().filter(|it| it.topic == topic);
-                // A result may arrive twice.
-                let first = own.filter(|it| seen.insert(it.payload.clone()));
-                let parsed = first.map(|it| serde_json::from_slice(&it.payload).unwrap());
-                parsed.collect()
+                own.map(|it| serde_json::from_slice(&it.payload).unwrap())
+                    .collect()
             })
         };
+        let results = |topic: &str| first_copies(arrivals(topic));
         let job = setup.job_of(binding.name);
-        let mut find = |topic: &str, problems: Vec<String>| {
+        let mut find = |topic: &str, problems: Vec<String>, excuse| {
             let seen = |problem| format!("{job:?} of {topic} at {}: {problem}", binding.name);
             let first = problems.into_iter().next();
-            findings.extend(first.map(|problem| Finding::new("I38", seen(problem))));
+            findings.extend(first.map(|problem| Finding::new("I38", seen(problem)).unless(excuse)));
         };
         if job == MeterJob::Sparkplug {
             let results = results(&format!("{NODE}NDATA/plc"));
-            find(NODE, wrong_names(plan, &results, is_undisturbed));
+            find(NODE, wrong_names(plan, &results, is_undisturbed), None);
         }
         for (topic, published) in &meters {
             let problems = match job {
@@ -85,7 +85,16 @@ pub fn judge_meters(plan: &Plan, bridges: &[Bridge], around: &Surroundings) -> V
                     sent.get(&number).map_or(0, Vec::len)
                 }),
             };
-            find(topic, problems);
+            // If the power is cut during the write of a batch, only its later part may remain on disk. Then all its
+            // changes come again, and these copies have to be right.
+            let is_right_in_the_end = job == MeterJob::Limit
+                && plan.has(|trouble| matches!(trouble, Trouble::PowerCut(_)))
+                && wrong_alarms(topic, published, &last_copies(arrivals(topic))).is_empty();
+            find(
+                topic,
+                problems,
+                is_right_in_the_end.then_some(Exception::OrderRedelivered),
+            );
         }
     }
     for bridge in bridges.iter().filter(|_| setup.retires) {
@@ -97,6 +106,18 @@ pub fn judge_meters(plan: &Plan, bridges: &[Bridge], around: &Surroundings) -> V
         findings.extend(retiring.map(|it| Finding::new("I33", format!("in the end: {it}"))));
     }
     findings
+}
+
+/// A result may arrive twice.
+fn first_copies(mut results: Vec<Value>) -> Vec<Value> {
+    let mut seen = BTreeSet::new();
+    results.retain(|it| seen.insert(it.to_string()));
+    results
+}
+
+fn last_copies(mut results: Vec<Value>) -> Vec<Value> {
+    results.reverse();
+    first_copies(results).into_iter().rev().collect()
 }
 
 /// `transfers` says how often the source has sent a number.
