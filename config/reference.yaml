@@ -92,7 +92,7 @@ reload:
   watch: true
 
 # Ids of bindings and sessions. The edit that adds an id here may remove it, or drop its waiting messages. A client id in
-# this list ends its condition `session_left_behind`. See docs/src/changes.md.
+# this list ends its condition `session_left_behind` or `member_away`. See docs/src/changes.md.
 removed: []
 
 # How many threads carry messages. One thread needs the least CPU time for each message. More threads help only if

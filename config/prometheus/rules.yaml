@@ -77,6 +77,14 @@ groups:
           summary: "Messages wait at {{ $labels.instance }}, and nobody sends them: {{ $labels.type }}"
           runbook: alerts.md#bridgequeueunattended
 
+      - alert: BridgeMemberAway
+        expr: sum without (severity) (bridge_conditions{type="member_away"}) > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "A replica of {{ $labels.instance }} is away, and the broker keeps its share of the messages"
+          runbook: alerts.md#bridgememberaway
+
       - alert: BridgeQueueOld
         expr: bridge_queue_oldest_age_seconds > 900
         for: 5m

@@ -16,6 +16,7 @@ mod init;
 mod inject;
 mod jobs;
 mod journal;
+mod leave;
 pub(crate) mod new_config;
 mod plan;
 mod queue;
@@ -127,6 +128,9 @@ enum Command {
     /// Let a session that is not connected try again now, without waiting for its back-off
     #[command(after_help = exit::HELP)]
     Reconnect(reconnect::ReconnectArgs),
+    /// Let a replica leave its $share group, and wait until it can be removed
+    #[command(after_help = format!("{}\n\n{}", leave::HELP, exit::HELP))]
+    Leave(leave::LeaveArgs),
     /// Fetch the retained values of a route from its source again, and send them to its bindings
     #[command(after_help = exit::HELP)]
     Resync(resync::ResyncArgs),
@@ -197,6 +201,7 @@ impl Command {
             Self::Jobs(command) => jobs::run(&command),
             Self::Bindings(command) => bindings::run(&command),
             Self::Reconnect(args) => reconnect::run(&args),
+            Self::Leave(args) => leave::run(&args),
             Self::Resync(args) => resync::run(&args),
             Self::Inject(args) => inject::run(&args),
             Self::Schema => output::print_json(&registry().json_schema()),

@@ -37,16 +37,16 @@ export function overview(hash) {
     health.show(reported, bridge, asked);
     const types = String([...new Set(reported.map((condition) => condition.type))]);
     if (hasChanged || known?.types !== types || asked - known.asked >= bridge.bindings * PACE_PER_BINDING) {
-      const lists = await Promise.all(['replicas', 'routes', 'bindings', 'sessions'].map(items));
+      const lists = await Promise.all(['replicas?all=true', 'routes', 'bindings', 'sessions'].map(items));
       if (turn !== turns) return;
       known = { lists, asked, types };
     }
-    const [peers, ...own] = known.lists;
+    const [members, ...own] = known.lists;
     const model = join(reported, ...own);
     for (const part of [picture, list, links]) part.show(model);
     raised.show(bridge);
-    others.show(peers);
-    sums.show(model.bindings, peers);
+    others.show(members);
+    sums.show(model.bindings, members.filter((member) => !member.is_self));
     rest.hidden = false;
     await Promise.all([sums.refresh(), happened.refresh()]);
   }

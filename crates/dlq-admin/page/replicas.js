@@ -1,5 +1,4 @@
-// The other replicas that share their store with this one: one row for each, with the sums of its
-// bindings. Each replica shows its conditions on its own page.
+// The replicas that share their store: one row for each, with its role and the sums of its bindings.
 
 import { cell, h, keyed, say, showPill, table } from './dom.js';
 import { STATES, ago, number, rate, visible, words } from './format.js';
@@ -9,24 +8,26 @@ const NUMBERS = ['In/s', 'Out/s', 'Queued', 'Deferred', 'Dead letters', 'Seen'];
 /** The number of bindings that are named for each state other than `live`. */
 const NAMED = 3;
 
-/** The section. It is hidden while there is no other replica. */
+/** The section. It is hidden unless replicas share their store. */
 export function replicas() {
   const body = h('tbody', {});
-  const root = h('div', { class: 'part', hidden: true }, h('div', { class: 'part-head' }, h('h2', {}, 'Other replicas')),
-    table('Bindings of the other replicas', [['Replica'], ['Bindings'], ...NUMBERS.map((title) => [title, 'num'])], body));
+  const root = h('div', { class: 'part', hidden: true }, h('div', { class: 'part-head' }, h('h2', {}, 'Replicas')),
+    table('Bindings of all replicas', [['Replica'], ['Role'], ['Bindings'], ...NUMBERS.map((title) => [title, 'num'])], body));
   const show = (items) => {
     root.hidden = items.length === 0;
-    keyed(body, items.map((item, place) => ({ ...item, place })), (replica) => `${replica.place} ${replica.name}`, make, update);
+    keyed(body, items.map((item, place) => ({ ...item, place })), (replica) => `${replica.place} ${replica.name} ${replica.is_self}`, make, update);
   };
   return { root, show };
 }
 
 function make(replica) {
-  return h('tr', {}, h('th', { scope: 'row' }, h('b', {}, visible(replica.name))), cell('Bindings', ''), NUMBERS.map((label) => cell(label, 'num')));
+  return h('tr', {}, h('th', { scope: 'row' }, h('b', {}, visible(replica.name)), replica.is_self && h('span', { class: 'muted' }, ' (this one)')),
+    cell('Role', ''), cell('Bindings', ''), NUMBERS.map((label) => cell(label, 'num')));
 }
 
 function update(row, replica) {
-  const [, states, ...rest] = row.children;
+  const [, role, states, ...rest] = row.children;
+  say(role, visible(replica.role ?? '–'));
   keyed(states, [...groups(replica.bindings, (binding) => binding.state)], ([state]) => state, () => h('div', {}, h('span', {}), ' ', h('span', { class: 'muted' })), (element, [state, bindings]) => {
     // Any other state is the type of a critical condition.
     showPill(element.firstChild, STATES[state] ?? 'bad', `${number(bindings.length)} ${words(state)}`);

@@ -40,6 +40,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route("/api/v1/routes", Viewer, get(state::routes))
         .route("/api/v1/bindings", Viewer, get(state::bindings))
         .route("/api/v1/replicas", Viewer, get(replicas::list))
+        .route("/api/v1/leave", Admin, post(replicas::leave))
         .route("/api/v1/history", Viewer, get(events::history))
         .route("/api/v1/events", Viewer, get(events::events))
         .route("/api/v1/messages/{entry}", Reader, get(messages::show))

@@ -42,6 +42,12 @@ pub trait ManagedBridge: Send + Sync + 'static {
     fn replicas(&self) -> Option<Arc<dyn Replicas>> {
         None
     }
+    /// The client ids with which this replica is, or was, a member of a `$share` group.
+    fn member_ids(&self) -> Vec<String> {
+        Vec::new()
+    }
+    /// Lets this replica begin to leave its group. [`RuntimeStatus::leave`] has the progress.
+    fn leave(&self) {}
     /// When the configuration that is in use was read. `None` without a file.
     fn configured(&self) -> Option<Timestamp> {
         None

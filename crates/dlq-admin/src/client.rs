@@ -23,11 +23,11 @@ use serde_json::{Value, json};
 use crate::types::{
     ActionPage, ActionQuery, BindingView, BridgeView, ConditionView, DeadLetterDetail,
     DeadLetterGroupList, DeadLetterPage, DeadLetterQuery, DeadLetterTotal, DeleteRequest,
-    DeleteResponse, GiveUpResponse, ImportResponse, InjectRequest, InjectResponse, JobView, List,
-    MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse, PurgeRequest,
-    ReassignRequest, ReassignResponse, ReconnectResponse, RedriveRequest, RedriveResponse,
-    ReloadPlan, ReloadResponse, ReplicaView, ResendRequest, ResyncResponse, RouteView, SessionView,
-    TryResponse,
+    DeleteResponse, GiveUpResponse, ImportResponse, InjectRequest, InjectResponse, JobView,
+    LeaveView, List, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse,
+    PurgeRequest, ReassignRequest, ReassignResponse, ReconnectResponse, RedriveRequest,
+    RedriveResponse, ReloadPlan, ReloadResponse, ReplicaView, ResendRequest, ResyncResponse,
+    RouteView, SessionView, TryResponse,
 };
 
 /// The time that the store may need to write the changes of one call.
@@ -155,9 +155,16 @@ pub fn bindings() -> Call<List<BindingView>> {
     Call::get("bindings")
 }
 
-/// Lists the other replicas that share the store.
-pub fn replicas() -> Call<List<ReplicaView>> {
-    Call::get("replicas")
+/// Lists the other replicas that share the store, and with `all` also the one that answers.
+pub fn replicas(all: bool) -> Call<List<ReplicaView>> {
+    Call::get("replicas").query(&json!({ "all": all.then_some(true) }))
+}
+
+/// Lets the replica begin to leave its `$share` group. [`bridge`] shows the progress.
+pub fn leave(force: bool) -> Call<LeaveView> {
+    Call::post("leave", json!({}))
+        .query(&json!({ "force": force.then_some(true) }))
+        .taking(WRITE_TIME)
 }
 
 /// Applies the configuration file again, which may take the time `within`.

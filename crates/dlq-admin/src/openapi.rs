@@ -31,6 +31,7 @@ use crate::api::{
         state::routes,
         state::bindings,
         replicas::list,
+        replicas::leave,
         events::history,
         events::events,
         messages::list,

@@ -42,7 +42,7 @@ pub use route::spec::{
 pub use runtime::{
     OfflineRuntime, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport,
 };
-pub use status::{BindingStatus, Budgets, RuntimeStatus, ServiceFacts, StatusReader};
+pub use status::{BindingStatus, Budgets, LeaveFacts, RuntimeStatus, ServiceFacts, StatusReader};
 pub use steps::{ResendTrial, StepCounts, StepFailure, StepResult, StepTrial};
 pub use telemetry::condition::{Condition, ConditionType, Severity, Symptom};
 pub use telemetry::events::{DEAD_LETTER_EVENTS, EVENT_FILTERS, EventHub, EventSource};

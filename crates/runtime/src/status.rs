@@ -57,6 +57,17 @@ pub struct ServiceFacts {
     pub budgets: Budgets,
     /// The store has not been opened yet, so its queues only look empty.
     pub is_store_unread: bool,
+    /// Set if an operator has told this replica to leave its group.
+    pub leave: Option<LeaveFacts>,
+}
+
+/// What the service knows of a replica that leaves its group (decision 74).
+#[derive(Debug, Clone, Copy)]
+pub struct LeaveFacts {
+    /// Whether the routes are retired by now.
+    pub has_begun: bool,
+    /// Whether the other replicas have the same store.
+    pub is_store_shared: bool,
 }
 
 /// The budgets of the bridge in bytes (I34).
@@ -90,6 +101,8 @@ pub struct RuntimeStatus {
     pub draining_bindings: BTreeMap<BindingKey, String>,
     /// The sources that may still have messages for routes that are retired or have moved.
     pub draining_sources: BTreeSet<Name>,
+    /// What is left to do, if this replica leaves its group. The list is empty when it has left.
+    pub leave: Option<Vec<String>>,
     /// The budgets for memory and disk.
     pub budgets: Budgets,
     /// How far back the archive reaches; `None` without one.

@@ -46,6 +46,8 @@ pub enum DrainStage {
     Fetching,
     /// The session is empty, and the record of client ids does not say so yet.
     Recording,
+    /// The replica leaves its group, and the broker still has the empty session.
+    Deleting,
     /// Nothing is left to do. The session still takes messages that come late.
     Drained,
     /// The session has no other use, and has disconnected.

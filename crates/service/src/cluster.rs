@@ -1,4 +1,5 @@
 //! What replicas do together.
 
 pub(crate) mod lease;
+pub(crate) mod leave;
 pub(crate) mod pauses;

@@ -81,6 +81,8 @@ pub struct Config {
     pub tests: usize,
     /// The fields of the file that contain a variable or name a file.
     pub references: References,
+    /// Whether this replica leaves its group. No file sets this: the service does, and retires the routes.
+    pub is_leaving: bool,
 }
 
 /// How a changed configuration file is applied.
@@ -142,7 +144,7 @@ struct RootSection {
     #[serde(rename = "routes")]
     _routes: Sections,
     /// Ids of bindings and sessions; the edit that adds an id here is not refused for orphaning or
-    /// dropping its messages; a client id ends its condition `session_left_behind`.
+    /// dropping its messages; a client id ends its condition `session_left_behind` or `member_away`.
     #[serde(default)]
     removed: Vec<String>,
     /// Named tests of the steps; `mqtt-bridge check` runs them.
@@ -419,6 +421,7 @@ pub(crate) fn read(
         log_level: fields.log_level,
         tests: root.at("tests").keys().count(),
         references: References::default(),
+        is_leaving: false,
     })
 }
 

@@ -13,13 +13,15 @@ use bridge_dlq_admin::{
     SessionSummary,
 };
 use bridge_runtime::{
-    ConditionType, QueueRecorder, RuntimeStatus, ServiceFacts, StatusReader, Symptom,
+    ConditionType, LeaveFacts, QueueRecorder, RuntimeStatus, ServiceFacts, StatusReader, Symptom,
 };
 use bridge_transport_kit::{SessionReader, SessionStats, SessionWriter};
 use parking_lot::{Mutex, RwLock};
 use prometheus::proto::MetricFamily;
+use tokio_util::sync::CancellationToken;
 
 use crate::cluster::lease::Lease;
+use crate::cluster::leave::{leaving, member_ids};
 use crate::config::Config;
 use crate::environment::{Environment, Log};
 use crate::reload::config_file::{ConfigFile, Reloaded};
@@ -46,6 +48,8 @@ pub struct Observer {
     log: Option<Arc<dyn Log>>,
     applied: RwLock<Arc<Applied>>,
     stopping: AtomicBool,
+    /// Cancelled when an operator tells this replica to leave its group.
+    pub(crate) leave_request: CancellationToken,
     /// Why the latest checkpoint of the trail was not sent.
     checkpoint_problem: Mutex<Option<String>>,
     /// Held while the metrics of the routes are updated. Two updates at the same time would count
@@ -123,6 +127,7 @@ impl Observer {
             applied: RwLock::new(Applied::new(config, sessions)),
             clock: parts.clock,
             stopping: AtomicBool::new(false),
+            leave_request: CancellationToken::new(),
             checkpoint_problem: Mutex::default(),
             scraping: Mutex::new(()),
         });
@@ -141,6 +146,10 @@ impl Observer {
         let (mut facts, applied) = (ServiceFacts::default(), self.applied());
         facts.one_connection.clone_from(&applied.one_connection);
         facts.budgets.memory = Some(applied.config.memory.bytes());
+        facts.leave = self.leave_request.is_cancelled().then(|| LeaveFacts {
+            has_begun: applied.config.is_leaving,
+            is_store_shared: self.storage.replica().is_some(),
+        });
         if let Some(lease) = &self.lease {
             lease.add_facts(&mut facts);
         }
@@ -255,6 +264,8 @@ impl Observer {
             status: Some(self.snapshot()),
             now: self.clock.wall(),
         };
+        let retired = old.is_leaving.then(|| leaving(new));
+        let new = retired.as_ref().unwrap_or(new);
         plan_with(&compare(&old, new), &old, new, Some(&stored)).await
     }
 
@@ -324,6 +335,14 @@ impl ManagedBridge for Observer {
 
     fn replicas(&self) -> Option<Arc<dyn Replicas>> {
         self.storage.replica().map(Replica::replicas)
+    }
+
+    fn member_ids(&self) -> Vec<String> {
+        member_ids(&self.config())
+    }
+
+    fn leave(&self) {
+        self.leave_request.cancel();
     }
 
     fn tokens(&self) -> Option<Vec<NamedToken>> {

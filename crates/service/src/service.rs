@@ -23,6 +23,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tracing::info;
 
 use crate::cluster::lease::Lease;
+use crate::cluster::leave::leaving;
 use crate::config::Config;
 use crate::environment::Environment;
 use crate::error::ServiceError;
@@ -126,6 +127,11 @@ impl Service {
     /// The change needs a restart or a confirmation, and nothing has changed. Or a route names a
     /// session that the configuration does not have.
     pub async fn reload(&mut self, config: Config, force: bool) -> Result<ReloadPlan, ReloadError> {
+        let config = if self.observer.config().is_leaving {
+            leaving(&config)
+        } else {
+            config
+        };
         let plan = self.observer.plan_for(&config, ConfigDiff::between).await;
         if !plan.restart.is_empty() {
             return Err(ReloadError::NeedsRestart(plan.restart));
@@ -138,23 +144,38 @@ impl Service {
             self.observer.set_config(&config, &self.sessions);
             return Ok(plan);
         }
+        let applied = self.apply(&config).await;
+        applied.map_err(|failure| ReloadError::Invalid(vec![failure.with_sources()]))?;
+        Ok(plan)
+    }
+
+    async fn apply(&mut self, config: &Config) -> Result<(), ServiceError> {
         self.drains.shutdown().await;
         if let Some(lease) = &self.lease {
-            lease.reconfigure(&config);
+            lease.reconfigure(config);
         }
         let current = self.observer.config();
         self.sessions
-            .close_changed(&current, &config, &mut self.runtime)
+            .close_changed(&current, config, &mut self.runtime)
             .await;
-        self.storage.reconfigure(&config);
+        self.storage.reconfigure(config);
         // A refresh that has begun earlier has the old configuration.
         self.refreshing = JoinSet::new();
-        self.start_missing(&config)
-            .map_err(|failure| ReloadError::Invalid(vec![failure.with_sources()]))?;
+        self.start_missing(config)?;
         self.refresh();
-        self.sessions.resubscribe(&config).await;
-        self.start_drains(&config);
-        Ok(plan)
+        self.sessions.resubscribe(config).await;
+        self.start_drains(config);
+        Ok(())
+    }
+
+    /// Retires the routes of this replica until the process ends. Like a reload, this must not be dropped.
+    pub(crate) async fn leave(&mut self) -> Result<(), ServiceError> {
+        info!(
+            event = "leaving",
+            "this replica leaves its group; a restart lets it join again"
+        );
+        let config = leaving(&self.observer.config());
+        self.apply(&config).await
     }
 
     /// Starts the connections that do not exist yet, and lets the routes of `config` use them.

@@ -85,6 +85,12 @@ pub trait SessionReader: Source {
     fn backlog_settled(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {})
     }
+
+    /// Lets the server forget the session of a reader without subscriptions, after its messages have
+    /// settled. Completes when the server has done so. A dropped future does not withdraw the request.
+    fn delete_session(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
 }
 
 /// Where a reader records what its server keeps for it.

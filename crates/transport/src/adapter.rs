@@ -141,6 +141,10 @@ impl SessionReader for MqttReader {
     fn backlog_settled(&self) -> BoxFuture<'_, ()> {
         Box::pin(Self::backlog_settled(self))
     }
+
+    fn delete_session(&self) -> BoxFuture<'_, ()> {
+        Box::pin(Self::delete_session(self))
+    }
 }
 
 impl SessionWriter for MqttWriter {

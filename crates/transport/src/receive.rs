@@ -10,6 +10,7 @@
 
 mod ack;
 mod backlog;
+mod deletion;
 mod discards;
 mod drain;
 mod drop_counter;
@@ -51,6 +52,7 @@ use crate::stats::Counters;
 use crate::{MqttWriter, SessionConfig, SessionStats};
 
 use ack::AckSender;
+use deletion::SessionDeletion;
 use discards::DiscardQueue;
 use drop_counter::DropCounter;
 use inbox::Inbox;
@@ -132,6 +134,7 @@ struct ReaderShared {
     /// The session is ephemeral, but its client id was persistent before. The reader resumes that
     /// session until the messages that wait in it have settled.
     inherits: AtomicBool,
+    deletion: SessionDeletion,
     planner: Mutex<SubscribePlanner>,
     overlaps: Mutex<Overlaps>,
     retained: RetainedFetcher,
@@ -257,6 +260,7 @@ impl MqttReader {
             leaving: AtomicBool::new(false),
             has_stale: AtomicBool::new(true),
             inherits: AtomicBool::new(false),
+            deletion: SessionDeletion::default(),
             subscription_status: Mutex::default(),
             draining: CancellationToken::new(),
             reconnecting: Notify::new(),
@@ -322,6 +326,12 @@ impl MqttReader {
     /// the session at that time have settled.
     pub async fn backlog_settled(&self) {
         backlog::settled(&self.shared).await;
+    }
+
+    /// Lets the broker forget the session, after its messages have settled, and completes then. End
+    /// the subscriptions first. The reader reconnects for this, and its later connections leave no session.
+    pub async fn delete_session(&self) {
+        self.shared.deletion.request().await;
     }
 
     /// The client id of the connection: the configured one, or the one that the broker assigned if
@@ -682,6 +692,7 @@ impl ReaderRole<'_> {
             close_reason = inheritance => close_reason,
             () = left => CloseReason::Reconnect,
             () = overflowed => CloseReason::Reconnect,
+            () = shared.deletion.reconnect_due(backlog::settled(shared)) => CloseReason::Reconnect,
             () = shared.until_wanted(|it| it.disconnects) => CloseReason::Closing,
         }
     }
@@ -690,7 +701,10 @@ impl ReaderRole<'_> {
 impl SessionRole for ReaderRole<'_> {
     type Receive = DeliveryHandler;
 
-    fn session_expiry(&self, _: bool) -> (u32, bool) {
+    fn session_expiry(&self, follows: bool) -> (u32, bool) {
+        if self.shared.deletion.starts_clean(follows) {
+            return (0, false);
+        }
         let inherits = self.shared.inherits.load(Ordering::Relaxed);
         let inherited = inherits.then_some(INHERITED_EXPIRY);
         let keep = self.shared.session_expiry().or(inherited);

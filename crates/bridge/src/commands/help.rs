@@ -6,7 +6,7 @@ use clap::Command;
 
 /// The headings of `mqtt-bridge --help`, each with its commands.
 pub(super) const GROUPS: [(&str, &[&str]); 6] = [
-    ("Run a bridge", &["run", "reconnect", "demo"]),
+    ("Run a bridge", &["run", "reconnect", "leave", "demo"]),
     (
         "Configure it",
         &[

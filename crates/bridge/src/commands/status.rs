@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{
-    BindingView, BridgeView, ConnectionView, DeadLetterGroupList, DeadLetterQuery, RouteView,
-    SessionView,
+    BindingView, BridgeView, ConnectionView, DeadLetterGroupList, DeadLetterQuery, ReplicaView,
+    RouteView, SessionView,
 };
 use bridge_queue::JournalSnapshot;
 use clap::Args;
@@ -103,7 +103,8 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
     let routes = client.call(api::routes()).await?.items;
     let sessions = client.call(api::sessions()).await?.items;
     let bindings = client.call(api::bindings()).await?.items;
-    let replicas = client.call(api::replicas()).await?.items;
+    let lists_all = !json && bridge.replica.is_some();
+    let replicas = client.call(api::replicas(lists_all)).await?.items;
     // The rest of the status is needed most when the store fails, so this does not wait for it.
     let groups = client.call(api::dead_letter_groups(&DeadLetterQuery::default()));
     let groups = timeout(GROUPS_TIMEOUT, groups)
@@ -126,6 +127,11 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
     add_bridge(&mut text, &bridge);
     text.conditions(&conditions);
     add_alarms(&mut text, &bridge);
+    let mut all = Vec::new();
+    for replica in &replicas {
+        all.push((replica, client.decode(&replica.bindings)?));
+    }
+    add_replicas(&mut text, &all);
     add_sessions(&mut text, &sessions);
     text.line("");
     add_routes(&mut text, &routes);
@@ -135,13 +141,13 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
         text.line("");
         add_groups(&mut text, &groups);
     }
-    for replica in replicas {
+    for (replica, bindings) in all.iter().filter(|(replica, _)| !replica.is_self) {
         text.line("");
         text.line(format!(
             "replica {}, seen at {}",
             replica.name, replica.seen
         ));
-        add_bindings(&mut text, &client.decode::<Vec<_>>(&replica.bindings)?);
+        add_bindings(&mut text, bindings);
     }
     if bindings.len() > MAX_ROWS_ON_SCREEN && !conditions.is_empty() {
         text.line("");
@@ -192,6 +198,33 @@ fn add_alarms(text: &mut Text, bridge: &BridgeView) {
             "and {more} older alarms; `--json` lists the newest 1,000"
         ));
     }
+    text.line("");
+}
+
+/// Adds the table of the replicas that share their store, with the sums of their bindings.
+fn add_replicas(text: &mut Text, replicas: &[(&ReplicaView, Vec<BindingView>)]) {
+    if replicas.is_empty() {
+        return;
+    }
+    let rows = replicas.iter().map(|(replica, bindings)| {
+        let sum = |pick: fn(&BindingView) -> u64| bindings.iter().map(pick).sum::<u64>();
+        let mark = if replica.is_self { " (this one)" } else { "" };
+        [
+            format!("{}{mark}", replica.name),
+            format::or_dash(replica.role.as_ref()),
+            sum(|view| view.queue.entries).to_string(),
+            sum(|view| view.deferred.entries).to_string(),
+            sum(|view| view.dead_letters.entries).to_string(),
+        ]
+    });
+    let columns = [
+        Column::Left("replica"),
+        Column::Left("role"),
+        Column::Right("queued"),
+        Column::Right("deferred"),
+        Column::Right("dead letters"),
+    ];
+    text.table(columns, rows);
     text.line("");
 }
 

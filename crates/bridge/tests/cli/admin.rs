@@ -22,6 +22,7 @@ fn every_command_says_what_it_takes_and_what_its_exit_status_means() {
         "bindings",
         "bindings pause",
         "reconnect",
+        "leave",
         "resync",
         "inject",
     ] {

@@ -17,6 +17,7 @@ use bridge_testkit::{
 };
 
 use self::views::{Views, command, conditions, with_admin};
+use crate::leave::Member;
 use crate::setup::{BRIDGE, Line, TIMEOUT, publish, until_live, until_queued};
 
 fn rules() -> PathBuf {
@@ -575,6 +576,30 @@ async fn certificate_ends(views: &Views) {
         .await;
 }
 
+async fn members(views: &Views) {
+    let (source, destination) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let database = Postgres::start().await;
+    let config = TestConfig::between(source.url(), destination.url());
+    let config = with_admin(config).topics(&["$share/group/#"]);
+    let staying = Member::sharing(&config, &database, 0).await;
+    let mut away = Member::sharing(&config, &database, 1).await;
+    let port = staying.bridge.monitor_port();
+    views.prometheus.watch(port);
+    away.bridge.kill().await;
+    staying.until_one_is_away(true).await;
+    views
+        .show(&staying.bridge, Type::MemberAway, "edge-1 is away")
+        .await;
+    fires(&views.prometheus, port, "BridgeMemberAway", async || {
+        away.restart().await;
+    })
+    .await;
+    command(&away.bridge, &["leave"]).await.unwrap();
+    views
+        .show(&away.bridge, Type::Leaving, "has left its group")
+        .await;
+}
+
 async fn by_hand(views: &Views) {
     let prometheus = &views.prometheus;
     let mut line = Line::start(with_admin).await;
@@ -670,6 +695,7 @@ async fn i32_each_condition_and_each_alert_is_there_with_its_cause_and_ends_with
         no_active_replica(watch),
         certificate_ends(watch),
         by_hand(watch),
+        Box::pin(members(watch)),
         Box::pin(flow::all(watch)),
     );
     let mut unseen = views.unseen();

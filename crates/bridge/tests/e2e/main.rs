@@ -33,6 +33,7 @@ mod hostile;
 mod import;
 mod invariants;
 mod judged;
+mod leave;
 mod log;
 mod long_line;
 mod many_routes;

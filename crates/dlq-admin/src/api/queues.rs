@@ -1,24 +1,19 @@
 //! Queues without a binding: gives them to another binding, or purges them.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::extract::{Request, State};
 use axum::response::Response;
 use bridge_control::{ControlError, DeadLetterFilter, JobKind};
-use bridge_core::{BindingKey, StoreError};
-use tokio::time::timeout;
+use bridge_core::BindingKey;
 
 use super::jobs;
-use super::replicas::synchronize_once;
+use super::replicas::synchronize_now;
 use crate::app::AppState;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Path, Query};
 use crate::types::{JobView, PurgeRequest, ReassignRequest, ReassignResponse};
-
-/// How long a call waits until the database says which bindings the other replicas have.
-const REPLICAS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Give the waiting messages and the dead letters of an orphaned queue to another binding.
 ///
@@ -105,14 +100,7 @@ async fn unused_by_others(
 ) -> Result<BindingKey, Problem> {
     let key = format!("{route}/{binding}").parse::<BindingKey>();
     let key = key.map_err(|_| ControlError::NoSuchQueue)?;
-    if let Some(replicas) = app.bridge.replicas() {
-        let asking = timeout(REPLICAS_TIMEOUT, synchronize_once(app, &*replicas));
-        let after = REPLICAS_TIMEOUT;
-        let answer = asking
-            .await
-            .unwrap_or(Err(StoreError::Unanswered { after }));
-        answer.map_err(ControlError::Store)?;
-    }
+    synchronize_now(app).await?;
     let queue = app.control.queue_key(&key).to_string();
     let others = app.others.lock();
     let user = others.views.iter().find(|replica| {

@@ -1,18 +1,32 @@
-//! The replicas that share their store: each shows the bindings of all.
+//! The replicas that share their store: each shows the bindings of all. And the call with which a
+//! replica leaves its group.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::State;
+use axum::http::StatusCode;
+use bridge_control::ControlError;
 use bridge_core::{PeerReplica, Replicas, StoreError, Timestamp};
+use bridge_runtime::RuntimeStatus;
 use serde_json::{Value, json};
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use super::state;
 use crate::app::{AppState, OtherReplicas, POLL_INTERVAL};
 use crate::auth::Principal;
-use crate::problem::{Problem, ProblemDetails};
+use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{Json, Query};
-use crate::types::{ConditionView, List, ReplicaView};
+use crate::types::{ConditionView, LeaveView, List, ReplicaView};
+
+/// How long a call waits to learn of the other replicas.
+const REPLICAS_TIMEOUT: Duration = Duration::from_secs(5);
+/// A replica that has shown nothing for this long may have ended. Its role is [`SILENT`].
+const MAX_SILENCE: Duration = Duration::from_secs(10);
+const SILENT: &str = "silent";
+/// The roles of a replica that was told to leave.
+const LEAVING: &str = "leaving";
+const LEFT: &str = "left";
 
 /// Shows the bindings of this replica to the others, and learns from them, at regular intervals.
 pub(crate) async fn synchronize(app: &AppState) {
@@ -30,16 +44,32 @@ pub(crate) async fn synchronize(app: &AppState) {
     }
 }
 
-pub(super) async fn synchronize_once(
-    app: &AppState,
-    replicas: &dyn Replicas,
-) -> Result<(), StoreError> {
+/// Brings [`AppState::others`] up to date, for a call that depends on it.
+pub(super) async fn synchronize_now(app: &AppState) -> Result<(), ControlError> {
+    let Some(replicas) = app.bridge.replicas() else {
+        return Ok(());
+    };
+    let after = REPLICAS_TIMEOUT;
+    let answer = timeout(after, synchronize_once(app, &*replicas)).await;
+    let answer = answer.unwrap_or(Err(StoreError::Unanswered { after }));
+    answer.map_err(ControlError::Store)
+}
+
+fn role(app: &AppState, status: &RuntimeStatus) -> &'static str {
+    match &status.leave {
+        Some(remaining) if remaining.is_empty() => LEFT,
+        Some(_) => LEAVING,
+        None => app.bridge.lease().map_or("member", |lease| lease.role()),
+    }
+}
+
+async fn synchronize_once(app: &AppState, replicas: &dyn Replicas) -> Result<(), StoreError> {
     let Some(status) = app.bridge.status() else {
         return Ok(());
     };
     let conditions: Vec<ConditionView> = status.conditions.iter().map(Into::into).collect();
     let shown =
-        json!({ "bindings": state::views(app, &status), "conditions": conditions }).to_string();
+        json!({ "role": role(app, &status), "bindings": state::views(app, &status), "conditions": conditions }).to_string();
     let peers = replicas.exchange_state(&shown).await?;
     let now = app.clock.wall();
     let mut others = OtherReplicas::default();
@@ -54,6 +84,12 @@ fn add_replica(others: &mut OtherReplicas, peer: PeerReplica, now: Timestamp) {
     let mut shown: Value = serde_json::from_str(&peer.shown).unwrap_or_default();
     let mut take = |field| shown.get_mut(field).map(Value::take);
     let (bindings, conditions) = (take("bindings"), take("conditions").unwrap_or_default());
+    let role = take("role").and_then(|role| serde_json::from_value::<String>(role).ok());
+    let role = if peer.age < MAX_SILENCE {
+        role
+    } else {
+        Some(SILENT.to_owned())
+    };
     let conditions: Vec<ConditionView> = serde_json::from_value(conditions).unwrap_or_default();
     others
         .conditions
@@ -66,17 +102,20 @@ fn add_replica(others: &mut OtherReplicas, peer: PeerReplica, now: Timestamp) {
     let age = u64::try_from(peer.age.as_millis()).unwrap_or(u64::MAX);
     others.views.push(ReplicaView {
         name: peer.name,
+        role,
+        is_self: false,
         seen: Timestamp::from_millis(now.as_millis().saturating_sub(age)).to_string(),
         bindings: bindings.unwrap_or_default(),
     });
 }
 
-/// List the other replicas that share their store with this one, with their bindings. The list is
-/// empty if waiting messages are in the journal.
+/// List the other replicas that share their store with this one, with their roles and their
+/// bindings. The list is empty if waiting messages are in the journal.
 #[utoipa::path(
     get, path = "/api/v1/replicas", tag = "state", operation_id = "replicas",
+    params(("all" = Option<bool>, Query, description = "Also list the replica that answers")),
     responses(
-        (status = 200, description = "The other replicas", body = List<ReplicaView>),
+        (status = 200, description = "The replicas, sorted by name", body = List<ReplicaView>),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
@@ -84,10 +123,82 @@ fn add_replica(others: &mut OtherReplicas, peer: PeerReplica, now: Timestamp) {
 pub(crate) async fn list(
     State(app): State<Arc<AppState>>,
     _: Principal,
-    query: Query,
+    mut query: Query,
 ) -> Result<Json<List<ReplicaView>>, Problem> {
+    let all = query.take("all", crate::request::boolean)? == Some(true);
     query.end()?;
-    Ok(Json(List {
-        items: app.others.lock().views.clone(),
-    }))
+    let mut items = app.others.lock().views.clone();
+    if let Some(replicas) = app.bridge.replicas().filter(|_| all) {
+        let status = state::status(&app)?;
+        items.push(ReplicaView {
+            name: replicas.instance().to_owned(),
+            role: Some(role(&app, &status).to_owned()),
+            is_self: true,
+            seen: app.clock.wall().to_string(),
+            bindings: json!(state::views(&app, &status)),
+        });
+    }
+    items.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(Json(List { items }))
+}
+
+/// Let this replica leave its `$share` group. It unsubscribes, takes the messages that the broker
+/// still has for it, delivers its queues, and deletes its session at the broker.
+///
+/// The call does not wait. `leave` in `GET /api/v1/bridge` has the progress. A repeated call changes
+/// nothing. A restart lets the replica join the group again.
+#[utoipa::path(
+    post, path = "/api/v1/leave", tag = "state", operation_id = "leave",
+    params(("force" = Option<bool>, Query, description = "Leave even if the shared queue knows no other replica that stays")),
+    responses(
+        (status = 200, description = "The replica has left", body = LeaveView),
+        (status = 202, description = "The replica is leaving", body = LeaveView),
+        (status = "default", description = "An error", body = ProblemDetails,
+         content_type = "application/problem+json"),
+    ),
+)]
+pub(crate) async fn leave(
+    State(app): State<Arc<AppState>>,
+    who: Principal,
+    mut query: Query,
+) -> Result<(StatusCode, Json<LeaveView>), Problem> {
+    let force = query.take("force", crate::request::boolean)? == Some(true);
+    query.end()?;
+    if state::status(&app)?.leave.is_none() {
+        let ids = app.bridge.member_ids().join(", ");
+        let what = format!("client ids: {ids}{}", if force { ", forced" } else { "" });
+        check_leave(&app, force).await?;
+        let mut act = app.audit(&who, "leave", what).begin().await?;
+        app.bridge.leave();
+        act.ended("begun");
+        // The next replica that is told to leave has to know of this one. A failure is a condition.
+        drop(synchronize_now(&app).await);
+    }
+    let view = state::leave_view(&app, &state::status(&app)?).ok_or_else(Problem::defect)?;
+    let code = if view.done {
+        StatusCode::OK
+    } else {
+        StatusCode::ACCEPTED
+    };
+    Ok((code, Json(view)))
+}
+
+async fn check_leave(app: &AppState, force: bool) -> Result<(), Problem> {
+    if app.bridge.member_ids().is_empty() {
+        let detail = "this bridge is no member of a group: no session that is not exclusive has a \
+                      `$share` filter; to end a route, give it `retired: true`";
+        return Err(Problem::new(ProblemKind::LeaveRefused, detail));
+    }
+    // Without a shared queue, a replica does not know the others.
+    if force || app.bridge.replicas().is_none() {
+        return Ok(());
+    }
+    synchronize_now(app).await?;
+    let stays = |it: &ReplicaView| !matches!(it.role.as_deref(), Some(SILENT | LEAVING | LEFT));
+    if app.others.lock().views.iter().any(stays) {
+        return Ok(());
+    }
+    let detail = "no other replica stays in the group, so the broker would keep no new messages; \
+                  start another replica first, or confirm this with `mqtt-bridge leave --force`";
+    Err(Problem::new(ProblemKind::LeaveRefused, detail))
 }

@@ -16,8 +16,8 @@ use crate::problem::{Problem, ProblemDetails};
 use crate::rates::{BindingCounts, PerSecond};
 use crate::request::{Json, Query};
 use crate::types::{
-    AlarmView, BindingView, BridgeView, BudgetsView, ConditionView, ConnectionView, List,
-    MessageRates, MessageTotals, QueueSize, RemovedBinding, RouteView, SessionView, StepView,
+    AlarmView, BindingView, BridgeView, BudgetsView, ConditionView, ConnectionView, LeaveView,
+    List, MessageRates, MessageTotals, QueueSize, RemovedBinding, RouteView, SessionView, StepView,
 };
 
 /// The most alarms that the state of the bridge lists.
@@ -124,6 +124,7 @@ pub(crate) async fn bridge(
         role: lease.as_ref().map(|lease| lease.role().to_owned()),
         lease_holder: holder.map(|holder| holder.owner.clone()),
         lease_token: holder.map(|holder| holder.token),
+        leave: leave_view(&app, &status),
         sessions: described.sessions.len(),
         sessions_down: described.sessions.iter().filter(|s| down(&s.name)).count(),
         routes: described.routes.len(),
@@ -297,7 +298,16 @@ pub(crate) fn views(app: &AppState, status: &RuntimeStatus) -> Vec<BindingView> 
     views.collect()
 }
 
-fn status(app: &AppState) -> Result<RuntimeStatus, Problem> {
+/// The progress of this replica, if it leaves its group.
+pub(super) fn leave_view(app: &AppState, status: &RuntimeStatus) -> Option<LeaveView> {
+    status.leave.as_ref().map(|remaining| LeaveView {
+        client_ids: app.bridge.member_ids(),
+        done: remaining.is_empty(),
+        remaining: remaining.clone(),
+    })
+}
+
+pub(super) fn status(app: &AppState) -> Result<RuntimeStatus, Problem> {
     app.bridge.status().ok_or_else(Problem::stopping)
 }
 

@@ -76,6 +76,9 @@ pub struct BridgeView {
     /// A number that grows each time a replica gets the lease.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lease_token: Option<u64>,
+    /// The progress of this replica, if it leaves its `$share` group or has left it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leave: Option<LeaveView>,
     /// The number of sessions.
     pub sessions: usize,
     /// The number of sessions that are missing a connection.
@@ -322,11 +325,31 @@ pub struct MessageTotals {
     pub dropped: u64,
 }
 
-/// Another replica.
+/// The progress of a replica that leaves its `$share` group.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct LeaveView {
+    /// The client ids with which the replica was a member.
+    pub client_ids: Vec<String>,
+    /// Whether the replica has left, so that it can be removed.
+    pub done: bool,
+    /// What is left to do, in words.
+    #[schema(example = json!(["binding telemetry/cloud: waiting messages: 457"]))]
+    pub remaining: Vec<String>,
+}
+
+/// A replica that shares its store with others.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ReplicaView {
     /// `bridge.instance_id` of its configuration.
     pub name: String,
+    /// `leaving` or `left` after a call of `leave`. Otherwise `active` or `standby` if a session is
+    /// exclusive, and `member` if none is. `silent` if the replica has shown nothing for ten seconds.
+    /// Absent if the replica has an older version.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub role: Option<String>,
+    /// Whether this is the replica that answers.
+    #[serde(default)]
+    pub is_self: bool,
     /// When it has shown its bindings last.
     #[schema(format = DateTime)]
     pub seen: String,

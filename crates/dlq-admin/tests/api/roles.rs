@@ -46,6 +46,7 @@ const CALLS: &[(&str, &str, AccessRole)] = &[
     ("POST", "/queues/{route}/{binding}/purge", Admin),
     ("POST", "/config/reload", Admin),
     ("POST", "/config/plan", Admin),
+    ("POST", "/leave", Admin),
 ];
 
 #[test]

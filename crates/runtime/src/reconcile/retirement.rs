@@ -41,6 +41,19 @@ impl Retirements {
             |route: &RouteSpec, _: &BindingSpec| route.moved_from.as_ref() == Some(session);
         fetch_values(&self.0, has_moved).await;
     }
+
+    /// Waits until the retired bindings have nothing more to send with `session`.
+    pub async fn until_delivered(&self, session: &Name) {
+        let is_sending = || {
+            self.0.retired().any(|(route, spec, binding)| {
+                spec.sink == *session
+                    && backlog(&self.0, route, binding, &BTreeSet::new()).is_some()
+            })
+        };
+        while is_sending() {
+            sleep(POLL_INTERVAL).await;
+        }
+    }
 }
 
 /// Each time that a retired binding has become empty, fetches the retained values for the bindings

@@ -526,6 +526,15 @@ pub(crate) fn retired_source(name: &Name, remaining: Option<&str>, is_standby: b
     symptom.of_session(name)
 }
 
+/// The symptom of a replica that leaves its group. `remaining` is the first thing that is left to do.
+pub(crate) fn leaving_replica(remaining: Option<&String>) -> Symptom {
+    let symptom = |summary| Symptom::new(Type::Leaving, summary);
+    match remaining {
+        Some(remaining) => symptom("this replica leaves its group").because(remaining),
+        None => symptom("this replica has left its group, so it can be removed"),
+    }
+}
+
 fn removable(summary: String, is_standby: bool) -> Symptom {
     let symptom = Symptom::new(Type::Removable, summary);
     if is_standby {

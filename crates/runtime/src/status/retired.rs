@@ -1,10 +1,17 @@
-//! What is left to do for retired routes and bindings, and for sessions that are drained.
+//! What is left to do for retired routes and bindings, for sessions that are drained, and for a
+//! replica that leaves its group.
 
-use super::{RuntimeStatus, ServiceFacts};
+use std::collections::BTreeSet;
+
+use bridge_core::StoreUsage;
+
+use super::{LeaveFacts, RuntimeStatus, ServiceFacts};
 use crate::reconcile::retirement::backlog;
 use crate::status::diagnosis;
 use crate::topology::{DrainStage, Topology};
 use crate::{ConditionType, Symptom};
+
+const UNCERTAIN: &str = "the store may have messages that this replica cannot see";
 
 /// Adds to `status` what can be removed, and returns a symptom for everything that is retired. The
 /// sessions on standby are drained by another replica.
@@ -14,31 +21,32 @@ pub(crate) fn check(
     status: &mut RuntimeStatus,
 ) -> Vec<Symptom> {
     const FETCHING: &str = "the retained values are being fetched";
+    const NOT_EMPTY: &str = "its broker may still have messages";
     let (mut symptoms, standby) = (Vec::new(), &service.standby);
-    let is_uncertain = service.is_store_unread
-        || service.symptoms.iter().any(|it| {
-            matches!(
-                it.kind,
-                ConditionType::StoreFailing | ConditionType::QueueUnattended
-            )
-        });
+    let is_uncertain = is_store_uncertain(service);
+    let mut unfinished = Vec::new();
     let sessions = topology.sources.keys();
     for session in sessions.filter(|name| topology.routes.iter().any(|it| it.drains(name))) {
         let remaining = match topology.retirement.stage(session) {
             _ if standby.contains(session) => None,
+            DrainStage::Subscribed if service.leave.is_some() => Some(NOT_EMPTY),
             DrainStage::Subscribed => Some(
                 "it stays subscribed until the new session has subscribed, and both are connected at \
                  the same time; if the broker allows one connection for each login, give the new \
                  session another login",
             ),
-            DrainStage::Draining => Some("its broker may still have messages"),
+            DrainStage::Draining => Some(NOT_EMPTY),
             DrainStage::Fetching => Some(FETCHING),
             DrainStage::Recording => Some("it is empty, but the store has not recorded that yet"),
+            DrainStage::Deleting => {
+                Some("it is empty; it waits for late messages, and then deletes its session")
+            }
             DrainStage::Drained | DrainStage::Closed => None,
         };
         status
             .draining_sources
             .extend(remaining.map(|_| session.clone()));
+        unfinished.extend(remaining.map(|remaining| format!("source {session}: {remaining}")));
         let is_standby = standby.contains(session);
         let mut symptom = diagnosis::retired_source(session, remaining, is_standby);
         let is_in_use = topology.routes.iter().any(|it| it.subscribes_at(session));
@@ -56,11 +64,8 @@ pub(crate) fn check(
         let is_fetched =
             !standby.is_empty() || topology.retirement.fetched.lock().contains(&spec.queue_key);
         let remaining = backlog(topology, route, binding, standby)
-            .or_else(|| {
-                is_uncertain
-                    .then(|| "the store may have messages that this replica cannot see".to_owned())
-            })
-            .or_else(|| (dead > 0).then(|| format!("dead letters to redrive or delete: {dead}")))
+            .or_else(|| is_uncertain.then(|| UNCERTAIN.to_owned()))
+            .or_else(|| dead_letters(dead))
             .or_else(|| (!is_fetched).then(|| FETCHING.to_owned()));
         status.draining_bindings.extend(
             remaining
@@ -73,5 +78,60 @@ pub(crate) fn check(
             is_standby,
         ));
     }
-    symptoms
+    let Some(leave) = service.leave else {
+        return symptoms;
+    };
+    // The sources were read first, because their messages become waiting ones.
+    unfinished.extend(unfinished_queues(topology, leave, status));
+    unfinished.extend(is_uncertain.then(|| UNCERTAIN.to_owned()));
+    unfinished.extend((!leave.has_begun).then(|| "the routes are not retired yet".to_owned()));
+    // The other symptoms would advise to delete the routes from the file.
+    let symptom = diagnosis::leaving_replica(unfinished.first());
+    status.leave = Some(unfinished);
+    vec![symptom]
+}
+
+/// The messages that would stay behind if this replica were removed now, one line for each queue.
+fn unfinished_queues(
+    topology: &Topology,
+    leave: LeaveFacts,
+    status: &RuntimeStatus,
+) -> Vec<String> {
+    // Other replicas can reach everything in a shared store.
+    let stored = |usage: &StoreUsage| {
+        let waiting =
+            (usage.waiting() > 0).then(|| format!("waiting messages: {}", usage.waiting()));
+        let stored = waiting.or_else(|| dead_letters(usage.dead_letters.entries));
+        stored.filter(|_| !leave.is_store_shared)
+    };
+    // The sources have lines of their own.
+    let ignored = if status.draining_sources.is_empty() {
+        BTreeSet::new()
+    } else {
+        topology.sources.keys().cloned().collect()
+    };
+    let bindings = topology.in_order().filter_map(|(route, spec, binding)| {
+        let is_retired = route.retired || spec.retired;
+        let backlog = is_retired.then(|| backlog(topology, route, binding, &ignored));
+        let remaining = backlog.flatten().or_else(|| stored(&binding.usage()))?;
+        Some(format!("binding {}: {remaining}", binding.key()))
+    });
+    let orphans = status.orphans.iter();
+    let orphans = orphans
+        .filter_map(|(key, usage)| Some(format!("orphaned queue {key}: {}", stored(usage)?)));
+    bindings.chain(orphans).collect()
+}
+
+fn dead_letters(count: u64) -> Option<String> {
+    (count > 0).then(|| format!("dead letters to redrive or delete: {count}"))
+}
+
+fn is_store_uncertain(service: &ServiceFacts) -> bool {
+    service.is_store_unread
+        || service.symptoms.iter().any(|it| {
+            matches!(
+                it.kind,
+                ConditionType::StoreFailing | ConditionType::QueueUnattended
+            )
+        })
 }

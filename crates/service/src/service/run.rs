@@ -23,7 +23,8 @@ type Loaded = Result<(Config, Vec<Warning>), ReloadError>;
 impl Service {
     /// Runs until `stop` completes, and then stops in order. Dropping the future stops at once.
     ///
-    /// Meanwhile, the configuration file is watched and applied.
+    /// Meanwhile, the configuration file is watched and applied, and the replica leaves its group if
+    /// the admin API is told so.
     ///
     /// # Errors
     /// A part of the service has failed, or the store could not be written during the stop.
@@ -37,11 +38,21 @@ impl Service {
         }
         let watching = file.map(|file| self.listeners().spawn(file.clone().watch()));
         let watching = watching.map(AbortOnDropHandle::new);
+        let observer = self.observer();
         let failure = loop {
             let request = async { Some((file?, requests.as_mut()?.recv().await?)) };
             let (file, cause) = tokio::select! {
                 _ = &mut stop => break None,
                 Some(request) = request => request,
+                () = observer.leave_request.cancelled(), if !observer.config().is_leaving => {
+                    tokio::select! {
+                        left = self.leave() => match left {
+                            Ok(()) => continue,
+                            Err(failure) => break Some(failure),
+                        },
+                        _ = &mut stop => break None,
+                    }
+                }
                 failure = self.interrupted() => break Some(failure),
             };
             tokio::select! {
@@ -57,7 +68,7 @@ impl Service {
             );
         }
         // Closing the channel tells waiting callers that there will be no reload.
-        drop((watching, requests));
+        drop((watching, requests, observer));
         let stopped = self.shutdown().await;
         failure.map_or(stopped, Err)
     }

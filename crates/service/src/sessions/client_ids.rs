@@ -1,5 +1,5 @@
 //! Records the client ids for which brokers keep subscriptions, and reports those that the file no
-//! longer has. The bridge never connects with a client id from this record (I33).
+//! longer has, and those whose replica is away. The bridge never connects with a client id from this record (I33).
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,7 +10,7 @@ use bridge_runtime::{ConditionType, Symptom};
 use bridge_transport_kit::Roles;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
 use crate::cluster::lease::{term, term_changed};
@@ -25,6 +25,8 @@ const INTERVAL: Duration = Duration::from_secs(5);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// In a shared record, a replica with another file has this long to say that it uses a client id.
 const CLAIM_TIME: Duration = Duration::from_secs(15);
+/// A replica that has not used its client id for this long is away. A restart takes less time.
+const AWAY_TIME: Duration = Duration::from_secs(60);
 
 /// Keeps the record up to date while [`Self::run`] is awaited.
 #[derive(Debug)]
@@ -137,6 +139,7 @@ impl ClientIdRecorder {
     /// Never returns.
     pub(crate) async fn run(self: Arc<Self>, clock: Arc<dyn Clock>) {
         let (mut changes, mut has_failed) = (self.input.subscribe(), false);
+        let mut works_since = Instant::now();
         loop {
             // These stay until they are saved, even if the file changes or the lease ends first.
             self.input.send_if_modified(|input| {
@@ -149,7 +152,9 @@ impl ClientIdRecorder {
                 changes.borrow_and_update().clone(),
                 term(self.permit.as_ref()),
             );
-            let saved = timeout(INTERVAL, self.update(&input, clock.wall())).await;
+            // While the store was away, no replica could say that it runs.
+            let had_time = works_since.elapsed() >= CLAIM_TIME;
+            let saved = timeout(INTERVAL, self.update(&input, clock.wall(), had_time)).await;
             let saved = saved.unwrap_or_else(|_| {
                 self.is_behind.store(true, Ordering::Relaxed);
                 Err(StoreError::Unanswered { after: INTERVAL })
@@ -170,6 +175,9 @@ impl ClientIdRecorder {
                 ),
             }
             has_failed = saved.is_err();
+            if has_failed {
+                works_since = Instant::now();
+            }
             let may_change =
                 has_failed || input.config.shared_queue().is_some() || !self.symptoms().is_empty();
             let pause = if has_failed { RETRY_INTERVAL } else { INTERVAL };
@@ -182,7 +190,13 @@ impl ClientIdRecorder {
         }
     }
 
-    async fn update(&self, input: &RecorderInput, now: Timestamp) -> Result<(), StoreError> {
+    /// `had_time` says that the other replicas have had the time to claim their client ids.
+    async fn update(
+        &self,
+        input: &RecorderInput,
+        now: Timestamp,
+        had_time: bool,
+    ) -> Result<(), StoreError> {
         let config = &input.config;
         let needs_lease_store = term(self.permit.as_ref()).is_some()
             || input.unsaved.iter().any(|(it, _)| it.is_exclusive);
@@ -205,6 +219,8 @@ impl ClientIdRecorder {
                     }
                 }
                 left = left_behind(&mut all, config, now);
+                let away = members_away(&mut all, config, now);
+                left.extend(away.into_iter().filter(|_| had_time));
                 all.sort_by_key(|it| (it.client_id.clone(), it.session.clone()));
                 (
                     (!all.is_empty()).then(|| serde_json::json!(all).to_string()),
@@ -346,6 +362,49 @@ fn left_behind(all: &mut Vec<RecordedClient>, config: &Config, now: Timestamp) -
     symptoms
 }
 
+/// In a shared record, marks the clients of the other replicas, and takes the mark from those of this one.
+/// Returns the symptoms of those that have stayed marked. Removes those that the file gives up.
+///
+/// No entry expires, because in MQTT 3.1.1 the broker may keep a session for ever.
+fn members_away(all: &mut Vec<RecordedClient>, config: &Config, now: Timestamp) -> Vec<Symptom> {
+    let mut symptoms = Vec::new();
+    if config.shared_queue().is_none() {
+        return symptoms;
+    }
+    let sources = config.sessions.keys().filter(|it| roles(config, it).source);
+    let own: Vec<_> = sources
+        .filter_map(|name| Some((name, RecordedClient::of(config, name)?)))
+        .collect();
+    all.retain_mut(|client| {
+        let like = own.iter().find(|(_, it)| it.is_like(client));
+        let Some((session, like)) = like.filter(|_| !client.is_exclusive) else {
+            return true;
+        };
+        if like.client_id == client.client_id {
+            client.unused_since = None;
+            return true;
+        }
+        if config.removed.contains(&client.client_id) {
+            return false;
+        }
+        let since = Timestamp::from_millis(*client.unused_since.get_or_insert(now.as_millis()));
+        if now.since(since) >= AWAY_TIME {
+            let summary = format!(
+                "the replica with the client id {} is away",
+                client.client_id
+            );
+            let cause = format!(
+                "the broker {} may keep its share of the messages, and no other replica gets them",
+                client.servers.join(", ")
+            );
+            let symptom = Symptom::new(ConditionType::MemberAway, summary);
+            symptoms.push(symptom.because(cause).since(since).of_session(session));
+        }
+        true
+    });
+    symptoms
+}
+
 /// A damaged record counts as an empty one, because the bridge can always start (I34).
 fn parse(text: Option<&str>) -> Vec<RecordedClient> {
     serde_json::from_str(text.unwrap_or("[]")).unwrap_or_else(|error| {
@@ -356,4 +415,63 @@ fn parse(text: Option<&str>) -> Vec<RecordedClient> {
         );
         Vec::new()
     })
+}
+
+#[cfg(all(test, feature = "postgres"))]
+mod tests {
+    use super::*;
+    use crate::config::tests::good;
+
+    const SHARED: &str = "store: { postgres: { url: 'postgres://bridge@localhost/bridge' } }";
+
+    /// A file, and its record with this replica and another one.
+    fn group(top: &str) -> (Config, Vec<RecordedClient>) {
+        let config = good(&format!(
+            "bridge: {{ id: b }}\ndata_dir: data\n{top}
+sessions:
+  plant: {{ url: 'mqtt://a', client_id: member }}
+routes:
+  all: {{ from: {{ session: plant, topics: ['$share/g/a'] }}, bindings: {{ out: {{ session: plant, topic: b }} }} }}"
+        ));
+        let own = RecordedClient::of(&config, &Name::parse("plant").unwrap()).unwrap();
+        let other = RecordedClient {
+            client_id: "member-2".to_owned(),
+            ..own.clone()
+        };
+        (config, vec![own, other])
+    }
+
+    fn count_away(all: &mut Vec<RecordedClient>, config: &Config, second: u64) -> usize {
+        members_away(all, config, Timestamp::from_millis(second * 1_000)).len()
+    }
+
+    #[test]
+    fn a_member_is_away_when_it_has_not_claimed_its_client_id_for_a_minute() {
+        let (config, mut all) = group(SHARED);
+        let counts = [0, 59, 60, 100_000_000].map(|at| count_away(&mut all, &config, at));
+        assert_eq!(counts, [0, 0, 1, 1]);
+    }
+
+    #[test]
+    fn a_replica_takes_the_mark_from_its_own_client_id() {
+        let (config, mut all) = group(SHARED);
+        all[0].unused_since = Some(0);
+        assert_eq!(count_away(&mut all, &config, 1_000), 0);
+        let marks: Vec<_> = all.iter().map(|it| it.unused_since).collect();
+        assert_eq!(marks, [None, Some(1_000_000)]);
+    }
+
+    #[test]
+    fn the_file_can_give_a_member_up() {
+        let (config, mut all) = group(&format!("{SHARED}\nremoved: [member-2, member]"));
+        count_away(&mut all, &config, 0);
+        let ids: Vec<_> = all.iter().map(|it| it.client_id.as_str()).collect();
+        assert_eq!(ids, ["member"]);
+    }
+
+    #[test]
+    fn a_record_in_a_data_folder_knows_nothing_of_other_replicas() {
+        let (config, mut all) = group("");
+        assert_eq!([0, 60].map(|at| count_away(&mut all, &config, at)), [0, 0]);
+    }
 }

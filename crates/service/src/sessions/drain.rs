@@ -28,6 +28,8 @@ pub(crate) struct SourceDrain {
     wanted: DesiredSubscriptions,
     /// Whether a binding sends with this session.
     publishes: bool,
+    /// Whether the replica leaves its group, and nobody else uses this session.
+    is_leaving: bool,
     /// The routes that have moved away, each with its new session.
     moved: Vec<(RouteSpec, Arc<dyn SessionReader>)>,
 }
@@ -47,6 +49,7 @@ impl SourceDrain {
             permit: sessions.permit(config, session),
             wanted: wanted(config, session),
             publishes: roles(config, session).destination,
+            is_leaving: config.is_leaving && !config.is_exclusive(session),
             moved: moved.collect(),
         })
     }
@@ -89,6 +92,9 @@ impl SourceDrain {
             progress.set_stage(&self.session, DrainStage::Recording);
             forgotten.await;
         }
+        if self.is_leaving {
+            self.delete_session(progress).await;
+        }
         progress.set_stage(&self.session, DrainStage::Drained);
         info!(
             event = "source_drained",
@@ -96,7 +102,9 @@ impl SourceDrain {
             "the broker has no more messages for the routes that are retired or have moved"
         );
         if is_empty && !self.publishes {
-            self.until_quiet().await;
+            if !self.is_leaving {
+                self.until_quiet().await;
+            }
             progress.set_stage(&self.session, DrainStage::Closed);
             drop(self.reader.resubscribe(DesiredSubscriptions {
                 keeps_others: false,
@@ -105,6 +113,19 @@ impl SourceDrain {
             }));
         }
         std::future::pending::<()>().await;
+    }
+
+    /// This needs a new connection, which would repeat the messages that are being sent. So they go first.
+    async fn delete_session(&self, progress: &Retirements) {
+        progress.set_stage(&self.session, DrainStage::Deleting);
+        self.until_quiet().await;
+        progress.until_delivered(&self.session).await;
+        self.reader.delete_session().await;
+        info!(
+            event = "session_deleted",
+            session = %self.session,
+            "the broker keeps nothing for this replica any more"
+        );
     }
 
     /// Waits until all messages have settled, and one connection has then brought none for [`QUIET_TIME`].

@@ -544,6 +544,7 @@ impl Bridge {
             log_level: LogLevel::Info,
             tests: 0,
             references: bridge_service::References::default(),
+            is_leaving: false,
         }
     }
 

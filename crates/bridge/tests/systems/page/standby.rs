@@ -89,11 +89,12 @@ routes:
     let _south = south.bridge(program).start().await;
     let desk = Desk::at_url(&format!("http://127.0.0.1:{}/", ports[0].port())).await;
     desk.log_in(TOKEN).await;
-    desk.browser.sees("Other replicas").await;
+    desk.browser.sees("north (this one)").await;
     desk.browser.sees("south").await;
     let pause = "//button[@aria-label='Pause all/out']";
     desk.browser.find(pause).await.click().await;
-    let pill = "document.querySelector('[aria-label=\"Bindings of the other replicas\"] .pill')";
-    let follows = format!("{pill}?.textContent === '1 paused'");
+    let south =
+        "document.querySelectorAll('[aria-label=\"Bindings of all replicas\"] tbody tr')[1]";
+    let follows = format!("/south.*member.*1 paused/.test({south}?.textContent)");
     desk.browser.until(&follows).await;
 }

@@ -102,3 +102,22 @@ async fn i21_what_is_redriven_on_standby_is_sent_once_by_the_active_replica() {
     assert_eq!(came.unwrap().len(), MESSAGES - 1);
     group.assert_no_more(&mut subscriber).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_standby_shows_the_roles_of_all_and_what_waits_at_the_active_replica() {
+    let mut group = Group::start(2, Reading::Exclusive).await;
+    let standby = 1 - group.active().await;
+    group.destination.stop().await;
+    group.publish_numbers(0..100).await;
+    wait_for("it shows both", TIMEOUT, async || {
+        let list = group.ask(standby, "GET", "replicas?all=true", "").await;
+        let row = |it: &Value| {
+            let queued = &it["bindings"][0]["queue"]["entries"];
+            format!("{} {} {queued}", it["role"], it["is_self"])
+        };
+        let mut rows: Vec<_> = list["items"].as_array()?.iter().map(row).collect();
+        rows.sort();
+        (rows == [r#""active" false 100"#, r#""standby" true 0"#]).then_some(())
+    })
+    .await;
+}

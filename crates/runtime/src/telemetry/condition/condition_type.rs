@@ -161,6 +161,9 @@ condition_types! {
     /// A broker may keep messages for a client id that no source has any more.
     SessionLeftBehind "session_left_behind", Warning, "BridgeQueueUnattended",
         "add a session with this client id, and put the name of that session into `from.moved_from` of the routes (some messages may come twice); to give its messages up, or if the broker uses the login as the client id, only add the client id to `removed`";
+    /// A broker keeps messages for a replica that has not run for some time.
+    MemberAway "member_away", Warning, "BridgeMemberAway",
+        "start this replica again, and run `mqtt-bridge leave` there if you want to remove it; if the broker no longer has its session, add the client id to `removed`";
     /// The configuration file is not the one in use.
     ReloadRejected "reload_rejected", Warning, "BridgeConfigurationNotApplied",
         "`mqtt-bridge plan` shows what to correct, to declare or to confirm, and whether the change needs a restart";
@@ -179,6 +182,9 @@ condition_types! {
     /// A retired binding, or the old source of a route, has no messages at this replica.
     Removable "removable", Info, "BridgeQueueUnattended",
         "when every replica reports this, and not all of them are on standby, delete the retired parts and `moved_from` from the file";
+    /// An operator has told this replica to leave its `$share` group.
+    Leaving "leaving", Info, "BridgeQueueUnattended",
+        "remove the replica when it has left; to let it join the group again, restart it";
 }
 
 impl ConditionType {
@@ -194,6 +200,7 @@ impl ConditionType {
                 | Self::RouteSilent
                 | Self::SourceLoss
                 | Self::SessionLeftBehind
+                | Self::MemberAway
         )
     }
 

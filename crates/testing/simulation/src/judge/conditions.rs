@@ -225,6 +225,8 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::ReplaysUnrecognised
         | Type::Retiring
         | Type::Removable
+        | Type::Leaving
+        | Type::MemberAway
         | Type::SessionLeftBehind
         | Type::ReloadRejected
         | Type::ReloadWaiting

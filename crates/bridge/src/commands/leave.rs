@@ -1,0 +1,83 @@
+//! `mqtt-bridge leave`: lets a replica leave its `$share` group, and waits until it has left.
+
+use std::collections::BTreeSet;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use bridge_dlq_admin::client as api;
+use bridge_dlq_admin::types::LeaveView;
+use clap::Args;
+use tokio::time::sleep;
+
+use crate::args::RemoteArgs;
+use crate::client::{AdminClient, remote};
+use crate::output::{self, escape};
+
+/// How often the command asks for the progress.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(super) const HELP: &str = "The replica unsubscribes, takes the messages that the broker still \
+has for it, delivers its queues, and deletes its session. It goes on if you end this command. A restart \
+lets it join the group again.
+
+When the last member has left, the broker keeps no new messages. Only a replica with a shared queue \
+knows that it is the last one, and refuses.
+
+Examples:
+  mqtt-bridge leave";
+
+/// The arguments of `mqtt-bridge leave`.
+#[derive(Debug, Args)]
+pub(crate) struct LeaveArgs {
+    /// Leave even if no other replica stays in the group
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    remote: RemoteArgs,
+}
+
+/// Runs the command.
+pub(super) fn run(args: &LeaveArgs) -> anyhow::Result<ExitCode> {
+    remote::connect(&args.remote.connection, async |client| {
+        let begun = client.call(api::leave(args.force)).await?;
+        let Some(left) = follow(client, begun).await? else {
+            return output::fail(
+                "the replica is not leaving any more: it has restarted, or the address leads to \
+                 several replicas; run the command again, at that one replica",
+            );
+        };
+        if args.remote.json {
+            return output::print_json(&serde_json::json!(left));
+        }
+        output::print(format!(
+            "{} has left the group; remove this replica now, because a restart lets it join again\n",
+            escape(&left.client_ids.join(", "))
+        ))
+    })
+}
+
+/// Shows each new line of the progress, and each new condition. `None` if the replica that answers is
+/// not leaving.
+///
+/// This only reads: behind a load balancer, a repeated request would let other replicas leave too.
+async fn follow(client: &AdminClient, mut view: LeaveView) -> anyhow::Result<Option<LeaveView>> {
+    let (client_ids, mut shown) = (view.client_ids.clone(), BTreeSet::new());
+    while !view.done {
+        sleep(POLL_INTERVAL).await;
+        match client.call(api::bridge()).await?.leave {
+            Some(now) if now.client_ids == client_ids => view = now,
+            _ => return Ok(None),
+        }
+        let conditions = client.call(api::conditions()).await?.items;
+        let problems = (conditions.iter())
+            .filter(|it| it.severity != "info" && it.replica.is_none())
+            .map(|it| format!("{}: {}", it.severity, it.summary));
+        let lines: Vec<_> = view.remaining.iter().cloned().chain(problems).collect();
+        for line in lines.iter().filter(|line| !shown.contains(*line)) {
+            // The progress is not worth an error.
+            let _ = output::eprint(escape(line) + "\n");
+        }
+        shown = lines.into_iter().collect();
+    }
+    Ok(Some(view))
+}

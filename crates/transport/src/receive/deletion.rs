@@ -1,0 +1,89 @@
+//! Deletes the session at the broker (decision 74).
+//!
+//! The reader empties the session, and then connects again with Clean Start and without an expiry.
+//! This works in MQTT 5 (§3.1.2.4) and in 3.1.1, and the new connection can still publish.
+
+use tokio::sync::watch;
+
+/// How far the deletion of a session is.
+#[derive(Debug, Default)]
+pub(super) struct SessionDeletion(watch::Sender<DeletionStage>);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+enum DeletionStage {
+    #[default]
+    NotRequested,
+    /// The broker may still have messages.
+    Requested,
+    /// The broker of the last connection has no more messages.
+    Emptied,
+    /// The broker has accepted a connection with Clean Start.
+    Deleted,
+}
+
+impl SessionDeletion {
+    /// Requests the deletion, and waits for it.
+    pub(super) async fn request(&self) {
+        self.0
+            .send_modify(|stage| *stage = DeletionStage::Requested.max(*stage));
+        self.until(DeletionStage::Deleted).await;
+    }
+
+    /// Whether the next connection has Clean Start. Unless it `follows` the last one, it may reach
+    /// another broker or the session of another client. That session has to be emptied first.
+    pub(super) fn starts_clean(&self, follows: bool) -> bool {
+        if !follows {
+            self.0
+                .send_modify(|stage| *stage = DeletionStage::Requested.min(*stage));
+        }
+        *self.0.borrow() >= DeletionStage::Emptied
+    }
+
+    /// Runs for each connection. Completes when the reader has to reconnect, which is after a request
+    /// and after `emptied`.
+    pub(super) async fn reconnect_due(&self, emptied: impl Future<Output = ()>) {
+        if *self.0.borrow() >= DeletionStage::Emptied {
+            self.0.send_replace(DeletionStage::Deleted);
+            return std::future::pending().await;
+        }
+        self.until(DeletionStage::Requested).await;
+        emptied.await;
+        self.0.send_replace(DeletionStage::Emptied);
+    }
+
+    async fn until(&self, least: DeletionStage) {
+        // `self` has the sender, so this cannot fail.
+        let _ = self.0.subscribe().wait_for(|stage| *stage >= least).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, ready};
+    use std::pin::pin;
+
+    use futures_util::FutureExt as _;
+
+    use super::*;
+
+    #[test]
+    fn a_session_is_deleted_only_at_the_broker_where_it_was_emptied() {
+        let deletion = SessionDeletion::default();
+        assert!(deletion.reconnect_due(ready(())).now_or_never().is_none());
+        assert!(!deletion.starts_clean(true), "nobody has asked");
+
+        let mut deleted = pin!(deletion.request());
+        assert!((&mut deleted).now_or_never().is_none());
+        assert!(deletion.reconnect_due(pending()).now_or_never().is_none());
+        assert!(!deletion.starts_clean(true), "it is not empty");
+        assert!(deletion.reconnect_due(ready(())).now_or_never().is_some());
+        assert!(!deletion.starts_clean(false), "this is another broker");
+
+        assert!(deletion.reconnect_due(ready(())).now_or_never().is_some());
+        assert!(deletion.starts_clean(true));
+        assert!((&mut deleted).now_or_never().is_none(), "no CONNACK yet");
+        assert!(deletion.reconnect_due(ready(())).now_or_never().is_none());
+        assert!(deleted.now_or_never().is_some());
+        assert!(deletion.starts_clean(true), "it stays deleted");
+    }
+}
