@@ -877,6 +877,43 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+  /api/v1/leave:
+    post:
+      tags:
+      - state
+      summary: |-
+        Let this replica leave its `$share` group. It unsubscribes, takes the messages that the broker
+        still has for it, delivers its queues, and deletes its session at the broker.
+      description: |-
+        The call does not wait. `leave` in `GET /api/v1/bridge` has the progress. A repeated call changes
+        nothing. A restart lets the replica join the group again.
+      operationId: leave
+      parameters:
+      - name: force
+        in: query
+        description: Leave even if the shared queue knows no other replica that stays
+        required: false
+        schema:
+          type: boolean
+      responses:
+        "200":
+          description: The replica has left
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/LeaveView"
+        "202":
+          description: The replica is leaving
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/LeaveView"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
   /api/v1/messages:
     get:
       tags:
@@ -1193,12 +1230,19 @@ paths:
       tags:
       - state
       summary: |-
-        List the other replicas that share their store with this one, with their bindings. The list is
-        empty if waiting messages are in the journal.
+        List the other replicas that share their store with this one, with their roles and their
+        bindings. The list is empty if waiting messages are in the journal.
       operationId: replicas
+      parameters:
+      - name: all
+        in: query
+        description: Also list the replica that answers
+        required: false
+        schema:
+          type: boolean
       responses:
         "200":
-          description: The other replicas
+          description: The replicas, sorted by name
           content:
             application/json:
               schema:
@@ -1775,6 +1819,11 @@ components:
           format: int64
           description: A number that grows each time a replica gets the lease.
           minimum: 0
+        leave:
+          oneOf:
+          - type: "null"
+          - $ref: "#/components/schemas/LeaveView"
+            description: The progress of this replica, if it leaves its `$share` group or has left it.
         now:
           type: string
           format: date-time
@@ -2693,6 +2742,29 @@ components:
           description: |-
             `running`, `done`, `cancelled` or `failed`. A resend that is `interrupted` continues at the next
             start, or at another replica.
+    LeaveView:
+      type: object
+      description: The progress of a replica that leaves its `$share` group.
+      required:
+      - client_ids
+      - done
+      - remaining
+      properties:
+        client_ids:
+          type: array
+          items:
+            type: string
+          description: The client ids with which the replica was a member.
+        done:
+          type: boolean
+          description: Whether the replica has left, so that it can be removed.
+        remaining:
+          type: array
+          items:
+            type: string
+          description: What is left to do, in words.
+          example:
+          - "binding telemetry/cloud: waiting messages: 457"
     List_BindingView:
       type: object
       description: A complete list.
@@ -3026,7 +3098,7 @@ components:
           type: array
           items:
             type: object
-            description: Another replica.
+            description: A replica that shares its store with others.
             required:
             - name
             - seen
@@ -3037,9 +3109,20 @@ components:
                 items:
                   $ref: "#/components/schemas/BindingView"
                 description: Its bindings.
+              is_self:
+                type: boolean
+                description: Whether this is the replica that answers.
               name:
                 type: string
                 description: "`bridge.instance_id` of its configuration."
+              role:
+                type:
+                - string
+                - "null"
+                description: |-
+                  `leaving` or `left` after a call of `leave`. Otherwise `active` or `standby` if a session is
+                  exclusive, and `member` if none is. `silent` if the replica has shown nothing for ten seconds.
+                  Absent if the replica has an older version.
               seen:
                 type: string
                 format: date-time
@@ -4118,7 +4201,7 @@ components:
           minimum: 0
     ReplicaView:
       type: object
-      description: Another replica.
+      description: A replica that shares its store with others.
       required:
       - name
       - seen
@@ -4129,9 +4212,20 @@ components:
           items:
             $ref: "#/components/schemas/BindingView"
           description: Its bindings.
+        is_self:
+          type: boolean
+          description: Whether this is the replica that answers.
         name:
           type: string
           description: "`bridge.instance_id` of its configuration."
+        role:
+          type:
+          - string
+          - "null"
+          description: |-
+            `leaving` or `left` after a call of `leave`. Otherwise `active` or `standby` if a session is
+            exclusive, and `member` if none is. `silent` if the replica has shown nothing for ten seconds.
+            Absent if the replica has an older version.
         seen:
           type: string
           format: date-time
