@@ -82,7 +82,7 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "A replica of {{ $labels.instance }} is away, and the broker keeps its share of the messages"
+          summary: "{{ $labels.instance }} reports that another replica is away, and the broker keeps its share of the messages"
           runbook: alerts.md#bridgememberaway
 
       - alert: BridgeQueueOld

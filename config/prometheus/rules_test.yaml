@@ -191,6 +191,23 @@ tests:
               summary: "Messages wait at a:9090, and nobody sends them: queue_orphaned"
               runbook: alerts.md#bridgequeueunattended
 
+  - name: BridgeMemberAway
+    interval: 1m
+    input_series:
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="member_away", severity="warning"}', values: 1x20 }
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="leaving", severity="info"}', values: 1x20 }
+      # It has ended after a minute.
+      - { series: 'bridge_conditions{job="bridge", instance="b:9090", type="member_away", severity="warning"}', values: 1 0x20 }
+    alert_rule_test:
+      - { alertname: BridgeMemberAway, eval_time: 1m30s }
+      - alertname: BridgeMemberAway
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: page, job: bridge, instance: "a:9090", type: member_away }
+            exp_annotations:
+              summary: "a:9090 reports that another replica is away, and the broker keeps its share of the messages"
+              runbook: alerts.md#bridgememberaway
+
   - name: BridgeQueueOld
     interval: 1m
     input_series:

@@ -118,7 +118,7 @@ impl Member {
         wait_for(&format!("the status has {rows:?}"), TIMEOUT, async || {
             let status = self.run("status").await;
             let lines = status.lines().filter(|line| line.starts_with("  edge-"));
-            let lines = lines.map(|line| Vec::from_iter(line.split_whitespace()).join(" "));
+            let lines = lines.map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "));
             (lines.collect::<Vec<_>>() == rows).then_some(())
         })
         .await;

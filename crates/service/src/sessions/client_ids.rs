@@ -417,7 +417,8 @@ fn parse(text: Option<&str>) -> Vec<RecordedClient> {
     })
 }
 
-#[cfg(all(test, feature = "postgres"))]
+#[cfg(test)]
+#[cfg(feature = "postgres")]
 mod tests {
     use super::*;
     use crate::config::tests::good;

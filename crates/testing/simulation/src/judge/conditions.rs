@@ -212,6 +212,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         }
         Type::StoreDamaged => plan.has(|trouble| *trouble == Trouble::PowerCut(true)),
         Type::QueueUnattended => is_stranded || plan.shared && within(SOON, &restarts),
+        Type::MemberAway => plan.spare && within(SOON, &restarts),
         // No world has a cause for these.
         Type::DestinationOverloaded
         | Type::DeadLettersFull
@@ -226,7 +227,6 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::Retiring
         | Type::Removable
         | Type::Leaving
-        | Type::MemberAway
         | Type::SessionLeftBehind
         | Type::ReloadRejected
         | Type::ReloadWaiting
