@@ -1,13 +1,14 @@
 //! Builds and runs the chapters "Write a transport" and "Write a step" as a reader would.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use bridge_testkit::transport_conformance::TIMEOUT;
 use bridge_testkit::{BindingLedger, Installation, Mosquitto, RawClient, RawPublish};
+use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 
 const TRANSPORT: &str = include_str!("../../../../../docs/src/write-a-transport.md");
 const STEP: &str = include_str!("../../../../../docs/src/write-a-step.md");
@@ -28,18 +29,34 @@ fn the_package_of_the_book_finds_its_dependencies_outside_the_workspace() {
         .for_each(finds_its_dependencies);
 }
 
-fn finds_its_dependencies(chapter: &str) {
+fn root() -> PathBuf {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
-    let (root, folder) = (root.canonicalize().unwrap(), tempfile::tempdir().unwrap());
+    root.canonicalize().unwrap()
+}
+
+/// The package of a chapter, in a folder outside the repository.
+fn package(chapter: &str) -> TempDir {
+    let (root, folder) = (root(), tempfile::tempdir().unwrap());
     let manifest = blocks(chapter, "toml").replace("../bridge", root.to_str().unwrap());
     fs::create_dir(folder.path().join("src")).unwrap();
-    fs::write(folder.path().join("Cargo.toml"), &manifest).unwrap();
+    fs::write(folder.path().join("Cargo.toml"), manifest).unwrap();
     fs::write(folder.path().join("src/main.rs"), blocks(chapter, "rust")).unwrap();
     fs::copy(root.join("Cargo.lock"), folder.path().join("Cargo.lock")).unwrap();
+    folder
+}
+
+fn succeeded(command: &mut Command) -> String {
+    let output = command.output().unwrap();
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{command:?}: {errors}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+fn finds_its_dependencies(chapter: &str) {
+    let (folder, manifest) = (package(chapter), blocks(chapter, "toml"));
     let mut cargo = Command::new(env!("CARGO"));
     let tree = cargo.args(["tree", "--offline", "--depth", "1"]);
-    let tree = tree.current_dir(&folder).output().unwrap();
-    assert!(tree.status.success(), "{tree:?}");
+    succeeded(tree.current_dir(&folder));
     let code = blocks(chapter, "rust");
     let used = code
         .lines()
@@ -69,22 +86,75 @@ fn the_step_of_the_book_passes_the_test_in_its_file() {
     }
 }
 
+#[test]
+fn a_program_of_the_book_has_the_allocator_of_the_bridge() {
+    assert_has_the_allocator(Path::new(env!("CARGO_BIN_EXE_my-steps")));
+}
+
+/// mimalloc reserves memory only when the program allocates with it.
+fn assert_has_the_allocator(program: &Path) {
+    let mut command = Command::new(program);
+    let output = command.arg("--version").env("MIMALLOC_VERBOSE", "1");
+    let said = String::from_utf8(output.output().unwrap().stderr).unwrap();
+    assert!(said.contains("mimalloc: reserved"), "{said}");
+}
+
 #[tokio::test]
-async fn the_transport_of_the_book_carries_messages() {
-    let (broker, server) = (
-        Mosquitto::start().await,
-        TcpListener::bind("127.0.0.1:0").await.unwrap(),
+async fn the_transport_of_the_book_carries_messages_in_both_directions() {
+    carries_messages(Path::new(env!("CARGO_BIN_EXE_my-bridge"))).await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it compiles the whole bridge once more"]
+async fn the_transport_of_the_book_is_built_outside_the_repository_with_the_files_of_its_image() {
+    let folder = package(TRANSPORT);
+    // Later runs use the compiled libraries again.
+    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("my-bridge");
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["build", "--offline", "--config", "profile.dev.debug=false"]);
+    succeeded(cargo.env("CARGO_TARGET_DIR", &target).current_dir(&folder));
+    let program = target.join("debug/my-bridge");
+    assert_has_the_allocator(&program);
+    carries_messages(&program).await;
+
+    let commands = blocks(TRANSPORT, "sh");
+    let collect = commands.lines().find(|line| line.contains("files.sh"));
+    let collect = (collect
+        .unwrap()
+        .replace("../bridge", root().to_str().unwrap()))
+    .replace("target/release/my-bridge", program.to_str().unwrap());
+    succeeded(
+        Command::new("sh")
+            .args(["-c", &collect])
+            .current_dir(&folder),
     );
+    // The program sees only the files of the image.
+    let mut alone = Command::new("unshare");
+    alone.args(["--map-root-user", "--root", "image/root"]);
+    let schema = succeeded((alone.args(["/usr/bin/mqtt-bridge", "schema"])).current_dir(&folder));
+    for words in ["between label and value", "RabbitMQ", "JetStream", "s3://"] {
+        assert!(schema.contains(words), "{words}");
+    }
+}
+
+async fn expect_line(stream: &mut BufReader<TcpStream>, expected: &str) {
+    let mut line = String::new();
+    stream.read_line(&mut line).await.unwrap();
+    assert_eq!(line, expected);
+}
+
+async fn carries_messages(program: &Path) {
+    let broker = Mosquitto::start().await;
+    let display = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let scale = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let installation = Installation::with(|monitor| {
         let yaml = blocks(TRANSPORT, "yaml")
             .replace("mqtt://localhost:1883", &broker.url())
-            .replace("localhost:7000", &server.local_addr().unwrap().to_string());
+            .replace("localhost:7000", &display.local_addr().unwrap().to_string())
+            .replace("localhost:7001", &scale.local_addr().unwrap().to_string());
         format!("{yaml}monitor: {{ listen: '127.0.0.1:{monitor}' }}\n")
     });
-    let bridge = installation
-        .bridge(env!("CARGO_BIN_EXE_my-bridge"))
-        .start()
-        .await;
+    let mut bridge = installation.bridge(program).start().await;
     let mut client = RawClient::connect(broker.port(), "sensor").await.unwrap();
     client
         .publish_all(
@@ -94,16 +164,14 @@ async fn the_transport_of_the_book_carries_messages() {
         .await
         .expect_all_accepted();
     let conversation = async {
-        let mut stream = BufReader::new(server.accept().await.unwrap().0);
+        let mut stream = BufReader::new(display.accept().await.unwrap().0);
         for (payload, answer) in [
             ("21", "BUSY\n"),
             ("21", "OK\n"),
             ("hot", "NO not a number\n"),
             ("22", "OK\n"),
         ] {
-            let mut line = String::new();
-            stream.read_line(&mut line).await.unwrap();
-            assert_eq!(line, format!("boiler={payload}\n"));
+            expect_line(&mut stream, &format!("boiler={payload}\n")).await;
             stream.write_all(answer.as_bytes()).await.unwrap();
         }
     };
@@ -116,4 +184,26 @@ async fn the_transport_of_the_book_carries_messages() {
         |ledger| ledger.delivered == 2 && ledger.dead_letters == 1,
     )
     .await;
+
+    client.subscribe(&[("weights/#", 1)]).await.unwrap();
+    // Each reading has a new connection.
+    let weigh = async |line: &str, answer: &str| {
+        let mut stream = BufReader::new(scale.accept().await.unwrap().0);
+        expect_line(&mut stream, "READ\n").await;
+        stream.write_all(line.as_bytes()).await.unwrap();
+        expect_line(&mut stream, answer).await;
+    };
+    let conversation = async {
+        weigh("nonsense\n", "NO\n").await;
+        weigh("flour=25\n", "OK\n").await;
+    };
+    tokio::time::timeout(TIMEOUT, conversation).await.unwrap();
+    // A reading that the bridge has acknowledged survives a crash.
+    bridge.kill().await;
+    bridge.relaunch();
+    let weight = client.recv(TIMEOUT).await.unwrap();
+    assert_eq!(
+        format!("{} {}", weight.topic, weight.text()),
+        "weights/flour 25"
+    );
 }
