@@ -28,6 +28,7 @@ mod events;
 mod exclusive;
 mod fan_out;
 mod full;
+mod growth;
 mod health;
 mod hostile;
 mod import;
