@@ -107,6 +107,8 @@ async fn livez(messages: Handle) -> (StatusCode, &'static str) {
 enum Level {
     /// The service runs.
     Live,
+    /// The stores have been usable once. No broker matters, so its outage stalls no rollout.
+    Started,
     /// Every source is connected.
     Connected,
     /// Every source has granted its subscriptions.
@@ -127,6 +129,7 @@ impl Level {
         {
             level = match pair {
                 "level=live" => Self::Live,
+                "level=started" => Self::Started,
                 "level=connected" => Self::Connected,
                 "level=subscribed" => Self::Subscribed,
                 "level=full" => Self::Full,
@@ -173,7 +176,7 @@ async fn readyz(
     RawQuery(query): RawQuery,
 ) -> Response {
     let Some(level) = Level::of(query.as_deref()) else {
-        let problem = "unknown query: use ?level=live, connected, subscribed or full\n";
+        let problem = "unknown query: use ?level=live, started, connected, subscribed or full\n";
         return (StatusCode::BAD_REQUEST, problem).into_response();
     };
     let Some(status) = bridge.status() else {

@@ -37,8 +37,10 @@ pub(crate) struct HealthArgs {
 /// The levels of `/readyz`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum ReadinessLevel {
-    /// The service has started and is not stopping
+    /// The service runs and is not stopping
     Live,
+    /// The shared queue and the store of the lease have answered once; the brokers may be away
+    Started,
     /// Every source is connected
     Connected,
     /// Every source has granted every subscription

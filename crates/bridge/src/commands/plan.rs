@@ -35,6 +35,9 @@ pub(crate) struct PlanArgs {
     /// Compare with this file, without a bridge or a data folder. Secrets need not be there
     #[arg(long, value_name = "OLD", conflicts_with = "url")]
     from: Option<PathBuf>,
+    /// Exit with 0 also if the file needs a restart, for a deployment that restarts the bridge itself
+    #[arg(long)]
+    allow_restart: bool,
     #[command(flatten)]
     remote: RemoteArgs,
 }
@@ -97,6 +100,7 @@ pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
 fn show(mut plan: ReloadPlan, args: &PlanArgs) -> anyhow::Result<ExitCode> {
     let status = ExitCode::from(match (&plan.refusals[..], &plan.restart[..]) {
         ([], []) => 0,
+        ([], _) if args.allow_restart => 0,
         ([], _) => NEEDS_RESTART,
         _ => REFUSED,
     });

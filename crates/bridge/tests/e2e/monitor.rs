@@ -11,7 +11,7 @@ use bridge_testkit::{
 
 use crate::setup::{BRIDGE, Line, TIMEOUT, publish, until_live};
 
-const LEVELS: [&str; 4] = ["live", "connected", "subscribed", "full"];
+const LEVELS: [&str; 5] = ["live", "started", "connected", "subscribed", "full"];
 
 /// Waits until `/readyz` is ready at `level` and all lower levels, and not at the higher ones.
 async fn until_ready_up_to(bridge: &BridgeProcess, level: &str) {
@@ -49,7 +49,7 @@ async fn readiness_follows_the_sessions_up_and_down() {
     destination.stop().await;
     let process = installation.bridge(BRIDGE).ready_path("/readyz?level=live");
     let bridge = process.start().await;
-    until_ready_up_to(&bridge, "live").await;
+    until_ready_up_to(&bridge, "started").await;
     source.restart().await;
     until_ready_up_to(&bridge, "subscribed").await;
     destination.restart().await;
@@ -57,7 +57,7 @@ async fn readiness_follows_the_sessions_up_and_down() {
     destination.stop().await;
     until_ready_up_to(&bridge, "subscribed").await;
     source.stop().await;
-    until_ready_up_to(&bridge, "live").await;
+    until_ready_up_to(&bridge, "started").await;
     assert_eq!(bridge.get("/readyz?level=fine").await.unwrap().status, 400);
     let elsewhere = bridge.get("/").await.unwrap();
     assert_eq!(elsewhere.status, 404);

@@ -86,5 +86,9 @@ async fn plan_compares_two_files_without_a_bridge_or_its_data() {
             );
         }
     }
+    for (edit, code) in [(RESTART, 0), (&format!("{RESTART}\n{RENAME}"), 4)] {
+        let said = plan(&bridge, edit, "--from", &["--allow-restart"]).await;
+        assert_eq!(said.code, code, "{edit}: {}", said.all());
+    }
     assert!(!bridge.installation.data_dir().exists());
 }

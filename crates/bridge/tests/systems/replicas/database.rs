@@ -300,7 +300,7 @@ async fn a_replica_without_its_login_or_its_rights_is_not_ready_and_says_why() {
 
         let mut bridge = installation.bridge(BRIDGE).spawn();
         wait_for(words, TIMEOUT, async || {
-            let answer = bridge.get("/readyz").await.ok()?;
+            let answer = bridge.get("/readyz?level=started").await.ok()?;
             assert_eq!(answer.status, 503, "{}", answer.body);
             answer.body.contains(words).then_some(())
         })
