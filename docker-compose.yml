@@ -1,23 +1,36 @@
 # The broker of a plant, a broker in the cloud, and two replicas of the bridge between them, which share one
-# configuration file. To try it:
+# configuration file. Start them; the first time, this builds the image of the bridge:
 #
-#   docker compose up --build --wait
-#   docker compose exec plant mosquitto_pub -t sensors/boiler/1 -m 21.5 -q 1
-#   docker compose exec cloud mosquitto_sub -t 'plants/#' -v
-#   docker compose stop cloud       # publish more: the messages wait on disk until cloud is back
+#   $ docker compose up --wait
 #
-# The access rules of the cloud broker (config/compose/cloud.acl) refuse plants/7/sensors/denied. Publish to
-# sensors/denied, and list the dead letter with
+# Subscribe at the cloud with a session that keeps its messages. Then publish at the plant, and read the message:
 #
-#   docker compose exec bridge-a mqtt-bridge dead-letters list
-#   docker compose exec bridge-b mqtt-bridge dead-letters list
+#   $ docker compose exec cloud mosquitto_sub -i reader -c -q 1 -t 'plants/#' -E
+#   $ docker compose exec plant mosquitto_pub -q 1 -t sensors/boiler -m 21.5
+#   $ docker compose exec cloud mosquitto_sub -i reader -c -q 1 -t 'plants/#' -v -C 1
+#   plants/7/sensors/boiler 21.5
 #
-# Only one of the two replicas has it, because both read from one shared subscription. Only the replica that holds the
-# lease in PostgreSQL reads for the route `alarms`. Stop it, and the other one takes over.
+# The access rules of the cloud broker (config/compose/cloud.acl) refuse plants/7/sensors/denied. So this message
+# becomes a dead letter. Only one replica has it, because both read from one shared subscription:
 #
-# To watch the replicas with Prometheus and Grafana as well, start everything with
+#   $ docker compose exec plant mosquitto_pub -q 1 -t sensors/denied -m 23.0
+#   $ docker compose exec bridge-a mqtt-bridge dead-letters list
+#   $ docker compose exec bridge-b mqtt-bridge dead-letters list
 #
-#   docker compose --profile monitoring up --build --wait
+# While the cloud is away, messages wait on disk:
+#
+#   $ docker compose stop cloud
+#   $ docker compose exec plant mosquitto_pub -q 1 -t sensors/boiler -m 22.0
+#   $ docker compose up --wait cloud
+#   $ docker compose exec cloud mosquitto_sub -i reader -c -q 1 -t 'plants/#' -v -C 1
+#   plants/7/sensors/boiler 22.0
+#
+# Each replica has its own page: http://127.0.0.1:8081 and http://127.0.0.1:8082. The token is `only-for-this-sample`.
+#
+# Only the replica that holds the lease in PostgreSQL reads for the route `alarms`. Stop it, and the other one takes over.
+#
+# To watch the replicas with Prometheus and Grafana as well, run `docker compose --profile monitoring up --wait`.
+# After a change of the sources, add `--build`.
 #
 # The passwords are only for this sample. The connections between the containers are not encrypted, so use this on one
 # machine only.
@@ -96,7 +109,8 @@ services:
       - ./config/compose/bridge:/etc/bridge:ro
       # The waiting messages. Each replica has its own volume.
       - bridge-a-data:/var/lib/bridge
-    ports: ["127.0.0.1:9091:9090"]
+    # The page with the admin API, and the metrics.
+    ports: ["127.0.0.1:8081:8080", "127.0.0.1:9091:9090"]
     # Unlike the check in the image, this one also waits until the sources are subscribed, for `up --wait`.
     healthcheck: &bridge-check
       test: ["CMD", "mqtt-bridge", "health"]
@@ -112,7 +126,7 @@ services:
     stop_grace_period: 45s
     restart: unless-stopped
 
-  # The same as bridge-a, except for the name, the volume and the port.
+  # The same as bridge-a, except for the name, the volume and the ports.
   bridge-b:
     image: mqtt-bridge:0.1.0
     # The same image. Without this line, Compose would look for it in a registry.
@@ -127,7 +141,7 @@ services:
     volumes:
       - ./config/compose/bridge:/etc/bridge:ro
       - bridge-b-data:/var/lib/bridge
-    ports: ["127.0.0.1:9092:9090"]
+    ports: ["127.0.0.1:8082:8080", "127.0.0.1:9092:9090"]
     healthcheck: *bridge-check
     depends_on: *brokers
     stop_grace_period: 45s

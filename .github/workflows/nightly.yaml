@@ -25,7 +25,7 @@ jobs:
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest
-      # It installs the newer brokers and the API server of Kubernetes.
+      # It installs the newer brokers, Kubernetes and Compose.
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -13,7 +13,7 @@ pub mod dist;
 pub mod setup;
 pub mod step;
 
-mod kubernetes;
+mod containers;
 mod lint;
 mod long;
 mod release;
@@ -38,10 +38,10 @@ enum Task {
     Test(test::TestArgs),
     /// Check the format, the lints, the licences of the dependencies, and the book
     Lint,
-    /// Run the long suite: rates, memory, other brokers, Kubernetes, packages and random faults
+    /// Run the long suite: rates, memory, other brokers, containers, packages and random faults
     Long(long::LongArgs),
-    /// Test the lease and the Helm chart against a real API server of Kubernetes; first install it
-    Kubernetes(kubernetes::KubernetesArgs),
+    /// Test the Helm chart, the lease and docker-compose.yml in a real Kubernetes and a real Docker
+    Containers,
     /// Measure messages per second and CPU per message, and compare with Mosquitto's own bridge
     Bench(HarnessArgs),
     /// Measure the transports other than MQTT beside a plain client of each
@@ -83,7 +83,7 @@ pub fn run() -> Result<()> {
         Task::Test(args) => test::run(&args),
         Task::Lint => lint::run(),
         Task::Long(args) => long::run(&args),
-        Task::Kubernetes(args) => kubernetes::run(&args),
+        Task::Containers => containers::run(),
         Task::Release(args) => release::run(&args),
         Task::Simulate(args) => simulate::run(&args),
         Task::Dist(args) => dist::run(&args),

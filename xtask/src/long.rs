@@ -2,7 +2,6 @@
 
 use anyhow::Result;
 
-use crate::kubernetes;
 use crate::setup::{self, Consent};
 use crate::step::{Report, TaskStep};
 use crate::test::{self, Suite};
@@ -21,7 +20,6 @@ pub(crate) fn run(args: &LongArgs) -> Result<()> {
         setup::require(&setup::everything(), Consent::Ask)
     })?;
     other_builds(&mut report)?;
-    report.time("manifests", || kubernetes::plain_manifests(false))?;
     test::build_and_run(&mut report, Suite::Long, test::ALL_PROGRAMS, "all()")?;
     report.run(TaskStep::cargo("admin API", "xtask schemathesis"))?;
     report.run(TaskStep::cargo("packages", "xtask dist --debug --try"))?;

@@ -14,15 +14,11 @@ use crate::step::{Report, TaskStep, output, root};
 /// The descriptions of what users and their programs rely on.
 const DESCRIPTIONS: [&str; 2] = ["spec/openapi.yaml", "spec/configuration.json"];
 /// The files that name the version of the image.
-const WITH_IMAGE: [&str; 8] = [
+const WITH_IMAGE: [&str; 4] = [
     "Dockerfile",
     "docker-compose.yml",
     "config/helm/bridge/values.yaml",
-    "config/kubernetes/deployment.yaml",
-    "config/kubernetes/lease-pair.yaml",
-    "config/kubernetes/shared-queue.yaml",
-    "config/kubernetes/statefulset.yaml",
-    "docs/src/scale-out.md",
+    "docs/src/kubernetes.md",
 ];
 const UNRELEASED: &str = "## Unreleased\n";
 

@@ -11,7 +11,7 @@ use anyhow::{Context, Result, bail};
 use bridge_test_programs::{NPM_PACKAGES, find_program, npm_folder};
 
 pub use self::requirements::{
-    BUILD, GATE, LINTS, LONG, PACKAGES, PODMAN, SCHEMATHESIS, schemathesis_folder,
+    BUILD, CONTAINERS, GATE, LINTS, LONG, PACKAGES, PODMAN, SCHEMATHESIS, schemathesis_folder,
 };
 use crate::step::{cargo, succeed, tools};
 
@@ -60,7 +60,7 @@ pub fn run() -> Result<()> {
 
 /// The requirements of both suites.
 pub fn everything() -> Vec<Requirement> {
-    [BUILD, LINTS, GATE, LONG, PACKAGES].concat()
+    [BUILD, LINTS, GATE, LONG, CONTAINERS, PACKAGES].concat()
 }
 
 /// Like [`provide`], but fails if anything is still missing.

@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result, ensure};
 
 use self::programs::TestProgram;
 use crate::build::{self, Build};
-use crate::setup::{self, BUILD, Consent, GATE, LONG, Requirement};
+use crate::setup::{self, BUILD, CONTAINERS, Consent, GATE, LONG, Requirement};
 use crate::step::{Report, TaskStep, root};
 
 /// All test programs. `--test *` includes those that plain `cargo test` leaves out.
@@ -101,7 +101,7 @@ pub(crate) fn run(args: &TestArgs) -> Result<()> {
     } else if suite == Suite::Gate {
         [BUILD, GATE].concat()
     } else {
-        [BUILD, GATE, LONG].concat()
+        [BUILD, GATE, LONG, CONTAINERS].concat()
     };
 
     let (mut report, mut unmet) = (Report::new(false), Vec::new());

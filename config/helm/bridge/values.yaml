@@ -1,221 +1,72 @@
-# The settings of the chart. Enable one of the four workloads, and replace its `config` with your configuration file:
+# The settings of the chart. docs/src/kubernetes.md explains how to use it, and the folder `examples` has two complete
+# files of values.
+
+# Required. The configuration file, as text: `--set-file config=bridge.yaml`. It needs these two lines:
 #
-#   helm install bridge config/helm/bridge --set image=registry.example.com/mqtt-bridge:0.1.0 --set-file leasePair.config=bridge.yaml
-#
-# You can enable several workloads, but not for the same topics: each message would be delivered twice.
+#   data_dir: /var/lib/bridge
+#   monitor: { listen: "0.0.0.0:9090" }
+config: ""
+
+# The number of pods. Several pods need exclusive sessions or a `client_id_suffix`: see docs/src/scale-out.md.
+# Before you lower the number, read "Scale down" in docs/src/kubernetes.md.
+replicas: 1
 
 image: mqtt-bridge:0.1.0
 # For example [{ name: registry }].
 imagePullSecrets: []
 
-# The Secret with the passwords and the admin token; the default is the name of the release. Create it yourself. A pod
-# gets the key NAME if its configuration names the file /run/secrets/bridge/NAME.
+# The name of the objects; the default is the name of the release. The pods are NAME-0, NAME-1 and so on. Do not change it
+# later: the names of the volumes contain it, and so do client ids with `client_id_suffix: hostname`.
+fullnameOverride: ""
+
+# The Secret with the passwords and the admin token; the default is the name of the objects. Create it yourself. Its key
+# KEY is the file /run/secrets/bridge/KEY.
 secretName: ""
-# Creates this Secret with the password `change-me`. Only for a trial.
-exampleSecret: false
+
+# The volume of each pod, in which its messages wait. With `store.postgres` in the configuration, the pods have no volume.
+persistence:
+  size: 10Gi
+  # The default class of the cluster is used if this is empty.
+  storageClassName: ""
+
+# The bridge uses half of the memory limit for messages, unless the configuration has `limits.memory`.
+resources:
+  requests: { cpu: 100m, memory: 64Mi }
+  limits: { memory: 512Mi }
 
 # At least 20 s longer than `drain_timeout` in the configuration.
 terminationGracePeriodSeconds: 60
 
-# For the pods of all workloads.
+# Environment variables, as in a container of Kubernetes. The configuration reads them with ${NAME}.
+env: []
+envFrom: []
+
+# For example [{ name: hooks, containerPort: 8088 }] for an HTTP source. The Service NAME-ports leads to these ports.
+extraPorts: []
+
+# For example for certificates.
+extraVolumes: []
+extraVolumeMounts: []
+
+serviceAccount:
+  # For example for the workload identity of a cloud.
+  annotations: {}
+
+# These defaults meet the Pod Security Standard `restricted`. To remove a field, set it to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  # The group that owns the volumes.
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+
 podAnnotations: {}
+podLabels: {}
 nodeSelector: {}
 tolerations: []
-
-# An exclusive pair whose lease is in Kubernetes. It needs no database and no shared volume. Each replica has its own
-# volume, and no message is lost.
-leasePair:
-  enabled: true
-  replicas: 2
-  # The volume of each replica. The default class of the cluster is used if storageClassName is empty.
-  storage: 10Gi
-  storageClassName: ""
-  resources:
-    requests: { cpu: 100m, memory: 64Mi }
-    limits: { memory: 512Mi }
-  config: |
-    bridge: { id: plant-7-events }
-    # Each replica has its own volume.
-    data_dir: /var/lib/bridge
-    drain_timeout: 30s
-    monitor: { listen: "0.0.0.0:9090" }
-    # For commands inside the pod, such as `kubectl exec … -- mqtt-bridge status`.
-    admin: { listen: "127.0.0.1:8080", token_file: /run/secrets/bridge/admin-token }
-    sessions:
-      plant:
-        url: mqtt://mosquitto.plant.svc:1883
-        # Both replicas have the same client id, without a suffix. The replica that holds the lease connects with it,
-        # and gets the messages that the broker has kept.
-        client_id: events
-        session_mode: exclusive
-      cloud:
-        url: mqtts://mqtt.example.com
-        # Each replica has its own connection to this broker. It sends the messages on its volume even when it no
-        # longer holds the lease.
-        client_id: events-up
-        client_id_suffix: hostname
-        username: plant-7
-        password_file: /run/secrets/bridge/cloud-password
-    # A Lease object with the id of the bridge as its name. The Role of the pods allows only this name.
-    lease: { store: kubernetes }
-    routes:
-      events:
-        from: { session: plant, topics: ["events/#"] }
-        bindings:
-          cloud: { session: cloud, topic: "plants/7/{topic}" }
-
-# The same pair with its lease in PostgreSQL. Its pods need no rights in Kubernetes.
-pair:
-  enabled: false
-  replicas: 2
-  # The volume of each replica. The default class of the cluster is used if storageClassName is empty.
-  storage: 10Gi
-  storageClassName: ""
-  resources:
-    requests: { cpu: 100m, memory: 64Mi }
-    limits: { memory: 512Mi }
-  config: |
-    bridge: { id: plant-7-alarms }
-    # Each replica has its own volume.
-    data_dir: /var/lib/bridge
-    drain_timeout: 30s
-    monitor: { listen: "0.0.0.0:9090" }
-    # For commands inside the pod, such as `kubectl exec … -- mqtt-bridge status`.
-    admin: { listen: "127.0.0.1:8080", token_file: /run/secrets/bridge/admin-token }
-    sessions:
-      plant:
-        url: mqtt://mosquitto.plant.svc:1883
-        # Both replicas have the same client id, without a suffix. The replica that holds the lease connects with it,
-        # and gets the messages that the broker has kept.
-        client_id: alarms
-        session_mode: exclusive
-      cloud:
-        url: mqtts://mqtt.example.com
-        # Each replica has its own connection to this broker. It sends the messages on its volume even when it no
-        # longer holds the lease.
-        client_id: alarms-up
-        client_id_suffix: hostname
-        username: plant-7
-        password_file: /run/secrets/bridge/cloud-password
-    lease:
-      store: postgres
-      # The connection is encrypted, and the bridge verifies the certificate of the server with the authorities in the
-      # image. If the database is in the cluster, put its authority into `ca_file`.
-      url: postgres://bridge@postgres.db.svc:5432/bridge
-      password_file: /run/secrets/bridge/lease-password
-    routes:
-      alarms:
-        from: { session: plant, topics: ["alarms/#"] }
-        bindings:
-          cloud: { session: cloud, topic: "plants/7/{topic}" }
-
-# Pods without volumes, which share a queue in PostgreSQL.
-sharedQueue:
-  enabled: false
-  # The number of pods without the autoscaler.
-  replicas: 3
-  autoscaler:
-    enabled: true
-    minReplicas: 3
-    maxReplicas: 10
-  networkPolicy:
-    enabled: true
-    brokerPorts: [1883, 8883]
-    databasePort: 5432
-  resources:
-    requests: { cpu: 250m, memory: 64Mi }
-    limits: { memory: 512Mi }
-  config: |
-    bridge: { id: plant-7 }
-    # An emptyDir, which is deleted with its pod. It has the trail, in which `mqtt-bridge find` searches, but no messages.
-    data_dir: /var/lib/bridge
-    drain_timeout: 30s
-    monitor: { listen: "0.0.0.0:9090" }
-    # For commands inside the pod, such as `kubectl exec … -- mqtt-bridge status`.
-    admin: { listen: "127.0.0.1:8080", token_file: /run/secrets/bridge/admin-token }
-    store:
-      postgres:
-        # The connection is encrypted, and the bridge verifies the certificate of the server with the authorities in
-        # the image. If the database is in the cluster, put its authority into `ca_file`.
-        url: postgres://bridge@postgres.db.svc:5432/bridge
-        password_file: /run/secrets/bridge/database-password
-    sessions:
-      # Use this session for all routes, unless one pod cannot carry their messages. One pod at a time is connected. The
-      # broker keeps each message until it is delivered or stored. If the pod fails, another one continues, in order, and
-      # no message is lost.
-      plant:
-        url: mqtt://mosquitto.plant.svc:1883
-        client_id: plant-7
-        session_mode: exclusive
-      # For more messages than one pod can carry. All pods are connected, and the broker gives each message to one of
-      # them, so the order is not kept. The pods get new names, so the session has to be ephemeral. It can lose messages:
-      #   - if a pod is killed or loses its connection to this broker: what the broker had given to it, and what was
-      #     neither delivered nor stored yet. Some brokers give these messages to another pod. Mosquitto does not
-      #   - if no pod is connected: what is published in this time
-      # A pod that is stopped in order empties its session first.
-      plant-shared:
-        url: mqtt://mosquitto.plant.svc:1883
-        client_id: plant-7-shared
-        client_id_suffix: hostname
-        session_mode: ephemeral
-      cloud:
-        url: mqtts://mqtt.example.com
-        client_id: plant-7-up
-        client_id_suffix: hostname
-        username: plant-7
-        password_file: /run/secrets/bridge/cloud-password
-    routes:
-      alarms:
-        from: { session: plant, topics: ["alarms/#"] }
-        bindings:
-          cloud: { session: cloud, topic: "plants/7/{topic}" }
-      telemetry:
-        from: { session: plant-shared, topics: ["$share/plant-7/sensors/#"] }
-        bindings:
-          cloud: { session: cloud, topic: "plants/7/{topic}" }
-
-# Pods that share the work, without volumes and without a database. Messages can be lost.
-scaleOut:
-  enabled: false
-  replicas: 3
-  resources:
-    requests: { cpu: 100m, memory: 64Mi }
-    limits: { memory: 512Mi }
-  config: |
-    bridge: { id: plant-7-telemetry }
-    # An emptyDir, which is deleted with its pod. So only few messages may wait in it: see `queue`.
-    data_dir: /var/lib/bridge
-    drain_timeout: 30s
-    monitor: { listen: "0.0.0.0:9090" }
-    # For commands inside the pod, such as `kubectl exec … -- mqtt-bridge status`.
-    admin: { listen: "127.0.0.1:8080", token_file: /run/secrets/bridge/admin-token }
-    sessions:
-      plant:
-        url: mqtt://mosquitto.plant.svc:1883
-        client_id: telemetry
-        # Adds the name of the pod. The next pod has a different name, so the session is ephemeral: the broker keeps
-        # nothing for a pod that no longer exists. A pod that is stopped empties its session first. If a pod is
-        # killed, or stopped while the cloud cannot be reached, its unacknowledged messages are lost, unless the broker
-        # gives them to another pod (Mosquitto does not). If no message may be lost, use the session `plant` of
-        # shared-queue.yaml, or run this file in the StatefulSet, with `session_mode: persistent` and
-        # `assert_stable_client_identity: true`.
-        client_id_suffix: hostname
-        session_mode: ephemeral
-      cloud:
-        url: mqtts://mqtt.example.com
-        client_id: telemetry-up
-        client_id_suffix: hostname
-        username: plant-7
-        password_file: /run/secrets/bridge/cloud-password
-    routes:
-      telemetry:
-        from: { session: plant, topics: ["$share/telemetry/sensors/#"] }
-        bindings:
-          cloud:
-            session: cloud
-            topic: "plants/7/{topic}"
-            # The messages in this queue are lost if their pod ends. So it is small, and further messages wait at the
-            # source. The chart allows at most 1000.
-            queue: { max_entries: 100, on_full: backpressure }
-            # The default would be the limit of the queue.
-            dead_letters: { max_entries: 1000000 }

@@ -20,6 +20,9 @@ pub const KUBERNETES_PACKAGES: [&str; 4] = [
     "etcd",
 ];
 
+/// The package of conda-forge with `docker compose`. Debian has only its first version.
+pub const COMPOSE_PACKAGES: [&str; 1] = ["docker-compose=5.5"];
+
 /// The Python packages with the usual clients of S3, NATS and RabbitMQ.
 pub const CLIENT_PACKAGES: [&str; 5] = [
     "boto3==1.45.10",
@@ -64,6 +67,11 @@ pub fn seaweedfs_folder() -> PathBuf {
 /// The folder with [`KUBERNETES_PACKAGES`].
 pub fn kubernetes_folder() -> PathBuf {
     root().join("target/kubernetes-1.34")
+}
+
+/// The folder with [`COMPOSE_PACKAGES`].
+pub fn compose_folder() -> PathBuf {
+    root().join("target/docker-compose")
 }
 
 /// The virtual environment with [`CLIENT_PACKAGES`].

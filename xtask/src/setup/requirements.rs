@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use bridge_test_programs::{
-    APACHE_KAFKA_PACKAGES, CLIENT_PACKAGES, CONDA_BROKERS, KAFKA_PACKAGES, KUBERNETES_PACKAGES,
-    SEAWEEDFS_PACKAGES, apache_kafka_folder, clients_folder, conda_brokers_folder, find_program,
-    kafka_folder, kubernetes_folder, npm_folder, postgres_folder, seaweedfs_folder,
+    APACHE_KAFKA_PACKAGES, CLIENT_PACKAGES, COMPOSE_PACKAGES, CONDA_BROKERS, KAFKA_PACKAGES,
+    KUBERNETES_PACKAGES, SEAWEEDFS_PACKAGES, apache_kafka_folder, clients_folder, compose_folder,
+    conda_brokers_folder, find_program, kafka_folder, kubernetes_folder, npm_folder,
+    postgres_folder, seaweedfs_folder,
 };
 
 use super::{Origin, Requirement, has_packages, tools};
@@ -175,7 +176,7 @@ pub const GATE: &[Requirement] = &[
                 || succeeds("unshare --user --map-root-user --uts --net --mount true")
         },
         only_for: Some(
-            "test(/^full_disk::/) | test(the_first_steps_work) | test(as_an_ordinary_user) | test(what_compose_runs) | test(on_three_hosts) | test(comes_back_under_its_name) | test(another_program_has_filled) | test(while_the_volume_is_full) | test(i14_a_full_disk_makes)",
+            "test(/^full_disk::/) | test(the_first_steps_work) | test(as_an_ordinary_user) | test(on_three_hosts) | test(comes_back_under_its_name) | test(another_program_has_filled) | test(while_the_volume_is_full) | test(i14_a_full_disk_makes)",
         ),
     },
     Requirement {
@@ -259,12 +260,56 @@ pub const LONG: &[Requirement] = &[
         is_met: || has("prometheus"),
         only_for: Some("test(each_alert_fires) | test(every_alert_rule_has_a_test)"),
     },
+];
+
+/// For the tests of the long suite that need Kubernetes or Docker, in addition to [`GATE`].
+pub const CONTAINERS: &[Requirement] = &[
     Requirement {
         name: "Kubernetes",
-        why: "an API server for the lease, and helm for the chart",
+        why: "a cluster for the lease and the chart, and Helm",
         origin: Origin::Conda(kubernetes_folder, &KUBERNETES_PACKAGES),
         is_met: || has_packages(&kubernetes_folder(), &KUBERNETES_PACKAGES),
-        only_for: Some("test(/(^|::)api_server::/)"),
+        only_for: Some("test(/(^|::)(api_server|containers|helm)::/)"),
+    },
+    Requirement {
+        name: "containerd",
+        why: "it runs pods, with their images, network and DNS",
+        origin: Origin::Apt(
+            "containerd crun podman busybox-static containernetworking-plugins dnsmasq-base iptables",
+        ),
+        is_met: || {
+            let programs = [
+                "containerd",
+                "crun",
+                "podman",
+                "busybox",
+                "dnsmasq",
+                "iptables",
+            ];
+            programs.into_iter().all(has) && Path::new("/usr/lib/cni/bridge").exists()
+        },
+        only_for: Some("test(/^containers::/)"),
+    },
+    Requirement {
+        name: "Docker",
+        why: "it runs docker-compose.yml",
+        origin: Origin::Apt("docker.io"),
+        is_met: || has("dockerd"),
+        only_for: Some("test(/^containers::compose::/)"),
+    },
+    Requirement {
+        name: "Compose",
+        why: "it runs docker-compose.yml",
+        origin: Origin::Conda(compose_folder, &COMPOSE_PACKAGES),
+        is_met: || has_packages(&compose_folder(), &COMPOSE_PACKAGES),
+        only_for: Some("test(/^containers::compose::/)"),
+    },
+    Requirement {
+        name: "root",
+        why: "containers need namespaces that only root may create",
+        origin: Origin::Machine,
+        is_met: || succeeds("unshare --net --mount --pid --fork --mount-proc true"),
+        only_for: Some("test(/^containers::/)"),
     },
 ];
 

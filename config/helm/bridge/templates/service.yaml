@@ -1,13 +1,28 @@
-# Prometheus finds the pods of all workloads through this Service, and reads each pod separately. The metrics contain
-# no secrets and need no login. Use a NetworkPolicy to limit who can read them.
+# Gives each pod a DNS name, and lets Prometheus find the pods, also those that are not ready. The metrics contain no
+# secrets and need no login.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-monitor
-  labels: { app.kubernetes.io/name: {{ .Release.Name }} }
+  name: {{ include "bridge.name" . }}
+  labels: {{- include "bridge.labels" . | nindent 4 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: { app.kubernetes.io/name: {{ .Release.Name }} }
+  selector: {{- include "bridge.labels" . | nindent 4 }}
   ports:
     - { name: monitor, port: 9090, targetPort: monitor }
+{{- with .Values.extraPorts }}
+---
+# Leads to the pods that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "bridge.name" $ }}-ports
+  labels: {{- include "bridge.labels" $ | nindent 4 }}
+spec:
+  selector: {{- include "bridge.labels" $ | nindent 4 }}
+  ports:
+    {{- range . }}
+    - { name: {{ required "each of extraPorts needs a name" .name }}, port: {{ .containerPort }} }
+    {{- end }}
+{{- end }}

@@ -1,14 +1,98 @@
-{{- if .Values.pair.enabled }}
-{{- with dict "root" . "key" "pair" "workload" .Values.pair }}
-# A pair with volumes, whose lease is in PostgreSQL. The waiting messages are on the volumes, so none is lost with a pod.
-# Without a database, use lease-pair.yaml. Without volumes, use shared-queue.yaml.
-#
-# An exclusive pair: one replica connects the exclusive session, and the other one waits for the lease. Both send the
-# messages that wait on their own volumes.
-#
-# More than two replicas also work; the additional ones wait. Before you reduce the number, check which messages wait
-# on the volumes of the replicas that you remove (`mqtt-bridge status --data-dir /var/lib/bridge`). These messages
-# stay there and are not sent.
-{{ include "bridge.pair" . }}
+{{- $name := include "bridge.name" . }}
+{{- $hasSharedQueue := include "bridge.config" . | fromJson | dig "store" "postgres" "" }}
+{{- /* Kubernetes would refuse this only after Helm has changed the ConfigMap. A journal could then be in an emptyDir. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- if eq (empty .spec.volumeClaimTemplates) (empty $hasSharedQueue) }}
+{{- fail (printf "the pods cannot gain or lose their volumes: to change the store, empty the old one, run `kubectl delete statefulset %s`, and upgrade again" $name) }}
 {{- end }}
 {{- end }}
+# A StatefulSet also without volumes: a new pod has the name of the old one, and so its persistent sessions.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{- include "bridge.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ $name }}
+  replicas: {{ .Values.replicas }}
+  podManagementPolicy: Parallel
+  # A new pod has this time to connect and to subscribe, before a rollout stops the next one.
+  minReadySeconds: 5
+  selector:
+    matchLabels: {{- include "bridge.labels" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- merge (include "bridge.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
+      annotations:
+        checksum/settings-that-need-a-restart: {{ include "bridge.restartChecksum" . | quote }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    spec:
+      serviceAccountName: {{ $name }}
+      # The bridge talks to Kubernetes only for a lease.
+      automountServiceAccountToken: {{ include "bridge.leaseName" . | empty | not }}
+      # At SIGTERM the bridge stops taking messages, so it needs no preStop hook.
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "bridge.labels" . | nindent 14 }}
+      containers:
+        - name: bridge
+          args: [run]
+          ports:
+            - { name: monitor, containerPort: 9090 }
+            {{- with .Values.extraPorts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          # The bridge reads its journal before the listener answers. It has 5 minutes for that.
+          startupProbe:
+            httpGet: { path: /livez, port: monitor }
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 300
+          # Checks only the process: a restart of the bridge does not help when a broker or a database is down.
+          livenessProbe:
+            httpGet: { path: /livez, port: monitor }
+            periodSeconds: 10
+            timeoutSeconds: 5
+          # Ready means that the shared queue or the store of the lease has answered once. The brokers do not count:
+          # their outage would make all pods unready, and stall each rollout and each node drain.
+          readinessProbe:
+            httpGet: { path: "/readyz?level=started", port: monitor }
+            periodSeconds: 2
+            timeoutSeconds: 5
+          {{- include "bridge.container" . | nindent 10 }}
+      {{- include "bridge.pod" . | trim | nindent 6 }}
+        - name: config
+          configMap: { name: {{ $name }} }
+  {{- if $hasSharedQueue }}
+        # The messages and the trail are in the database, so this folder has only a few small files.
+        - name: data
+          emptyDir: {}
+  {{- else }}
+  # The messages wait here. Kubernetes keeps the volume of a removed pod, also after `helm uninstall`.
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: {{ .Values.persistence.size }} } }
+        {{- with .Values.persistence.storageClassName }}
+        storageClassName: {{ . }}
+        {{- end }}
+  {{- end }}
+---
+# A node drain stops one pod at a time.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: {{- include "bridge.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {{- include "bridge.labels" . | nindent 6 }}

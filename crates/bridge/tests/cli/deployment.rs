@@ -1,9 +1,8 @@
 //! What runs the bridge in containers is right: by the schemas that others publish, by what its
 //! parts say of one another, and by `mqtt-bridge check`.
 
-#[cfg(feature = "kubernetes")]
-mod api_server;
 mod compose;
+mod helm;
 mod image;
 mod kubernetes;
 mod schema;
@@ -15,7 +14,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-/// The user id of the image. The manifests and the compose file have the same one.
+/// The user id of the image. The chart and the compose file have the same one.
 const USER: u64 = 65_532;
 
 fn root() -> PathBuf {
@@ -65,9 +64,4 @@ fn seconds(text: &str) -> Duration {
 fn strings(list: &Value) -> Vec<&str> {
     let items = list.as_array().into_iter().flatten();
     items.map(|item| item.as_str().expect("text")).collect()
-}
-
-/// The items of a list.
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
 }

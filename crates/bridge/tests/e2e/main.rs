@@ -19,7 +19,7 @@ mod certificates;
 mod chaos;
 mod clouds;
 mod collision;
-mod compose;
+mod containers;
 mod content;
 mod denied_filters;
 mod disk;

@@ -1,5 +1,5 @@
 //! Tests of the lease in Kubernetes, with a real API server and only the rights that the Helm chart
-//! grants. `cargo xtask kubernetes` runs them.
+//! grants. `cargo xtask containers` runs them.
 
 use std::fs;
 use std::path::PathBuf;
@@ -81,7 +81,7 @@ async fn object(server: &ApiServer, namespace: &str) -> Value {
 
 /// A server needs many seconds to start, so several tests share one.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "long suite: it needs the API server that `cargo xtask kubernetes` installs"]
+#[ignore = "long suite: it needs the API server that `cargo xtask containers` installs"]
 async fn it_passes_the_contract_tests_and_those_of_its_own() {
     let server = ApiServer::start().await;
     tokio::join!(
@@ -203,7 +203,7 @@ async fn errors_name_the_missing_right_and_the_remedy(server: &ApiServer) {
     };
     let allow = async |verbs: [&str; 2]| {
         let patch = json!([{ "op": "replace", "path": "/rules/0/verbs", "value": verbs }]);
-        let patch = format!("patch role bridge-lease-pair -n rights --type json -p {patch}");
+        let patch = format!("patch role bridge -n rights --type json -p {patch}");
         server.kubectl(&patch, "").await;
     };
     let leases = server.kubectl("get leases -n rights -o name", "").await;
@@ -243,7 +243,7 @@ async fn a_token_that_was_replaced_is_read_again(server: &ApiServer) {
         .kubectl("create secret generic bound -n token", "")
         .await;
     let bound = "--bound-object-kind Secret --bound-object-name bound";
-    let create = format!("create token bridge-lease-pair -n token {bound}");
+    let create = format!("create token bridge -n token {bound}");
     fs::write(&file, server.kubectl(&create, "").await.trim()).unwrap();
     place.release_new_lease().await;
     let a = LeaseCandidate::for_long(&place, LEASE);
@@ -262,7 +262,7 @@ async fn a_token_that_was_replaced_is_read_again(server: &ApiServer) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "long suite: it needs the API server that `cargo xtask kubernetes` installs"]
+#[ignore = "long suite: it needs the API server that `cargo xtask containers` installs"]
 async fn i18_a_server_that_is_halted_or_restarted_never_makes_two_active() {
     let mut server = ApiServer::start().await;
     let place = KubernetesBackend::install(&server, "rivals").await;

@@ -162,11 +162,12 @@ impl ApiServer {
         "lease": { "store": "kubernetes" },
         })
         .to_string();
-        let values = json!({ "leasePair": { "config": config } }).to_string();
-        let install = format!("install bridge . -n {namespace} --create-namespace --values -");
+        let values = json!({ "config": config }).to_string();
+        // The hooks are pods, which need a node.
+        let install = format!("install bridge . -n {namespace} --create-namespace --no-hooks -f -");
         self.helm(&install, &values).await;
         let account = "jsonpath={.spec.template.spec.serviceAccountName}";
-        let get = format!("get statefulset bridge-lease-pair -n {namespace} -o {account}");
+        let get = format!("get statefulset bridge -n {namespace} -o {account}");
         let account = self.kubectl(&get, "").await;
         let create = format!("create token {account} -n {namespace}");
         let token = self.kubectl(&create, "").await;
@@ -215,7 +216,7 @@ fn program(name: &str) -> Command {
     let path = kubernetes_folder().join("bin").join(name);
     assert!(
         path.is_file(),
-        "{name} is not installed: run `cargo xtask kubernetes`"
+        "{name} is not installed: run `cargo xtask containers`"
     );
     Command::new(path)
 }

@@ -4,7 +4,7 @@
 //!   ACL. [`ScriptedBroker`] answers byte for byte as the test says. [`Rabbitmq`], [`Nats`],
 //!   [`Ejabberd`], [`ActiveMq`] and [`Aedes`] are other real brokers.
 //! - **Other servers:** [`Postgres`] is a real database, and [`Prometheus`] evaluates alert rules.
-//!   [`ApiServer`] is the API server of Kubernetes.
+//!   [`ApiServer`] is the API server of Kubernetes, and [`containers`] runs real pods and Docker.
 //!   [`systems`] has nginx, Redis and a Kafka broker, for the tests in [`mod@transport_conformance`].
 //! - **Connections:** [`Proxy`] breaks the connection to a broker. [`TlsFront`], [`WebSocketFront`]
 //!   and [`TunnelProxy`] add other ways to reach it. An [`CertificateAuthority`] creates the certificates during
@@ -48,6 +48,7 @@
 
 pub mod browser;
 pub mod codec;
+pub mod containers;
 pub mod http;
 pub mod memory_broker;
 pub mod readings;

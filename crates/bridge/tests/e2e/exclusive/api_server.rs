@@ -1,4 +1,4 @@
-//! A pair whose lease is in a real API server of Kubernetes. `cargo xtask kubernetes` runs these tests.
+//! A pair whose lease is in a real API server of Kubernetes. `cargo xtask containers` runs these tests.
 
 use bridge_testkit::{Installation, MessageCollector, Mosquitto, TestConfig, numbered, wait_until};
 

@@ -1,0 +1,44 @@
+{{- $name := include "bridge.name" . }}
+# Before Helm changes anything, `check` and `plan` read the new file, with the new image, secrets and environment.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-next
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+data: {{- dict "bridge.yaml" .Values.config | toYaml | nindent 2 }}
+{{- range $number, $args := list (list "check") (list "plan" "--from=/etc/bridge-old/bridge.yaml" "--allow-restart") }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-{{ first $args }}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-weight: {{ add1 $number | quote }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  backoffLimit: 0
+  template:
+    spec:
+      restartPolicy: Never
+      automountServiceAccountToken: false
+      containers:
+        - name: {{ first $args }}
+          args: {{ toJson $args }}
+          {{- include "bridge.container" $ | nindent 10 }}
+            - { name: old, mountPath: /etc/bridge-old, readOnly: true }
+      {{- include "bridge.pod" $ | trim | nindent 6 }}
+        - name: config
+          configMap: { name: {{ $name }}-next }
+        # The second source replaces the first one. At the first installation it is missing, and nothing differs.
+        - name: old
+          projected:
+            sources:
+              - configMap: { name: {{ $name }}-next }
+              - configMap: { name: {{ $name }}, optional: true }
+        - name: data
+          emptyDir: {}
+{{- end }}

@@ -1,0 +1,128 @@
+//! Tests of what Helm makes of the chart. `e2e/containers` runs the result in real pods.
+
+use std::fs;
+use std::process::Command;
+
+use bridge_testkit::helm;
+use serde_json::{Value, json};
+
+fn config() -> Value {
+    json!({
+        "bridge": { "id": "plant-7" },
+        "data_dir": "/var/lib/bridge",
+        "monitor": { "listen": "0.0.0.0:9090" },
+        "admin": { "listen": "127.0.0.1:8080", "token": "only-for-this-test" },
+        "store": { "postgres": { "url": "postgres://bridge@db/bridge" } },
+        "sessions": {
+            "plant": { "url": "mqtt://plant", "client_id": "a", "session_mode": "exclusive" },
+            "cloud": { "url": "mqtt://cloud", "client_id": "a", "client_id_suffix": "hostname" },
+        },
+        "routes": { "all": {
+            "from": { "session": "plant", "topics": ["a"] },
+            "bindings": { "out": { "session": "cloud" } },
+        } },
+    })
+}
+
+/// Sets the field at a path such as `bridge.id`.
+fn edited(mut config: Value, path: &str, value: Value) -> Value {
+    *path.split('.').fold(&mut config, |at, name| &mut at[name]) = value;
+    config
+}
+
+/// The manifests, or the error of Helm.
+fn render(values: &Value) -> Result<String, String> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, values.to_string()).unwrap();
+    let mut template = helm().into_std();
+    template.args(["template", "bridge", ".", "--values"]);
+    let output = template.arg(file.path()).output().unwrap();
+    if output.status.success() {
+        return Ok(String::from_utf8(output.stdout).unwrap());
+    }
+    Err(String::from_utf8(output.stderr).unwrap())
+}
+
+fn checksum(config: &Value) -> String {
+    let manifests = render(&json!({ "config": config.to_string() })).unwrap();
+    let line = manifests.lines().find(|line| line.contains("checksum/"));
+    line.unwrap().to_owned()
+}
+
+fn needs_restart(old: &Value, new: &Value) -> bool {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("old"), old.to_string()).unwrap();
+    fs::write(folder.path().join("new"), new.to_string()).unwrap();
+    let mut plan = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"));
+    plan.args(["plan", "new", "--from", "old", "--json"]);
+    let output = plan.current_dir(&folder).output().unwrap();
+    let plan = serde_json::from_slice::<Value>(&output.stdout);
+    let plan = plan.unwrap_or_else(|_| panic!("{output:?}"));
+    plan["restart"][0].is_string()
+}
+
+#[test]
+#[ignore = "long suite: it needs Helm"]
+fn the_pods_roll_for_the_edits_for_which_plan_asks_for_a_restart() {
+    let (old, old_checksum) = (config(), checksum(&config()));
+    for (path, value) in [
+        ("bridge.id", json!("plant-8")),
+        ("bridge.instance_id", json!("a")),
+        ("limits.memory", json!("100 MiB")),
+        ("store.postgres.url", json!("postgres://bridge@db/other")),
+        ("trail", json!("off")),
+        ("archive.keep", json!("1h")),
+        ("routes.all.archive.keep", json!("1h")),
+        ("admin.listen", json!("127.0.0.1:8081")),
+        ("admin.token", json!("another-token-for-this-test")),
+        ("monitor.listen", json!("[::]:9090")),
+        ("threads", json!(2)),
+        ("sessions.plant.session_mode", json!("persistent")),
+        ("sessions.cloud.url", json!("mqtt://other")),
+        ("routes.all.bindings.out.topic", json!("b")),
+        ("drain_timeout", json!("10s")),
+        ("log_level", json!("debug")),
+        ("removed", json!(["old/out"])),
+    ] {
+        let new = edited(config(), path, value);
+        let rolls = checksum(&new) != old_checksum;
+        assert_eq!(rolls, needs_restart(&old, &new), "{path}");
+    }
+}
+
+#[test]
+#[ignore = "long suite: it needs Helm"]
+fn the_pods_roll_for_each_edit_if_they_do_not_watch_their_file() {
+    let old = edited(config(), "reload.watch", json!(false));
+    let new = edited(old.clone(), "log_level", json!("debug"));
+    assert_ne!(checksum(&old), checksum(&new));
+}
+
+#[test]
+#[ignore = "long suite: it needs Helm"]
+fn the_pods_have_volumes_unless_the_messages_wait_in_postgresql() {
+    let with_journal = edited(config(), "store", json!({ "journal": {} }));
+    for (config, has_volumes) in [(config(), false), (with_journal, true)] {
+        let manifests = render(&json!({ "config": config.to_string() })).unwrap();
+        assert_eq!(manifests.contains("volumeClaimTemplates"), has_volumes);
+    }
+}
+
+#[test]
+#[ignore = "long suite: it needs Helm"]
+fn the_chart_refuses_values_that_would_lose_messages_or_not_run() {
+    let with = |path, value| json!({ "config": edited(config(), path, value).to_string() });
+    let lease = |field: &str| with("lease", json!({ "store": "kubernetes", field: "Other_7" }));
+    for (values, remedy) in [
+        (json!({}), "--set-file config="),
+        (json!({ "config": "{" }), "is not YAML"),
+        (json!({ "leasePair": {} }), "leasePair"),
+        (with("data_dir", json!("/tmp")), "the volume is mounted"),
+        (with("monitor.listen", json!("[::1]:9090")), "the probes"),
+        (lease("name"), "the Role needs this name"),
+        (lease("namespace"), "remove lease.namespace"),
+    ] {
+        let said = render(&values).expect_err(remedy);
+        assert!(said.contains(remedy), "{remedy}: {said}");
+    }
+}

@@ -1,0 +1,288 @@
+//! The two examples of the chart, under traffic, while an operator works on them.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bridge_testkit::containers::{shell, try_shell, with_kubernetes};
+use bridge_testkit::{
+    ArrivalCounts, ClientOptions, MessageCollector, RawClient, RawPublish, numbered, wait_for,
+    wait_until,
+};
+use serde_json::{Value, json};
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use super::TIMEOUT;
+use super::release::{Release, kill, until_ready, waiting};
+use crate::setup::{BRIDGE, publish};
+
+const EXCLUSIVE_PAIR: &str =
+    include_str!("../../../../../config/helm/bridge/examples/exclusive-pair.yaml");
+const SHARE_GROUP: &str =
+    include_str!("../../../../../config/helm/bridge/examples/share-group.yaml");
+/// One more route for the end of an example.
+const SUMS: &str = "    sums:
+      from: { session: plant, topics: [meter] }
+      steps: [time: .time, aggregate: { every: 1m, value: .value }]
+      bindings: { cloud: { session: cloud, topic: sums } }
+";
+/// The readings are a second apart, so a window has this many.
+const READINGS_PER_WINDOW: usize = 60;
+/// The least number of messages that wait at the pod that a step hits.
+const BACKLOG: u64 = 50;
+
+#[tokio::test]
+#[ignore = "long suite: it needs Kubernetes"]
+async fn the_exclusive_pair_keeps_every_message_the_order_and_exact_sums() {
+    let test = async {
+        let mut site = Site::start(format!("{EXCLUSIVE_PAIR}{SUMS}")).await;
+        let mut results = site.reader_of_sums().await;
+        results.subscribe(&[("sums", 1)]).await.unwrap();
+        results.disconnect().await.unwrap();
+        site.traffic.begin(site.release.plant.port());
+        site.scale_up().await;
+
+        // The pod that is removed is the active one, and has the backlog.
+        wait_for("the last pod is active", TIMEOUT, async || {
+            shell("kubectl delete pod bridge-0 bridge-1").await;
+            (site.release.subscriber("plant").await == "bridge-2").then_some(())
+        })
+        .await;
+        until_ready("bridge-0").await;
+        until_ready("bridge-1").await;
+        site.build_backlog().await;
+        site.release.replicas = 2;
+        site.release.upgrade().await;
+        site.deliver_backlog().await;
+
+        site.edit_roll_and_kill().await;
+        let arrivals = site.finish().await;
+        assert_eq!(arrivals.out_of_order(), 0, "messages passed one another");
+        site.expect_exact_sums(arrivals.distinct()).await;
+    };
+    with_kubernetes(BRIDGE, Box::pin(test)).await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: it needs Kubernetes"]
+async fn the_share_group_loses_and_strands_no_message() {
+    let test = async {
+        let mut site = Site::start(SHARE_GROUP.to_owned()).await;
+        site.traffic.begin(site.release.plant.port());
+        site.scale_up().await;
+
+        // The last pod begins to leave while it cannot deliver its backlog.
+        site.build_backlog().await;
+        until_backlog("bridge-2").await;
+        let Release { plant, cloud, .. } = &mut site.release;
+        tokio::join!(shell("kubectl exec bridge-2 -- mqtt-bridge leave"), async {
+            let line = "Received UNSUBSCRIBE from plant-7-bridge-2";
+            wait_until(line, TIMEOUT, || plant.log().contains(line)).await;
+            cloud.restart().await;
+        });
+        site.build_backlog().await;
+        site.release.replicas = 2;
+        site.release.upgrade().await;
+        site.deliver_backlog().await;
+
+        site.edit_roll_and_kill().await;
+        site.finish().await;
+        let removed = ClientOptions::new("plant-7-bridge-2").resumed(TIMEOUT);
+        let removed = removed.connect(site.release.plant.port()).await.unwrap();
+        assert!(!removed.connack().session_present, "its session is left");
+    };
+    with_kubernetes(BRIDGE, Box::pin(test)).await;
+}
+
+/// A release between a publisher at the plant and a subscriber at the cloud.
+struct Site {
+    release: Release,
+    traffic: Traffic,
+    collector: MessageCollector,
+}
+
+impl Site {
+    /// Installs one pod.
+    async fn start(values: String) -> Self {
+        let release = Release::install(values, 1).await;
+        release.subscriber("plant").await;
+        let health = "kubectl exec bridge-0 -- mqtt-bridge health --level full";
+        let said = wait_for(health, TIMEOUT, async || try_shell(health).await.ok()).await;
+        print!("{said}");
+        let collector = MessageCollector::start(release.cloud.port(), "plants/+/sensors/#").await;
+        Self {
+            release,
+            traffic: Traffic::new(),
+            collector,
+        }
+    }
+
+    /// Stops the cloud, and returns the name of a pod at which messages wait.
+    async fn build_backlog(&mut self) -> String {
+        self.release.cloud.stop().await;
+        let pod = self.release.subscriber("plant").await;
+        until_backlog(&pod).await;
+        pod
+    }
+
+    async fn deliver_backlog(&mut self) {
+        self.release.cloud.restart().await;
+        self.until_delivered().await;
+    }
+
+    /// Waits for all messages that have been published so far.
+    async fn until_delivered(&self) {
+        let published = self.traffic.published();
+        let is_complete = || self.collector.tally().missing(published).is_empty();
+        wait_until("all messages have arrived", TIMEOUT, is_complete).await;
+    }
+
+    async fn scale_up(&mut self) {
+        self.build_backlog().await;
+        self.release.replicas = 3;
+        self.release.upgrade().await;
+        self.deliver_backlog().await;
+    }
+
+    async fn edit_roll_and_kill(&mut self) {
+        let first = self.release.containers().await;
+        self.build_backlog().await;
+        self.release.values = self.release.values.replace("plants/7/", "plants/seven/");
+        self.release.upgrade().await;
+        for pod in self.release.pods() {
+            wait_for("the pod has applied the edit", TIMEOUT, async || {
+                let log = shell(&format!("kubectl logs {pod}")).await;
+                log.contains("binding telemetry/cloud: changes (topic)")
+                    .then_some(())
+            })
+            .await;
+        }
+        assert_eq!(self.release.containers().await, first, "pods restarted");
+        self.deliver_backlog().await;
+
+        self.build_backlog().await;
+        shell(
+            "kubectl rollout restart statefulset/bridge
+             kubectl rollout status statefulset/bridge",
+        )
+        .await;
+        let second = self.release.containers().await;
+        assert!(second.iter().all(|id| !first.contains(id)), "no rollout");
+        self.deliver_backlog().await;
+
+        kill(&self.build_backlog().await).await;
+        self.deliver_backlog().await;
+        // And once more while messages are on their way to the cloud.
+        kill(&self.release.subscriber("plant").await).await;
+    }
+
+    /// Ends the traffic. All messages have to arrive, and no pod may keep one.
+    async fn finish(&mut self) -> ArrivalCounts {
+        let published = self.traffic.end().await;
+        self.collector.until(published, TIMEOUT).await;
+        for pod in self.release.pods() {
+            wait_for("no message waits", TIMEOUT, async || {
+                waiting(&pod).await.filter(|count| *count == 0)
+            })
+            .await;
+        }
+        self.collector.barrier().await;
+        let arrivals = self.collector.tally();
+        assert_eq!((arrivals.distinct(), arrivals.damaged()), (published, 0));
+        println!("{published} messages, {} twice", arrivals.duplicates());
+        arrivals
+    }
+
+    async fn reader_of_sums(&self) -> RawClient {
+        let options = ClientOptions::new("sums").resumed(Duration::from_secs(3_600));
+        options.connect(self.release.cloud.port()).await.unwrap()
+    }
+
+    /// Compares the last result of each window with the count and the sum of its readings.
+    async fn expect_exact_sums(&self, readings: u64) {
+        let values: Vec<u64> = (0..readings).collect();
+        let windows = values.chunks(READINGS_PER_WINDOW);
+        let expected = windows.map(|window| json!([window.len(), window.iter().sum::<u64>()]));
+        let expected: Vec<_> = expected.collect();
+        // A much later reading closes the last window.
+        let closing = self.traffic.reading(readings + 600);
+        publish(self.release.plant.port(), [closing]).await;
+
+        let mut reader = self.reader_of_sums().await;
+        let mut latest = BTreeMap::<String, (u64, Value)>::new();
+        while !latest.values().map(|(_, found)| found).eq(&expected) {
+            let message = reader.recv(TIMEOUT).await;
+            let message = message.unwrap_or_else(|_| panic!("{latest:?}\nis not\n{expected:?}"));
+            let result: Value = serde_json::from_slice(&message.payload).unwrap();
+            let revision = result["revision"].as_u64().unwrap();
+            let known = latest.entry(result["start"].to_string()).or_default();
+            if revision >= known.0 {
+                *known = (revision, json!([result["count"], result["sum"]]));
+            }
+        }
+        println!("{} exact sums", expected.len());
+    }
+}
+
+async fn until_backlog(pod: &str) {
+    wait_for("messages wait at the pod", TIMEOUT, async || {
+        waiting(pod).await.filter(|count| *count >= BACKLOG)
+    })
+    .await;
+}
+
+/// Publishes up to 50 numbered messages a second, and a reading of a meter with each.
+struct Traffic {
+    /// The time of the first reading, in seconds since 1970. A window begins then.
+    start: u64,
+    published: watch::Sender<u64>,
+    stop: CancellationToken,
+    task: Option<JoinHandle<()>>,
+}
+
+impl Traffic {
+    fn new() -> Self {
+        let yesterday = jiff::Timestamp::now().as_second().unsigned_abs() - 86_400;
+        Self {
+            start: yesterday / 60 * 60,
+            published: watch::Sender::new(0),
+            stop: CancellationToken::new(),
+            task: None,
+        }
+    }
+
+    fn begin(&mut self, port: u16) {
+        let (start, published, stop) = (self.start, self.published.clone(), self.stop.clone());
+        self.task = Some(tokio::spawn(async move {
+            let mut client = RawClient::connect(port, "traffic").await.unwrap();
+            for number in (0..).take_while(|_| !stop.is_cancelled()) {
+                let messages = [numbered("sensors", number, 64), reading(start, number)];
+                client.publish_all(messages, 2).await.expect_all_accepted();
+                published.send_replace(number + 1);
+                sleep(Duration::from_millis(20)).await;
+            }
+        }));
+    }
+
+    fn published(&self) -> u64 {
+        *self.published.borrow()
+    }
+
+    fn reading(&self, number: u64) -> RawPublish {
+        reading(self.start, number)
+    }
+
+    /// Returns the number of messages.
+    async fn end(&mut self) -> u64 {
+        self.stop.cancel();
+        self.task.take().unwrap().await.unwrap();
+        self.published()
+    }
+}
+
+fn reading(start: u64, number: u64) -> RawPublish {
+    let payload = json!({ "time": start + number, "value": number });
+    RawPublish::new("meter", payload.to_string())
+}
