@@ -32,6 +32,8 @@ pub struct Requirement {
 enum Origin {
     /// A Debian package.
     Apt(&'static str),
+    /// Debian packages that are only unpacked into a folder, so that none of their services starts.
+    Unpacked(fn() -> PathBuf, &'static [&'static str]),
     /// Python packages, in a virtual environment of their own.
     Pip(fn() -> PathBuf, &'static [&'static str]),
     /// Packages of conda-forge, in an environment of their own.
@@ -113,6 +115,7 @@ impl Requirement {
     fn remedy(&self) -> String {
         match self.origin {
             Origin::Apt(package) => format!("apt-get install {package}"),
+            Origin::Unpacked(..) => "apt-get download, into the folder target".to_owned(),
             Origin::Pip(..) => "pip, into the folder target".to_owned(),
             Origin::Conda(..) => "conda-forge with micromamba, into the folder target".to_owned(),
             Origin::Crate => "conda-forge or crates.io, into the folder target".to_owned(),
@@ -142,7 +145,7 @@ fn install_all(missing: &[Requirement]) {
         match requirement.origin {
             Origin::Apt(package) => packages.push(package),
             Origin::Crate => crates.push(requirement.name),
-            Origin::Pip(..) | Origin::Conda(..) | Origin::Npm | Origin::Machine => {}
+            _ => {}
         }
     }
     // One unknown package fails the whole command.
@@ -156,6 +159,7 @@ fn install_all(missing: &[Requirement]) {
     }
     for requirement in missing {
         match requirement.origin {
+            Origin::Unpacked(folder, packages) => report(unpack(&folder(), packages)),
             Origin::Pip(folder, packages) => report(python_packages(&folder(), packages)),
             Origin::Conda(folder, packages) => report(conda_packages(&folder(), packages)),
             Origin::Npm => report(install_npm_packages()),
@@ -269,6 +273,23 @@ pub fn install(packages: &str) -> Result<()> {
         run(&["update"])?;
         run(&options)
     })
+}
+
+/// Unpacks Debian packages into a folder, without their dependencies. None of their scripts runs.
+fn unpack(folder: &Path, packages: &[&str]) -> Result<()> {
+    let downloads = tempfile::tempdir()?;
+    let mut download = Command::new("apt-get");
+    download.args(["download", "-qq"]).args(packages);
+    succeed(download.current_dir(&downloads)).or_else(|_| {
+        let root = rustix::process::geteuid().is_root();
+        succeed(apt_get(Path::new("apt-get"), root).arg("update"))?;
+        succeed(&mut download)
+    })?;
+    for file in fs::read_dir(&downloads)? {
+        let mut dpkg = Command::new("dpkg");
+        succeed(dpkg.arg("--extract").arg(file?.path()).arg(folder))?;
+    }
+    Ok(fs::write(folder.join("installed"), packages.join(" "))?)
 }
 
 /// Installs a Debian package of an architecture that need not be that of this machine.

@@ -272,30 +272,24 @@ pub const CONTAINERS: &[Requirement] = &[
         only_for: Some("test(/(^|::)(api_server|containers|helm)::/)"),
     },
     Requirement {
-        name: "containerd",
-        why: "it runs pods, with their images, network and DNS",
-        origin: Origin::Apt(
-            "containerd crun podman busybox-static containernetworking-plugins dnsmasq-base iptables",
-        ),
-        is_met: || {
-            let programs = [
-                "containerd",
-                "crun",
-                "podman",
-                "busybox",
-                "dnsmasq",
-                "iptables",
-            ];
-            programs.into_iter().all(has) && Path::new("/usr/lib/cni/bridge").exists()
-        },
+        name: "engines",
+        why: "containerd runs pods, Docker runs docker-compose.yml, and podman builds images",
+        origin: Origin::Unpacked(engines_folder, ENGINES),
+        is_met: || has_packages(&engines_folder(), ENGINES),
         only_for: Some("test(/^containers::/)"),
     },
     Requirement {
-        name: "Docker",
-        why: "it runs docker-compose.yml",
-        origin: Origin::Apt("docker.io"),
-        is_met: || has("dockerd"),
-        only_for: Some("test(/^containers::compose::/)"),
+        name: "crun",
+        why: "the engines need these programs and libraries, which have no service",
+        origin: Origin::Apt(
+            "crun conmon dnsmasq-base iptables libdevmapper1.02.1 libgpgme11 libsubid4",
+        ),
+        is_met: || {
+            ["crun", "conmon", "dnsmasq", "iptables"]
+                .into_iter()
+                .all(has)
+        },
+        only_for: Some("test(/^containers::/)"),
     },
     Requirement {
         name: "Compose",
@@ -312,6 +306,23 @@ pub const CONTAINERS: &[Requirement] = &[
         only_for: Some("test(/^containers::/)"),
     },
 ];
+
+/// An installation of these packages would change the machine. For example, it would start
+/// `dockerd`, which changes the network and the firewall.
+const ENGINES: &[&str] = &[
+    "busybox-static",
+    "containerd",
+    "containernetworking-plugins",
+    "docker.io",
+    "golang-github-containers-common",
+    "podman",
+    "tini",
+];
+
+/// The folder of [`ENGINES`]. `common.sh` of the testkit has the same path.
+fn engines_folder() -> PathBuf {
+    root().join("target/container-engines")
+}
 
 /// For `cargo xtask lint`.
 pub const LINTS: &[Requirement] = &[

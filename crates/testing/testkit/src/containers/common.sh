@@ -44,9 +44,15 @@ if mountpoint -q /sys/fs/cgroup/unified; then
 fi
 mkdir bin
 printf '#!/bin/sh\nexec %s --cgroup-manager=disabled "$@"\n' "$(command -v crun)" >bin/runc
-chmod +x bin/runc
+# The daemons call modprobe, which would load modules into the kernel of the machine.
+printf '#!/bin/sh\n' >bin/modprobe
+chmod +x bin/runc bin/modprobe
 ln -s "$(command -v xtables-nft-multi)" bin/iptables
-PATH=$WORK/bin:$PATH
+# `cargo xtask containers` unpacks Debian's packages of Docker, containerd and podman into this folder.
+engines=$REPOSITORY/target/container-engines
+PATH=$WORK/bin:$engines/usr/sbin:$engines/usr/bin:$engines/bin:$PATH
+# podman builds no image without the policy in this folder.
+cp -r "$engines/etc/containers" /etc
 
 # await COMMAND...: repeats the command until it succeeds, for at most three minutes.
 await() {

@@ -56,7 +56,7 @@ root = "$WORK/containerd"
   sandbox_image = "localhost/pause:1"
   restrict_oom_score_adj = true
   disable_apparmor = true
-  cni = { bin_dir = "/usr/lib/cni", conf_dir = "$WORK/network" }
+  cni = { bin_dir = "$engines/usr/lib/cni", conf_dir = "$WORK/network" }
 [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
   runtime_type = "io.containerd.runc.v2"
 END
