@@ -66,6 +66,7 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: { drop: [ALL] }
 
+# The pods of the Jobs `check` and `plan` get these too. A sidecar that they add has to end with its Job.
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}

@@ -22,6 +22,12 @@ metadata:
 spec:
   backoffLimit: 0
   template:
+    metadata:
+      # Without the labels of the selector: the Services and the disruption budget must not count this pod.
+      {{- $labels := $.Values.podLabels | default dict }}
+      {{- range include "bridge.labels" $ | fromYaml | keys }}{{ $labels = omit $labels . }}{{ end }}
+      labels: {{- toYaml $labels | nindent 8 }}
+      annotations: {{- $.Values.podAnnotations | default dict | toYaml | nindent 8 }}
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false
@@ -33,7 +39,9 @@ spec:
       {{- include "bridge.pod" $ | trim | nindent 6 }}
         - name: config
           configMap: { name: {{ $name }}-next }
-        # The second source replaces the first one. At the first installation it is missing, and nothing differs.
+        # `plan` reads the old file from this volume. Both ConfigMaps have a bridge.yaml, and Kubernetes uses the last one.
+        # In an upgrade, that is the file of the running pods. At the first installation their ConfigMap does not exist
+        # yet, so `plan` compares the new file with itself.
         - name: old
           projected:
             sources:

@@ -110,6 +110,25 @@ fn the_pods_have_volumes_unless_the_messages_wait_in_postgresql() {
 
 #[test]
 #[ignore = "long suite: it needs Helm"]
+fn the_pods_of_the_jobs_get_labels_and_annotations_but_no_service_selects_them() {
+    let values = json!({
+        "config": config().to_string(),
+        "podLabels": { "team": "red", "app.kubernetes.io/name": "mqtt-bridge" },
+        "podAnnotations": { "mesh": "none" },
+    });
+    let manifests = render(&values).unwrap();
+    let objects = manifests.split("\n---\n");
+    let jobs: Vec<_> = objects.filter(|it| it.contains("kind: Job")).collect();
+    assert_eq!(jobs.len(), 2);
+    for job in jobs {
+        assert!(job.contains("team: red"), "{job}");
+        assert!(job.contains("mesh: none"), "{job}");
+        assert!(!job.contains("app.kubernetes.io/"), "{job}");
+    }
+}
+
+#[test]
+#[ignore = "long suite: it needs Helm"]
 fn the_chart_refuses_values_that_would_lose_messages_or_not_run() {
     let with = |path, value| json!({ "config": edited(config(), path, value).to_string() });
     let lease = |field: &str| with("lease", json!({ "store": "kubernetes", field: "Other_7" }));
