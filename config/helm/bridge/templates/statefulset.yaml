@@ -1,9 +1,18 @@
 {{- $name := include "bridge.name" . }}
-{{- $hasSharedQueue := include "bridge.config" . | fromJson | dig "store" "postgres" "" }}
+{{- $config := include "bridge.config" . | fromJson }}
+{{- $hasSharedQueue := dig "store" "postgres" "" $config }}
+{{- /* The id of the database is a checksum, because its URL may contain a password. */}}
+{{- $database := "" }}
+{{- with $hasSharedQueue }}{{ $database = printf "database-%s" (toString .url | sha256sum | trunc 8) }}{{ end }}
 {{- /* Kubernetes would refuse this only after Helm has changed the ConfigMap. A journal could then be in an emptyDir. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- if eq (empty .spec.volumeClaimTemplates) (empty $hasSharedQueue) }}
 {{- fail (printf "the pods cannot gain or lose their volumes: to change the store, empty the old one, run `kubectl delete statefulset %s`, and upgrade again" $name) }}
+{{- end }}
+{{- /* For another database, `plan` only asks for a restart. */}}
+{{- $old := dig "metadata" "annotations" "mqtt-bridge/database" "" . }}
+{{- if and $old (ne $old $database) (not (has $old ($config.removed | default list))) }}
+{{- fail (printf "store.postgres.url has changed, and the waiting messages would stay in the old database: empty it, run `kubectl delete statefulset %s`, and upgrade again; if the new URL leads to the same data, add `removed: [%s]` to the configuration instead" $name $old) }}
 {{- end }}
 {{- end }}
 # A StatefulSet also without volumes: a new pod has the name of the old one, and so its persistent sessions.
@@ -12,6 +21,8 @@ kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{- include "bridge.labels" . | nindent 4 }}
+  annotations:
+    mqtt-bridge/database: {{ quote $database }}
 spec:
   serviceName: {{ $name }}
   replicas: {{ .Values.replicas }}

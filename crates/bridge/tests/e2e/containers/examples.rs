@@ -38,6 +38,10 @@ const BACKLOG: u64 = 50;
 async fn the_exclusive_pair_keeps_every_message_the_order_and_exact_sums() {
     let test = async {
         let mut site = Site::start(format!("{EXCLUSIVE_PAIR}{SUMS}")).await;
+        let moved = site.release.values.replace(".com/bridge", ".com/other");
+        let said = site.release.try_upgrade(&moved).await.unwrap_err();
+        assert!(said.contains("removed: [database-"), "{said}");
+
         let mut results = site.reader_of_sums().await;
         results.subscribe(&[("sums", 1)]).await.unwrap();
         results.disconnect().await.unwrap();

@@ -105,6 +105,7 @@ async fn a_bad_file_changes_nothing(release: &Release) {
         ("threads: 1", "thraeds: 1", "check", "thraeds"),
         ("/admin-token", "/missing", "check", "cannot be read"),
         ("alarms: { from", "new: { from", "plan", "id: alarms/cloud"),
+        ("id: plant-7", "id: plant-8", "plan", "the bridge id"),
     ] {
         let said = release.try_upgrade(&VALUES.replace(from, to)).await;
         let said = said.expect_err(to);
