@@ -702,7 +702,11 @@ impl SessionRole for ReaderRole<'_> {
     type Receive = DeliveryHandler;
 
     fn session_expiry(&self, follows: bool) -> (u32, bool) {
-        if self.shared.deletion.starts_clean(follows) {
+        if !follows {
+            // The next connection may find a session with messages, which Clean Start would delete.
+            self.shared.deletion.forget_progress();
+        }
+        if self.shared.deletion.starts_clean() {
             return (0, false);
         }
         let inherits = self.shared.inherits.load(Ordering::Relaxed);

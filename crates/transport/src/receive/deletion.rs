@@ -29,13 +29,14 @@ impl SessionDeletion {
         self.until(DeletionStage::Deleted).await;
     }
 
-    /// Whether the next connection has Clean Start. Unless it `follows` the last one, it may reach
-    /// another broker or the session of another client. That session has to be emptied first.
-    pub(super) fn starts_clean(&self, follows: bool) -> bool {
-        if !follows {
-            self.0
-                .send_modify(|stage| *stage = DeletionStage::Requested.min(*stage));
-        }
+    /// Forgets that the session was found empty, so the reader empties it again before the deletion.
+    pub(super) fn forget_progress(&self) {
+        self.0
+            .send_modify(|stage| *stage = DeletionStage::Requested.min(*stage));
+    }
+
+    /// Whether the next connection has Clean Start.
+    pub(super) fn starts_clean(&self) -> bool {
         *self.0.borrow() >= DeletionStage::Emptied
     }
 
@@ -70,20 +71,21 @@ mod tests {
     fn a_session_is_deleted_only_at_the_broker_where_it_was_emptied() {
         let deletion = SessionDeletion::default();
         assert!(deletion.reconnect_due(ready(())).now_or_never().is_none());
-        assert!(!deletion.starts_clean(true), "nobody has asked");
+        assert!(!deletion.starts_clean(), "nobody has asked");
 
         let mut deleted = pin!(deletion.request());
         assert!((&mut deleted).now_or_never().is_none());
         assert!(deletion.reconnect_due(pending()).now_or_never().is_none());
-        assert!(!deletion.starts_clean(true), "it is not empty");
+        assert!(!deletion.starts_clean(), "it is not empty");
         assert!(deletion.reconnect_due(ready(())).now_or_never().is_some());
-        assert!(!deletion.starts_clean(false), "this is another broker");
+        deletion.forget_progress();
+        assert!(!deletion.starts_clean(), "this is another broker");
 
         assert!(deletion.reconnect_due(ready(())).now_or_never().is_some());
-        assert!(deletion.starts_clean(true));
+        assert!(deletion.starts_clean());
         assert!((&mut deleted).now_or_never().is_none(), "no CONNACK yet");
         assert!(deletion.reconnect_due(ready(())).now_or_never().is_none());
         assert!(deleted.now_or_never().is_some());
-        assert!(deletion.starts_clean(true), "it stays deleted");
+        assert!(deletion.starts_clean(), "it stays deleted");
     }
 }
