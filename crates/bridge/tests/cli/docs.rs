@@ -47,6 +47,8 @@ fn blocks(text: &str, language: &str) -> Vec<String> {
 fn bridge(arguments: &[&str], folder: &Path) -> Output {
     Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .args(arguments)
+        // The chapter on growth has one file for several bridges.
+        .env("PART", "north")
         .current_dir(folder)
         .output()
         .unwrap()
