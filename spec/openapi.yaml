@@ -2749,6 +2749,7 @@ components:
       - client_ids
       - done
       - remaining
+      - warnings
       properties:
         client_ids:
           type: array
@@ -2765,6 +2766,11 @@ components:
           description: What is left to do, in words.
           example:
           - "binding telemetry/cloud: waiting messages: 457"
+        warnings:
+          type: array
+          items:
+            type: string
+          description: The messages that may stay behind even when the replica has left, in words.
     List_BindingView:
       type: object
       description: A complete list.
@@ -3116,13 +3122,10 @@ components:
                 type: string
                 description: "`bridge.instance_id` of its configuration."
               role:
-                type:
-                - string
-                - "null"
-                description: |-
-                  `leaving` or `left` after a call of `leave`. Otherwise `active` or `standby` if a session is
-                  exclusive, and `member` if none is. `silent` if the replica has shown nothing for ten seconds.
-                  Absent if the replica has an older version.
+                oneOf:
+                - type: "null"
+                - $ref: "#/components/schemas/ReplicaRole"
+                  description: Absent if the replica has an older version.
               seen:
                 type: string
                 format: date-time
@@ -4199,6 +4202,19 @@ components:
           format: int64
           description: How many messages wait there.
           minimum: 0
+    ReplicaRole:
+      type: string
+      description: |-
+        What a replica does. `active` has the lease of the exclusive sessions, and `standby` waits for it.
+        `member` has no exclusive session. `leaving` and `left` follow a call of `leave`. `silent` has not
+        reported for ten seconds.
+      enum:
+      - active
+      - standby
+      - member
+      - leaving
+      - left
+      - silent
     ReplicaView:
       type: object
       description: A replica that shares its store with others.
@@ -4219,13 +4235,10 @@ components:
           type: string
           description: "`bridge.instance_id` of its configuration."
         role:
-          type:
-          - string
-          - "null"
-          description: |-
-            `leaving` or `left` after a call of `leave`. Otherwise `active` or `standby` if a session is
-            exclusive, and `member` if none is. `silent` if the replica has shown nothing for ten seconds.
-            Absent if the replica has an older version.
+          oneOf:
+          - type: "null"
+          - $ref: "#/components/schemas/ReplicaRole"
+            description: Absent if the replica has an older version.
         seen:
           type: string
           format: date-time

@@ -9,6 +9,7 @@ use bridge_control::Control;
 use bridge_core::Clock;
 use bridge_runtime::Trail;
 use parking_lot::{Mutex, MutexGuard};
+use tokio::sync::Semaphore;
 use tokio_util::task::TaskTracker;
 use tracing::error;
 
@@ -35,6 +36,10 @@ pub(crate) struct AppState {
     rates: Mutex<RateWindow>,
     history: Mutex<History>,
     pub(crate) others: Mutex<OtherReplicas>,
+    /// Taken for an exchange with the other replicas, so that an older state cannot replace a newer one.
+    pub(crate) exchange_turn: Semaphore,
+    /// Taken during a call of `leave`. Meanwhile, the other replicas do not count on this one.
+    pub(crate) leave_turn: Semaphore,
     /// The changes that have not ended yet, even if their client has disconnected.
     pub(crate) changes: TaskTracker,
     /// False if a command reads a data folder without knowing its configuration.
@@ -58,6 +63,8 @@ impl AppState {
             rates: Mutex::default(),
             history: Mutex::default(),
             others: Mutex::default(),
+            exchange_turn: Semaphore::new(1),
+            leave_turn: Semaphore::new(1),
             changes: TaskTracker::new(),
             has_configuration: true,
         }
@@ -129,4 +136,6 @@ impl AppState {
 pub(crate) struct OtherReplicas {
     pub(crate) views: Vec<ReplicaView>,
     pub(crate) conditions: Vec<ConditionView>,
+    /// Whether one of them is subscribed in a `$share` group, and does not leave it.
+    pub(crate) has_staying_member: bool,
 }

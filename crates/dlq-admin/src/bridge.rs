@@ -46,6 +46,10 @@ pub trait ManagedBridge: Send + Sync + 'static {
     fn member_ids(&self) -> Vec<String> {
         Vec::new()
     }
+    /// The messages that may stay behind even when this replica has left, in words.
+    fn leave_warnings(&self) -> Vec<String> {
+        Vec::new()
+    }
     /// Lets this replica begin to leave its group. [`RuntimeStatus::leave`] has the progress.
     fn leave(&self) {}
     /// When the configuration that is in use was read. `None` without a file.

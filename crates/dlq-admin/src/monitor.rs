@@ -46,6 +46,8 @@ const STUCK: Duration = Duration::from_secs(4);
 /// The last line of `/readyz` until the stores have been usable.
 const NOT_OPENED: &str =
     "starting: the store of the queue or of the lease has not been opened yet\n";
+/// The last line of `/readyz` after a call of `leave`.
+const LEAVING: &str = "leaving: this replica leaves its group, or has left it\n";
 /// The answer to every other path.
 const PATHS: &str = "there are /livez, /readyz and /metrics\n";
 
@@ -189,6 +191,11 @@ async fn readyz(
     if level > Level::Live && !bridge.has_opened_stores() {
         let rest = text.split_once('\n').map_or("", |(_, rest)| rest);
         (ready, text) = (false, format!("not ready\n{rest}{NOT_OPENED}"));
+    }
+    // Its HTTP sources are closed, so a load balancer must send their requests to other replicas.
+    if status.leave.is_some() {
+        let rest = text.split_once('\n').map_or("", |(_, rest)| rest);
+        (ready, text) = (false, format!("not ready\n{rest}{LEAVING}"));
     }
     let code = if ready {
         StatusCode::OK

@@ -21,7 +21,7 @@ use prometheus::proto::MetricFamily;
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::lease::Lease;
-use crate::cluster::leave::{leaving, member_ids};
+use crate::cluster::leave::{leave_warnings, leaving, member_ids};
 use crate::config::Config;
 use crate::environment::{Environment, Log};
 use crate::reload::config_file::{ConfigFile, Reloaded};
@@ -339,6 +339,10 @@ impl ManagedBridge for Observer {
 
     fn member_ids(&self) -> Vec<String> {
         member_ids(&self.config())
+    }
+
+    fn leave_warnings(&self) -> Vec<String> {
+        leave_warnings(&self.config())
     }
 
     fn leave(&self) {

@@ -46,6 +46,9 @@ pub(super) fn run(args: &LeaveArgs) -> anyhow::Result<ExitCode> {
                  several replicas; run the command again, at that one replica",
             );
         };
+        for warning in &left.warnings {
+            output::eprint(format!("warning: {}\n", escape(warning)))?;
+        }
         if args.remote.json {
             return output::print_json(&serde_json::json!(left));
         }

@@ -124,6 +124,18 @@ impl Member {
         .await;
     }
 
+    /// Runs a command that has to be refused with these words.
+    async fn refuses(&self, args: &str, words: &str) {
+        let output = ended(self.spawn(args)).await;
+        assert_eq!(output.status.code(), Some(1));
+        let said = String::from_utf8(output.stderr).unwrap();
+        assert!(said.contains(words), "{said}");
+    }
+
+    async fn is_leaving(&self) -> bool {
+        !self.status().await["bridge"]["leave"].is_null()
+    }
+
     /// Waits until the condition `member_away` is there, or is not.
     pub(crate) async fn until_one_is_away(&self, is_away: bool) {
         wait_for("`member_away` changes", 4 * TIMEOUT, async || {
@@ -220,7 +232,7 @@ async fn three_members_are_scaled_down_to_two_and_nothing_is_stranded() {
         let said = succeeded(leaving).await;
         assert!(said.starts_with("member-2 has left the group"), "{said}");
         assert!(ledger(&third.bridge).await.delivered >= 1_500);
-        assert_eq!(third.bridge.get("/readyz").await.unwrap().status, 200);
+        assert_eq!(third.bridge.get("/livez").await.unwrap().status, 200);
         third.bridge.kill().await;
         is_gone.set(true);
     };
@@ -236,12 +248,48 @@ async fn three_members_are_scaled_down_to_two_and_nothing_is_stranded() {
 async fn a_bridge_without_a_group_refuses_to_leave() {
     let plant = Plant::start().await;
     let alone = Member::start(&plant.config().topics(&["t/#"]), 0).await;
-    let output = ended(alone.spawn("leave --force")).await;
-    assert_eq!(output.status.code(), Some(1));
-    let said = String::from_utf8(output.stderr).unwrap();
-    assert!(said.contains("no member of a group"), "{said}");
+    alone.refuses("leave --force", "no member of a group").await;
     plant.publish(0..10).await;
     plant.collector.until(10, TIMEOUT).await;
+}
+
+#[tokio::test]
+async fn a_member_with_an_exclusive_session_refuses_to_leave() {
+    let plant = Plant::start().await;
+    let config = (plant.config())
+        .top("lease: { store: file, path: lease }")
+        .cloud("session_mode: exclusive");
+    let member = Member::start(&config, 0).await;
+    member.refuses("leave --force", "exclusive session").await;
+    assert!(!member.is_leaving().await);
+}
+
+#[tokio::test]
+async fn a_member_that_leaves_is_not_ready_at_any_level() {
+    let plant = Plant::start().await;
+    let member = plant.member(0).await;
+    let _leaving = member.spawn("leave");
+    member.until_remaining(&["deletes its session"]).await;
+    for level in ["live", "connected", "subscribed", "full"] {
+        let path = format!("/readyz?level={level}");
+        let answer = member.bridge.get(&path).await.unwrap();
+        assert_eq!(answer.status, 503, "{level}");
+        assert!(answer.body.contains("leaves its group"), "{}", answer.body);
+    }
+}
+
+#[tokio::test]
+#[ignore = "long suite: a session is deleted after ten quiet seconds"]
+async fn the_command_says_that_only_one_of_several_brokers_is_emptied() {
+    let plant = Plant::start().await;
+    let spare = Mosquitto::builder().start().await;
+    let first = plant.source.url();
+    let both = |yaml: String| yaml.replace(&first, &format!("['{first}', '{}']", spare.url()));
+    let member = Member::with(&plant.config(), 0, both).await;
+    let output = ended(member.spawn("leave")).await;
+    assert!(output.status.success(), "{output:?}");
+    let said = String::from_utf8(output.stderr).unwrap();
+    assert!(said.contains("only the connected one is emptied"), "{said}");
 }
 
 #[tokio::test]
@@ -387,15 +435,104 @@ async fn with_a_shared_queue_each_replica_shows_all_and_the_last_one_refuses_to_
     let rows = ["edge-0 (this one) member 60 0 0", "edge-1 leaving 50 0 0"];
     first.until_replicas(&rows).await;
 
-    let output = ended(first.spawn("leave")).await;
-    assert_eq!(output.status.code(), Some(1));
-    let said = String::from_utf8(output.stderr).unwrap();
-    assert!(said.contains("no other replica stays"), "{said}");
+    first.refuses("leave", "no other replica stays").await;
     let _forced = first.spawn("leave --force");
     let rows = ["edge-0 (this one) leaving 60 0 0", "edge-1 leaving 50 0 0"];
     first.until_replicas(&rows).await;
     plant.uplink.accept().await;
     plant.collector.until(110, TIMEOUT).await;
+}
+
+#[tokio::test]
+async fn of_two_members_that_are_told_to_leave_at_the_same_time_one_stays() {
+    let (plant, database) = tokio::join!(Plant::start(), Postgres::start());
+    let first = Member::sharing(&plant.config(), &database, 0).await;
+    let second = Member::sharing(&plant.config(), &database, 1).await;
+    let rows = ["edge-0 (this one) member 0 0 0", "edge-1 member 0 0 0"];
+    first.until_replicas(&rows).await;
+    let (mut one, mut other) = (first.spawn("leave"), second.spawn("leave"));
+    let ending = async {
+        tokio::select! {
+            status = one.wait() => status,
+            status = other.wait() => status,
+        }
+    };
+    let status = timeout(TIMEOUT, ending).await.unwrap().unwrap();
+    assert_eq!(status.code(), Some(1), "one of them is refused");
+    plant.publish(0..10).await;
+    plant.collector.until(10, TIMEOUT).await;
+}
+
+#[tokio::test]
+async fn a_replica_that_is_not_subscribed_does_not_count_as_one_that_stays() {
+    let (plant, database) = tokio::join!(Plant::start(), Postgres::start());
+    let mut line = Proxy::start(plant.source.port()).await;
+    let behind = TestConfig::between(line.url(), plant.uplink.url()).topics(&["$share/group/t/#"]);
+    let first = Member::sharing(&plant.config(), &database, 0).await;
+    let _second = Member::sharing(&behind, &database, 1).await;
+    line.refuse().await;
+    line.cut(CutMode::Reset);
+    wait_for("the first one knows of the outage", TIMEOUT, async || {
+        let conditions = first.status().await["conditions"].to_string();
+        conditions.contains("source_down").then_some(())
+    })
+    .await;
+    first.refuses("leave", "no other replica stays").await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: a session is deleted after ten quiet seconds"]
+async fn a_member_that_leaves_does_not_take_over_the_queue_of_another_one() {
+    let (mut plant, database) = tokio::join!(Plant::start(), Postgres::start());
+    let mut other = Member::sharing(&plant.config(), &database, 0).await;
+    plant.cut_uplink().await;
+    plant.publish(0..50).await;
+    until(&other.bridge, "all are queued", |it| it.queued == 50).await;
+    let member = Member::sharing(&plant.config(), &database, 1).await;
+    let leaving = member.spawn("leave --force");
+    member.until_remaining(&["deletes its session"]).await;
+    other.stop().await;
+    // With that queue, the member could not finish while the uplink is cut.
+    succeeded(leaving).await;
+    assert_eq!(ledger(&member.bridge).await.queued, 0);
+
+    plant.uplink.accept().await;
+    other.restart().await;
+    plant.collector.until(50, TIMEOUT).await;
+}
+
+/// The procedure of the book: a bridge without `store` fetches the share, and `removed` ends the condition.
+#[tokio::test]
+#[ignore = "long suite: a member counts as away after a minute"]
+async fn with_a_shared_queue_the_share_of_a_member_that_cannot_return_is_fetched() {
+    const GONE: &str = "bridge-plant-edge-1";
+    let (plant, database) = tokio::join!(Plant::start(), Postgres::start());
+    let staying = Member::sharing(&plant.config(), &database, 0).await;
+    let mut gone = Member::sharing(&plant.config(), &database, 1).await;
+    gone.stop().await;
+    plant.publish(0..100).await;
+    staying.until_one_is_away(true).await;
+    assert_eq!(plant.collector.distinct(), 50);
+
+    let installation =
+        Installation::with(|port| plant.config().to_yaml(port).replace("bridge-plant", GONE));
+    let mut substitute = Member {
+        bridge: installation.bridge(BRIDGE).start().await,
+        installation,
+    };
+    substitute.run("leave").await;
+    substitute.stop().await;
+    plant.collector.until(100, TIMEOUT).await;
+
+    let removed = format!("removed: [{GONE}]\n");
+    staying.installation.edit(|yaml| format!("{yaml}{removed}"));
+    staying.run("reload").await;
+    staying.until_one_is_away(false).await;
+    staying.installation.edit(|yaml| yaml.replace(&removed, ""));
+    staying.run("reload").await;
+    plant.publish(100..200).await;
+    plant.collector.until(200, TIMEOUT).await;
+    assert_eq!(staying.status().await["conditions"], serde_json::json!([]));
 }
 
 #[tokio::test]

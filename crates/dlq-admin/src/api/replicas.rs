@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::StatusCode;
 use bridge_control::ControlError;
-use bridge_core::{PeerReplica, Replicas, StoreError, Timestamp};
+use bridge_core::{PeerReplica, Replicas, SourceState, StoreError, Timestamp};
 use bridge_runtime::RuntimeStatus;
 use serde_json::{Value, json};
 use tokio::time::{MissedTickBehavior, interval, timeout};
@@ -17,16 +17,12 @@ use crate::app::{AppState, OtherReplicas, POLL_INTERVAL};
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{Json, Query};
-use crate::types::{ConditionView, LeaveView, List, ReplicaView};
+use crate::types::{ConditionView, LeaveView, List, ReplicaRole, ReplicaView};
 
 /// How long a call waits to learn of the other replicas.
 const REPLICAS_TIMEOUT: Duration = Duration::from_secs(5);
-/// A replica that has shown nothing for this long may have ended. Its role is [`SILENT`].
+/// A replica that has shown nothing for this long may have ended. Its role is [`ReplicaRole::Silent`].
 const MAX_SILENCE: Duration = Duration::from_secs(10);
-const SILENT: &str = "silent";
-/// The roles of a replica that was told to leave.
-const LEAVING: &str = "leaving";
-const LEFT: &str = "left";
 
 /// Shows the bindings of this replica to the others, and learns from them, at regular intervals.
 pub(crate) async fn synchronize(app: &AppState) {
@@ -55,21 +51,37 @@ pub(super) async fn synchronize_now(app: &AppState) -> Result<(), ControlError> 
     answer.map_err(ControlError::Store)
 }
 
-fn role(app: &AppState, status: &RuntimeStatus) -> &'static str {
-    match &status.leave {
-        Some(remaining) if remaining.is_empty() => LEFT,
-        Some(_) => LEAVING,
-        None => app.bridge.lease().map_or("member", |lease| lease.role()),
+fn role(app: &AppState, status: &RuntimeStatus) -> ReplicaRole {
+    match (&status.leave, app.bridge.lease()) {
+        (Some(remaining), _) if remaining.is_empty() => ReplicaRole::Left,
+        (Some(_), _) => ReplicaRole::Leaving,
+        (None, Some(lease)) if lease.active => ReplicaRole::Active,
+        (None, Some(_)) => ReplicaRole::Standby,
+        (None, None) => ReplicaRole::Member,
     }
 }
 
+/// Whether this replica is in a `$share` group, and all its sources have granted their subscriptions.
+fn is_subscribed_member(app: &AppState, status: &RuntimeStatus) -> bool {
+    let mut sources = status.sources.values();
+    !app.bridge.member_ids().is_empty() && sources.all(|it| *it == SourceState::Subscribed)
+}
+
 async fn synchronize_once(app: &AppState, replicas: &dyn Replicas) -> Result<(), StoreError> {
+    let _turn = app.exchange_turn.acquire().await;
+    // This is read before the status, because a call of `leave` ends after it has changed the status.
+    let may_leave = app.leave_turn.available_permits() == 0;
     let Some(status) = app.bridge.status() else {
         return Ok(());
     };
     let conditions: Vec<ConditionView> = status.conditions.iter().map(Into::into).collect();
-    let shown =
-        json!({ "role": role(app, &status), "bindings": state::views(app, &status), "conditions": conditions }).to_string();
+    let shown = json!({
+        "role": role(app, &status),
+        "stays": !may_leave && status.leave.is_none() && is_subscribed_member(app, &status),
+        "bindings": state::views(app, &status),
+        "conditions": conditions,
+    });
+    let shown = shown.to_string();
     let peers = replicas.exchange_state(&shown).await?;
     let now = app.clock.wall();
     let mut others = OtherReplicas::default();
@@ -84,11 +96,11 @@ fn add_replica(others: &mut OtherReplicas, peer: PeerReplica, now: Timestamp) {
     let mut shown: Value = serde_json::from_str(&peer.shown).unwrap_or_default();
     let mut take = |field| shown.get_mut(field).map(Value::take);
     let (bindings, conditions) = (take("bindings"), take("conditions").unwrap_or_default());
-    let role = take("role").and_then(|role| serde_json::from_value::<String>(role).ok());
     let role = if peer.age < MAX_SILENCE {
-        role
+        others.has_staying_member |= take("stays") == Some(Value::Bool(true));
+        take("role").and_then(|role| serde_json::from_value(role).ok())
     } else {
-        Some(SILENT.to_owned())
+        Some(ReplicaRole::Silent)
     };
     let conditions: Vec<ConditionView> = serde_json::from_value(conditions).unwrap_or_default();
     others
@@ -132,7 +144,7 @@ pub(crate) async fn list(
         let status = state::status(&app)?;
         items.push(ReplicaView {
             name: replicas.instance().to_owned(),
-            role: Some(role(&app, &status).to_owned()),
+            role: Some(role(&app, &status)),
             is_self: true,
             seen: app.clock.wall().to_string(),
             bindings: json!(state::views(&app, &status)),
@@ -164,6 +176,7 @@ pub(crate) async fn leave(
 ) -> Result<(StatusCode, Json<LeaveView>), Problem> {
     let force = query.take("force", crate::request::boolean)? == Some(true);
     query.end()?;
+    let _turn = app.leave_turn.acquire().await;
     if state::status(&app)?.leave.is_none() {
         let ids = app.bridge.member_ids().join(", ");
         let what = format!("client ids: {ids}{}", if force { ", forced" } else { "" });
@@ -183,22 +196,31 @@ pub(crate) async fn leave(
     Ok((code, Json(view)))
 }
 
+/// The caller has [`AppState::leave_turn`].
 async fn check_leave(app: &AppState, force: bool) -> Result<(), Problem> {
     if app.bridge.member_ids().is_empty() {
-        let detail = "this bridge is no member of a group: no session that is not exclusive has a \
-                      `$share` filter; to end a route, give it `retired: true`";
+        let detail = "this bridge is no member of a group: no route has a `$share` filter; to end \
+                      a route, give it `retired: true`";
+        return Err(Problem::new(ProblemKind::LeaveRefused, detail));
+    }
+    if app.bridge.lease().is_some() {
+        let detail = "this bridge has an exclusive session, so this replica could get the lease and \
+                      new messages after it has left; first move the exclusive sessions to a bridge \
+                      of their own";
         return Err(Problem::new(ProblemKind::LeaveRefused, detail));
     }
     // Without a shared queue, a replica does not know the others.
     if force || app.bridge.replicas().is_none() {
         return Ok(());
     }
+    // The exchange first tells the others that this replica may leave, and then reads their state.
+    // So two replicas that are asked at the same time cannot both count on the other one.
     synchronize_now(app).await?;
-    let stays = |it: &ReplicaView| !matches!(it.role.as_deref(), Some(SILENT | LEAVING | LEFT));
-    if app.others.lock().views.iter().any(stays) {
+    if app.others.lock().has_staying_member {
         return Ok(());
     }
-    let detail = "no other replica stays in the group, so the broker would keep no new messages; \
-                  start another replica first, or confirm this with `mqtt-bridge leave --force`";
+    let detail = "no other replica stays in the group and is subscribed, so the broker may keep no \
+                  new messages; try again when another replica is ready, or confirm this with \
+                  `mqtt-bridge leave --force`";
     Err(Problem::new(ProblemKind::LeaveRefused, detail))
 }

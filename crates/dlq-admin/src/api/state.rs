@@ -304,6 +304,7 @@ pub(super) fn leave_view(app: &AppState, status: &RuntimeStatus) -> Option<Leave
         client_ids: app.bridge.member_ids(),
         done: remaining.is_empty(),
         remaining: remaining.clone(),
+        warnings: app.bridge.leave_warnings(),
     })
 }
 

@@ -335,6 +335,42 @@ pub struct LeaveView {
     /// What is left to do, in words.
     #[schema(example = json!(["binding telemetry/cloud: waiting messages: 457"]))]
     pub remaining: Vec<String>,
+    /// The messages that may stay behind even when the replica has left, in words.
+    pub warnings: Vec<String>,
+}
+
+/// What a replica does. `active` has the lease of the exclusive sessions, and `standby` waits for it.
+/// `member` has no exclusive session. `leaving` and `left` follow a call of `leave`. `silent` has not
+/// reported for ten seconds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ReplicaRole {
+    /// The replica has the lease of the exclusive sessions.
+    Active,
+    /// The replica waits for that lease.
+    Standby,
+    /// No session is exclusive.
+    Member,
+    /// The replica was told to leave its group.
+    Leaving,
+    /// The replica has left its group, and can be removed.
+    Left,
+    /// The replica has not reported for ten seconds.
+    Silent,
+}
+
+impl ReplicaRole {
+    /// The name in the API.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Active => "active",
+            Self::Standby => "standby",
+            Self::Member => "member",
+            Self::Leaving => "leaving",
+            Self::Left => "left",
+            Self::Silent => "silent",
+        }
+    }
 }
 
 /// A replica that shares its store with others.
@@ -342,11 +378,9 @@ pub struct LeaveView {
 pub struct ReplicaView {
     /// `bridge.instance_id` of its configuration.
     pub name: String,
-    /// `leaving` or `left` after a call of `leave`. Otherwise `active` or `standby` if a session is
-    /// exclusive, and `member` if none is. `silent` if the replica has shown nothing for ten seconds.
     /// Absent if the replica has an older version.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub role: Option<String>,
+    pub role: Option<ReplicaRole>,
     /// Whether this is the replica that answers.
     #[serde(default)]
     pub is_self: bool,

@@ -39,7 +39,7 @@ pub(crate) fn check(
             DrainStage::Fetching => Some(FETCHING),
             DrainStage::Recording => Some("it is empty, but the store has not recorded that yet"),
             DrainStage::Deleting => {
-                Some("it is empty; it waits for late messages, and then deletes its session")
+                Some("the replica waits for late messages, and then deletes its session")
             }
             DrainStage::Drained | DrainStage::Closed => None,
         };

@@ -3,6 +3,7 @@
 
 use bridge_core::Name;
 use bridge_runtime::RouteSpec;
+use bridge_transport_kit::Roles;
 
 use crate::config::Config;
 use crate::events::EventSession;
@@ -15,21 +16,41 @@ pub(crate) fn member_ids(config: &Config) -> Vec<String> {
     };
     let is_member = |name: &Name| {
         let mut routes = config.routes.iter().filter(|it| it.source == *name);
-        !config.is_exclusive(name) && routes.any(is_shared)
+        routes.any(is_shared)
     };
     let members = config.identities.iter().filter(|(name, _)| is_member(name));
     members.map(|(_, it)| it.client_id.clone()).collect()
 }
 
+/// One line for each source that may keep messages at another broker than the connected one.
+pub(crate) fn leave_warnings(config: &Config) -> Vec<String> {
+    let is_source = |name: &Name| {
+        let mut routes = config.routes.iter();
+        routes.any(|route| route.subscribes_at(name) || route.drains(name))
+    };
+    let sources = config.sessions.iter().filter(|(name, _)| is_source(name));
+    let warnings = sources.filter_map(|(name, session)| {
+        let info = session.info(Roles::SOURCE);
+        (info.session_expiry.is_some() && info.servers.len() > 1).then(|| {
+            format!(
+                "session {name} has several brokers ({}), and only the connected one is emptied; \
+                 unless they share their sessions, the others may still keep messages for this \
+                 replica: for each of them, run the replica with only that `url`, and let it leave",
+                info.servers.join(", ")
+            )
+        })
+    });
+    warnings.collect()
+}
+
 /// The configuration that a replica runs in place of `config` while it leaves.
 ///
-/// An exclusive session belongs to all replicas, so its routes stay. The routes for the bridge's own
-/// events stay too: they report the progress.
+/// The routes for the bridge's own events stay, because they report the progress. No session is
+/// exclusive: the admin API refuses to let such a replica leave.
 pub(crate) fn leaving(config: &Config) -> Config {
     let stays = |source: &Name| {
         let session = config.sessions.get(source);
-        config.is_exclusive(source)
-            || session.is_some_and(|it| it.downcast_ref::<EventSession>().is_some())
+        session.is_some_and(|it| it.downcast_ref::<EventSession>().is_some())
     };
     let mut leaving = config.clone();
     leaving.is_leaving = true;
@@ -47,31 +68,40 @@ mod tests {
     const FILE: &str = "
 bridge: { id: b }
 data_dir: data
-lease: { store: file, path: lease }
 sessions:
   group: { url: 'mqtt://a', client_id: member }
   own: { url: 'mqtt://b', client_id: own }
-  pair: { url: 'mqtt://c', client_id: pair, session_mode: exclusive }
   events: { url: 'bridge://events' }
   cloud: { url: 'mqtt://d', client_id: up }
 routes:
   shared: { from: { session: group, topics: ['$share/g/a/#'] }, bindings: { out: { session: cloud } } }
   plain: { from: { session: own, topics: ['b/#'] }, bindings: { out: { session: cloud } } }
-  ordered: { from: { session: pair, topics: ['$share/g/c/#'] }, bindings: { out: { session: cloud } } }
   health: { from: { session: events, topics: ['conditions/#'] }, bindings: { out: { session: cloud } } }
 ";
 
     #[test]
-    fn only_a_session_of_this_replica_with_a_shared_subscription_is_a_member() {
+    fn only_a_session_with_a_shared_subscription_is_a_member() {
         assert_eq!(member_ids(&good(FILE)), ["member"]);
         assert_eq!(member_ids(&leaving(&good(FILE))), ["member"]);
     }
 
     #[test]
-    fn the_routes_of_exclusive_sessions_and_of_events_are_not_retired() {
+    fn the_routes_of_events_are_not_retired() {
         let routes = leaving(&good(FILE)).routes;
         let retired = routes.iter().filter(|route| route.retired);
         let retired: Vec<_> = retired.map(|route| route.name.as_str()).collect();
         assert_eq!(retired, ["shared", "plain"]);
+    }
+
+    #[test]
+    fn only_a_source_with_several_brokers_has_a_warning() {
+        let with_second = |url: &str| {
+            let file = FILE.replace(url, &format!("[{url}, 'mqtt://spare']"));
+            leave_warnings(&leaving(&good(&file)))
+        };
+        assert!(with_second("'mqtt://d'").is_empty());
+        let warnings = with_second("'mqtt://a'");
+        assert_eq!(warnings.len(), 1);
+        assert!(warnings[0].starts_with("session group has several brokers"));
     }
 }

@@ -28,7 +28,7 @@ pub(crate) struct SourceDrain {
     wanted: DesiredSubscriptions,
     /// Whether a binding sends with this session.
     publishes: bool,
-    /// Whether the replica leaves its group, and nobody else uses this session.
+    /// Whether the replica leaves its group.
     is_leaving: bool,
     /// The routes that have moved away, each with its new session.
     moved: Vec<(RouteSpec, Arc<dyn SessionReader>)>,
@@ -49,7 +49,7 @@ impl SourceDrain {
             permit: sessions.permit(config, session),
             wanted: wanted(config, session),
             publishes: roles(config, session).destination,
-            is_leaving: config.is_leaving && !config.is_exclusive(session),
+            is_leaving: config.is_leaving,
             moved: moved.collect(),
         })
     }
@@ -115,7 +115,8 @@ impl SourceDrain {
         std::future::pending::<()>().await;
     }
 
-    /// This needs a new connection, which would repeat the messages that are being sent. So they go first.
+    /// Deletes the session at the broker. The reader reconnects for this, and a reconnect repeats the
+    /// messages that are in flight. So the bindings that send with this session deliver their queues first.
     async fn delete_session(&self, progress: &Retirements) {
         progress.set_stage(&self.session, DrainStage::Deleting);
         self.until_quiet().await;

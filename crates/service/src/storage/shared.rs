@@ -12,6 +12,7 @@ mod queues;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
@@ -72,6 +73,8 @@ pub struct Replica {
     fencing: Arc<FencingGuard>,
     clock: Arc<dyn Clock>,
     adopting: AbortOnDropHandle<()>,
+    /// See [`Adopter::is_leaving`].
+    is_leaving: Arc<AtomicBool>,
     /// The queues of other replicas that nobody sends.
     unattended: watch::Receiver<Vec<Symptom>>,
     _renewing_fence: AbortOnDropHandle<()>,
@@ -142,7 +145,9 @@ impl Replica {
             database: database.queues.clone(),
         });
         let (symptoms, unattended) = watch::channel(Vec::new());
+        let is_leaving = Arc::<AtomicBool>::default();
         let adopter = Adopter {
+            is_leaving: is_leaving.clone(),
             symptoms,
             own: queues.own.clone(),
             pair: queues.pair.clone(),
@@ -180,6 +185,7 @@ impl Replica {
                 clock.clone(),
                 renewing,
             ))),
+            is_leaving,
             unattended,
             lock: Mutex::default(),
             disk: None,
@@ -390,9 +396,10 @@ impl OpenStore for Replica {
         Some(self.state.clone())
     }
 
-    /// A route may read from an exclusive session now, or not any more. Then its next messages go to
-    /// the other store, and have to follow the earlier ones.
     fn reconfigure(&self, config: &Config) {
+        self.is_leaving.store(config.is_leaving, Ordering::Relaxed);
+        // A route may read from an exclusive session now, or not any more. Then its next messages go to
+        // the other store, and have to follow the earlier ones.
         let mut routes = self.queues.exclusive.write();
         let new = exclusive(config, &routes);
         if std::mem::replace(&mut *routes, new.clone()) == new {

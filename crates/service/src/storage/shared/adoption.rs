@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{Name, StoreError};
@@ -33,6 +34,8 @@ pub(super) struct Adopter {
     /// Since when each of these leases, or that of this replica, cannot be used, although the
     /// database answers.
     pub(super) unreachable: HashMap<String, Instant>,
+    /// A replica that leaves its group takes over nothing, because it is about to be removed.
+    pub(super) is_leaving: Arc<AtomicBool>,
     /// What the latest look around has found.
     pub(super) symptoms: watch::Sender<Vec<Symptom>>,
 }
@@ -103,6 +106,9 @@ impl Adopter {
         self.unreachable.retain(|name, _| others.contains(name));
         let mut symptoms = Vec::new();
         for name in others {
+            if self.is_leaving.load(Ordering::Relaxed) {
+                break;
+            }
             let problem = if name == self.redriven {
                 self.take_redriven().await.err().map(AdoptionError::from)
             } else if self.is_of_the_pair(&name) {
