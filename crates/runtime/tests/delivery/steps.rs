@@ -449,7 +449,7 @@ async fn i08_during_a_move_only_a_value_that_passes_the_steps_outdates_those_of_
         .unwrap();
         for (source, payload) in [(&new, newest), (&fixture.source, "1")] {
             source.arrive_with("t", |message| {
-                (message.payload, message.retain) = (payload.into(), true)
+                (message.payload, message.retain) = (payload.into(), true);
             });
             wait_until("the acknowledgement", || source.acknowledged().len() == 1).await;
         }
