@@ -347,7 +347,13 @@ impl<'a> TopicJudge<'a> {
                     .filter(move |one| one.client == client_id && one.acknowledged.is_some())
             };
             let was_routed = matched.iter().any(|(client_id, _)| {
-                let mut files = taken(client_id.as_str())
+                // A process recognises a redelivery of a message that it has stored, and does not route it again.
+                let is_of_same_process = |one: &&Transfer| {
+                    let mut later = taken(client_id.as_str()).filter(|it| one.sent <= it.sent);
+                    one.client == *client_id
+                        && later.any(|it| !world.process_has_ended(one.sent..it.sent))
+                };
+                let mut files = (world.transfers(number).filter(is_of_same_process))
                     .flat_map(|one| world.files_for(one))
                     .peekable();
                 files.peek().is_some() && files.all(|file| !self.queues(file, client_id).is_empty())
