@@ -213,8 +213,9 @@ async fn check_leave(app: &AppState, force: bool) -> Result<(), Problem> {
     if force || app.bridge.replicas().is_none() {
         return Ok(());
     }
-    // The exchange first tells the others that this replica may leave, and then reads their state.
-    // So two replicas that are asked at the same time cannot both count on the other one.
+    // The first exchange tells the others that this replica may leave. Only the second one reads their
+    // state after that is committed. So two replicas cannot both count on the other one.
+    synchronize_now(app).await?;
     synchronize_now(app).await?;
     if app.others.lock().has_staying_member {
         return Ok(());
