@@ -80,7 +80,13 @@ async fn dead_letters_are_redriven_and_deleted_while_no_bridge_runs() {
 async fn a_bridge_at_work_is_named_and_nothing_is_changed() {
     let (folder, _journal) = a_folder().await;
     configured(folder.path());
-    let before = files(folder.path());
+    // The open journal writes its file `head` in the background, at any time.
+    let stable_files = || {
+        let mut all = files(folder.path());
+        all.retain(|(path, _)| !path.to_string_lossy().contains("data/head"));
+        all
+    };
+    let before = stable_files();
     for command in ["redrive --all --yes", "delete --all --yes"] {
         let answer = done(folder.path(), &[command]);
         let holder = format!("(process {} on ", std::process::id());
@@ -88,7 +94,7 @@ async fn a_bridge_at_work_is_named_and_nothing_is_changed() {
         assert!(answer.contains(&holder), "{answer}");
         assert!(answer.contains("leave out --offline"), "{answer}");
     }
-    assert_eq!(files(folder.path()), before);
+    assert_eq!(stable_files(), before);
 }
 
 #[test]
