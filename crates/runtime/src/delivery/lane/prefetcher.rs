@@ -48,6 +48,8 @@ pub(super) struct Prefetcher {
     running: Option<RunningRead>,
     /// After a failure, no read begins before this monotonic time.
     retry_at: Duration,
+    /// Whether the answer to a write ends that pause.
+    awaits_write: bool,
     failing: Option<FailingEntry>,
     /// The latest page that was read for a parked message.
     cache: BTreeMap<Seq, Arc<StoredMessage>>,
@@ -138,6 +140,7 @@ impl Prefetcher {
             excess: None,
             running: None,
             retry_at: Duration::ZERO,
+            awaits_write: false,
             failing: None,
             cache: BTreeMap::new(),
             cache_bytes: 0,
@@ -192,6 +195,9 @@ impl Prefetcher {
 
     /// The queue has a new entry. Unless the lane keeps it `in_memory`, a later read returns it.
     pub(super) fn appended(&mut self, seq: Seq, in_memory: bool) {
+        if std::mem::take(&mut self.awaits_write) {
+            self.retry_at = Duration::ZERO;
+        }
         if self.has_read(seq) {
             return;
         }
@@ -247,7 +253,13 @@ impl Prefetcher {
     }
 
     pub(super) fn failed(&mut self, retry_at: Duration) {
-        (self.running, self.retry_at) = (None, retry_at);
+        (self.running, self.retry_at, self.awaits_write) = (None, retry_at, false);
+    }
+
+    /// Reads the queue again from `seq`, when a write has its answer, or at `retry_at`.
+    pub(super) fn await_write(&mut self, seq: Seq, retry_at: Duration) {
+        self.evicted(seq);
+        (self.retry_at, self.awaits_write) = (retry_at, true);
     }
 
     /// Ends `page` before the first entry that may be readable later, so that no message passes that

@@ -13,8 +13,8 @@ use crate::delivery::order::{
     StorageState,
 };
 
-/// The pause before a result of the steps is read again, if its write had no answer yet.
-const RESULT_WAIT: Duration = Duration::from_millis(20);
+/// The longest pause before an entry is read again, if the write of a message with its id had no answer yet.
+const WRITE_WAIT: Duration = Duration::from_millis(20);
 
 impl Lane {
     /// Begins a read, if something is needed for the next offers.
@@ -158,11 +158,11 @@ impl Lane {
                     }
                     self.restore_deferral(&key, seq, message.message.size(), info);
                 }
-                // This is the result that is being written, or one with its id from before a crash. Only
-                // the answer to the write can tell, and later messages must not pass it (I08).
-                (Ok(message), None) if self.entries.is_writing_result(message.id) => {
-                    self.prefetcher.evicted(seq);
-                    return self.prefetcher.failed(self.now() + RESULT_WAIT);
+                // A read can return a message before the lane has the answer to its write. But this may
+                // also be an older copy with the same id, from before a crash or a takeover. Only the
+                // answer can tell, and later messages must not pass the entry (I08).
+                (Ok(message), None) if self.entries.is_writing(message.id) => {
+                    return self.prefetcher.await_write(seq, self.now() + WRITE_WAIT);
                 }
                 (Ok(message), None) => self.prefetched(seq, message),
             }
@@ -212,8 +212,7 @@ impl Lane {
     }
 
     fn prefetched(&mut self, seq: Seq, message: Arc<StoredMessage>) {
-        // A read can return a message before the lane has the answer to its write.
-        if !self.entries.is_writing(message.id) && !self.scheduler.is_parked(seq) {
+        if !self.scheduler.is_parked(seq) {
             let entry = self.stored_entry(seq, message);
             let spilled = self.scheduler.spilled(entry.key());
             if self.deferrals.get(entry.key(), seq).is_none()

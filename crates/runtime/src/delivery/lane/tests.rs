@@ -493,6 +493,22 @@ fn i09_a_read_that_is_faster_than_the_answer_to_a_write_doubles_nothing() {
 }
 
 #[test]
+fn i08_an_older_copy_of_a_message_that_is_being_written_is_sent_in_its_place() {
+    let mut table = LaneHarness::new(2);
+    let (handle, _) = (table.lane).arrive(&message(1, "t"), token(&table.heard), &|| usage(2));
+    table.lane.set_link(UP);
+    assert!(matches!(table.next(), Some(LaneEffect::Read(..))));
+    table.lane.write_arrivals();
+    assert!(matches!(table.next(), Some(LaneEffect::Put(..))));
+    table.lane.read(Ok(vec![entry(1), entry(2)]));
+    assert_eq!(table.offer(), None, "nothing passes the older copy");
+    happens(&mut table.lane, handle, "stored");
+    for number in [1, 2, 1] {
+        table.offers(number);
+    }
+}
+
+#[test]
 fn i08_what_is_in_the_store_goes_before_what_has_arrived_and_a_lost_message_before_both() {
     let mut table = LaneHarness::new(2);
     table.lane.set_link(UP);

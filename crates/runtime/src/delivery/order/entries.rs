@@ -201,13 +201,6 @@ impl LaneEntries {
         (self.find(EntryGroup::InFlight, SendOrder::Stored(seq))).is_some()
     }
 
-    /// Whether the store is writing the first result of the steps for an original with the same `id`.
-    pub(crate) fn is_writing_result(&self, id: MessageId) -> bool {
-        let done = self.of(EntryGroup::Done).map(|(_, entry)| entry);
-        let mut originals = done.take_while(|entry| entry.seq().is_some());
-        self.is_writing(id) && originals.any(|entry| entry.message.id == id)
-    }
-
     pub(crate) fn find(&self, group: EntryGroup, position: SendOrder) -> Option<EntryHandle> {
         self.group(group).0.get(position).copied()
     }

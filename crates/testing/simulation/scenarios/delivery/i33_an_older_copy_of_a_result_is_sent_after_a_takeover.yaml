@@ -1,5 +1,5 @@
-# The database returns after the lease has run out. The former replica writes one more message, and the other one
-# then takes the queue over. It counts that message as waiting, but does not send it.
+# The database returns after the lease has run out, and a result of a step is stored just before the takeover. The
+# binding reads this entry while it writes a second copy with the same id. It must not take the entry for that copy.
 bindings:
 - {"host":"east","max_dead_letters":10000,"max_deferred":10000,"max_entries":50,"max_in_flight":5,"name":"one","on_expired":"dead_letter","on_full":"backpressure","own_session":false,"qos":null,"route":"route"}
 - {"host":"east","max_dead_letters":10000,"max_deferred":3,"max_entries":50,"max_in_flight":5,"name":"two","on_expired":"drop","on_full":"backpressure","own_session":true,"qos":2,"route":"route"}
