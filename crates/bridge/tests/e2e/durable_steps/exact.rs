@@ -150,11 +150,12 @@ async fn i38_an_alarm_behind_an_aggregate_sees_each_result_despite_stops_and_a_r
     line.publish([reading(0, 90), reading(60, 10)]).await;
     assert_eq!(change(&mut receiver).await, "t/a condition raised");
     // Each late reading corrects the mean. The stop usually comes before the alarm has seen that correction.
+    // The values differ, because a reading that the broker delivers again counts only if no equal one was counted.
     for (value, state) in [
         (10, "cleared"),
         (200, "raised"),
         (0, "cleared"),
-        (200, "raised"),
+        (300, "raised"),
     ] {
         line.publish([reading(1, value)]).await;
         line.bridge.sigterm();
