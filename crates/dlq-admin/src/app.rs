@@ -136,6 +136,6 @@ impl AppState {
 pub(crate) struct OtherReplicas {
     pub(crate) views: Vec<ReplicaView>,
     pub(crate) conditions: Vec<ConditionView>,
-    /// Whether one of them is subscribed in a `$share` group, and does not leave it.
-    pub(crate) has_staying_member: bool,
+    /// For each one that is subscribed in a `$share` group and does not leave it, how long ago it has said so.
+    pub(crate) staying_ages: Vec<Duration>,
 }

@@ -47,7 +47,7 @@ const STUCK: Duration = Duration::from_secs(4);
 const NOT_OPENED: &str =
     "starting: the store of the queue or of the lease has not been opened yet\n";
 /// The last line of `/readyz` after a call of `leave`.
-const LEAVING: &str = "leaving: this replica leaves its group, or has left it\n";
+const LEAVING: &str = "leaving: this replica is leaving its group, or has left it\n";
 /// The answer to every other path.
 const PATHS: &str = "there are /livez, /readyz and /metrics\n";
 
@@ -186,16 +186,20 @@ async fn readyz(
     };
     let role = bridge.lease().as_ref().map(LeaseStatus::role);
     let (mut ready, mut text) = readiness(&status.conditions, level, role);
-    // Otherwise a rollout would replace healthy replicas with some that cannot log in. A later outage
-    // hits all replicas alike, so it does not count.
-    if level > Level::Live && !bridge.has_opened_stores() {
+    let obstacle = if level == Level::Live {
+        // A health check of a container asks for this level, and may restart the process if it fails.
+        None
+    } else if status.leave.is_some() {
+        // Its HTTP sources are closed, so a load balancer must send their requests to other replicas.
+        Some(LEAVING)
+    } else {
+        // Otherwise a rollout would replace healthy replicas with some that cannot log in. A later outage
+        // hits all replicas alike, so it does not count.
+        (!bridge.has_opened_stores()).then_some(NOT_OPENED)
+    };
+    if let Some(obstacle) = obstacle {
         let rest = text.split_once('\n').map_or("", |(_, rest)| rest);
-        (ready, text) = (false, format!("not ready\n{rest}{NOT_OPENED}"));
-    }
-    // Its HTTP sources are closed, so a load balancer must send their requests to other replicas.
-    if status.leave.is_some() {
-        let rest = text.split_once('\n').map_or("", |(_, rest)| rest);
-        (ready, text) = (false, format!("not ready\n{rest}{LEAVING}"));
+        (ready, text) = (false, format!("not ready\n{rest}{obstacle}"));
     }
     let code = if ready {
         StatusCode::OK

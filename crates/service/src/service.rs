@@ -172,7 +172,7 @@ impl Service {
     pub(crate) async fn leave(&mut self) -> Result<(), ServiceError> {
         info!(
             event = "leaving",
-            "this replica leaves its group; a restart lets it join again"
+            "this replica is leaving its group; a restart lets it join again"
         );
         let config = leaving(&self.observer.config());
         self.apply(&config).await

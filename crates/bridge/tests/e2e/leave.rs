@@ -265,16 +265,18 @@ async fn a_member_with_an_exclusive_session_refuses_to_leave() {
 }
 
 #[tokio::test]
-async fn a_member_that_leaves_is_not_ready_at_any_level() {
+async fn a_member_that_leaves_is_not_ready_but_passes_the_health_check_of_its_container() {
     let plant = Plant::start().await;
     let member = plant.member(0).await;
     let _leaving = member.spawn("leave");
     member.until_remaining(&["deletes its session"]).await;
-    for level in ["live", "connected", "subscribed", "full"] {
+    let live = member.bridge.get("/readyz?level=live").await.unwrap();
+    assert_eq!(live.status, 200, "{}", live.body);
+    for level in ["started", "connected", "subscribed", "full"] {
         let path = format!("/readyz?level={level}");
         let answer = member.bridge.get(&path).await.unwrap();
         assert_eq!(answer.status, 503, "{level}");
-        assert!(answer.body.contains("leaves its group"), "{}", answer.body);
+        assert!(answer.body.contains("leaving its group"), "{}", answer.body);
     }
 }
 
@@ -443,24 +445,41 @@ async fn with_a_shared_queue_each_replica_shows_all_and_the_last_one_refuses_to_
     plant.collector.until(110, TIMEOUT).await;
 }
 
+/// Two members that know of each other that they are subscribed. One message waits at each.
+async fn two_members(plant: &mut Plant, database: &Postgres) -> [Member; 2] {
+    let first = Member::sharing(&plant.config(), database, 0).await;
+    let second = Member::sharing(&plant.config(), database, 1).await;
+    plant.cut_uplink().await;
+    plant.publish(0..2).await;
+    let rows = ["edge-0 (this one) member 1 0 0", "edge-1 member 1 0 0"];
+    first.until_replicas(&rows).await;
+    let rows = ["edge-0 member 1 0 0", "edge-1 (this one) member 1 0 0"];
+    second.until_replicas(&rows).await;
+    [first, second]
+}
+
 #[tokio::test]
 async fn of_two_members_that_are_told_to_leave_at_the_same_time_one_stays() {
-    let (plant, database) = tokio::join!(Plant::start(), Postgres::start());
-    let first = Member::sharing(&plant.config(), &database, 0).await;
-    let second = Member::sharing(&plant.config(), &database, 1).await;
-    let rows = ["edge-0 (this one) member 0 0 0", "edge-1 member 0 0 0"];
-    first.until_replicas(&rows).await;
-    let (mut one, mut other) = (first.spawn("leave"), second.spawn("leave"));
-    let ending = async {
-        tokio::select! {
-            status = one.wait() => status,
-            status = other.wait() => status,
-        }
-    };
-    let status = timeout(TIMEOUT, ending).await.unwrap().unwrap();
-    assert_eq!(status.code(), Some(1), "one of them is refused");
-    plant.publish(0..10).await;
+    let (mut plant, database) = tokio::join!(Plant::start(), Postgres::start());
+    let [first, second] = two_members(&mut plant, &database).await;
+    let refusal = async |member: &Member| member.refuses("leave", "no other replica stays").await;
+    tokio::select! {
+        () = refusal(&first) => {}
+        () = refusal(&second) => {}
+    }
+    assert!(!(first.is_leaving().await && second.is_leaving().await));
+    plant.uplink.accept().await;
+    plant.publish(2..10).await;
     plant.collector.until(10, TIMEOUT).await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: a killed replica counts as silent after ten seconds"]
+async fn a_replica_that_was_just_killed_does_not_count_as_one_that_stays() {
+    let (mut plant, database) = tokio::join!(Plant::start(), Postgres::start());
+    let [first, mut second] = two_members(&mut plant, &database).await;
+    second.bridge.kill().await;
+    first.refuses("leave", "no other replica stays").await;
 }
 
 #[tokio::test]

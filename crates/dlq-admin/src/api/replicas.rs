@@ -10,7 +10,7 @@ use bridge_control::ControlError;
 use bridge_core::{PeerReplica, Replicas, SourceState, StoreError, Timestamp};
 use bridge_runtime::RuntimeStatus;
 use serde_json::{Value, json};
-use tokio::time::{MissedTickBehavior, interval, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use super::state;
 use crate::app::{AppState, OtherReplicas, POLL_INTERVAL};
@@ -33,7 +33,7 @@ pub(crate) async fn synchronize(app: &AppState) {
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
-        // An unavailable database is a condition of its own. Those of the others may be out of date then.
+        // While the database is unavailable, the conditions of the other replicas may be out of date, so they are not shown.
         if synchronize_once(app, &*replicas).await.is_err() {
             app.others.lock().conditions.clear();
         }
@@ -69,7 +69,7 @@ fn is_subscribed_member(app: &AppState, status: &RuntimeStatus) -> bool {
 
 async fn synchronize_once(app: &AppState, replicas: &dyn Replicas) -> Result<(), StoreError> {
     let _turn = app.exchange_turn.acquire().await;
-    // This is read before the status, because a call of `leave` ends after it has changed the status.
+    // Read this before the status: `leave` changes the status first, and releases its turn afterwards.
     let may_leave = app.leave_turn.available_permits() == 0;
     let Some(status) = app.bridge.status() else {
         return Ok(());
@@ -97,7 +97,9 @@ fn add_replica(others: &mut OtherReplicas, peer: PeerReplica, now: Timestamp) {
     let mut take = |field| shown.get_mut(field).map(Value::take);
     let (bindings, conditions) = (take("bindings"), take("conditions").unwrap_or_default());
     let role = if peer.age < MAX_SILENCE {
-        others.has_staying_member |= take("stays") == Some(Value::Bool(true));
+        if take("stays") == Some(Value::Bool(true)) {
+            others.staying_ages.push(peer.age);
+        }
         take("role").and_then(|role| serde_json::from_value(role).ok())
     } else {
         Some(ReplicaRole::Silent)
@@ -184,7 +186,7 @@ pub(crate) async fn leave(
         let mut act = app.audit(&who, "leave", what).begin().await?;
         app.bridge.leave();
         act.ended("begun");
-        // The next replica that is told to leave has to know of this one. A failure is a condition.
+        // Show the new role to the other replicas at once. If this fails, the next periodic exchange shows it.
         drop(synchronize_now(&app).await);
     }
     let view = state::leave_view(&app, &state::status(&app)?).ok_or_else(Problem::defect)?;
@@ -213,12 +215,19 @@ async fn check_leave(app: &AppState, force: bool) -> Result<(), Problem> {
     if force || app.bridge.replicas().is_none() {
         return Ok(());
     }
-    // The first exchange tells the others that this replica may leave. Only the second one reads their
-    // state after that is committed. So two replicas cannot both count on the other one.
+    // The first exchange tells the others that this replica may leave. Only a replica that says afterwards that it
+    // stays can count. So two replicas cannot both count on the other one, and none counts on one that was killed.
     synchronize_now(app).await?;
-    synchronize_now(app).await?;
-    if app.others.lock().has_staying_member {
-        return Ok(());
+    let announced = Instant::now();
+    loop {
+        let waited = announced.elapsed();
+        synchronize_now(app).await?;
+        let youngest = app.others.lock().staying_ages.iter().min().copied();
+        match youngest {
+            Some(age) if age < waited => return Ok(()),
+            Some(_) => sleep(POLL_INTERVAL / 8).await,
+            None => break,
+        }
     }
     let detail = "no other replica stays in the group and is subscribed, so the broker may keep no \
                   new messages; try again when another replica is ready, or confirm this with \

@@ -530,7 +530,7 @@ pub(crate) fn retired_source(name: &Name, remaining: Option<&str>, is_standby: b
 pub(crate) fn leaving_replica(remaining: Option<&String>) -> Symptom {
     let symptom = |summary| Symptom::new(Type::Leaving, summary);
     match remaining {
-        Some(remaining) => symptom("this replica leaves its group").because(remaining),
+        Some(remaining) => symptom("this replica is leaving its group").because(remaining),
         None => symptom("this replica has left its group, so it can be removed"),
     }
 }
