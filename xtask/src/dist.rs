@@ -108,6 +108,7 @@ pub(crate) fn run(args: &DistArgs) -> Result<()> {
         targets
             .iter()
             .try_for_each(|target| provide_standard_library(target))?;
+        setup::provide(&[setup::PODMAN], setup::Consent::Given)?;
         let builds = targets.iter().map(|target| build(target, &mut report));
         builds.collect::<Result<_>>()?
     };
@@ -183,7 +184,6 @@ fn build(target: &str, report: &mut Report) -> Result<Build> {
     let arguments = format!("build --locked --package bridge {features} --profile dist");
     let mut step = TaskStep::cargo("build", &format!("{arguments} --target {target}"));
     setup::provide(setup::BUILD, setup::Consent::Given)?;
-    setup::provide(&[setup::PODMAN], setup::Consent::Given)?;
     let cpu = target.split('-').next().unwrap_or_default();
     // The names of the cross compilers: `aarch64-linux-gnu-gcc`, but `arm-linux-gnueabihf-gcc`.
     let (family, abi) = if cpu == "armv7" {

@@ -288,6 +288,7 @@ pub const CONTAINERS: &[Requirement] = &[
             ["crun", "conmon", "dnsmasq", "iptables"]
                 .into_iter()
                 .all(has)
+                && succeeds("dpkg --status libdevmapper1.02.1 libgpgme11 libsubid4")
         },
         only_for: Some("test(/^containers::/)"),
     },

@@ -6,6 +6,8 @@ use std::process::Command;
 use bridge_testkit::helm;
 use serde_json::{Value, json};
 
+use crate::deployment::{drain_timeout, read, yaml};
+
 fn config() -> Value {
     json!({
         "bridge": { "id": "plant-7" },
@@ -41,6 +43,14 @@ fn render(values: &Value) -> Result<String, String> {
         return Ok(String::from_utf8(output.stdout).unwrap());
     }
     Err(String::from_utf8(output.stderr).unwrap())
+}
+
+/// The first manifest of this kind.
+fn object(config: &Value, kind: &str) -> Value {
+    let manifests = render(&json!({ "config": config.to_string() })).unwrap();
+    let line = format!("\nkind: {kind}\n");
+    let mut documents = manifests.split("\n---\n");
+    yaml::document(documents.find(|it| it.contains(&line)).expect(kind))
 }
 
 fn checksum(config: &Value) -> String {
@@ -144,4 +154,39 @@ fn the_chart_refuses_values_that_would_lose_messages_or_not_run() {
         let said = render(&values).expect_err(remedy);
         assert!(said.contains(remedy), "{remedy}: {said}");
     }
+}
+
+#[test]
+#[ignore = "long suite: it needs Helm"]
+fn a_pod_is_confined_and_may_use_only_its_own_leases() {
+    let with_lease = edited(config(), "lease.store", json!("kubernetes"));
+    for (config, has_token) in [(&config(), false), (&with_lease, true)] {
+        let pod = &object(config, "StatefulSet")["spec"]["template"]["spec"];
+        assert_eq!(pod["automountServiceAccountToken"], has_token);
+        let security = &pod["containers"][0]["securityContext"];
+        assert_eq!(security["readOnlyRootFilesystem"], true);
+    }
+    let rule = json!({
+        "apiGroups": ["coordination.k8s.io"],
+        "resources": ["leases"],
+        "resourceNames": ["plant-7", "plant-7.state"],
+        "verbs": ["get", "update", "create"],
+    });
+    assert_eq!(object(&with_lease, "Role")["rules"], json!([rule]));
+}
+
+#[test]
+#[ignore = "long suite: it needs Helm"]
+fn a_pod_has_probes_a_name_in_the_dns_and_the_time_to_drain() {
+    let pod = &object(&config(), "StatefulSet")["spec"]["template"]["spec"];
+    for (probe, path) in [
+        ("startupProbe", "/livez"),
+        ("livenessProbe", "/livez"),
+        ("readinessProbe", "/readyz?level=started"),
+    ] {
+        assert_eq!(pod["containers"][0][probe]["httpGet"]["path"], path);
+    }
+    let drain = drain_timeout(&read("config/reference.yaml")).as_secs();
+    assert!(pod["terminationGracePeriodSeconds"].as_u64().unwrap() >= drain + 20);
+    assert_eq!(object(&config(), "Service")["spec"]["clusterIP"], "None");
 }

@@ -49,11 +49,10 @@ async fn the_exclusive_pair_keeps_every_message_the_order_and_exact_sums() {
         site.scale_up().await;
 
         // The pod that is removed is the active one, and has the backlog.
-        wait_for("the last pod is active", TIMEOUT, async || {
-            shell("kubectl delete pod bridge-0 bridge-1").await;
-            (site.release.subscriber("plant").await == "bridge-2").then_some(())
-        })
-        .await;
+        // The new pods cannot start on a cordoned node, so only bridge-2 can get the lease.
+        shell("kubectl cordon node && kubectl delete pod bridge-0 bridge-1").await;
+        assert_eq!(site.release.subscriber("plant").await, "bridge-2");
+        shell("kubectl uncordon node").await;
         until_ready("bridge-0").await;
         until_ready("bridge-1").await;
         site.build_backlog().await;

@@ -83,3 +83,21 @@ async fn a_pod_with_an_empty_data_folder_knows_the_subscriptions_by_the_lease() 
     let tally = collector.tally();
     assert_eq!((tally.missing(200).len(), tally.duplicates()), (0, 0));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long suite: it needs Kubernetes"]
+async fn check_says_whether_the_lease_can_be_used() {
+    let store = Store::kubernetes().await;
+    for (more, is_usable) in [("", true), (", namespace: kube-system", false)] {
+        let config = TestConfig::between("mqtt://127.0.0.1:1", "mqtt://127.0.0.1:1")
+            .top(format!("lease: {{ store: kubernetes{more} }}"))
+            .plant("session_mode: exclusive");
+        let installation = Installation::new(&config);
+        let mut check = tokio::process::Command::new(BRIDGE);
+        check.args(["check", "--connect", "--json"]);
+        check.arg(installation.config_path());
+        let output = check.env("KUBECONFIG", store.kubeconfig()).output().await;
+        let answer: serde_json::Value = serde_json::from_slice(&output.unwrap().stdout).unwrap();
+        assert_eq!(answer["lease"]["usable"], is_usable, "{answer}");
+    }
+}
