@@ -547,11 +547,7 @@ impl Intake {
         if let Some((session, kind)) = archived_as {
             self.trail.archive().keep(&stored, session, kind);
         }
-        let has_steps = routes.has_steps && bindings.iter().any(|it| routes.steps_of(it).is_some());
-        if !has_steps {
-            routes.note_moved_value(&stored, &bindings);
-        }
-        if has_steps {
+        if routes.has_steps && bindings.iter().any(|it| routes.steps_of(it).is_some()) {
             let arrival = StepArrival {
                 stored: &stored,
                 kind,
@@ -565,7 +561,10 @@ impl Intake {
                 (delivery.acknowledge, share),
                 &mut state.debt,
             );
-        } else if bindings.len() == 1 {
+            return bindings.len();
+        }
+        routes.note_moved_value(&stored, &bindings);
+        if bindings.len() == 1 {
             let token = SettlementToken::whole(delivery.acknowledge, share, urgency);
             binding::dispatch(&stored, &bindings, [token], state.now);
         } else {

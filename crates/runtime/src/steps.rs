@@ -304,7 +304,8 @@ impl RouteSteps {
     }
 
     /// Ends up to `most` keys of the first step that gets no more messages and still has some. Returns their
-    /// results; `None` if there is no such step, or if it has to wait. If the route `is_drained`, no step gets messages any more.
+    /// results; `None` if there is no such step, or if postponed results have yet to reach it.
+    /// If the route `is_drained`, no step gets messages any more.
     pub(crate) fn end_keys(
         &self,
         is_drained: bool,

@@ -77,7 +77,7 @@ async fn follow(client: &AdminClient, mut view: LeaveView) -> anyhow::Result<Opt
             .map(|it| format!("{}: {}", it.severity, it.summary));
         let lines: Vec<_> = view.remaining.iter().cloned().chain(problems).collect();
         for line in lines.iter().filter(|line| !shown.contains(*line)) {
-            // The progress is not worth an error.
+            // A closed stderr must not end the command.
             let _ = output::eprint(escape(line) + "\n");
         }
         shown = lines.into_iter().collect();

@@ -97,14 +97,14 @@ fn unfinished_queues(
     leave: LeaveFacts,
     status: &RuntimeStatus,
 ) -> Vec<String> {
-    // Other replicas can reach everything in a shared store.
+    // Other replicas deliver what stays in a shared store, so it does not delay this replica.
     let stored = |usage: &StoreUsage| {
         let waiting =
             (usage.waiting() > 0).then(|| format!("waiting messages: {}", usage.waiting()));
         let stored = waiting.or_else(|| dead_letters(usage.dead_letters.entries));
         stored.filter(|_| !leave.is_store_shared)
     };
-    // The sources have lines of their own.
+    // A source that is not empty has its own line, so the bindings do not repeat it.
     let ignored = if status.draining_sources.is_empty() {
         BTreeSet::new()
     } else {

@@ -26,8 +26,8 @@ use crate::settlement::SettlementToken;
 
 /// The key of a result that has not settled begins with this, and with the number of the result.
 const RESULT: &[u8] = b"\0";
-/// The key ends with this while the result is postponed: no later step has seen it. So after a restart, these steps
-/// do not take it for a repeat.
+/// The suffix of the key of a postponed result. Later steps have not seen this result, so after a restart they get
+/// it as a new one.
 const POSTPONED: &[u8] = b"p";
 /// The length of the key of a result without [`POSTPONED`].
 const RESULT_KEY_BYTES: usize = RESULT.len() + size_of::<u64>();

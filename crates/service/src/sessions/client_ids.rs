@@ -153,8 +153,8 @@ impl ClientIdRecorder {
                 term(self.permit.as_ref()),
             );
             // While the store was away, no replica could say that it runs.
-            let had_time = works_since.elapsed() >= CLAIM_TIME;
-            let saved = timeout(INTERVAL, self.update(&input, clock.wall(), had_time)).await;
+            let reports_away = works_since.elapsed() >= CLAIM_TIME;
+            let saved = timeout(INTERVAL, self.update(&input, clock.wall(), reports_away)).await;
             let saved = saved.unwrap_or_else(|_| {
                 self.is_behind.store(true, Ordering::Relaxed);
                 Err(StoreError::Unanswered { after: INTERVAL })
@@ -190,12 +190,12 @@ impl ClientIdRecorder {
         }
     }
 
-    /// `had_time` says that the other replicas have had the time to claim their client ids.
+    /// `reports_away` is false until the other replicas have had the time to claim their client ids.
     async fn update(
         &self,
         input: &RecorderInput,
         now: Timestamp,
-        had_time: bool,
+        reports_away: bool,
     ) -> Result<(), StoreError> {
         let config = &input.config;
         let needs_lease_store = term(self.permit.as_ref()).is_some()
@@ -220,7 +220,7 @@ impl ClientIdRecorder {
                 }
                 left = left_behind(&mut all, config, now);
                 let away = members_away(&mut all, config, now);
-                left.extend(away.into_iter().filter(|_| had_time));
+                left.extend(away.into_iter().filter(|_| reports_away));
                 all.sort_by_key(|it| (it.client_id.clone(), it.session.clone()));
                 (
                     (!all.is_empty()).then(|| serde_json::json!(all).to_string()),
@@ -362,8 +362,8 @@ fn left_behind(all: &mut Vec<RecordedClient>, config: &Config, now: Timestamp) -
     symptoms
 }
 
-/// In a shared record, marks the clients of the other replicas, and takes the mark from those of this one.
-/// Returns the symptoms of those that have stayed marked. Removes those that the file gives up.
+/// Sets `unused_since` for the client ids of other replicas, and clears it for those of this replica.
+/// Returns a symptom for each id that has stayed unused for long. Deletes the ids that are listed in `removed`.
 ///
 /// No entry expires, because in MQTT 3.1.1 the broker may keep a session for ever.
 fn members_away(all: &mut Vec<RecordedClient>, config: &Config, now: Timestamp) -> Vec<Symptom> {

@@ -74,7 +74,7 @@ impl Change {
         let (amount, resets) = match kind {
             // A small fall comes from a clock that was set back. As a reset, it would add the whole count.
             // Home Assistant has the same limit of 10 % for its sensors of the class `total_increasing`.
-            // A counter that has begun again at 0 is not negative; that of a net meter can be.
+            // A negative value is no reset: the counter of a net meter can fall below 0.
             ReadingKind::Counter if !to.value.is_negative() && &to.value * 10 < &from.value * 9 => {
                 (to.value.clone(), 1)
             }

@@ -18,8 +18,8 @@ const MAX_CARRIED: usize = 1_000;
 /// Some readings with a wrong clock must not make the rest of a backlog late. After this many in a row, their
 /// arrival moves the watermark, or a clock that stays wrong would keep all windows in memory.
 const MAX_IGNORED_ARRIVALS: u8 = 100;
-/// A new key may begin with a wrong clock too. But with more windows than this, it is taken for a key without a
-/// clock, and its arrivals move the watermark.
+/// The first readings of a key may have a wrong clock. If the key has more windows than this and no watermark, the
+/// device has no clock, and the times of arrival move the watermark.
 const MAX_WINDOWS_WITHOUT_WATERMARK: usize = 2;
 
 #[derive(Debug)]

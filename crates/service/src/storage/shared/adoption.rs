@@ -106,6 +106,7 @@ impl Adopter {
         self.unreachable.retain(|name, _| others.contains(name));
         let mut symptoms = Vec::new();
         for name in others {
+            // The replicas that stay also take the redriven messages.
             if self.is_leaving.load(Ordering::Relaxed) {
                 break;
             }
