@@ -89,7 +89,7 @@ async fn a_pod_with_an_empty_data_folder_knows_the_subscriptions_by_the_lease() 
 async fn check_says_whether_the_lease_can_be_used() {
     let store = Store::kubernetes().await;
     for (more, is_usable) in [("", true), (", namespace: kube-system", false)] {
-        let config = TestConfig::between("mqtt://127.0.0.1:1", "mqtt://127.0.0.1:1")
+        let config = TestConfig::between("mqtt://127.0.0.1:1", "mqtt://127.0.0.1:2")
             .top(format!("lease: {{ store: kubernetes{more} }}"))
             .plant("session_mode: exclusive");
         let installation = Installation::new(&config);

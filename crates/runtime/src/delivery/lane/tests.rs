@@ -496,10 +496,9 @@ fn i09_a_read_that_is_faster_than_the_answer_to_a_write_doubles_nothing() {
 fn i08_an_older_copy_of_a_message_that_is_being_written_is_sent_in_its_place() {
     let mut table = LaneHarness::new(2);
     let (handle, _) = (table.lane).arrive(&message(1, "t"), token(&table.heard), &|| usage(2));
+    assert_eq!(table.state(handle), "writing, waiting");
     table.lane.set_link(UP);
     assert!(matches!(table.next(), Some(LaneEffect::Read(..))));
-    table.lane.write_arrivals();
-    assert!(matches!(table.next(), Some(LaneEffect::Put(..))));
     table.lane.read(Ok(vec![entry(1), entry(2)]));
     assert_eq!(table.offer(), None, "nothing passes the older copy");
     happens(&mut table.lane, handle, "stored");
