@@ -14,6 +14,7 @@ replicas: 1
 image: mqtt-bridge:0.1.0
 # For example [{ name: registry }].
 imagePullSecrets: []
+imagePullPolicy: ""
 
 # The name of the objects; the default is the name of the release. The pods are NAME-0, NAME-1 and so on. Do not change it
 # later: the names of the volumes contain it, and so do client ids with `client_id_suffix: hostname`.
@@ -29,9 +30,10 @@ persistence:
   # The default class of the cluster is used if this is empty.
   storageClassName: ""
 
-# The bridge uses half of the memory limit for messages, unless the configuration has `limits.memory`.
+# The bridge uses half of the memory limit for messages, unless the configuration has `limits.memory`. The request covers
+# this half, so that a pod with a backlog is not the first one to be evicted.
 resources:
-  requests: { cpu: 100m, memory: 64Mi }
+  requests: { cpu: 100m, memory: 256Mi }
   limits: { memory: 512Mi }
 
 # At least 20 s longer than `drain_timeout` in the configuration.
@@ -49,15 +51,18 @@ extraVolumes: []
 extraVolumeMounts: []
 
 serviceAccount:
-  # For example for the workload identity of a cloud.
+  # For the account that the chart creates, for example for the workload identity of a cloud.
   annotations: {}
+  # An account that you have created, in place of that one. The Jobs `check` and `plan` run before the chart creates
+  # anything, so they get only this account. Set it if your secrets come from a workload identity.
+  name: ""
 
 # These defaults meet the Pod Security Standard `restricted`. To remove a field, set it to null.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
   runAsGroup: 65532
-  # The group that owns the volumes.
+  # The group that owns the volumes and may read the secrets. Remove it only if your cluster sets a group itself.
   fsGroup: 65532
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
@@ -71,3 +76,7 @@ podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
 tolerations: []
+priorityClassName: ""
+
+# The pods prefer different nodes. To require that, add a `podAntiAffinity` here.
+affinity: {}

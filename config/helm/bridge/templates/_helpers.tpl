@@ -57,7 +57,7 @@ chart does not know restarts the pods. A test compares it with `mqtt-bridge plan
 
 {{/* What the pods of the bridge and those of the checks have in common. It ends with the list of volumes. */}}
 {{- define "bridge.pod" -}}
-{{- range $name, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" }}
+{{- range $name, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
 {{- if $value }}
 {{ $name }}: {{- toYaml $value | nindent 2 }}
 {{- end }}
@@ -77,7 +77,7 @@ volumes:
 {{/* The same for their containers. It ends with the list of mounts. */}}
 {{- define "bridge.container" -}}
 image: {{ .Values.image }}
-{{- range $name, $value := pick .Values "env" "envFrom" "resources" "securityContext" }}
+{{- range $name, $value := pick .Values "imagePullPolicy" "env" "envFrom" "resources" "securityContext" }}
 {{- if $value }}
 {{ $name }}: {{- toYaml $value | nindent 2 }}
 {{- end }}

@@ -30,6 +30,9 @@ spec:
       annotations: {{- $.Values.podAnnotations | default dict | toYaml | nindent 8 }}
     spec:
       restartPolicy: Never
+      {{- with $.Values.serviceAccount.name }}
+      serviceAccountName: {{ . }}
+      {{- end }}
       automountServiceAccountToken: false
       containers:
         - name: {{ first $args }}

@@ -23,6 +23,6 @@ spec:
   selector: {{- include "bridge.labels" $ | nindent 4 }}
   ports:
     {{- range . }}
-    - { name: {{ required "each of extraPorts needs a name" .name }}, port: {{ .containerPort }} }
+    - { name: {{ required "each of extraPorts needs a name" .name }}, port: {{ .containerPort }}, protocol: {{ .protocol | default "TCP" }} }
     {{- end }}
 {{- end }}

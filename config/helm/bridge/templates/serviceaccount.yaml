@@ -1,4 +1,5 @@
 {{- $name := include "bridge.name" . }}
+{{- if not .Values.serviceAccount.name }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -7,6 +8,7 @@ metadata:
   {{- with .Values.serviceAccount.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
+{{- end }}
 {{- with include "bridge.leaseName" . }}
 ---
 # The pods may use two Lease objects and nothing else: the lease, and what the next active replica has to know. The
@@ -29,5 +31,5 @@ metadata:
   labels: {{- include "bridge.labels" $ | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
-  - { kind: ServiceAccount, name: {{ $name }} }
+  - { kind: ServiceAccount, name: {{ $.Values.serviceAccount.name | default $name }} }
 {{- end }}

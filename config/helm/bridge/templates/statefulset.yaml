@@ -27,8 +27,6 @@ spec:
   serviceName: {{ $name }}
   replicas: {{ .Values.replicas }}
   podManagementPolicy: Parallel
-  # A new pod has this time to connect and to subscribe, before a rollout stops the next one.
-  minReadySeconds: 5
   selector:
     matchLabels: {{- include "bridge.labels" . | nindent 6 }}
   template:
@@ -40,7 +38,10 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
-      serviceAccountName: {{ $name }}
+      serviceAccountName: {{ .Values.serviceAccount.name | default $name }}
+      {{- with .Values.affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
       # The bridge talks to Kubernetes only for a lease.
       automountServiceAccountToken: {{ include "bridge.leaseName" . | empty | not }}
       # At SIGTERM the bridge stops taking messages, so it needs no preStop hook.

@@ -190,3 +190,29 @@ fn a_pod_has_probes_a_name_in_the_dns_and_the_time_to_drain() {
     assert!(pod["terminationGracePeriodSeconds"].as_u64().unwrap() >= drain + 20);
     assert_eq!(object(&config(), "Service")["spec"]["clusterIP"], "None");
 }
+
+#[test]
+#[ignore = "long suite: it needs Helm"]
+fn the_pods_the_jobs_and_the_role_get_an_existing_service_account() {
+    let config = edited(config(), "lease.store", json!("kubernetes"));
+    let values = json!({
+        "config": config.to_string(),
+        "serviceAccount": { "name": "own" },
+        "priorityClassName": "high",
+        "imagePullPolicy": "Always",
+        "affinity": { "podAntiAffinity": {} },
+        "extraPorts": [{ "name": "in", "containerPort": 7, "protocol": "UDP" }],
+    });
+    let manifests = render(&values).unwrap();
+    for (text, count) in [
+        ("\nkind: ServiceAccount\n", 0),
+        ("serviceAccountName: own\n", 3),
+        ("{ kind: ServiceAccount, name: own }", 1),
+        (" high\n", 3),
+        (" Always\n", 3),
+        ("podAntiAffinity", 1),
+        ("port: 7, protocol: UDP", 1),
+    ] {
+        assert_eq!(manifests.matches(text).count(), count, "{text}");
+    }
+}
