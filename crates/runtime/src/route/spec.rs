@@ -179,6 +179,12 @@ impl RouteSpec {
         self.sources().any(|source| source == session) && !self.subscribes_at(session)
     }
 
+    /// Whether the route has a `$share` filter.
+    pub fn is_shared(&self) -> bool {
+        let mut filters = self.subscriptions.iter().map(|it| &it.filter);
+        filters.any(|filter| filter.share_group().is_some())
+    }
+
     /// Whether `binding` gets the messages that the route takes.
     pub(crate) fn feeds(&self, binding: &BindingSpec) -> bool {
         !binding.retired || self.bindings.iter().all(|other| other.retired)

@@ -10,13 +10,9 @@ use crate::events::EventSession;
 
 /// The client ids with which this replica is a member of a `$share` group.
 pub(crate) fn member_ids(config: &Config) -> Vec<String> {
-    let is_shared = |route: &RouteSpec| {
-        let mut filters = route.subscriptions.iter().map(|it| &it.filter);
-        filters.any(|filter| filter.share_group().is_some())
-    };
     let is_member = |name: &Name| {
         let mut routes = config.routes.iter().filter(|it| it.source == *name);
-        routes.any(is_shared)
+        routes.any(RouteSpec::is_shared)
     };
     let members = config.identities.iter().filter(|(name, _)| is_member(name));
     members.map(|(_, it)| it.client_id.clone()).collect()

@@ -5,7 +5,7 @@ mod limits;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bridge_core::{Name, QueueId, Store, StoreUsage, Timestamp};
+use bridge_core::{Name, QueueId, Store, StoreUsage, Subscription, Timestamp};
 use bridge_dlq_admin::ReloadPlan;
 use bridge_dlq_admin::types::{PlannedQueue, QueueFate};
 use bridge_runtime::{BindingSpec, DurableStep, QueueNames, QueueRecord, RouteSpec, RuntimeStatus};
@@ -66,6 +66,7 @@ pub(crate) async fn plan_with(
         }
     }
     let mut objections = lost_sources(old, new, status);
+    objections.extend(lost_shares(old, new));
     objections.extend(lost_steps(old, new, stored));
     for kept in new.routes.iter().filter_map(RouteSpec::state_queue) {
         usages.remove(&kept);
@@ -270,8 +271,17 @@ fn lost_sources(old: &Config, new: &Config, status: Option<&RuntimeStatus>) -> B
             .bindings
             .iter()
             .filter_map(|it| route_of.get(&QueueId::binding_of(&it.queue_key)));
+        let is_taken = |asked: &Subscription| {
+            let readers = new.routes.iter().filter(|it| reads(it));
+            let mut filters = readers.flat_map(|it| &it.subscriptions);
+            filters.any(|it| it.filter.covers(&asked.filter))
+        };
+        // A retired route needs its topics to take the messages that the broker still has for it.
+        let keeps_topics = !route.retired || route.subscriptions.iter().all(is_taken);
         let remedy = match later.clone().count() {
-            _ if later.copied().all(reads) && new.routes.iter().any(reads) => return None,
+            _ if keeps_topics && later.copied().all(reads) && new.routes.iter().any(reads) => {
+                return None;
+            }
             _ if route.drains(source) => {
                 status.filter(|it| it.draining_sources.contains(source))?;
                 "wait until the source is removable".to_owned()
@@ -302,6 +312,26 @@ fn lost_sources(old: &Config, new: &Config, status: Option<&RuntimeStatus>) -> B
                 .filter_map(|source| objection(route, source))
         })
         .collect()
+}
+
+/// The objections to another client id for a persistent member of a `$share` group. The session with the old
+/// one would stay in the group.
+fn lost_shares(old: &Config, new: &Config) -> BTreeSet<Objection> {
+    let objection = |route: &RouteSpec| {
+        let (name, id) = (&route.source, old.session_id(&route.source));
+        old.sessions.get(name)?.info(Roles::SOURCE).session_expiry?;
+        let later = new.sessions.keys().find(|it| new.session_id(it) == id)?;
+        let client_id = &old.identities.get(name)?.client_id;
+        let is_kept = new.identities.values().any(|it| it.client_id == *client_id);
+        (!is_kept).then(|| Objection {
+            text: format!(
+                "session {later} would get another client id, but the broker would go on giving the old one a share of the new messages: keep the session, add a new one, and add `moved_from: {later}` to `from`"
+            ),
+            id: id.to_string(),
+        })
+    };
+    let members = old.routes.iter().filter(|it| !it.retired && it.is_shared());
+    members.filter_map(objection).collect()
 }
 
 #[cfg(test)]

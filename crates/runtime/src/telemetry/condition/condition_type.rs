@@ -160,7 +160,7 @@ condition_types! {
         "`mqtt-bridge plan` lists these queues with their ids; give a binding and its session these ids again (with `retired: true`, it only delivers the queue), or run `mqtt-bridge queue reassign QUEUE --to ROUTE/BINDING` or `mqtt-bridge queue purge QUEUE`";
     /// A broker may keep messages for a client id that no source has any more.
     SessionLeftBehind "session_left_behind", Warning, "BridgeQueueUnattended",
-        "add a session with this client id, and put the name of that session into `from.moved_from` of the routes (some messages may come twice); to give its messages up, or if the broker uses the login as the client id, only add the client id to `removed`";
+        "add a session with this client id, and put the name of that session into `from.moved_from` of the routes (some messages may come twice); to give its messages up, or if the broker uses the login as the client id, only add the client id to `removed`; in a `$share` group, it then still gets its share of the new messages until its session expires";
     /// A broker keeps messages for a replica that has not run for some time.
     MemberAway "member_away", Warning, "BridgeMemberAway",
         "start this replica again, and run `mqtt-bridge leave` there if you want to remove it; if the broker no longer has its session, add the client id to `removed`";

@@ -150,3 +150,21 @@ async fn a_renamed_route_keeps_the_topic_of_its_bundles() {
         []
     );
 }
+
+#[tokio::test]
+async fn i33_another_client_id_is_refused_where_the_old_one_would_keep_its_share() {
+    let (group, edit) = (("a/#", "$share/g/a/#"), ("plant-7", "plant-9"));
+    let refusals = between(&[group], &[group, edit]).await.refusals;
+    assert!(refusals[0].contains("`moved_from: plant`"), "{refusals:?}");
+
+    let moved = ("session: plant", "session: other, moved_from: plant");
+    let ephemeral = ("plant-7 }", "plant-7, session_mode: ephemeral }");
+    for (old, new) in [
+        (&[group][..], &[group, moved][..]),
+        (&[group, ephemeral], &[group, ephemeral, edit]),
+        (&[], &[edit]),
+    ] {
+        let refusals = between(old, new).await.refusals;
+        assert!(refusals.is_empty(), "{refusals:?}");
+    }
+}
