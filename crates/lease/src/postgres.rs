@@ -329,8 +329,8 @@ impl PostgresLease {
             return Ok(AcquireError::Store(LeaseStoreError::Unreachable {
                 store: self.to_string(),
                 why: format!(
-                    "the lease has no row; it is written in {:.1} s, when a holder whose row \
-                     was deleted has stepped down",
+                    "the lease is new, or its row was deleted; this replica waits {:.1} s more, \
+                     in case another one still holds the lease",
                     seen.needed.saturating_sub(unchanged).as_secs_f64()
                 ),
             }));

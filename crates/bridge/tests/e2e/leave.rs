@@ -326,6 +326,14 @@ async fn a_reload_does_not_let_a_member_join_again_but_a_start_with_its_volume_d
         |yaml: &str| yaml.replace("$share/group/t/#", "$share/group/t/#\", \"$share/group/u");
     member.installation.edit(edit);
     assert!(member.run("reload").await.contains("all/out: changes"));
+    // The broker may still have messages for the topics that this edit removes.
+    member.installation.edit(|yaml| yaml.replace("/t/#", "/v"));
+    let refusal = String::from_utf8(ended(member.spawn("reload")).await.stderr).unwrap();
+    assert!(refusal.contains("would leave its messages"), "{refusal}");
+    member
+        .installation
+        .edit(|yaml| yaml.replace("/v\"", "/t/#\""));
+    member.run("reload").await;
     plant.publish(0..100).await;
     succeeded(leaving).await;
     plant.collector.until(100, TIMEOUT).await;
@@ -336,7 +344,8 @@ async fn a_reload_does_not_let_a_member_join_again_but_a_start_with_its_volume_d
     };
     assert_eq!(only["type"], "leaving");
     member.run("leave").await;
-    assert_eq!(member.run("actions").await.matches("leave").count(), 1);
+    let actions = member.run("actions").await;
+    assert_eq!(actions.matches("client ids: ").count(), 1, "{actions}");
 
     member.stop().await;
     member.restart().await;
@@ -480,6 +489,15 @@ async fn a_replica_that_was_just_killed_does_not_count_as_one_that_stays() {
     let [first, mut second] = two_members(&mut plant, &database).await;
     second.bridge.kill().await;
     first.refuses("leave", "no other replica stays").await;
+}
+
+#[tokio::test]
+async fn the_other_replicas_are_silent_while_the_database_is_away() {
+    let (mut plant, mut database) = tokio::join!(Plant::start(), Postgres::start());
+    let [first, _second] = two_members(&mut plant, &database).await;
+    database.stop().await;
+    let rows = ["edge-0 (this one) member 1 0 0", "edge-1 silent 1 0 0"];
+    first.until_replicas(&rows).await;
 }
 
 #[tokio::test]

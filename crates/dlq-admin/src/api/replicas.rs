@@ -33,9 +33,13 @@ pub(crate) async fn synchronize(app: &AppState) {
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
-        // While the database is unavailable, the conditions of the other replicas may be out of date, so they are not shown.
         if synchronize_once(app, &*replicas).await.is_err() {
-            app.others.lock().conditions.clear();
+            // While the database is unavailable, all that is known of the other replicas is out of date.
+            let mut others = app.others.lock();
+            others.conditions.clear();
+            for view in &mut others.views {
+                view.role = Some(ReplicaRole::Silent);
+            }
         }
     }
 }
@@ -104,7 +108,8 @@ fn add_replica(others: &mut OtherReplicas, peer: PeerReplica, now: Timestamp) {
     } else {
         Some(ReplicaRole::Silent)
     };
-    let conditions: Vec<ConditionView> = serde_json::from_value(conditions).unwrap_or_default();
+    let mut conditions: Vec<ConditionView> = serde_json::from_value(conditions).unwrap_or_default();
+    conditions.retain(|_| peer.age < MAX_SILENCE);
     others
         .conditions
         .extend(conditions.into_iter().map(|condition| ConditionView {

@@ -21,7 +21,8 @@ pub(crate) fn check(
     status: &mut RuntimeStatus,
 ) -> Vec<Symptom> {
     const FETCHING: &str = "the retained values are being fetched";
-    const NOT_EMPTY: &str = "its broker may still have messages";
+    const NOT_EMPTY: &str =
+        "its broker may still have messages, or has not ended a subscription yet";
     let (mut symptoms, standby) = (Vec::new(), &service.standby);
     let is_uncertain = is_store_uncertain(service);
     let mut unfinished = Vec::new();
@@ -38,9 +39,9 @@ pub(crate) fn check(
             DrainStage::Draining => Some(NOT_EMPTY),
             DrainStage::Fetching => Some(FETCHING),
             DrainStage::Recording => Some("it is empty, but the store has not recorded that yet"),
-            DrainStage::Deleting => {
-                Some("the replica waits for late messages, and then deletes its session")
-            }
+            DrainStage::Deleting => Some(
+                "the replica deletes its session after ten seconds without a message; if messages keep coming, the broker has not ended a subscription",
+            ),
             DrainStage::Drained | DrainStage::Closed => None,
         };
         status

@@ -291,9 +291,9 @@ impl RecordedClient {
         })
     }
 
-    /// Whether both are the same but for the suffix. The same session id declares the same broker.
+    /// Whether both are the same, or the same but for the suffix. The same session id declares the same broker.
     fn is_like(&self, other: &Self) -> bool {
-        self.base_client_id == other.base_client_id
+        (self.base_client_id == other.base_client_id || self.client_id == other.client_id)
             && (self.session == other.session
                 || self.servers.iter().any(|it| other.servers.contains(it)))
     }
@@ -460,6 +460,17 @@ routes:
         assert_eq!(count_away(&mut all, &config, 1_000), 0);
         let marks: Vec<_> = all.iter().map(|it| it.unused_since).collect();
         assert_eq!(marks, [None, Some(1_000_000)]);
+    }
+
+    #[test]
+    fn a_client_id_is_not_left_behind_if_the_file_spells_out_its_suffix() {
+        let (config, mut all) = group("");
+        all.truncate(1);
+        all[0].base_client_id = "mem".to_owned();
+        assert_eq!(
+            left_behind(&mut all, &config, Timestamp::from_millis(0)),
+            []
+        );
     }
 
     #[test]
