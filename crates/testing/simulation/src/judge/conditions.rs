@@ -135,9 +135,15 @@ pub(super) fn every_condition_has_a_cause(
 ) -> Option<Finding> {
     shown.range(times.begun..).find_map(|(at, conditions)| {
         let after = *at - times.begun;
+        // A refused filter is asked for again minutes later. Subscribing then takes a few round trips.
+        let before = shown.range(..*at).next_back().into_iter();
+        let was_denied =
+            (before.flat_map(|(_, it)| it)).any(|it| it.kind == ConditionType::FilterDenied);
+        let is_subscribing =
+            |it: &Condition| was_denied && it.kind == ConditionType::SourceNotSubscribed;
         let false_one = conditions
             .iter()
-            .find(|condition| !has_cause(plan, condition, after))?;
+            .find(|condition| !has_cause(plan, condition, after) && !is_subscribing(condition))?;
         Some(Finding::new(
             "I32",
             format!("after {after:?}, no fault is the cause of this condition: {false_one}"),
