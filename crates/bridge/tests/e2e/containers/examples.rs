@@ -50,7 +50,14 @@ async fn the_exclusive_pair_keeps_every_message_the_order_and_exact_sums() {
 
         // The pod that is removed is the active one, and has the backlog.
         // The new pods cannot start on a cordoned node, so only bridge-2 can get the lease.
-        shell("kubectl cordon node && kubectl delete pod bridge-0 bridge-1").await;
+        // kubectl may take a new pod for the old one with its name, and wait for ever.
+        shell("kubectl cordon node && kubectl delete pod bridge-0 bridge-1 --wait=false").await;
+        wait_for("both pods are replaced", TIMEOUT, async || {
+            let pending =
+                shell("kubectl get pods -o name --field-selector status.phase=Pending").await;
+            (pending.lines().count() == 2).then_some(())
+        })
+        .await;
         assert_eq!(site.release.subscriber("plant").await, "bridge-2");
         shell("kubectl uncordon node").await;
         until_ready("bridge-0").await;

@@ -120,10 +120,17 @@ pub(super) async fn waiting(pod: &str) -> Option<u64> {
 /// pod, so that its `emptyDir` is lost too.
 pub(super) async fn kill(pod: &str) {
     let id = container(pod).await;
+    let identify = format!("kubectl get pod {pod} -o jsonpath={{.metadata.uid}}");
+    let old = shell(&identify).await;
+    // If kubectl waits, it may take the new pod for the old one.
     shell(&format!(
         "ctr --namespace k8s.io task kill --signal KILL {id}
-         kubectl delete pod {pod} --now"
+         kubectl delete pod {pod} --now --wait=false"
     ))
+    .await;
+    wait_for("the pod is replaced", TIMEOUT, async || {
+        try_shell(&identify).await.ok().filter(|uid| *uid != old)
+    })
     .await;
     until_ready(pod).await;
 }
