@@ -220,8 +220,8 @@ async fn check_leave(app: &AppState, force: bool) -> Result<(), Problem> {
     if force || app.bridge.replicas().is_none() {
         return Ok(());
     }
-    // The first exchange tells the others that this replica may leave. Only a replica that says afterwards that it
-    // stays can count. So two replicas cannot both count on the other one, and none counts on one that was killed.
+    // The first exchange tells the others that this replica may leave. Another replica counts only if it reports
+    // `stays` after that. So two replicas cannot both count on the other one, and none counts on one that was killed.
     synchronize_now(app).await?;
     let announced = Instant::now();
     loop {

@@ -319,10 +319,17 @@ fn lost_sources(old: &Config, new: &Config, status: Option<&RuntimeStatus>) -> B
 fn lost_shares(old: &Config, new: &Config) -> BTreeSet<Objection> {
     let objection = |route: &RouteSpec| {
         let (name, id) = (&route.source, old.session_id(&route.source));
-        old.sessions.get(name)?.info(Roles::SOURCE).session_expiry?;
+        let before = old.sessions.get(name)?.info(Roles::SOURCE);
+        before.session_expiry?;
         let later = new.sessions.keys().find(|it| new.session_id(it) == id)?;
         let client_id = &old.identities.get(name)?.client_id;
-        let is_kept = new.identities.values().any(|it| it.client_id == *client_id);
+        // Another session may have the old client id now, if it reads at the same broker.
+        let has_broker = |other: &Name| {
+            let info = new.sessions.get(other).map(|it| it.info(Roles::SOURCE));
+            info.is_some_and(|it| it.servers.iter().any(|it| before.servers.contains(it)))
+        };
+        let is_kept = (new.identities.iter())
+            .any(|(other, it)| it.client_id == *client_id && (other == later || has_broker(other)));
         (!is_kept).then(|| Objection {
             text: format!(
                 "session {later} would get another client id, but the broker would go on giving the old one a share of the new messages: keep the session, add a new one, and add `moved_from: {later}` to `from`"

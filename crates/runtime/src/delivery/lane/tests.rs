@@ -486,8 +486,11 @@ fn i09_a_read_that_is_faster_than_the_answer_to_a_write_doubles_nothing() {
         seq: Seq::new(1_001),
         ..entry(1)
     };
-    table.lane.read(Ok(vec![entry(7), written]));
+    table.lane.read(Ok(vec![entry(7), written.clone()]));
     happens(&mut table.lane, handle, "stored");
+    let mut effects = std::iter::from_fn(|| table.lane.next(false, &|| usage(2)));
+    assert!(effects.any(|it| matches!(it, LaneEffect::Read(..))));
+    table.lane.read(Ok(vec![written]));
     table.offers(7);
     assert_eq!(table.offer(), None);
 }

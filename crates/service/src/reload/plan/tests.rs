@@ -157,6 +157,10 @@ async fn i33_another_client_id_is_refused_where_the_old_one_would_keep_its_share
     let refusals = between(&[group], &[group, edit]).await.refusals;
     assert!(refusals[0].contains("`moved_from: plant`"), "{refusals:?}");
 
+    let same_at_the_cloud = ("client_id: up", "client_id: plant-7");
+    let (old, new) = ([group, same_at_the_cloud], [group, edit, same_at_the_cloud]);
+    assert!(!between(&old, &new).await.refusals.is_empty());
+
     let moved = ("session: plant", "session: other, moved_from: plant");
     let ephemeral = ("plant-7 }", "plant-7, session_mode: ephemeral }");
     for (old, new) in [
