@@ -91,6 +91,15 @@ reload:
   # in place always needs SIGHUP or `mqtt-bridge reload`, because half a file can be valid.
   watch: true
 
+# Files whose rows an expression can look up by key, as in `lookup("customers"; .meter)`. They are reloaded like this
+# file. See docs/src/tables.md.
+# tables:
+#   customers:
+#     # A CSV file whose first line names the columns, or a file *.json with a list of objects.
+#     file: customers.csv
+#     key: meter
+#     delimiter: ","
+
 # Ids of bindings and sessions. The edit that adds an id here may remove it, or drop its waiting messages. A client id in
 # this list ends its condition `session_left_behind` or `member_away`. See docs/src/changes.md.
 removed: []
@@ -310,9 +319,13 @@ sessions:
     #   topic: bridges/plant-7/uplink
     #   payload: "0"
 
-  # The bridge's own events, as a source for routes: conditions, the states of sessions, and dead letters.
+  # The bridge's own events, as a source for routes: its status, conditions, the states of sessions, and dead letters.
   # events:
   #   url: bridge://events
+  #   # The longest time between two messages on the topic `status`. A change is published within seconds.
+  #   status_interval: 30s
+  #   # How long a condition has to hold before its beginning is published, and to be absent before its end is.
+  #   announce_after: 30s
 
   cloud:
     # If the bridge cannot reach the first broker, it tries the next one, and so on.

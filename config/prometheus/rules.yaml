@@ -54,7 +54,7 @@ groups:
           runbook: alerts.md#bridgequeueblocked
 
       - alert: BridgeMessagesStopped
-        expr: sum without (severity) (bridge_conditions{type=~"source_held_up|destination_stalled|destination_refusing|step_memory_full|route_silent"}) > 0
+        expr: sum without (severity) (bridge_conditions{type=~"source_held_up|destination_stalled|destination_refusing|step_failing|step_memory_full|route_silent"}) > 0
         for: 2m
         labels: { severity: page }
         annotations:

@@ -64,7 +64,11 @@ const MAX_SELECTED: usize = 1_000_000;
 const MAX_INJECTED: usize = 64;
 
 /// Compiles an expression of a search into a step that passes the matching messages.
-pub type CompileFilter = fn(&str) -> Result<Arc<dyn Step>, InvalidStep>;
+pub trait CompileFilter: Send + Sync + std::fmt::Debug {
+    /// # Errors
+    /// The expression is invalid.
+    fn compile(&self, expression: &str) -> Result<Arc<dyn Step>, InvalidStep>;
+}
 
 /// Owns the state of all calls to one runtime. It keeps the store open until it is dropped.
 #[derive(Debug)]
@@ -76,7 +80,7 @@ pub struct Controller(Arc<ControlShared>);
 pub struct Control {
     /// Weak, so that a caller that still holds a `Control` does not keep the store open.
     shared: Weak<ControlShared>,
-    compile_filter: Option<CompileFilter>,
+    compile_filter: Option<Arc<dyn CompileFilter>>,
 }
 
 /// Why a whole call failed. Errors that concern single entries are in the results.
@@ -173,7 +177,7 @@ pub enum ControlError {
 #[derive(Debug)]
 struct ControlShared {
     runtime: Arc<RuntimeHandle>,
-    compile_filter: OnceLock<CompileFilter>,
+    compile_filter: OnceLock<Arc<dyn CompileFilter>>,
     /// The messages that wait at other replicas.
     peers: OnceLock<Arc<dyn PeerQueues>>,
     moves: Mutex<MoveTracker>,
@@ -210,7 +214,7 @@ impl Controller {
     }
 
     /// Lets searches use expressions. Only the first call counts.
-    pub fn with_filters(self, compile: CompileFilter) -> Self {
+    pub fn with_filters(self, compile: Arc<dyn CompileFilter>) -> Self {
         self.0.compile_filter.get_or_init(|| compile);
         self
     }
@@ -308,7 +312,7 @@ impl Control {
     fn of(shared: &Arc<ControlShared>) -> Self {
         Self {
             shared: Arc::downgrade(shared),
-            compile_filter: shared.compile_filter.get().copied(),
+            compile_filter: shared.compile_filter.get().cloned(),
         }
     }
 
@@ -319,7 +323,8 @@ impl Control {
     /// The expression is invalid, or the controller has no [filters](Controller::with_filters).
     pub fn compile_filter(&self, expression: &str) -> Result<Arc<dyn Step>, InvalidStep> {
         let missing = || InvalidStep::new("this program has no expressions", "");
-        self.compile_filter.ok_or_else(missing)?(expression)
+        let compiler = self.compile_filter.as_ref().ok_or_else(missing)?;
+        compiler.compile(expression)
     }
 
     /// One complete dead letter; `None` if there is none with this id.

@@ -87,6 +87,12 @@ impl MemoryBudget {
         self.share(16)
     }
 
+    /// For the tables of expressions. They take three times their size from the index, because a reload has the old
+    /// table, the file and the new table in memory.
+    pub const fn tables(self) -> u64 {
+        self.share(10)
+    }
+
     /// How many entries of the index take as much memory as `bytes`.
     pub const fn as_index_entries(bytes: u64) -> u64 {
         bytes / INDEX_ENTRY_BYTES

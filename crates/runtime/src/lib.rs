@@ -45,6 +45,8 @@ pub use runtime::{
 pub use status::{BindingStatus, Budgets, LeaveFacts, RuntimeStatus, ServiceFacts, StatusReader};
 pub use steps::{ResendTrial, StepCounts, StepFailure, StepResult, StepTrial};
 pub use telemetry::condition::{Condition, ConditionType, Severity, Symptom};
-pub use telemetry::events::{DEAD_LETTER_EVENTS, EVENT_FILTERS, EventHub, EventSource};
+pub use telemetry::events::{
+    DEAD_LETTER_EVENTS, EVENT_FILTERS, EventHub, EventSettings, EventSource,
+};
 pub use telemetry::tap::{Annotate, TapEventKind, TapFilter, TapReceiver, TapRecord};
 pub use topology::DrainStage;

@@ -34,6 +34,8 @@ pub(crate) struct RuntimeMemory {
     pub(crate) keys: Arc<MemoryPool>,
     /// What the steps remember.
     pub(crate) steps: StepMemory,
+    /// The bytes that the tables of expressions take from the index.
+    pub(crate) tables: AtomicU64,
     /// One permit for each read from the store, until its binding has counted the result.
     pub(crate) reads: Arc<Semaphore>,
     /// One permit for each byte.
@@ -100,6 +102,7 @@ impl RuntimeMemory {
             budget,
             buffers: MemoryPool::new(budget.bindings()),
             keys: MemoryPool::new(budget.waiting_topics()),
+            tables: AtomicU64::default(),
             steps: StepMemory::new(budget),
             reads: Arc::new(Semaphore::new(MAX_READS)),
             overdrafts: Arc::new(Semaphore::new(ALL_OVERDRAFTS)),

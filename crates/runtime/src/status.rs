@@ -103,6 +103,8 @@ pub struct RuntimeStatus {
     pub draining_sources: BTreeSet<Name>,
     /// What is left to do, if this replica leaves its group. The list is empty when it has left.
     pub leave: Option<Vec<String>>,
+    /// Whether sessions wait for the lease.
+    pub is_standby: bool,
     /// The budgets for memory and disk.
     pub budgets: Budgets,
     /// How far back the archive reaches; `None` without one.
@@ -172,6 +174,12 @@ impl StatusReader {
         self.service.get_or_init(|| Box::new(facts));
     }
 
+    /// Says how many bytes the tables of expressions have: see [`MemoryBudget::tables`](bridge_core::MemoryBudget::tables).
+    pub fn set_table_bytes(&self, bytes: u64) {
+        let tables = &self.store.memory.tables;
+        tables.store(3 * bytes, std::sync::atomic::Ordering::Relaxed);
+    }
+
     /// The sources of the bridge's own events. [`Self::check`] feeds them.
     pub const fn events(&self) -> &EventHub {
         &self.events
@@ -199,7 +207,7 @@ impl StatusReader {
         let mut memory = self.memory();
         let (topology, now) = (self.topology.current(), self.now());
         let mut status = sessions(&topology, &service.standby);
-        status.budgets = service.budgets;
+        (status.budgets, status.is_standby) = (service.budgets, !service.standby.is_empty());
         memory
             .trends
             .retain(|key, _| topology.bindings.contains_key(key));
@@ -383,6 +391,7 @@ impl StatusReader {
                 &self.topology.current(),
                 &status,
                 conditions,
+                &|| self.raised_alarms(),
             );
         }
         status

@@ -9,6 +9,7 @@ pub(crate) mod routes;
 mod sessions;
 pub(crate) mod steps;
 pub(crate) mod store;
+pub(crate) mod tables;
 pub(crate) mod trials;
 mod two_way;
 
@@ -24,6 +25,7 @@ use bridge_core::{BindingKey, MemoryBudget, Name};
 use bridge_dlq_admin::{AdminOptions, AdminSection, MonitorSection};
 use bridge_lease::{InvalidOwner, LeaseConfig, LeaseLocation, LeaseOwner, LeaseSection};
 use bridge_runtime::{BindingSpec, RouteSection, RouteSpec};
+use bridge_steps::TableSettings;
 use bridge_transport_kit::{BridgeContext, Identity, Mode, Session, TransportProvider};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -33,6 +35,7 @@ use self::limits::LimitSettings;
 use self::sessions::{SessionTable, TransportSchemas};
 use self::steps::StepKind;
 use self::store::{SharedQueue, StoreConfig, StoreKind};
+use self::tables::LoadedTables;
 
 /// A checked configuration.
 #[derive(Debug, Clone)]
@@ -61,6 +64,8 @@ pub struct Config {
     pub lease: Option<LeaseConfig>,
     /// The routes, in the order of the file.
     pub routes: Vec<RouteSpec>,
+    /// The tables that expressions can read.
+    pub tables: LoadedTables,
     /// The ids of the sessions, by their names: see [`Self::session_id`].
     pub session_ids: BTreeMap<Name, Name>,
     /// The ids whose removal the file confirms.
@@ -143,6 +148,9 @@ struct RootSection {
     /// Which messages go where.
     #[serde(rename = "routes")]
     _routes: Sections,
+    /// Named files whose rows an expression can look up by key; they are reloaded like this file.
+    #[serde(rename = "tables")]
+    _tables: Option<Sections>,
     /// Ids of bindings and sessions; the edit that adds an id here is not refused for orphaning or
     /// dropping its messages; a client id ends its condition `session_left_behind` or `member_away`.
     #[serde(default)]
@@ -306,6 +314,7 @@ pub(crate) fn schema(
                 .with_list_of("steps", &step)
                 .with_sections("bindings", bindings)],
         )
+        .with_sections("tables", [Schema::of::<TableSettings>()])
         .with_sections("tests", [Schema::of::<trials::TestSection>()])
 }
 
@@ -356,7 +365,13 @@ pub(crate) fn read(
         .collect();
     let mut table = SessionTable::open(&root.at("sessions"), &schemas)?;
     let mut archives = ArchiveSections::new(root, fields.archive);
-    let mut routes = routes::read(&root.at("routes"), &mut table, steps, &mut archives);
+    let memory = fields.limits.memory_budget(root);
+    let tables = tables::read(&root.at("tables"), memory);
+    let steps: Vec<_> = steps
+        .iter()
+        .map(|kind| kind.with_tables(&tables.content))
+        .collect();
+    let mut routes = routes::read(&root.at("routes"), &mut table, &steps, &mut archives);
     let archive = archives.retention(trail.is_some() || !root.at("trail").is_valid());
     let instance = Some(root.at("bridge").at("instance_id").peek()).filter(|id| !id.is_empty());
     let instance = instance.or_else(|| root.host().hostname().ok());
@@ -399,7 +414,7 @@ pub(crate) fn read(
         bridge_id: bridge_id?,
         data_dir,
         limits: fields.limits,
-        memory: fields.limits.memory_budget(root),
+        memory,
         store: store?,
         trail,
         archive,
@@ -411,6 +426,7 @@ pub(crate) fn read(
         identities,
         lease,
         routes,
+        tables,
         session_ids: table.ids(),
         removed: fields.removed.into_iter().collect(),
         admin,

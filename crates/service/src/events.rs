@@ -2,13 +2,15 @@
 
 use std::num::NonZeroU16;
 use std::sync::Arc;
+use std::time::Duration;
 
+use bridge_config::types::duration;
 use bridge_config::{Cursor, Schema};
 use bridge_core::{
     BoxFuture, Clock, Delivery, Envelope, FlowControl, Name, Outgoing, Permit, Source, SourceState,
-    SourceWindow, TopicFilter, UnsettledMessages,
+    SourceWindow, StateStore, TopicFilter, UnsettledMessages, process_task,
 };
-use bridge_runtime::{EVENT_FILTERS, EventHub, EventSource};
+use bridge_runtime::{EVENT_FILTERS, EventHub, EventSettings, EventSource};
 use bridge_transport_kit::{
     BindingTarget, BridgeContext, ConfiguredSession, DesiredSubscriptions, NoLocal, ProbeOptions,
     ProbeReport, Roles, RouteContext, Session, SessionInfo, SessionReader, SessionSection,
@@ -16,6 +18,7 @@ use bridge_transport_kit::{
 };
 use schemars::JsonSchema;
 use serde::Deserialize;
+use tokio::task::JoinSet;
 
 /// The only URL of the transport.
 pub(crate) const URL: &str = "bridge://events";
@@ -24,23 +27,30 @@ pub(crate) const URL: &str = "bridge://events";
 #[derive(Debug)]
 pub(crate) struct EventTransport;
 
-/// The events of the bridge itself, as a source: conditions, the states of sessions, and dead letters.
+/// The events of the bridge itself, as a source: its status, conditions, the states of sessions, and dead letters.
 #[derive(Deserialize, JsonSchema)]
 struct EventSessionSection {
     /// Always `bridge://events`.
     url: String,
+    /// The longest time between two messages on the topic `status`; a change is published within seconds.
+    #[schemars(transform = duration("1s", "24h"), extend("default" = "30s"))]
+    status_interval: Duration,
+    /// How long a condition has to hold before its beginning is published, and how long it has to be absent
+    /// before its end is published; so short outages cause no events.
+    #[schemars(transform = duration("0s", "24h"), extend("default" = "30s"))]
+    announce_after: Duration,
 }
 
 /// A session of the transport. [`EventSession::start`] starts its reader.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct EventSession {
-    name: Name,
-    bridge: Name,
-    replica: String,
-}
+pub(crate) struct EventSession(EventSettings);
 
 #[derive(Debug)]
-struct EventReader(Arc<EventSource>);
+struct EventReader {
+    source: Arc<EventSource>,
+    /// The tasks that record the announced conditions.
+    _recording: JoinSet<()>,
+}
 
 // === impl EventTransport ===
 
@@ -71,7 +81,7 @@ impl TransportProvider for EventTransport {
             } else if !known.iter().any(|known| known.overlaps(filter)) {
                 item.error(
                     "no event has such a topic",
-                    "the topics are conditions/<severity>/<type>, sessions/<session> and \
+                    "the topics are status, conditions/<severity>/<type>, sessions/<session> and \
                      dead-letters/<route>/<binding>/<topic>",
                 );
             }
@@ -103,11 +113,14 @@ impl TransportProvider for EventTransport {
                     .reject("the bridge has no such source", &format!("write `{URL}`"));
             }
             let configured = ConfiguredSession {
-                session: Arc::new(EventSession {
-                    name: session.name.clone(),
+                session: Arc::new(EventSession(EventSettings {
+                    session: session.name.clone(),
+                    session_id: session.id.clone(),
                     bridge: bridge.id?.clone(),
                     replica: bridge.instance.to_owned(),
-                }),
+                    status_interval: fields.status_interval,
+                    announce_after: fields.announce_after,
+                })),
                 identity: None,
                 servers: vec![URL.to_owned()],
                 default_window: NonZeroU16::MIN,
@@ -123,19 +136,23 @@ impl TransportProvider for EventTransport {
 // === impl EventSession ===
 
 impl EventSession {
+    /// The announced conditions are recorded in each of the `stores`, each with whether replicas share it.
     pub(crate) fn start(
         &self,
         hub: &EventHub,
         usage: &SessionUse,
-        clock: Arc<dyn Clock>,
+        clock: &Arc<dyn Clock>,
+        stores: impl Iterator<Item = (Arc<dyn StateStore>, bool)>,
     ) -> Arc<dyn SessionReader> {
-        let source = hub.open(
-            self.name.clone(),
-            (self.bridge.clone(), self.replica.clone()),
-            clock,
-        );
+        let source = hub.open(self.0.clone(), clock.clone());
         source.subscribe(&filters(&usage.wanted));
-        Arc::new(EventReader(source))
+        let record = |(store, is_shared)| {
+            process_task(clock.clone(), source.clone().keep_record(store, is_shared))
+        };
+        Arc::new(EventReader {
+            _recording: stores.map(record).collect(),
+            source,
+        })
     }
 }
 
@@ -186,7 +203,7 @@ impl Session for EventSession {
 
 impl Source for EventReader {
     fn next(&self) -> BoxFuture<'_, Option<Delivery>> {
-        Box::pin(self.0.next())
+        Box::pin(self.source.next())
     }
 
     fn state(&self) -> SourceState {
@@ -198,12 +215,12 @@ impl Source for EventReader {
     }
 
     fn begin_drain(&self) -> UnsettledMessages {
-        self.0.close();
+        self.source.close();
         UnsettledMessages::Lost
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {
-        self.0.close();
+        self.source.close();
         Box::pin(async {})
     }
 
@@ -214,7 +231,7 @@ impl Source for EventReader {
 
 impl FlowControl for EventReader {
     fn limit_memory(&self, bytes: u64, reserve: u64) {
-        self.0.limit_memory(bytes + reserve);
+        self.source.limit_memory(bytes + reserve);
     }
 
     /// Nobody waits for an acknowledgement, so no event has to be written early.
@@ -231,13 +248,13 @@ impl SessionReader for EventReader {
     fn stats(&self) -> SessionStats {
         SessionStats {
             connected: true,
-            dropped_overflow: self.0.lost(),
+            dropped_overflow: self.source.lost(),
             ..SessionStats::default()
         }
     }
 
     fn resubscribe(&self, wanted: DesiredSubscriptions) -> BoxFuture<'_, ()> {
-        self.0.subscribe(&filters(&wanted));
+        self.source.subscribe(&filters(&wanted));
         Box::pin(async {})
     }
 }

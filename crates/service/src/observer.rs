@@ -24,6 +24,7 @@ use crate::cluster::lease::Lease;
 use crate::cluster::leave::{leave_warnings, leaving, member_ids};
 use crate::config::Config;
 use crate::environment::{Environment, Log};
+use crate::filters::FilterCompiler;
 use crate::reload::config_file::{ConfigFile, Reloaded};
 use crate::reload::difference::ConfigDiff;
 use crate::reload::plan::{StoredQueues, plan_with};
@@ -37,6 +38,7 @@ use crate::telemetry::polled::Polled;
 /// Reads the status and the metrics of a service.
 pub struct Observer {
     overview: StatusReader,
+    filters: Arc<FilterCompiler>,
     /// The metrics of the routes.
     metrics: prometheus::Registry,
     clock: Arc<dyn Clock>,
@@ -60,6 +62,7 @@ pub struct Observer {
 /// The parts of a service that an [`Observer`] reads.
 pub(crate) struct ObserverParts {
     pub(crate) overview: StatusReader,
+    pub(crate) filters: Arc<FilterCompiler>,
     pub(crate) metrics: prometheus::Registry,
     pub(crate) storage: Arc<dyn OpenStore>,
     pub(crate) recorder: Arc<QueueRecorder>,
@@ -117,6 +120,7 @@ impl Observer {
     ) -> Arc<Self> {
         let observer = Arc::new(Self {
             overview: parts.overview,
+            filters: parts.filters,
             metrics: parts.metrics,
             storage: parts.storage,
             recorder: parts.recorder,
@@ -273,6 +277,8 @@ impl Observer {
     pub(crate) fn set_config(&self, config: &Config, sessions: &Sessions) {
         let applied = Applied::new(config, sessions);
         self.client_ids.set_config(applied.config.clone());
+        self.filters.set_config(config);
+        self.overview.set_table_bytes(config.tables.content.bytes());
         *self.applied.write() = applied;
     }
 

@@ -3,7 +3,6 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use bridge_config::types::Expression;
 use bridge_config::{
     ConfigErrors, Host, References, Report, RestrictedHost, Settings, SourceFile, SystemHost,
     Warning,
@@ -211,15 +210,6 @@ impl Registry {
         let store = self.stores.iter().find(|store| store.name() == name);
         Ok(&**store.ok_or(ServiceError::UnknownStore(name))?)
     }
-}
-
-/// Compiles the jq expression of a search, as the step `filter` does.
-///
-/// # Errors
-/// The expression is invalid.
-pub fn compile_filter(expression: &str) -> Result<Arc<dyn Step>, InvalidStep> {
-    let filter = bridge_steps::Filter::new(Expression(expression.to_owned()))?;
-    Ok(Arc::new(filter))
 }
 
 impl Default for Registry {

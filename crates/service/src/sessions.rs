@@ -114,7 +114,11 @@ impl Sessions {
                     is_shared,
                 };
                 let reader = match session.downcast_ref::<EventSession>() {
-                    Some(session) => Some(session.start(events, &usage, clock.clone())),
+                    Some(session) => {
+                        let of_lease = self.lease_state.iter().map(|it| (it.clone(), true));
+                        let stores = of_lease.chain([(self.state.clone(), is_shared)]);
+                        Some(session.start(events, &usage, clock, stores))
+                    }
                     None => session.start_reader(&usage, clock.clone(), permit.clone(), state),
                 };
                 self.readers

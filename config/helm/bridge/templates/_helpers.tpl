@@ -29,7 +29,7 @@ chart does not know restarts the pods. A test compares it with `mqtt-bridge plan
 {{- $config := include "bridge.config" . | fromJson -}}
 {{- $settings := $config -}}
 {{- if eq (dig "reload" "watch" true $config | toString) "true" -}}
-{{- $settings = omit $config "sessions" "routes" "tests" "removed" "drain_timeout" "log_level" "reload" -}}
+{{- $settings = omit $config "sessions" "routes" "tables" "tests" "removed" "drain_timeout" "log_level" "reload" -}}
 {{- $_ := set $settings "admin" (omit ($config.admin | default dict) "token" "token_file" "tokens") -}}
 {{- /* A route can turn the archive on, and an exclusive session the lease of a shared queue. */ -}}
 {{- $archives := list -}}

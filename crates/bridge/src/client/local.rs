@@ -207,8 +207,8 @@ impl LocalServer<'_> {
             ))?,
         }
         at_rest.handle().use_record(&recorder);
-        let controller =
-            Controller::new(at_rest.handle().clone()).with_filters(bridge_service::compile_filter);
+        let filters = bridge_service::FilterCompiler::new(self.config);
+        let controller = Controller::new(at_rest.handle().clone()).with_filters(filters);
         if let Some(messages) = self.config.and_then(bridge_service::shared_messages) {
             controller.control().search_peers(messages);
         }

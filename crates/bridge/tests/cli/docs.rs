@@ -62,6 +62,12 @@ fn every_configuration_that_is_shown_is_accepted() {
         for block in shown.iter().filter(|block| block.starts_with("bridge:")) {
             let folder = tempfile::tempdir().unwrap();
             std::fs::write(folder.path().join("bridge.yaml"), block).unwrap();
+            // The chapter on tables shows this file too.
+            std::fs::write(
+                folder.path().join("customers.csv"),
+                blocks(&text, "csv").concat(),
+            )
+            .unwrap();
             let output = bridge(&["check", "bridge.yaml"], folder.path());
             let said = String::from_utf8_lossy(&output.stderr);
             assert!(output.status.success(), "{page}:\n{block}\n{said}");

@@ -4,7 +4,8 @@ use std::fs;
 
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{
-    Installation, Mosquitto, RawClient, RawProperty, RawPublish, numbered, wait_for, wait_until,
+    Installation, Mosquitto, Proxy, RawClient, RawProperty, RawPublish, numbered, wait_for,
+    wait_until,
 };
 use serde_json::Value;
 
@@ -21,7 +22,7 @@ monitor: {{ listen: '127.0.0.1:{monitor}' }}
 sessions:
   plant: {{ url: '{}', client_id: bridge }}
   cloud: {{ url: '{}', client_id: bridge, reconnect: {{ min: 20ms, max: 200ms }} }}
-  events: {{ url: 'bridge://events' }}
+  events: {{ url: 'bridge://events', announce_after: 0s }}
   {sessions}
 routes:
   all:
@@ -104,6 +105,137 @@ async fn a_condition_is_one_event_when_it_begins_and_one_when_it_ends() {
     next("began").await;
     cloud.restart().await;
     next("ended").await;
+}
+
+/// The next event as `state type`.
+async fn next_condition(told: &mut RawClient) -> String {
+    let event: Value = serde_json::from_str(told.recv(3 * TIMEOUT).await.unwrap().text()).unwrap();
+    ["state", "type"]
+        .map(|it| event[it].as_str().unwrap())
+        .join(" ")
+}
+
+async fn until_recorded(installation: &Installation, is_recorded: bool) {
+    let mut files = String::new();
+    wait_for("the record has changed", TIMEOUT, async || {
+        let mut find = tokio::process::Command::new("find");
+        find.arg(installation.data_dir());
+        files = String::from_utf8(find.output().await.unwrap().stdout).unwrap();
+        (files.contains("announced-conditions.json\n") == is_recorded).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: a new process ends old conditions after 20 s"]
+async fn a_condition_ends_although_its_repair_includes_a_restart() {
+    let (plant, mut cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let mut told = reader(&plant, "conditions/#").await;
+    let installation = installation(&plant, &cloud, "", &route("conditions/critical/+", "plant"));
+    let mut bridge = installation.bridge(BRIDGE).start().await;
+    cloud.stop().await;
+    assert_eq!(next_condition(&mut told).await, "began destination_down");
+    until_recorded(&installation, true).await;
+    bridge.kill().await;
+    cloud.restart().await;
+    bridge.relaunch();
+    while next_condition(&mut told).await != "ended destination_down" {}
+    until_recorded(&installation, false).await;
+}
+
+#[tokio::test]
+#[ignore = "long suite: a replica counts as gone after 30 s"]
+async fn a_condition_ends_although_the_replica_that_announced_it_is_gone() {
+    let (plant, mut cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let (mut told, shared) = (
+        reader(&plant, "conditions/#").await,
+        tempfile::tempdir().unwrap(),
+    );
+    let replica = |name: &str| {
+        let own = format!("own: {{ url: '{}', client_id: {name} }}", plant.url());
+        let place = installation(
+            &plant,
+            &cloud,
+            &own,
+            &route("conditions/+/destination_down", "own"),
+        );
+        let lease = format!(
+            "lease: {{ store: file, path: '{}/lease' }}",
+            shared.path().display()
+        );
+        place.edit(|text| {
+            let text = text.replace(
+                "client_id: bridge",
+                "client_id: bridge, session_mode: exclusive",
+            );
+            format!("{text}{lease}\n")
+        });
+        place
+    };
+    let (first, second) = (replica("first"), replica("second"));
+    let active = first.bridge(BRIDGE).ready_path("/readyz?level=full");
+    let mut active = active.start().await;
+    let _standby = second.bridge(BRIDGE).start().await;
+    cloud.stop().await;
+    assert_eq!(next_condition(&mut told).await, "began destination_down");
+    let is_shared = || {
+        let mut grep = std::process::Command::new("grep");
+        let found = grep.args(["-rq", "destination_down"]).arg(shared.path());
+        found.status().unwrap().success()
+    };
+    wait_until("the record is beside the lease", TIMEOUT, is_shared).await;
+    active.kill().await;
+    cloud.restart().await;
+    assert_eq!(next_condition(&mut told).await, "ended destination_down");
+}
+
+#[tokio::test]
+async fn after_an_outage_the_first_status_is_the_present_one() {
+    let (plant, cloud) = tokio::join!(Mosquitto::start(), Mosquitto::start());
+    let mut line = Proxy::start(cloud.port()).await;
+    let (mut local, mut centre) = (
+        reader(&plant, "status").await,
+        reader(&cloud, "status").await,
+    );
+    let routes = "tell: { from: { session: events, topics: [status] }, bindings: { near: { session: plant }, far: { session: cloud } } }
+  hot: { from: { session: plant, topics: [hot] }, steps: [alarm: { raise: '. > 80', key: '[0] | implode' }], bindings: { out: { session: plant, topic: alarms } } }";
+    let installation = installation(&plant, &cloud, "", routes);
+    installation.edit(|text| {
+        let text = text.replace("announce_after: 0s", "status_interval: 1s");
+        text.replace(&cloud.url(), &line.url())
+    });
+    line.refuse().await;
+    let _bridge = installation.bridge(BRIDGE).start().await;
+    let next = async |reader: &mut RawClient| -> Value {
+        serde_json::from_str(reader.recv(TIMEOUT).await.unwrap().text()).unwrap()
+    };
+    publish(
+        plant.port(),
+        [("t/1", "1"), ("t/2", "2"), ("hot", "90")].map(|(a, b)| RawPublish::new(a, b)),
+    )
+    .await;
+    let during = wait_for("the status shows the outage", TIMEOUT, async || {
+        let status = next(&mut local).await;
+        let is_old = status["backlog"]["age_seconds"].as_u64() >= Some(3);
+        (is_old && status["alarms"]["raised"] == 1 && status["health"] == "critical")
+            .then_some(status)
+    })
+    .await;
+    assert_eq!(during["conditions"][0]["type"], "destination_down");
+    assert_eq!(during["backlog"]["messages"], 2);
+    let key = during["alarms"]["newest"][0]["key"].as_str().unwrap();
+    assert!(!key.is_empty() && !key.contains('\0'), "{key:?}");
+    assert_eq!(during["version"], env!("CARGO_PKG_VERSION"));
+
+    line.accept().await;
+    let after = next(&mut centre).await;
+    assert!(after["time"].as_str() > during["time"].as_str(), "{after}");
+    assert!(!after.to_string().contains("destination_down"), "{after}");
+    assert_eq!(
+        values_below(cloud.port(), "").await.len(),
+        1,
+        "it is retained"
+    );
 }
 
 #[tokio::test]

@@ -2,7 +2,9 @@
 //! The tests replace only the addresses, and add a monitor.
 
 mod devices;
+mod fleet;
 mod meters;
+mod tables;
 
 use std::fs;
 use std::path::Path;
@@ -445,7 +447,8 @@ async fn the_events_tell_the_chat_and_the_local_broker_that_the_uplink_is_down()
         ("localhost:8065", chat.port()),
     ];
     let mut reader = subscriber(&plant, "bridge/uplink").await;
-    let _recipe = Recipe::run("events.yaml", &ports).await;
+    let text = read("config/events.yaml").replace("events\" }", "events\", announce_after: 0s }");
+    let _recipe = Recipe::of_text(text, &ports).await;
     while next(&mut reader, 1).await != ["bridge/uplink 1"] {}
 
     cloud.stop().await;

@@ -23,7 +23,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::jq::Program;
-use crate::key::{StateKey, compile_field};
+use crate::key::StateKey;
 use crate::own_time::is_from_the_future;
 use crate::{guard, json};
 
@@ -120,8 +120,8 @@ impl Alarm {
                 .trim_end()
                 .to_owned(),
             key: StateKey::new("key", settings.key)?,
-            raise: compile_field("raise", settings.raise)?,
-            clear: compile_field("clear", settings.clear)?,
+            raise: compile_condition("raise", settings.raise)?,
+            clear: compile_condition("clear", settings.clear)?,
             delay: settings.delay.unwrap_or_default(),
             silent_after: settings.silent_after,
         })
@@ -301,6 +301,14 @@ impl Step for Alarm {
             since,
         })
     }
+}
+
+fn compile_condition(
+    field: &'static str,
+    expression: Option<Expression>,
+) -> Result<Option<Program>, InvalidStep> {
+    let program = expression.map(|it| Program::compile_condition(&it.0));
+    program.transpose().map_err(|error| error.in_field(field))
 }
 
 const fn cause_name(cause: u8) -> &'static str {

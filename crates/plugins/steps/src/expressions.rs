@@ -11,7 +11,7 @@ use bytes::Bytes;
 use jaq_json::Val;
 
 use crate::failure::{Failure, MAX_BYTES};
-use crate::jq::Program;
+use crate::jq::{Program, table_names};
 use crate::{guard, json};
 
 /// Passes a message if the expression gives `true`, and drops it if the expression gives `false`.
@@ -42,7 +42,7 @@ impl Filter {
     /// # Errors
     /// The expression does not compile.
     pub fn new(expression: Expression) -> Result<Self, InvalidStep> {
-        Program::compile(&expression.0).map(Self)
+        Program::compile_condition(&expression.0).map(Self)
     }
 }
 
@@ -98,6 +98,12 @@ impl Query {
     /// # Errors
     /// The expression does not compile.
     pub fn new(expression: &str) -> Result<Self, InvalidStep> {
+        if !table_names(expression).is_empty() {
+            return Err(InvalidStep::new(
+                "only steps and searches can read a table",
+                "",
+            ));
+        }
         Program::compile(expression).map(Self)
     }
 

@@ -1,6 +1,8 @@
 //! jq expressions, run by jaq on values that pay for each operation.
 
 mod builtins;
+mod conditions;
+mod lookup;
 mod order;
 mod paths;
 mod program;
@@ -9,6 +11,7 @@ mod rewrite;
 mod time;
 mod value;
 
+pub(crate) use self::lookup::using_tables;
 pub(crate) use self::order::{MAX_EXACT, number_cost, sorted_fields};
-pub(crate) use self::program::Program;
+pub(crate) use self::program::{Program, table_names};
 pub(crate) use self::value::type_name;

@@ -31,7 +31,9 @@ mod key;
 mod on_change;
 mod own_time;
 mod repeats;
+mod tables;
 mod validate;
+mod with_tables;
 
 pub use self::aggregate::{Aggregate, AggregateSettings, DuplicatePolicy, LatePolicy, ReadingKind};
 pub use self::alarm::{Alarm, AlarmSettings};
@@ -41,4 +43,6 @@ pub use self::influx::{InfluxLine, InfluxSettings};
 pub use self::on_change::{OnChange, OnChangeSettings};
 pub use self::own_time::{OwnTime, TimeSettings, TimeUnit, WrongClockPolicy};
 pub use self::repeats::{Dedupe, DedupeSettings, SampleSettings, Sampler};
+pub use self::tables::{Table, TableSettings, Tables};
 pub use self::validate::{Validate, ValidateSettings};
+pub use self::with_tables::with_tables;

@@ -220,6 +220,7 @@ impl Lane {
         usage: UsageFn<'_>,
     ) -> (EntryHandle, bool) {
         self.reporter.arrived(&self.time, message.message.size());
+        self.reporter.steps_succeeded();
         let number = self.entries.next_number();
         if token.source_waits() {
             self.writes.write_through(number);

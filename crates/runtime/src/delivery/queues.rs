@@ -199,8 +199,9 @@ impl DeliveryStore for BindingQueues {
         let mut all = StoreUsage::default();
         self.each(binding, |name| all += self.store.usage(name));
         let step_state = self.memory.steps.durable.used.load(Ordering::Relaxed);
+        let others = step_state + self.memory.tables.load(Ordering::Relaxed);
         let total =
-            self.store.resources().indexed_entries() + MemoryBudget::as_index_entries(step_state);
+            self.store.resources().indexed_entries() + MemoryBudget::as_index_entries(others);
         self.memory.index().restrict(&mut all, total);
         all
     }

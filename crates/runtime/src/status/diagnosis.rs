@@ -14,6 +14,7 @@ use bridge_core::{
 use super::trend::BindingTrend;
 use crate::delivery::lane::LaneStatus;
 use crate::delivery::order::FaultKind;
+use crate::delivery::refusals::Refusals;
 use crate::steps::RouteState;
 use crate::telemetry::ages::ClockReading;
 use crate::telemetry::condition::{BINDINGS, ConditionType as Type, RECENT, Symptom};
@@ -84,7 +85,13 @@ impl BindingFacts<'_> {
                 symptom.full_in = self.full_in();
             }
         }
-        let main = [store, full, self.held_dead_letters(), sending];
+        let main = [
+            store,
+            full,
+            self.held_dead_letters(),
+            sending,
+            self.failing_step(),
+        ];
         let all = main.into_iter().chain(self.secondary_symptoms()).flatten();
         all.map(|symptom| symptom.at([self.key.clone()])).collect()
     }
@@ -180,12 +187,7 @@ impl BindingFacts<'_> {
         let about = |kind, what: &str| {
             Symptom::new(kind, format!("destination {session} {what}")).of_session(session)
         };
-        let refusals = lane.activity.refusals.as_ref().filter(|refusals| {
-            refusals.times >= MIN_REFUSALS
-                && self.usage.deferred.entries + self.usage.dead_letters.entries > 0
-                && self.now.wall.since(refusals.since) >= STUCK_AFTER
-                && self.now.wall.since(refusals.latest) < RECENT
-        });
+        let refusals = lane.activity.refusals.as_ref().filter(|it| self.lasts(it));
         let blocked = || {
             about(
                 Type::QueueBlocked,
@@ -261,10 +263,7 @@ impl BindingFacts<'_> {
             (.., Some(refusals))
                 if matches!(
                     refusals.reason,
-                    Reason::InvalidBundle
-                        | Reason::TopicInvalid
-                        | Reason::TooManyHops
-                        | Reason::StepFailed
+                    Reason::InvalidBundle | Reason::TopicInvalid | Reason::TooManyHops
                 ) =>
             {
                 Symptom::new(
@@ -285,6 +284,22 @@ impl BindingFacts<'_> {
             }
             _ => return None,
         })
+    }
+
+    /// Whether so many messages in a row have failed, and so recently, that this is a condition.
+    fn lasts(&self, failures: &Refusals) -> bool {
+        failures.times >= MIN_REFUSALS
+            && self.usage.deferred.entries + self.usage.dead_letters.entries > 0
+            && self.now.wall.since(failures.since) >= STUCK_AFTER
+            && self.now.wall.since(failures.latest) < RECENT
+    }
+
+    fn failing_step(&self) -> Option<Symptom> {
+        let failures = self.lane.activity.step_failures.as_ref();
+        let failures = failures.filter(|it| self.lasts(it))?;
+        let summary = format!("a step fails on all messages of {BINDINGS}");
+        let symptom = Symptom::new(Type::StepFailing, summary);
+        Some(symptom.because(failures).since(failures.since))
     }
 
     /// Messages are late although the destination takes them.

@@ -1,29 +1,46 @@
-//! The bridge's own events as a source. For the design see `docs/adr/0062-events-are-a-source.md`.
+//! The bridge's own events as a source. For the design see `docs/adr/0062-events-are-a-source.md` and
+//! `docs/adr/0075-a-status-and-conditions-that-end.md`.
 //!
 //! | topic | message |
 //! |---|---|
+//! | `status` | retained JSON: the state of the whole bridge |
 //! | `conditions/<severity>/<type>` | JSON: a condition has begun or ended |
 //! | `sessions/<session>` | retained: `1` while the session is connected, else `0` |
 //! | `dead-letters/<route>/<binding>/<topic>` | a copy of a new dead letter, with the reason in its headers |
 //!
 //! Events wait only in memory until a binding has them, so they need no disk.
 
+mod announcer;
+mod record;
+mod status;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use bridge_core::escape::escape;
 use bridge_core::{
-    BindingKey, Clock, DeadLetterInfo, Delivery, Message, Name, QoS, Receipt, RetainedReplay, Seq,
-    Sink, StoredMessage, Topic, TopicFilter,
+    Acknowledge, BindingKey, Clock, DeadLetterInfo, Delivery, Message, Name, QoS, Receipt,
+    RetainedReplay, Seq, Sink, StoredMessage, Topic, TopicFilter,
 };
 use parking_lot::Mutex;
-use serde_json::json;
-use tokio::sync::Notify;
+use serde_json::Value;
+use tokio::sync::{Notify, watch};
 
+use self::announcer::{Announcement, Announcer, ConditionEvent};
+pub(crate) use self::status::StatusFacts;
+use self::status::StatusSchedule;
 use super::condition::{Condition, ConditionKey};
 
 /// Every event matches one of these filters.
-pub const EVENT_FILTERS: [&str; 3] = ["conditions/+/+", "sessions/+", "dead-letters/+/+/#"];
+pub const EVENT_FILTERS: [&str; 4] = [
+    STATUS_EVENT,
+    "conditions/+/+",
+    "sessions/+",
+    "dead-letters/+/+/#",
+];
+/// The topic of the status.
+pub(crate) const STATUS_EVENT: &str = "status";
 /// The first level of the topic of a dead letter.
 pub const DEAD_LETTER_EVENTS: &str = "dead-letters";
 
@@ -37,17 +54,38 @@ const STATE_RESERVE: u64 = 256 << 10;
 #[derive(Debug, Clone, Default)]
 pub struct EventHub(Arc<Mutex<Vec<Weak<EventSource>>>>);
 
+/// The settings of a source of events.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EventSettings {
+    /// The name of its session.
+    pub session: Name,
+    /// The id of that session.
+    pub session_id: Name,
+    /// The name of the bridge.
+    pub bridge: Name,
+    /// The name of this replica.
+    pub replica: String,
+    /// The longest time between two statuses.
+    pub status_interval: Duration,
+    /// For how long a condition has to hold before its beginning is an event, and to be absent before its end is.
+    pub announce_after: Duration,
+}
+
 /// Delivers the events that match its filters, each at most once.
 #[derive(Debug)]
 pub struct EventSource {
-    session: Name,
-    bridge: Name,
-    replica: String,
+    settings: EventSettings,
     clock: Arc<dyn Clock>,
     inbox: Mutex<EventInbox>,
     changed: Notify,
+    /// This lock is taken before that of the inbox.
     published: Mutex<PublishedState>,
+    announcements_changed: watch::Sender<()>,
 }
+
+/// Forgets an announcement when the event for its end has settled.
+#[derive(Debug)]
+struct EndReceipt(Weak<EventSource>, Announcement);
 
 /// One connection of a destination.
 #[derive(Debug)]
@@ -67,10 +105,15 @@ struct EventInbox {
     is_closed: bool,
 }
 
-/// The conditions and the states of sessions that a source has last published.
-#[derive(Debug, Default)]
+/// What a source has last published.
+#[derive(Debug)]
 struct PublishedState {
-    conditions: BTreeMap<ConditionKey, Condition>,
+    conditions: Announcer,
+    /// The announcements whose end is published, and has not settled.
+    ending: Vec<Announcement>,
+    status: StatusSchedule,
+    /// A standby may be unable to send, so it takes over no announcements of other replicas.
+    is_standby: bool,
     sessions: BTreeMap<Name, bool>,
     /// The bindings that have the states of the sessions, each with its connection at that time.
     receivers: BTreeMap<BindingKey, Option<SinkConnection>>,
@@ -79,21 +122,24 @@ struct PublishedState {
 // === impl EventHub ===
 
 impl EventHub {
-    /// Opens a source for the session `session`. Its conditions name `bridge` and `replica`.
-    pub fn open(
-        &self,
-        session: Name,
-        (bridge, replica): (Name, String),
-        clock: Arc<dyn Clock>,
-    ) -> Arc<EventSource> {
+    /// Opens a source.
+    pub fn open(&self, settings: EventSettings, clock: Arc<dyn Clock>) -> Arc<EventSource> {
+        let (bridge, replica) = (settings.bridge.clone(), settings.replica.clone());
+        let published = PublishedState {
+            conditions: Announcer::new(bridge, replica, settings.announce_after, clock.monotonic()),
+            ending: Vec::new(),
+            status: StatusSchedule::default(),
+            is_standby: false,
+            sessions: BTreeMap::new(),
+            receivers: BTreeMap::new(),
+        };
         let source = Arc::new(EventSource {
-            session,
-            bridge,
-            replica,
+            settings,
             clock,
             inbox: Mutex::default(),
             changed: Notify::new(),
-            published: Mutex::default(),
+            published: Mutex::new(published),
+            announcements_changed: watch::Sender::default(),
         });
         let mut open = self.0.lock();
         open.retain(|source| source.strong_count() > 0);
@@ -114,12 +160,12 @@ impl EventHub {
         info: &DeadLetterInfo,
     ) {
         let sources = self.sources();
-        if sources.iter().any(|it| it.session == stored.session) {
+        if sources.iter().any(|it| *it.session() == stored.session) {
             return;
         }
         for source in sources {
             let topic = format!("{DEAD_LETTER_EVENTS}/{binding}/{}", stored.message.topic);
-            source.publish(&topic, None, 0, |topic| {
+            source.publish(&topic, (None, Receipt::NONE), 0, |topic| {
                 let mut message = Message::new(topic, stored.message.payload.clone());
                 let (own, properties) = (&stored.message.properties, &mut message.properties);
                 properties.payload_format = own.payload_format;
@@ -150,7 +196,7 @@ impl EventHub {
 impl EventSource {
     /// The name of its session.
     pub const fn session(&self) -> &Name {
-        &self.session
+        &self.settings.session
     }
 
     /// Replaces the filters. After a change, the next check publishes the states of the sessions again.
@@ -167,18 +213,81 @@ impl EventSource {
     }
 
     /// Publishes the conditions that have begun, have become more severe, or have ended.
-    pub(crate) fn set_conditions(&self, mut present: BTreeMap<ConditionKey, Condition>) {
+    pub(crate) fn set_conditions(
+        self: &Arc<Self>,
+        present: &BTreeMap<ConditionKey, Condition>,
+        is_standby: bool,
+    ) {
         let mut published = self.published.lock();
-        for (key, condition) in &mut present {
-            match published.conditions.remove(key) {
-                // The end has the topic of the latest beginning.
-                Some(known) if known.severity <= condition.severity => *condition = known,
-                _ => self.publish_condition(condition, true),
-            }
+        published.is_standby = is_standby;
+        for event in published.conditions.update(present, self.clock.monotonic()) {
+            let (topic, payload, receipt) = match event {
+                ConditionEvent::Began { topic, payload } => (topic, payload, Receipt::NONE),
+                ConditionEvent::Ended(it) if self.wants(&it.topic) => {
+                    published.ending.push(it.clone());
+                    let receipt = Receipt::new(EndReceipt(Arc::downgrade(self), it.clone()));
+                    (it.topic, it.end, receipt)
+                }
+                ConditionEvent::Ended(it) => (it.topic, it.end, Receipt::NONE),
+            };
+            let message = |topic| json_message(topic, &payload);
+            self.publish(&topic, (None, receipt), STATE_RESERVE, message);
+            self.announcements_changed.send_replace(());
         }
-        for ended in std::mem::replace(&mut published.conditions, present).values() {
-            self.publish_condition(ended, false);
+    }
+
+    /// Publishes the status, if it is due for one of the `ready` bindings. These can send it at once. `all`
+    /// is the number of bindings whose routes take the status.
+    pub(crate) fn set_status(
+        &self,
+        facts: &StatusFacts<'_>,
+        ready: BTreeMap<BindingKey, Option<SinkConnection>>,
+        all: usize,
+    ) {
+        let (schedule, settings) = (&mut self.published.lock().status, &self.settings);
+        let due = schedule.due(
+            facts,
+            ready,
+            settings.status_interval,
+            self.clock.monotonic(),
+        );
+        if due.is_empty() {
+            return;
         }
+        // A lost status needs no repetition: each new connection gets the present one.
+        let qos = QoS::AtMostOnce;
+        let replay = (due.len() < all).then(|| RetainedReplay {
+            bindings: Some(due.into()),
+            qos,
+        });
+        let payload = schedule.payload(facts, settings, self.clock.wall());
+        let message = |topic| Message {
+            qos,
+            retain: true,
+            ..json_message(topic, &payload)
+        };
+        self.publish(
+            STATUS_EVENT,
+            (replay, Receipt::NONE),
+            STATE_RESERVE,
+            message,
+        );
+    }
+
+    fn inherit(&self, announcements: &[Announcement]) {
+        self.published.lock().conditions.inherit(announcements);
+    }
+
+    /// The announcements that a route has taken, and whose end has not settled.
+    fn unfinished_announcements(&self) -> Vec<Announcement> {
+        let published = self.published.lock();
+        let all = published.conditions.open().chain(&published.ending);
+        all.filter(|it| self.wants(&it.topic)).cloned().collect()
+    }
+
+    fn wants(&self, topic: &str) -> bool {
+        let filters = &self.inbox.lock().filters;
+        Topic::parse(topic).is_ok_and(|topic| filters.iter().any(|it| it.matches(&topic)))
     }
 
     /// Publishes the states that have changed. Those of the `receivers` that are new, or have a new
@@ -204,7 +313,7 @@ impl EventSource {
             });
             self.publish(
                 &format!("sessions/{name}"),
-                replay,
+                (replay, Receipt::NONE),
                 STATE_RESERVE,
                 |topic| Message {
                     retain: true,
@@ -215,47 +324,11 @@ impl EventSource {
         (published.sessions, published.receivers) = (states, receivers);
     }
 
-    fn publish_condition(&self, condition: &Condition, has_begun: bool) {
-        let (kind, severity) = (condition.kind, condition.severity.as_str());
-        let (state, text) = if has_begun {
-            ("began", format!("{}: {severity}: {condition}", self.bridge))
-        } else {
-            (
-                "ended",
-                format!("{}: this has ended: {}", self.bridge, condition.summary),
-            )
-        };
-        let payload = json!({
-            "state": state,
-            "type": kind.as_str(),
-            "severity": severity,
-            "text": text,
-            "summary": condition.summary,
-            "cause": condition.cause,
-            "remedy": kind.remedy(),
-            "since": condition.since.to_string(),
-            "sessions": condition.sessions.iter().map(Name::as_str).collect::<Vec<_>>(),
-            "bindings": condition.bindings.iter().map(BindingKey::to_string).collect::<Vec<_>>(),
-            "bridge": self.bridge.as_str(),
-            "replica": self.replica,
-        });
-        self.publish(
-            &format!("conditions/{severity}/{kind}"),
-            None,
-            STATE_RESERVE,
-            |topic| {
-                let mut message = Message::new(topic, payload.to_string());
-                message.properties.content_type = Some("application/json".to_owned());
-                message
-            },
-        );
-    }
-
     /// Adds an event if a filter matches. It may exceed the limit by `reserve` bytes.
     fn publish(
         &self,
         topic: &str,
-        replay: Option<RetainedReplay>,
+        (replay, acknowledge): (Option<RetainedReplay>, Receipt),
         reserve: u64,
         message: impl FnOnce(Topic) -> Message,
     ) {
@@ -277,7 +350,7 @@ impl EventSource {
             received: self.clock.wall(),
             redelivered: false,
             replay,
-            acknowledge: Receipt::NONE,
+            acknowledge,
         });
         self.changed.notify_one();
     }
@@ -309,6 +382,24 @@ impl EventSource {
         self.inbox.lock().is_closed = true;
         self.changed.notify_one();
     }
+}
+
+impl Acknowledge for EndReceipt {
+    fn settled(self: Box<Self>) {
+        if let Some(source) = self.0.upgrade() {
+            source.published.lock().ending.retain(|it| *it != self.1);
+            source.announcements_changed.send_replace(());
+        }
+    }
+
+    /// The announcement stays in the record, so the next process publishes its end.
+    fn leave(self: Box<Self>) {}
+}
+
+fn json_message(topic: Topic, payload: &Value) -> Message {
+    let mut message = Message::new(topic, payload.to_string());
+    message.properties.content_type = Some("application/json".to_owned());
+    message
 }
 
 impl PartialEq for SinkConnection {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bridge_config::{Cursor, Schema, Settings};
 use bridge_core::{InvalidStep, Step, StepId};
 use bridge_runtime::StepSpec;
+use bridge_steps::{Tables, with_tables};
 use serde_json::Value;
 
 /// The most steps in one list.
@@ -37,6 +38,17 @@ impl StepKind {
             name,
             schema: Schema::of::<T>(),
             build: Arc::new(build),
+        }
+    }
+
+    /// The same kind, whose expressions can read `tables`.
+    pub(super) fn with_tables(&self, tables: &Tables) -> Self {
+        let (plain, tables) = (self.build.clone(), tables.clone());
+        let build =
+            move |settings: Value| with_tables(plain(settings.clone())?, &settings, &tables);
+        Self {
+            build: Arc::new(build),
+            ..self.clone()
         }
     }
 

@@ -5,16 +5,17 @@
 //! file is applied as a whole or not at all: a file with an error, or with a change that needs a
 //! restart, changes nothing.
 //!
-//! A file that is written in place may be incomplete, so the watcher only reports it.
+//! A file that is written in place may be incomplete, so the watcher only reports it. The files of the
+//! tables count as parts of the configuration file.
 
 #[cfg(target_os = "linux")]
 mod creation;
+mod watch;
 
-use std::fs;
-use std::os::unix::fs::MetadataExt as _;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use bridge_config::{ConfigErrors, SourceFile, Warning};
 use bridge_core::{Clock as _, SystemClock, Timestamp};
@@ -25,7 +26,9 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
+use self::watch::{FileState, FileWatch};
 use crate::config::Config;
+use crate::config::tables::{FileVersion, TableFiles};
 use crate::registry::Registry;
 use crate::telemetry::metrics::Samples;
 
@@ -42,47 +45,11 @@ const MAX_REQUESTS: usize = 64;
 /// The changes that were applied, one line each, or why there are none.
 pub(crate) type Reloaded = Result<Vec<String>, ReloadError>;
 
-/// What the path of the file leads to. A link is followed: Kubernetes replaces the link when a
-/// `ConfigMap` changes.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) struct FileContent {
-    /// The text, or why it cannot be read.
-    text: Result<SourceFile, ConfigErrors>,
-    /// The number of the inode, and when it was created: file systems use a number again.
-    inode: Option<(u64, Option<SystemTime>)>,
-    /// The path without links.
-    target: Option<PathBuf>,
-}
+/// The configuration file with its text, or with the reason why it cannot be read.
+pub(crate) type FileContent = FileState<Result<SourceFile, ConfigErrors>>;
 
-impl FileContent {
-    fn read(path: &Path) -> Self {
-        let inode = fs::metadata(path).ok();
-        let inode = inode.map(|it| (it.ino(), creation_time(path)));
-        Self {
-            text: SourceFile::read_regular(path),
-            inode,
-            target: path.canonicalize().ok(),
-        }
-    }
-}
-
-/// When the file was created, if its file system records that. The packages are built with musl, and
-/// there `Metadata::created` always fails.
-#[cfg(target_os = "linux")]
-fn creation_time(path: &Path) -> Option<SystemTime> {
-    use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
-
-    let status = statx(CWD, path, AtFlags::empty(), StatxFlags::BTIME).ok()?;
-    if status.stx_mask & StatxFlags::BTIME.bits() == 0 {
-        return None;
-    }
-    let seconds = u64::try_from(status.stx_btime.tv_sec).ok()?;
-    SystemTime::UNIX_EPOCH.checked_add(Duration::new(seconds, status.stx_btime.tv_nsec))
-}
-
-#[cfg(not(target_os = "linux"))]
-fn creation_time(path: &Path) -> Option<SystemTime> {
-    fs::metadata(path).ok()?.created().ok()
+fn read_content(path: &Path) -> FileContent {
+    FileState::read(path, SourceFile::read_regular)
 }
 
 /// The requests for a reload, in their order.
@@ -112,6 +79,8 @@ pub struct ConfigFile {
     status: Arc<Mutex<ConfigStatus>>,
     /// The content of the file when it was last read.
     read: Arc<Mutex<Option<FileContent>>>,
+    /// The tables of the latest valid file, as they were when a file was last read.
+    tables: Arc<Mutex<TableFiles>>,
 }
 
 /// Whether the file is in use.
@@ -147,6 +116,7 @@ impl ConfigFile {
             requests: Arc::new(Mutex::new(Some(requests))),
             status: Arc::new(Mutex::new(status)),
             read: Arc::default(),
+            tables: Arc::default(),
         }
     }
 
@@ -155,7 +125,7 @@ impl ConfigFile {
     /// # Errors
     /// The file cannot be read, or has errors.
     pub fn load(&self) -> Result<(Config, Vec<Warning>), ConfigErrors> {
-        self.check(FileContent::read(&self.path))
+        self.check(read_content(&self.path))
     }
 
     /// Like [`Self::load`]; `None` if the file no longer has the content that the watcher has `seen`.
@@ -163,14 +133,20 @@ impl ConfigFile {
         &self,
         seen: Option<FileContent>,
     ) -> Option<Result<(Config, Vec<Warning>), ConfigErrors>> {
-        let content = FileContent::read(&self.path);
-        let is_same = seen.is_none_or(|seen| seen.text == content.text);
+        let content = read_content(&self.path);
+        let is_same = seen.is_none_or(|seen| seen.content == content.content);
         is_same.then(|| self.check(content))
     }
 
     fn check(&self, content: FileContent) -> Result<(Config, Vec<Warning>), ConfigErrors> {
         *self.content() = Some(content.clone());
-        self.registry.load_for(content.text?, &self.path)
+        let paths = self.tables.lock().clone().into_keys();
+        let versions = paths.map(|path| (path.clone(), FileVersion::of(&path)));
+        let versions = versions.collect();
+        *self.tables.lock() = versions;
+        let (config, warnings) = self.registry.load_for(content.content?, &self.path)?;
+        self.tables.lock().clone_from(&config.tables.files);
+        Ok((config, warnings))
     }
 
     pub(crate) const fn registry(&self) -> &Registry {
@@ -263,7 +239,8 @@ impl ConfigFile {
     pub(crate) fn symptom(&self) -> Option<Symptom> {
         let status = self.lock();
         if status.is_waiting {
-            let summary = "the configuration file was written in place, and may be incomplete";
+            let summary =
+                "the configuration file or a table was written in place, and may be incomplete";
             let cause = "only a reload applies it";
             return Some(Symptom::new(ConditionType::ReloadWaiting, summary).because(cause));
         }
@@ -318,9 +295,8 @@ impl ConfigFile {
     /// Asks for a reload whenever a watched file was replaced by a rename or a swapped link. Never
     /// ends. The file must be the same in two checks in a row.
     pub(crate) async fn watch(self) {
-        #[cfg(target_os = "linux")]
-        let mut creations = creation::CreationWatch::new(&self.path);
-        let (mut before, mut is_in_place) = (self.content().clone(), false);
+        let mut watch = FileWatch::new(&self.path, self.content().clone());
+        let mut table_watches = BTreeMap::new();
         loop {
             sleep(POLL_INTERVAL).await;
             let (is_watched, retries) = {
@@ -330,26 +306,38 @@ impl ConfigFile {
             if !is_watched && !retries {
                 continue;
             }
-            let path = self.path.clone();
-            let now = tokio::task::spawn_blocking(move || FileContent::read(&path));
-            let Ok(now) = now.await else { return };
-            let is_changed = self.content().as_ref().is_none_or(|it| it.text != now.text);
-            let before = before.replace(now.clone());
-            let has_new_inode =
-                now.inode.is_some() && before.as_ref().is_none_or(|it| it.inode != now.inode);
-            // Without a watch, only a swapped link shows that a new file is complete.
-            let may_be_created = before
+            let (path, tables) = (self.path.clone(), self.tables.lock().clone());
+            let reading = tokio::task::spawn_blocking(move || {
+                let tables = tables.into_keys().map(|path| {
+                    let state = FileState::read(&path, FileVersion::of);
+                    (path, state)
+                });
+                (read_content(&path), tables.collect::<BTreeMap<_, _>>())
+            });
+            let Ok((now, tables)) = reading.await else {
+                return;
+            };
+            let mut is_changed = self
+                .content()
                 .as_ref()
-                .is_none_or(|it| it.target.is_none() || it.target == now.target);
-            #[cfg(target_os = "linux")]
-            let may_be_created =
-                (creations.as_mut()).map_or(may_be_created, |it| it.poll(has_new_inode));
-            let is_stable = before.as_ref() == Some(&now);
-            if !is_stable {
-                is_in_place = now.inode.is_some() && (may_be_created || !has_new_inode);
+                .is_none_or(|it| it.content != now.content);
+            let mut is_stable = watch.poll(&now);
+            let mut is_in_place = is_changed && watch.is_in_place;
+            table_watches.retain(|path, _| tables.contains_key(path));
+            for (path, state) in tables {
+                let differs = self
+                    .tables
+                    .lock()
+                    .get(&path)
+                    .is_some_and(|it| *it != state.content);
+                let watch = table_watches.entry(path);
+                let watch = watch.or_insert_with_key(|path| FileWatch::new(path, None));
+                is_stable &= watch.poll(&state);
+                is_changed |= differs;
+                is_in_place |= differs && watch.is_in_place;
             }
             let mut status = self.lock();
-            status.is_waiting = is_watched && is_changed && is_in_place;
+            status.is_waiting = is_watched && is_in_place;
             if !is_stable {
                 continue;
             }
@@ -381,17 +369,5 @@ fn first_of(lines: &[String]) -> Option<String> {
 pub fn log_warnings(warnings: &[Warning]) {
     for warning in warnings.iter().filter(|w| !w.is_logged_by_session()) {
         warn!(event = "config_warning", "{warning}");
-    }
-}
-
-#[cfg(all(test, not(target_env = "musl")))]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_creation_time_is_the_one_that_the_standard_library_reads_with_glibc() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        let expected = fs::metadata(file.path()).unwrap().created().ok();
-        assert_eq!(creation_time(file.path()), expected);
     }
 }

@@ -105,6 +105,7 @@ impl ConfigDiff {
             ),
             ("drain_timeout", old.drain_timeout != new.drain_timeout),
             ("reload", old.reload != new.reload),
+            ("tables", old.tables.content != new.tables.content),
             ("removed", old.removed != new.removed),
             ("log_level", old.log_level != new.log_level),
         ];

@@ -28,8 +28,8 @@ use crate::cluster::pauses::PausesPermit;
 use crate::config::Config;
 use crate::environment::Environment;
 use crate::error::ServiceError;
+use crate::filters::FilterCompiler;
 use crate::observer::{Observer, ObserverParts};
-use crate::registry::compile_filter;
 use crate::sessions::Sessions;
 use crate::storage::clock::{ClockRecorder, TrackedClock};
 use crate::storage::shared::Replica;
@@ -123,7 +123,8 @@ impl Service {
         let metrics = metrics::new_registry();
         let runtime = idle_runtime(config, &environment, &*storage, clock, trail, &metrics)?;
         runtime.handle().use_record(&recorder);
-        let controller = Controller::new(runtime.handle().clone()).with_filters(compile_filter);
+        let filters = FilterCompiler::new(Some(config));
+        let controller = Controller::new(runtime.handle().clone()).with_filters(filters.clone());
         if let Some(peers) = storage.replica().and_then(Replica::peers) {
             controller.control().search_peers(peers);
         }
@@ -133,6 +134,7 @@ impl Service {
         });
         let observed = ObserverParts {
             overview: runtime.overview(),
+            filters,
             metrics,
             storage: storage.clone(),
             recorder: recorder.clone(),

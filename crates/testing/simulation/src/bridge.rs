@@ -536,6 +536,7 @@ impl Bridge {
                 settings: LeaseSettings::default(),
             }),
             routes: self.routes.clone(),
+            tables: bridge_service::LoadedTables::default(),
             admin: None,
             monitor: None,
             drain_timeout: DRAIN,

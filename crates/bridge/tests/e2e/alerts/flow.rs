@@ -18,6 +18,7 @@ pub(super) async fn all(views: &Views) {
     tokio::join!(
         full_queue(views),
         refusing(views),
+        failing_step(views),
         stalled(views),
         slow(views),
         silent(views),
@@ -146,6 +147,16 @@ async fn unrouted(views: &Views) {
     prometheus
         .until("BridgeMessagesDropped", Some(port), true)
         .await;
+}
+
+async fn failing_step(views: &Views) {
+    let line = Line::start(|config| with_admin(config.route("steps: [filter: .on]"))).await;
+    line.publish(vec![RawPublish::new("t/a", "{}"); 3]).await;
+    let failing = "a step fails on all messages of all/out";
+    views.show(&line.bridge, Type::StepFailing, failing).await;
+    line.publish([RawPublish::new("t/a", r#"{"on": true}"#)])
+        .await;
+    views.end(&line.bridge, Type::StepFailing).await;
 }
 
 /// Every message is refused.

@@ -16,6 +16,7 @@ use jaq_json::{Num, Val};
 use jaq_std::ValT as _;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 
+use super::lookup::lookup;
 use super::order::compare;
 use super::regex::{SearchParts, search};
 use super::rewrite::PAYLOAD;
@@ -123,6 +124,10 @@ const OURS: &[(&str, usize, RunPtr<MeteredJq>)] = &[
     ("setpath", 2, |(mut context, value)| {
         let (new, path) = (context.pop_var(), context.pop_var());
         bome(paths::as_list(&path.0).and_then(|path| paths::set_path(value, path, new)))
+    }),
+    ("lookup", 2, |(mut context, _)| {
+        let (key, table) = (context.pop_var(), context.pop_var());
+        bome(lookup(&table, &key))
     }),
     ("delpaths", 1, |cv| unary(cv, paths::delete_paths)),
     ("length", 0, |cv| bome(length(cv.1))),

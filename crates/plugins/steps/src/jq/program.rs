@@ -14,7 +14,8 @@ use jaq_core::{Compiler, Ctx, Exn, ValR, ValT as _, Vars};
 use jaq_json::{Num, Val};
 
 use super::builtins::{DEFINITIONS, functions};
-use super::rewrite::{UnboundedPath, read_payload_lazily, rewrite};
+use super::conditions;
+use super::rewrite::{UnboundedPath, looked_up, read_payload_lazily, rewrite};
 use super::value::{Metered, MeteredJq, MeteredTerms};
 use crate::failure::{Failure, MAX_BYTES, MAX_DEPTH};
 use crate::guard;
@@ -90,6 +91,15 @@ fn raw_payload<'a>(input: &StepInput<'a>) -> &'a [u8] {
 
 impl Program {
     pub(crate) fn compile(source: &str) -> Result<Self, InvalidStep> {
+        Self::compile_as(source, false)
+    }
+
+    /// Compiles an expression for [`Self::holds`].
+    pub(crate) fn compile_condition(source: &str) -> Result<Self, InvalidStep> {
+        Self::compile_as(source, true)
+    }
+
+    fn compile_as(source: &str, is_condition: bool) -> Result<Self, InvalidStep> {
         if source.len() > MAX_SOURCE_BYTES {
             return Err(InvalidStep::new(
                 "the expression is longer than 8 KiB",
@@ -98,7 +108,7 @@ impl Program {
         }
         let mut variables = VARIABLES.to_vec();
         variables.retain(|(name, _)| source.contains(name));
-        let filter = stacker::grow(COMPILER_STACK, || compile(source, &variables))?;
+        let filter = stacker::grow(COMPILER_STACK, || compile(source, &variables, is_condition))?;
         Ok(Self {
             source: source.to_owned(),
             filter,
@@ -144,6 +154,18 @@ impl fmt::Debug for Program {
     }
 }
 
+/// The tables that `source` reads; none if it is no expression.
+pub(crate) fn table_names(source: &str) -> BTreeSet<String> {
+    if !source.contains("lookup") || source.len() > MAX_SOURCE_BYTES {
+        return BTreeSet::new();
+    }
+    stacker::grow(COMPILER_STACK, || {
+        let term = load::parse(source, |parser| parser.term());
+        let names = looked_up(&mut term.unwrap_or_default());
+        names.into_iter().flatten().map(str::to_owned).collect()
+    })
+}
+
 fn failure(exception: Exn<'_, Metered>) -> Failure {
     let message = exception.get_err().ok();
     let message = message.map(|error| error.into_val().into_string());
@@ -157,6 +179,7 @@ fn failure(exception: Exn<'_, Metered>) -> Failure {
 fn compile(
     source: &str,
     variables: &[Variable],
+    is_condition: bool,
 ) -> Result<jaq_core::Filter<MeteredJq>, InvalidStep> {
     check_tokens(source, &Lexer::new(source).lex().unwrap_or_default())?;
     let arena = Arena::default();
@@ -167,6 +190,13 @@ fn compile(
     load(Vec::new(), source)?;
     let mut body =
         load::parse(source, |parser| parser.term()).ok_or_else(|| syntax_error(source, None))?;
+    conditions::check(&mut body, is_condition)?;
+    if looked_up(&mut body).contains(&None) {
+        return Err(InvalidStep::new(
+            "`lookup` needs the name of a table in double quotes, and a key",
+            "write it as in `lookup(\"customers\"; .meter)`",
+        ));
+    }
     rewrite(&mut body).map_err(|UnboundedPath| {
         InvalidStep::new(
             "a path of an assignment, or of `del`, `path` or `pick`, has a loop, too many parts, or a function that gives no path",

@@ -21,7 +21,7 @@ const TAKE_PATHS: [&str; 4] = ["path", "del", "pick", "_modify"];
 const SELECTORS: &str = "
     select empty error values nulls booleans numbers finites normals strings arrays objects iterables scalars";
 
-type ParsedTerm<'s> = Term<&'s str>;
+pub(super) type ParsedTerm<'s> = Term<&'s str>;
 
 /// The left side of an assignment, or the argument of `path`, may give a path of any length.
 #[derive(Debug)]
@@ -54,7 +54,7 @@ pub(super) fn rewrite(term: &mut ParsedTerm<'_>) -> Result<(), UnboundedPath> {
 /// payload is parsed only if such a part runs.
 pub(super) fn read_payload_lazily(term: &mut ParsedTerm<'_>) {
     let reads_input = match term {
-        Term::Call("true" | "false" | "null" | "empty", _) => false,
+        Term::Call("true" | "false" | "null" | "empty" | "lookup", _) => false,
         // A pattern may have expressions for names, which read the value that it takes apart.
         Term::BinOp(_, BinaryOp::Pipe(Some(pattern)), _) => has_names(pattern),
         Term::Fold(_, items, pattern, arguments) => {
@@ -90,6 +90,21 @@ pub(super) fn read_payload_lazily(term: &mut ParsedTerm<'_>) {
     } else {
         children(term).into_iter().for_each(read_payload_lazily);
     }
+}
+
+/// The table of each `lookup` in `term`; `None` for one whose name is not a plain string.
+pub(super) fn looked_up<'s>(term: &mut ParsedTerm<'s>) -> Vec<Option<&'s str>> {
+    let mut names: Vec<_> = children(term).into_iter().flat_map(looked_up).collect();
+    if let Term::Call("lookup", arguments) = term {
+        names.push(match arguments.as_slice() {
+            [Term::Str(None, parts), _] => match parts.as_slice() {
+                [StrPart::Str(name)] => Some(*name),
+                _ => None,
+            },
+            _ => None,
+        });
+    }
+    names
 }
 
 fn check_path(term: &ParsedTerm<'_>) -> Result<(), UnboundedPath> {
@@ -181,7 +196,7 @@ fn path_parts(term: &ParsedTerm<'_>) -> Option<usize> {
     })
 }
 
-fn children<'a, 's>(term: &'a mut ParsedTerm<'s>) -> Vec<&'a mut ParsedTerm<'s>> {
+pub(super) fn children<'a, 's>(term: &'a mut ParsedTerm<'s>) -> Vec<&'a mut ParsedTerm<'s>> {
     let mut found = Vec::new();
     match term {
         Term::Id | Term::Recurse | Term::Num(_) | Term::Var(_) | Term::Break(_) | Term::Def(..) => {

@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::types::Expression;
@@ -14,7 +15,7 @@ use bytes::Bytes;
 
 #[derive(Default)]
 pub(crate) struct TestChain {
-    steps: Vec<(Box<dyn Step>, MapState)>,
+    steps: Vec<(Arc<dyn Step>, MapState)>,
     pub(crate) headers: UserProperties,
     /// The fuel that the last message took.
     pub(crate) work: u64,
@@ -41,8 +42,12 @@ pub(crate) fn split(source: &str) -> TestChain {
 
 impl TestChain {
     pub(crate) fn of(step: impl Step + 'static) -> Self {
+        Self::of_shared(Arc::new(step))
+    }
+
+    pub(crate) fn of_shared(step: Arc<dyn Step>) -> Self {
         let mut chain = Self::default();
-        chain.steps.push((Box::new(step), MapState::default()));
+        chain.steps.push((step, MapState::default()));
         chain
     }
 

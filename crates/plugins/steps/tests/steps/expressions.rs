@@ -29,6 +29,26 @@ fn a_filter_needs_exactly_one_boolean() {
 }
 
 #[test]
+fn an_assignment_is_refused_where_a_condition_belongs() {
+    for source in [
+        r#".status = "on""#,
+        r#".t > 5 and .status = "on""#,
+        "(.a = 1) or .b",
+        ".a | .b += 1",
+        "if .a then .b = 1 else false end",
+        "if .a = 1 then true else false end",
+        "[.[] | select(.a = 1)] != []",
+        "any(.[]; .a = 1)",
+        ".a = 1 | not",
+    ] {
+        let refusal = Filter::new(jq(source)).unwrap_err();
+        assert!(refusal.remedy.contains("`==`"), "{source}: {refusal:?}");
+    }
+    assert!(filter(".a = 1 | .a == 1").passes("t", "{}"));
+    assert_eq!(transform(".a = 1").run("{}").unwrap(), [r#"{"a":1}"#]);
+}
+
+#[test]
 fn a_transform_needs_exactly_one_output() {
     assert_fails(transform("{t: .[]}").run("[]"), "no output");
     assert_fails(transform(".[]").run("[1,2]"), "more than one output");

@@ -349,7 +349,12 @@ fn i25_mixed_expressions_end_in_time_and_write_only_json() {
         for _ in 0..pick(3) {
             source = source.replace(" . ", &format!(" ({}) ", lines[pick(lines.len())]));
         }
-        let mut chain = transform(&format!("[{source}]"));
+        let mut chain = match bridge_steps::Transform::new(crate::chain::jq(&format!("[{source}]")))
+        {
+            // The mix may put an assignment in the place of a condition.
+            Err(refusal) if refusal.message.contains("needs a condition") => continue,
+            step => crate::chain::TestChain::of(step.unwrap()),
+        };
         for payload in payloads {
             let start = cpu();
             let result = chain.run(payload);

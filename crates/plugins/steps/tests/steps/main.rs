@@ -7,3 +7,4 @@ mod expressions;
 mod hostile;
 mod jq;
 mod state;
+mod tables;

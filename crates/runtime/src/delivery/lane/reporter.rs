@@ -78,6 +78,8 @@ pub(crate) struct LaneActivity {
     pub(crate) verdicts: u64,
     /// The messages that were deferred or given up since the latest delivered one.
     pub(crate) refusals: Option<Refusals>,
+    /// Consecutive messages on which a step has failed. The destination has not seen them.
+    pub(crate) step_failures: Option<Refusals>,
     pub(crate) last_deferral: Option<Reason>,
     pub(crate) last_dead_letter: Option<Reason>,
     /// The policy of the latest dropped message, with the monotonic time.
@@ -151,6 +153,8 @@ impl Reporter {
         self.activity
             .refusals
             .take_if(|_| self.config.spec != config.spec);
+        let steps = |config: &LaneConfig| config.steps.as_ref().map(|it| Arc::as_ptr(&it.route));
+        (self.activity.step_failures).take_if(|_| steps(&self.config) != steps(&config));
         self.steps = step_counters(&config);
         self.config = config;
     }
@@ -172,13 +176,22 @@ impl Reporter {
         self.activity.last_arrival = Some(time.now().wall);
     }
 
+    /// No step has failed on the message that has arrived.
+    pub(super) fn steps_succeeded(&mut self) {
+        self.activity.step_failures = None;
+    }
+
     fn refused(&mut self, reason: Reason, reason_string: Option<&str>, time: &AgeTracker) {
-        let (now, earlier) = (time.now().wall, self.activity.refusals.as_ref());
+        let series = match reason {
+            Reason::StepFailed => &mut self.activity.step_failures,
+            _ => &mut self.activity.refusals,
+        };
+        let (now, earlier) = (time.now().wall, series.as_ref());
         // A message that is deferred behind a refused one has no reason string of its own.
         let same = earlier.filter(|earlier| earlier.reason == reason);
         let detail = reason_string.or_else(|| same?.reason_string.as_deref());
         let refusals = Refusals::with_refusal(earlier, reason, detail.map(str::to_owned), now, now);
-        self.activity.refusals = Some(refusals);
+        *series = Some(refusals);
     }
 
     pub(super) fn queued(&self, entry: &LaneEntry, time: &AgeTracker) {
@@ -281,7 +294,7 @@ impl Reporter {
             // The route is not silent, and its steps do not fail on all messages.
             self.activity.filtered += 1;
             self.activity.last_arrival = Some(time.now().wall);
-            (self.activity.refusals).take_if(|refusals| refusals.reason == Reason::StepFailed);
+            self.steps_succeeded();
         }
     }
 

@@ -94,7 +94,10 @@ condition_types! {
         "redrive or delete dead letters, or raise the limits in `dead_letters`";
     /// The latest messages of a binding have all become deferred messages or dead letters.
     DestinationRefusing "destination_refusing", Critical, "BridgeMessagesStopped",
-        "correct what the cause names (a step, the login, the address in the binding, or the access rules of the destination), then redrive any dead letters, or resend their originals if a step had changed them";
+        "correct what the cause names (the login, the address in the binding, or the access rules of the destination), then redrive any dead letters, or resend their originals if a step had changed them";
+    /// A step has failed on all of the latest messages of a binding.
+    StepFailing "step_failing", Critical, "BridgeMessagesStopped",
+        "correct the step that the cause names, or the publishers; reload, and then redrive the dead letters, which runs the steps again";
     /// A destination is connected, and takes no messages without saying why.
     DestinationStalled "destination_stalled", Critical, "BridgeMessagesStopped",
         "check whether the destination hangs, and whether the network to it is very slow";

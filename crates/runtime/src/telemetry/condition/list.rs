@@ -98,9 +98,12 @@ impl ConditionList {
         conditions
     }
 
-    /// The conditions whose beginning is in the log, and whose end is not.
+    /// The conditions that hold now, and whose beginning is in the log.
     pub(crate) fn logged(&self) -> BTreeMap<ConditionKey, Condition> {
-        let logged = self.0.iter().filter(|(_, entry)| entry.logged.is_some());
+        let logged = self
+            .0
+            .iter()
+            .filter(|(_, it)| it.is_present && it.logged.is_some());
         logged
             .map(|(key, entry)| (key.clone(), entry.condition.clone()))
             .collect()

@@ -223,6 +223,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         Type::DestinationOverloaded
         | Type::DeadLettersFull
         | Type::RouteSilent
+        | Type::StepFailing
         | Type::StepMemoryFull
         | Type::WrongClock
         | Type::StoreNearlyFull

@@ -1,0 +1,386 @@
+//! Tables that an expression reads with `lookup`. For the design see `docs/adr/0079-tables-for-expressions.md`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::ops::Range;
+use std::sync::{Arc, Weak};
+
+use bridge_config::types::FilePath;
+use bridge_core::InvalidStep;
+use bridge_core::quantity::show_size;
+use bytes::Bytes;
+use parking_lot::Mutex;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+/// The most columns of a CSV file. Each one takes memory, also if it is empty.
+const MAX_COLUMNS: usize = 1_000;
+
+/// The tables that are in use. A reload reads each file again, and the steps that it does not change keep their tables.
+/// So equal tables have to share their memory (I34).
+static IN_USE: Mutex<Vec<Weak<Table>>> = Mutex::new(Vec::new());
+
+/// A file whose rows an expression can look up by key, as in `lookup("customers"; .meter)`.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+pub struct TableSettings {
+    /// A CSV file whose first line names the columns; or, if its name ends with `.json`, a list of objects.
+    pub file: FilePath,
+    /// The column or field that has the key; no two rows may have the same key.
+    pub key: String,
+    /// The character between the columns of a CSV file; the default is a comma.
+    pub delimiter: Option<String>,
+}
+
+/// The rows of one file, sorted by key. They are parsed when they are looked up, because parsed rows
+/// would take about ten times as much memory.
+#[derive(Default)]
+pub struct Table {
+    /// The key and then the JSON of each row.
+    data: Bytes,
+    rows: Vec<RowPlace>,
+    /// The names of the columns of a CSV file, whose rows are lists of strings.
+    columns: Option<Vec<Bytes>>,
+    digest: [u8; 32],
+}
+
+/// The tables of a configuration, by their names. Cheap to clone.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Tables(Arc<BTreeMap<String, Arc<Table>>>);
+
+/// Where a row is in [`Table::data`].
+#[derive(Clone, Copy)]
+struct RowPlace {
+    key_start: u32,
+    json_start: u32,
+    end: u32,
+}
+
+/// Collects the rows of a file.
+struct TableBuilder {
+    data: Vec<u8>,
+    rows: Vec<RowPlace>,
+    max_bytes: u64,
+}
+
+// === impl Table ===
+
+impl Table {
+    /// Reads the file. The table may take `max_bytes` of memory. A [withheld](FilePath::is_withheld) file
+    /// gives an empty table.
+    ///
+    /// # Errors
+    /// The file cannot be read, is too large or malformed, or a row has no key or the key of another row.
+    /// The error names the line, but no value of a row.
+    pub fn read(settings: &TableSettings, max_bytes: u64) -> Result<Self, InvalidStep> {
+        let extension = settings.file.0.extension();
+        let is_json = extension.is_some_and(|it| it.eq_ignore_ascii_case("json"));
+        let delimiter = match settings.delimiter.as_deref().map(str::as_bytes) {
+            None => b',',
+            Some([delimiter]) if !is_json => *delimiter,
+            Some(_) => {
+                let message = "this has to be one ASCII character, and only a CSV file has it";
+                return Err(InvalidStep::new(message, "").in_field("delimiter"));
+            }
+        };
+        if settings.file.is_withheld() {
+            return Ok(Self::default());
+        }
+        let max_bytes = max_bytes.min(u32::MAX.into());
+        let file = settings.file.read(max_bytes).map_err(|error| {
+            let remedy = "the size of the tables depends on `limits.memory`";
+            let remedy = if settings.file.0.is_file() {
+                remedy
+            } else {
+                ""
+            };
+            invalid(format_args!("the file {error}"), remedy)
+        })?;
+        let text = str::from_utf8(&file).map_err(|error| {
+            let line = line_at(&file, error.valid_up_to());
+            invalid(
+                format_args!("line {line} is not UTF-8"),
+                "save the file as UTF-8",
+            )
+        })?;
+        let text = text.trim_start_matches('\u{feff}');
+        let mut builder = TableBuilder {
+            data: Vec::new(),
+            rows: Vec::new(),
+            max_bytes,
+        };
+        let columns = if is_json {
+            builder.add_json(text, &settings.key).map(|()| None)?
+        } else {
+            Some(builder.add_csv(text, &settings.key, delimiter)?)
+        };
+        let mut digest = blake3::Hasher::new();
+        digest.update(&file).update(&[delimiter]);
+        digest.update(settings.key.as_bytes());
+        builder.finish(columns, digest.finalize().into())
+    }
+
+    /// The memory that the table takes, in bytes.
+    pub fn bytes(&self) -> u64 {
+        (self.data.len() + size_of_val(&self.rows[..])) as u64
+    }
+
+    /// An equal table that is in use, or else this one.
+    fn shared(self) -> Arc<Self> {
+        let mut in_use = IN_USE.lock();
+        in_use.retain(|it| it.strong_count() > 0);
+        let equal = in_use
+            .iter()
+            .filter_map(Weak::upgrade)
+            .find(|it| **it == self);
+        equal.unwrap_or_else(|| {
+            let table = Arc::new(self);
+            in_use.push(Arc::downgrade(&table));
+            table
+        })
+    }
+
+    /// The JSON of the row with this key.
+    pub(crate) fn row(&self, key: &[u8]) -> Option<Bytes> {
+        let found = self
+            .rows
+            .binary_search_by(|row| row.key(&self.data).cmp(key));
+        let row = self.rows.get(found.ok()?)?;
+        Some(self.data.slice(range(row.json_start, row.end)))
+    }
+
+    /// If a row is a list, these are the names of its items.
+    pub(crate) fn columns(&self) -> Option<&[Bytes]> {
+        self.columns.as_deref()
+    }
+
+    pub(crate) const fn digest(&self) -> &[u8] {
+        &self.digest
+    }
+}
+
+impl PartialEq for Table {
+    fn eq(&self, other: &Self) -> bool {
+        self.digest == other.digest
+    }
+}
+
+impl Eq for Table {}
+
+impl fmt::Debug for Table {
+    /// Shows only the size: the rows may be secret.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Table({} rows)", self.rows.len())
+    }
+}
+
+// === impl Tables ===
+
+impl Tables {
+    /// The memory that all tables take, in bytes.
+    pub fn bytes(&self) -> u64 {
+        self.0.values().map(|table| table.bytes()).sum()
+    }
+
+    /// The table with this name.
+    pub fn get(&self, name: &str) -> Option<&Arc<Table>> {
+        self.0.get(name)
+    }
+
+    pub(crate) fn only(&self, names: &BTreeSet<String>) -> Self {
+        let mut tables = BTreeMap::clone(&self.0);
+        tables.retain(|name, _| names.contains(name));
+        Self(Arc::new(tables))
+    }
+
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
+    }
+}
+
+impl FromIterator<(String, Table)> for Tables {
+    fn from_iter<I: IntoIterator<Item = (String, Table)>>(tables: I) -> Self {
+        let tables = tables.into_iter().map(|(name, it)| (name, it.shared()));
+        Self(Arc::new(tables.collect()))
+    }
+}
+
+// === impl RowPlace ===
+
+impl RowPlace {
+    fn key(self, data: &[u8]) -> &[u8] {
+        data.get(range(self.key_start, self.json_start))
+            .unwrap_or_default()
+    }
+}
+
+// === impl TableBuilder ===
+
+impl TableBuilder {
+    /// Returns the names of the columns.
+    fn add_csv(&mut self, text: &str, key: &str, delimiter: u8) -> Result<Vec<Bytes>, InvalidStep> {
+        check_quotes(text, delimiter)?;
+        let malformed = |error: csv::Error| {
+            // The position may be within the end of the line before.
+            let start = error
+                .position()
+                .and_then(|it| usize::try_from(it.byte()).ok());
+            let rest = text.get(start.unwrap_or(0)..).unwrap_or_default();
+            let line = line_at(
+                text.as_bytes(),
+                text.len() - rest.trim_start_matches(['\r', '\n']).len(),
+            );
+            invalid(
+                format_args!("line {line} does not have as many columns as the first line"),
+                "put a value into double quotes if it contains the delimiter",
+            )
+        };
+        let mut reader = csv::ReaderBuilder::new()
+            .delimiter(delimiter)
+            .from_reader(text.as_bytes());
+        let columns = reader.headers().map_err(malformed)?.clone();
+        let Some(key_column) = columns.iter().position(|name| name == key) else {
+            let message = format_args!("none of the {} columns has this name", columns.len());
+            let remedy = "the first line of the file has to name the columns; if they are not separated by commas, set `delimiter`";
+            return Err(InvalidStep::new(message, remedy).in_field("key"));
+        };
+        let names: Vec<_> = columns.iter().map(|it| it.to_owned().into()).collect();
+        let named = columns.iter().filter(|it| !it.is_empty());
+        if named.clone().collect::<BTreeSet<_>>().len() < named.count() {
+            return Err(invalid("two columns have the same name", "rename one"));
+        }
+        let mut record = csv::StringRecord::new();
+        while reader.read_record(&mut record).map_err(malformed)? {
+            // A spreadsheet may export empty rows.
+            if record.iter().all(str::is_empty) {
+                continue;
+            }
+            let json = Value::from_iter(&record).to_string();
+            self.add(record.get(key_column).unwrap_or_default(), &json)?;
+        }
+        Ok(names)
+    }
+
+    fn add_json(&mut self, text: &str, key: &str) -> Result<(), InvalidStep> {
+        // The text of the error could quote a value.
+        let rows: Vec<&RawValue> = serde_json::from_str(text).map_err(|error| {
+            let (line, column) = (error.line(), error.column());
+            let message =
+                format_args!("the file is not a JSON list: see line {line}, column {column}");
+            invalid(message, "write a list of objects")
+        })?;
+        for row in rows {
+            let fields = serde_json::from_str::<BTreeMap<String, &RawValue>>(row.get());
+            let spelled = fields.ok().and_then(|it| Some(it.get(key)?.get()));
+            // A number keeps its digits.
+            let is_number =
+                |text: &&str| text.starts_with(|it: char| it.is_ascii_digit() || it == '-');
+            let number = spelled.filter(is_number).map(str::to_owned);
+            let key = number.or_else(|| serde_json::from_str(spelled?).ok());
+            self.add(&key.unwrap_or_default(), row.get())?;
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, key: &str, json: &str) -> Result<(), InvalidStep> {
+        if key.is_empty() {
+            let message = format_args!("row {} has no key", self.rows.len() + 1);
+            return Err(invalid(
+                message,
+                "give each row a text or a number as its key",
+            ));
+        }
+        let key_start = self.data.len();
+        let (json_start, end) = (key_start + key.len(), key_start + key.len() + json.len());
+        let bytes = end + size_of::<RowPlace>() * (self.rows.len() + 1);
+        if bytes as u64 > self.max_bytes {
+            let left = show_size(self.max_bytes);
+            let message =
+                format_args!("the table needs more than the {left} that are left for tables");
+            return Err(invalid(message, "raise `limits.memory`, or remove columns"));
+        }
+        self.data.extend(key.bytes().chain(json.bytes()));
+        // `max_bytes` fits into 32 bits.
+        let [key_start, json_start, end] =
+            [key_start, json_start, end].map(|it| u32::try_from(it).unwrap_or(u32::MAX));
+        self.rows.push(RowPlace {
+            key_start,
+            json_start,
+            end,
+        });
+        Ok(())
+    }
+
+    fn finish(self, columns: Option<Vec<Bytes>>, digest: [u8; 32]) -> Result<Table, InvalidStep> {
+        let (data, mut rows) = (Bytes::from(self.data.into_boxed_slice()), self.rows);
+        rows.sort_unstable_by_key(|row| (row.key(&data), row.key_start));
+        let mut pairs = rows.iter().zip(rows.iter().skip(1));
+        if let Some(pair) = pairs.find(|(one, next)| one.key(&data) == next.key(&data)) {
+            let [first, second] = <[_; 2]>::from(pair).map(|row| {
+                rows.iter()
+                    .filter(|it| it.key_start <= row.key_start)
+                    .count()
+            });
+            let message = format_args!("the rows {first} and {second} have the same key");
+            return Err(invalid(message, "remove one of them"));
+        }
+        rows.shrink_to_fit();
+        Ok(Table {
+            data,
+            rows,
+            columns,
+            digest,
+        })
+    }
+}
+
+/// Refuses what the CSV reader would accept in silence: a quote that is not closed takes the next rows into its
+/// value (RFC 4180 §2). Also limits the number of columns.
+fn check_quotes(text: &str, delimiter: u8) -> Result<(), InvalidStep> {
+    let ends_field = |byte: u8| [delimiter, b'\r', b'\n'].contains(&byte);
+    let refuse = |at, what: &str, remedy| {
+        let line = line_at(text.as_bytes(), at);
+        Err(invalid(format_args!("line {line} has {what}"), remedy))
+    };
+    let mut bytes = text.bytes().enumerate().peekable();
+    let (mut begins_field, mut columns) = (true, 1);
+    while let Some((at, byte)) = bytes.next() {
+        if byte == b'"' && begins_field {
+            let is_closed = loop {
+                if !bytes.any(|(_, it)| it == b'"') {
+                    break false;
+                }
+                if bytes.next_if(|(_, it)| *it == b'"').is_none() {
+                    break bytes.peek().is_none_or(|(_, it)| ends_field(*it));
+                }
+            };
+            if !is_closed {
+                let remedy = "end the value with a quote, and double each quote within it";
+                return refuse(at, "a quote that is not closed", remedy);
+            }
+        }
+        begins_field = ends_field(byte);
+        if begins_field {
+            columns = if byte == delimiter { columns + 1 } else { 1 };
+        }
+        if columns > MAX_COLUMNS {
+            return refuse(at, &format!("more than {MAX_COLUMNS} columns"), "");
+        }
+    }
+    Ok(())
+}
+
+/// The number of the line that has the byte `at`.
+fn line_at(file: &[u8], at: usize) -> usize {
+    let before = file.get(..at).unwrap_or(file);
+    before.split(|it| *it == b'\n').count()
+}
+
+const fn range(start: u32, end: u32) -> Range<usize> {
+    start as usize..end as usize
+}
+
+fn invalid(message: impl fmt::Display, remedy: &str) -> InvalidStep {
+    InvalidStep::new(message, remedy).in_field("file")
+}

@@ -1,0 +1,135 @@
+//! Records which conditions were announced, so that a later process can publish their ends.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{StateStore, StoreError};
+use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, sleep, timeout};
+use tracing::warn;
+
+use super::EventSource;
+use super::announcer::Announcement;
+
+/// The name of the record in a [`StateStore`].
+const DOCUMENT: &str = "announced-conditions.json";
+/// How long a call to the store may take, and the time until the next one.
+const INTERVAL: Duration = Duration::from_secs(5);
+/// In a shared record, a process has ended if it has not renewed its entry for this long.
+const MAX_SILENCE: Duration = Duration::from_secs(30);
+
+/// The entries of the processes, each by a random name.
+type Record = BTreeMap<String, ProcessEntry>;
+
+#[derive(Debug, Serialize, Deserialize)]
+struct ProcessEntry {
+    /// The id of the session of events.
+    session: String,
+    /// Grows while the process runs, if the record is shared.
+    renewals: u64,
+    announcements: Vec<Announcement>,
+}
+
+/// Keeps the record in one store up to date.
+struct RecordKeeper {
+    source: Arc<EventSource>,
+    store: Arc<dyn StateStore>,
+    is_shared: bool,
+    process: String,
+    renewals: u64,
+    /// The renewals of each other process, and since when they have stayed the same.
+    others: BTreeMap<String, (u64, Instant)>,
+}
+
+impl EventSource {
+    /// Records the announced conditions in `store`, and takes over those of processes that have ended. If the
+    /// store `is_shared`, other replicas use it at the same time. Never returns.
+    pub async fn keep_record(self: Arc<Self>, store: Arc<dyn StateStore>, is_shared: bool) {
+        let (mut changes, mut has_failed) = (self.announcements_changed.subscribe(), false);
+        let mut keeper = RecordKeeper {
+            source: self,
+            store,
+            is_shared,
+            process: format!("{:016x}", rand::random::<u64>()),
+            renewals: 0,
+            others: BTreeMap::new(),
+        };
+        loop {
+            changes.mark_unchanged();
+            let saved = timeout(INTERVAL, keeper.update()).await;
+            let saved = saved.unwrap_or(Err(StoreError::Unanswered { after: INTERVAL }));
+            if let Err(error) = &saved {
+                // While the store was away, no process could renew its entry.
+                keeper.others.clear();
+                if !has_failed {
+                    warn!(
+                        event = "announcements_not_recorded",
+                        %error,
+                        "cannot read or write {DOCUMENT}; retrying; if the bridge restarts meanwhile, the event for the end of a condition may be missing"
+                    );
+                }
+            }
+            has_failed = saved.is_err();
+            tokio::select! {
+                biased;
+                _ = changes.changed() => {}
+                () = sleep(INTERVAL), if has_failed || is_shared => {}
+            }
+        }
+    }
+}
+
+impl RecordKeeper {
+    async fn update(&mut self) -> Result<(), StoreError> {
+        let session = self.source.settings.session_id.to_string();
+        let mut record = parse(self.store.load(DOCUMENT).await?.as_deref());
+        record.retain(|process, entry| *process != self.process && entry.session == session);
+        self.others.retain(|process, (renewals, _)| {
+            record
+                .get(process)
+                .is_some_and(|it| it.renewals == *renewals)
+        });
+        let is_standby = self.source.published.lock().is_standby;
+        record.retain(|process, entry| {
+            let seen = self.others.entry(process.clone());
+            let (_, since) = seen.or_insert((entry.renewals, Instant::now()));
+            !self.is_shared || (since.elapsed() >= MAX_SILENCE && !is_standby)
+        });
+        // They are in memory before they leave the record, because a write that fails may still take effect.
+        for ended in record.values() {
+            self.source.inherit(&ended.announcements);
+        }
+        self.renewals += u64::from(self.is_shared);
+        let announcements = self.source.unfinished_announcements();
+        let change = |text: Option<&str>| {
+            let mut all = parse(text);
+            all.retain(|process, _| *process != self.process && !record.contains_key(process));
+            if !announcements.is_empty() {
+                let entry = ProcessEntry {
+                    session: session.clone(),
+                    renewals: self.renewals,
+                    announcements: announcements.clone(),
+                };
+                all.insert(self.process.clone(), entry);
+            }
+            (
+                (!all.is_empty()).then(|| serde_json::json!(all).to_string()),
+                (),
+            )
+        };
+        self.store.update(DOCUMENT, change).await
+    }
+}
+
+/// A damaged record counts as an empty one, because the bridge can always start (I34).
+fn parse(text: Option<&str>) -> Record {
+    serde_json::from_str(text.unwrap_or("{}")).unwrap_or_else(|error| {
+        warn!(
+            event = "announcements_not_recorded",
+            %error,
+            "{DOCUMENT} is damaged, so the conditions of an earlier run get no event for their end"
+        );
+        Record::new()
+    })
+}
