@@ -1,8 +1,8 @@
 //! The options that several commands share, and the parsers of their values.
 
 pub(crate) mod error;
-pub(crate) mod filter;
 pub(crate) mod selection;
+pub(crate) mod time;
 
 use std::env;
 use std::path::{Path, PathBuf};

@@ -7,6 +7,7 @@ mod progress;
 mod stream;
 mod table;
 mod text;
+pub(crate) mod zone;
 
 pub(crate) use bridge_core::escape::{escape, escape_json, escape_lines};
 pub(crate) use export::{ExportWriter, csv_cell};
@@ -18,3 +19,4 @@ pub(crate) use stream::{
 };
 pub(crate) use table::{Column, Table};
 pub(crate) use text::Text;
+pub(crate) use zone::local_times;

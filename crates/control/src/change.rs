@@ -168,7 +168,7 @@ impl Control {
 
 impl ControlShared {
     /// The selected entries, the oldest first, without duplicates.
-    async fn select(&self, selection: &Selection) -> Result<Vec<EntryId>, StoreError> {
+    async fn select(self: &Arc<Self>, selection: &Selection) -> Result<Vec<EntryId>, StoreError> {
         let (filter, limit) = match selection {
             Selection::Ids(ids) => {
                 let mut ids = ids.clone();
@@ -185,7 +185,7 @@ impl ControlShared {
         );
         let mut chosen = Vec::new();
         while chosen.len() < limit
-            && let Some(found) = scan.next(&*self.runtime.store).await?
+            && let Some(found) = scan.next(self).await?
         {
             if found.facts_if_matched(filter).is_some() {
                 chosen.push(found.id);

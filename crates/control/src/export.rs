@@ -27,7 +27,7 @@ impl DeadLetterExport {
     /// the item.
     pub async fn next(&mut self) -> Result<Option<Exported>, ControlError> {
         let shared = self.control.running()?;
-        while let Some(found) = self.scan.next(&*shared.runtime.store).await? {
+        while let Some(found) = self.scan.next(&shared).await? {
             if let Some(letter) = found.letter.transpose() {
                 return Ok(Some((found.id, letter)));
             }
@@ -47,7 +47,7 @@ impl Control {
         let shared = self.running()?;
         let mut scan =
             DeadLetterScan::new(ReadOrder::OldestFirst, shared.bindings(&filter), filter);
-        scan.read_ahead(&*shared.runtime.store).await?;
+        scan.read_ahead(&shared).await?;
         let control = self.clone();
         Ok(DeadLetterExport { control, scan })
     }

@@ -5,6 +5,8 @@ use bridge_core::{
     Timestamp, TopicSearch,
 };
 
+use crate::MessageFilter;
+
 /// Selects dead letters. The empty filter selects all.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct DeadLetterFilter {
@@ -23,7 +25,26 @@ pub struct DeadLetterFilter {
     pub until: Option<Timestamp>,
     /// Only the dead letters of the message with this id.
     pub message_id: Option<MessageId>,
+    /// Only dead letters that this search finds.
+    pub search: Option<Box<DeadLetterSearch>>,
 }
+
+/// The part of a selection that is checked as in a search: ids, keys and what a message says.
+#[derive(Debug, Clone)]
+pub struct DeadLetterSearch {
+    /// The search.
+    pub filter: MessageFilter,
+    /// The search in words. Two searches with the same words are equal.
+    pub about: String,
+}
+
+impl PartialEq for DeadLetterSearch {
+    fn eq(&self, other: &Self) -> bool {
+        self.about == other.about
+    }
+}
+
+impl Eq for DeadLetterSearch {}
 
 impl DeadLetterFilter {
     /// All dead letters of one binding.
@@ -58,7 +79,7 @@ impl DeadLetterFilter {
 
     /// Whether the messages have to be read to check the filter.
     pub(crate) const fn reads_messages(&self) -> bool {
-        !self.topics.is_empty() || self.message_id.is_some()
+        !self.topics.is_empty() || self.message_id.is_some() || self.search.is_some()
     }
 
     /// Whether the filter matches all dead letters.
@@ -66,8 +87,8 @@ impl DeadLetterFilter {
         *self == Self::default()
     }
 
-    /// Whether the filter matches the dead letter of `stored`. The caller has already checked the
-    /// binding.
+    /// Whether the filter matches the dead letter of `stored`. The caller checks the binding
+    /// and `search`.
     pub(crate) fn matches(&self, stored: &StoredMessage, info: &DeadLetterInfo) -> bool {
         self.message_id.is_none_or(|id| id == stored.id)
             && self.given_up().matches(info)

@@ -14,8 +14,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, MessageId, Name, ReadLimit, StoreError, StoredEntry, StoredMessage, Timestamp,
-    Topic, View,
+    BindingKey, MessageId, Name, ReadLimit, Reason, Seq, StoreError, StoredEntry, StoredMessage,
+    Timestamp, Topic, View,
 };
 use bridge_runtime::{Condition, ConditionType, Severity};
 use bridge_trail::{PayloadDigest, TrailGap, TrailQuery};
@@ -42,13 +42,17 @@ const READ_LIMIT: ReadLimit = ReadLimit {
 };
 const VIEWS: [View; 3] = [View::Queue, View::Deferred, View::DeadLetters];
 
-/// Which messages a search returns. The default returns all.
+/// Selects messages, for a search and for every command that acts on them. The default selects all.
 #[derive(Debug, Clone, Default)]
 pub struct MessageFilter {
     /// Filters by topic, id, key, digest, binding and time of arrival.
     pub which: TrailQuery,
     /// Filters by state.
     pub state: Option<MessageState>,
+    /// Only dead letters with this reason.
+    pub reason: Option<Reason>,
+    /// Only these entries of the store, unless the list is empty.
+    pub entries: Vec<EntryId>,
     /// Filters by what a message says.
     pub content: ContentFilter,
 }
@@ -116,7 +120,31 @@ pub struct FoundPage {
     pub archive: Option<ArchiveSearch>,
 }
 
+/// The number of an entry of the store, and its reason if it is a dead letter.
+pub(crate) type EntryFacts = (Seq, Option<Reason>);
+
+pub(crate) fn facts_of(entry: &StoredEntry) -> EntryFacts {
+    (entry.seq, entry.dead_letter.as_ref().map(|it| it.reason))
+}
+
 impl MessageFilter {
+    /// Whether the filter selects only entries of the store, by their ids or by a reason.
+    pub const fn names_entries(&self) -> bool {
+        self.reason.is_some() || !self.entries.is_empty()
+    }
+
+    /// Checks `reason` and `entries`. `entry` is `None` for a message that is not in the store.
+    pub(crate) fn matches_entry(&self, binding: &BindingKey, entry: Option<EntryFacts>) -> bool {
+        let Some((seq, reason)) = entry else {
+            return !self.names_entries();
+        };
+        let is_named = |id: &EntryId| id.seq == seq && id.binding == *binding;
+        // A reason of the broker and one of the bridge can have the same name.
+        let name = |reason: Reason| reason.as_str();
+        (self.reason).is_none_or(|wanted| reason.map(name) == Some(name(wanted)))
+            && (self.entries.is_empty() || self.entries.iter().any(is_named))
+    }
+
     fn includes_view(&self, view: View) -> bool {
         self.state.is_none_or(|state| {
             state
@@ -363,11 +391,11 @@ impl ControlShared {
     }
 
     /// Whether a waiting message matches `filter`. Its payload is read only if the rest matches.
-    fn matches(
+    pub(crate) fn matches(
         &self,
         filter: &MessageFilter,
         binding: &BindingKey,
-        stored: &StoredMessage,
+        (stored, entry): (&StoredMessage, Option<EntryFacts>),
         sent_to: Option<&Topic>,
     ) -> bool {
         let (which, message) = (&filter.which, &stored.message);
@@ -375,7 +403,8 @@ impl ControlShared {
             stored.id,
             stored.arrived(),
             [stored.cause.map(|cause| cause.id), stored.original_id()],
-        ) && which.topics.matches_either(&message.topic, sent_to)
+        ) && filter.matches_entry(binding, entry)
+            && which.topics.matches_either(&message.topic, sent_to)
             && (which.key.is_none() || which.matches_key(self.key(binding, stored).as_deref()))
             && which
                 .digest
@@ -545,7 +574,7 @@ impl ControlShared {
             messages.sort_by_key(|(stored, _)| stored.id);
             for (stored, in_flight) in messages {
                 let sent_to = self.sent_to(key, &stored);
-                if self.matches(filter, key, &stored, sent_to.as_ref()) {
+                if self.matches(filter, key, (&stored, None), sent_to.as_ref()) {
                     let obstacle = obstacles.get(key).cloned();
                     let place = MessageLocation::InProgress {
                         in_flight,
@@ -570,7 +599,8 @@ impl ControlShared {
         let key = &reached.id.binding;
         let stored = stored_entry.message.clone()?;
         let sent_to = self.sent_to(key, &stored);
-        if !self.matches(filter, key, &stored, sent_to.as_ref()) {
+        let entry = Some(facts_of(&stored_entry));
+        if !self.matches(filter, key, (&stored, entry), sent_to.as_ref()) {
             return Ok(None);
         }
         let (id, ahead) = (reached.id.clone(), Some(reached.before()));

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{BindingKey, MessageId, Reason, StoreError, Timestamp, Topic};
@@ -138,7 +139,7 @@ impl Control {
 impl ControlShared {
     /// Reads dead letters of one binding for the time `within`. Returns whether these were all.
     async fn add_groups(
-        &self,
+        self: &Arc<Self>,
         binding: &BindingKey,
         filter: &DeadLetterFilter,
         within: Duration,
@@ -147,7 +148,7 @@ impl ControlShared {
         let (began, mut counters) = (Instant::now(), BTreeMap::new());
         let mut reader = DeadLetterReader::new(ReadOrder::NewestFirst, binding.clone());
         loop {
-            let entries = reader.read(&*self.runtime.store, filter).await?.into_iter();
+            let entries = reader.read(self, filter).await?.into_iter();
             for letter in entries.filter_map(|entry| entry.letter.ok()?) {
                 let reason = letter.info.reason;
                 let new = || (reason, GroupCounter::default());

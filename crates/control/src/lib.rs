@@ -40,7 +40,7 @@ use tokio::sync::Semaphore;
 pub use self::change::{JobKind, MAX_PER_CALL, RedriveOptions, Selection};
 pub use self::dead_letter::{DeadLetter, DeadLetterSummary, EntryId, InvalidEntryId};
 pub use self::export::{DeadLetterExport, Exported};
-pub use self::filter::DeadLetterFilter;
+pub use self::filter::{DeadLetterFilter, DeadLetterSearch};
 pub use self::find::{
     ArchiveSearch, ContentFilter, FindCursor, FoundMessage, FoundPage, InvalidCursor,
     MessageFilter, MessageLocation, MessageState, UnknownState,

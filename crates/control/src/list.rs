@@ -139,7 +139,7 @@ impl Control {
             if enough {
                 break false;
             }
-            let Some(found) = scan.next(&*shared.runtime.store).await? else {
+            let Some(found) = scan.next(&shared).await? else {
                 break true;
             };
             looked_at += 1;
@@ -198,7 +198,7 @@ impl Control {
             return Ok(MatchCount::AtLeast(counted));
         };
         let mut scan = DeadLetterScan::new(ReadOrder::OldestFirst, bindings, filter.clone());
-        while let Some(found) = scan.next(&*shared.runtime.store).await? {
+        while let Some(found) = scan.next(&shared).await? {
             if began.elapsed() >= within {
                 return Ok(MatchCount::AtLeast(counted));
             }

@@ -3,12 +3,15 @@
 
 use std::cmp::Reverse;
 use std::collections::VecDeque;
+use std::panic::resume_unwind;
+use std::sync::Arc;
 
 use bridge_core::{BindingKey, ReadFrom, ReadLimit, Seq, Store, StoreError, StoredEntry};
 use futures_util::future::join_all;
+use tokio::task::spawn_blocking;
 
 use crate::moves::MessageFacts;
-use crate::{DeadLetter, DeadLetterFilter, EntryId};
+use crate::{ControlShared, DeadLetter, DeadLetterFilter, EntryId, MessageFilter};
 
 /// How many entries are read from one binding at once. A list begins with few, because most of its
 /// pages are short.
@@ -94,9 +97,10 @@ impl DeadLetterReader {
     /// The next entries; an empty list only at the end.
     pub(crate) async fn read(
         &mut self,
-        store: &dyn Store,
+        shared: &Arc<ControlShared>,
         filter: &DeadLetterFilter,
     ) -> Result<Vec<ScannedEntry>, StoreError> {
+        let store = &*shared.runtime.store;
         if self.order == ReadOrder::OldestFirst && self.last.is_none() {
             self.find_last(store, filter).await?;
         }
@@ -122,7 +126,11 @@ impl DeadLetterReader {
                 letter: letter.map(|letter| Some(letter).filter(taken)),
             }
         };
-        Ok(page.into_iter().map(found).collect())
+        let page = page.into_iter().map(found).collect();
+        match &filter.search {
+            Some(search) => searched(shared.clone(), search.filter.clone(), page).await,
+            None => Ok(page),
+        }
     }
 
     async fn page(
@@ -138,6 +146,30 @@ impl DeadLetterReader {
         let page = store.read_dead_letters(&self.binding, which, from, limit);
         page.await
     }
+}
+
+/// Takes the dead letters that `filter` does not find out of their entries. This runs in a thread of its
+/// own, because an expression may take milliseconds for each message.
+async fn searched(
+    shared: Arc<ControlShared>,
+    filter: MessageFilter,
+    mut page: Vec<ScannedEntry>,
+) -> Result<Vec<ScannedEntry>, StoreError> {
+    let searching = spawn_blocking(move || {
+        for letter in page.iter_mut().flat_map(|entry| &mut entry.letter) {
+            letter.take_if(|it| {
+                let facts = Some((it.id.seq, Some(it.info.reason)));
+                !shared.matches(&filter, &it.id.binding, (&it.stored, facts), None)
+            });
+        }
+        page
+    });
+    searching
+        .await
+        .map_err(|failure| match failure.try_into_panic() {
+            Ok(panic) => resume_unwind(panic),
+            Err(_) => StoreError::Closed,
+        })
 }
 
 /// Reads the dead letters of several bindings in the order of their numbers. Only one page of each
@@ -164,11 +196,11 @@ impl ScannedBinding {
 
     async fn read_ahead(
         &mut self,
-        store: &dyn Store,
+        shared: &Arc<ControlShared>,
         filter: &DeadLetterFilter,
     ) -> Result<(), StoreError> {
         let (before, reader) = (self.reader.at, &mut self.reader);
-        let page = reader.read(store, filter).await?;
+        let page = reader.read(shared, filter).await?;
         if let Some(Ok(Some(first))) = page.first().map(|first| &first.letter)
             && first.stored.message.size() > reader.page_bytes
         {
@@ -214,7 +246,10 @@ impl DeadLetterScan {
     }
 
     /// Reads a page from each binding that has no entries in memory.
-    pub(crate) async fn read_ahead(&mut self, store: &dyn Store) -> Result<(), StoreError> {
+    pub(crate) async fn read_ahead(
+        &mut self,
+        shared: &Arc<ControlShared>,
+    ) -> Result<(), StoreError> {
         let all = self.bindings.iter_mut();
         let mut dry: Vec<_> = all
             .filter(|it| it.next().is_none() && !it.reader.is_at_end)
@@ -222,7 +257,7 @@ impl DeadLetterScan {
         for part in dry.chunks_mut(MAX_READS) {
             let mut reads = Vec::new();
             for binding in part {
-                reads.push(binding.read_ahead(store, &self.filter));
+                reads.push(binding.read_ahead(shared, &self.filter));
             }
             join_all(reads)
                 .await
@@ -235,10 +270,10 @@ impl DeadLetterScan {
     /// The next entry.
     pub(crate) async fn next(
         &mut self,
-        store: &dyn Store,
+        shared: &Arc<ControlShared>,
     ) -> Result<Option<ScannedEntry>, StoreError> {
         loop {
-            self.read_ahead(store).await?;
+            self.read_ahead(shared).await?;
             let heads = (self.bindings.iter_mut()).filter_map(|it| Some((it.next()?, it)));
             // If numbers are equal, the entry of the first binding comes first.
             let next = match self.order {
@@ -252,7 +287,7 @@ impl DeadLetterScan {
                 return Ok(binding.ahead.pop_front());
             }
             // The entry may have left meanwhile.
-            binding.ahead = binding.reader.read(store, &self.filter).await?.into();
+            binding.ahead = binding.reader.read(shared, &self.filter).await?.into();
         }
     }
 }

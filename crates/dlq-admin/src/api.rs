@@ -11,6 +11,7 @@ pub(crate) mod messages;
 pub(crate) mod queues;
 pub(crate) mod replicas;
 pub(crate) mod resend;
+mod selection;
 pub(crate) mod state;
 pub(crate) mod tap;
 

@@ -22,12 +22,12 @@ use serde_json::{Value, json};
 
 use crate::types::{
     ActionPage, ActionQuery, BindingView, BridgeView, ConditionView, DeadLetterDetail,
-    DeadLetterGroupList, DeadLetterPage, DeadLetterQuery, DeadLetterTotal, DeleteRequest,
-    DeleteResponse, GiveUpResponse, ImportResponse, InjectRequest, InjectResponse, JobView,
-    LeaveView, List, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse,
-    PurgeRequest, ReassignRequest, ReassignResponse, ReconnectResponse, RedriveRequest,
-    RedriveResponse, ReloadPlan, ReloadResponse, ReplicaView, ResendRequest, ResyncResponse,
-    RouteView, SessionView, TryResponse,
+    DeadLetterGroupList, DeadLetterPage, DeadLetterTotal, DeleteRequest, DeleteResponse,
+    GiveUpResponse, ImportResponse, InjectRequest, InjectResponse, JobView, LeaveView, List,
+    MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse, PurgeRequest,
+    ReassignRequest, ReassignResponse, ReconnectResponse, RedriveRequest, RedriveResponse,
+    ReloadPlan, ReloadResponse, ReplicaView, ResendRequest, ResyncResponse, RouteView, SessionView,
+    TryResponse,
 };
 
 /// The time that the store may need to write the changes of one call.
@@ -258,7 +258,7 @@ pub fn tap(query: &TapQuery) -> Call<JsonLines> {
 
 /// Lists one page of dead letters. `cursor` is the `next` of the previous page.
 pub fn dead_letters(
-    query: &DeadLetterQuery,
+    query: &MessageQuery,
     limit: usize,
     cursor: Option<&str>,
 ) -> Call<DeadLetterPage> {
@@ -270,21 +270,21 @@ pub fn dead_letters(
 /// Lists a page that has only this dead letter, or else an older one. Unlike [`dead_letter`], this
 /// reads no payload.
 pub fn dead_letter_row(id: &EntryId) -> Call<DeadLetterPage> {
-    let query = DeadLetterQuery {
+    let query = MessageQuery {
         route: Some(id.binding.route.to_string()),
         binding: Some(id.binding.binding.to_string()),
-        ..DeadLetterQuery::default()
+        ..MessageQuery::default()
     };
     dead_letters(&query, 1, Some(&ListCursor::at(id).to_string()))
 }
 
 /// Counts dead letters.
-pub fn dead_letter_total(query: &DeadLetterQuery) -> Call<DeadLetterTotal> {
+pub fn dead_letter_total(query: &MessageQuery) -> Call<DeadLetterTotal> {
     Call::get("dead-letters/total").query(&json!(query))
 }
 
 /// Counts dead letters by binding and reason.
-pub fn dead_letter_groups(query: &DeadLetterQuery) -> Call<DeadLetterGroupList> {
+pub fn dead_letter_groups(query: &MessageQuery) -> Call<DeadLetterGroupList> {
     Call::get("dead-letters/groups").query(&json!(query))
 }
 
@@ -300,7 +300,7 @@ pub fn dead_letter(id: &EntryId) -> Call<DeadLetterDetail> {
 
 /// Exports dead letters. Each line is a [`DeadLetterDetail`] or an
 /// [`UnreadableEntry`](crate::types::UnreadableEntry).
-pub fn export(query: &DeadLetterQuery) -> Call<JsonLines> {
+pub fn export(query: &MessageQuery) -> Call<JsonLines> {
     Call::get("dead-letters/export").query(&json!(query))
 }
 

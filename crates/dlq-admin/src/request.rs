@@ -245,8 +245,6 @@ pub(crate) fn truncated(text: &str) -> String {
 pub(crate) enum InvalidValue {
     #[error("it must not be empty")]
     Empty,
-    #[error("it is empty: leave it out, or set it to a part of a topic")]
-    EmptyTopicPart,
     #[error("it must be true or false")]
     Boolean,
     #[error("it must be a whole number from {min} to {max}")]

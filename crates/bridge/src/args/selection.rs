@@ -1,20 +1,23 @@
-//! The options that choose messages, for `find` and `resend`.
+//! The options that choose messages. Every command that finds messages or acts on them has the same ones.
 
 use std::fs::File;
 use std::io::{self, Read};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
 
 use anyhow::{Context as _, ensure};
-use bridge_control::MessageState;
-use bridge_core::quantity::TimeSpec;
-use bridge_core::{Clock as _, MessageId, Name, SystemClock, TopicFilter};
+use bridge_control::{EntryId, MessageState};
+use bridge_core::{InvalidName, MessageId, Name, Reason, TopicFilter};
 use bridge_dlq_admin::types::MessageQuery;
 use bridge_runtime::PayloadDigest;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 
-use super::filter::{BindingSelector, route_and_binding};
+use super::error::InvalidArgument;
+use super::time::{self, TimeArg};
+use crate::exit::UsageError;
 
+const HEADING: &str = "Which messages";
 /// No MQTT packet is larger.
 const MAX_PAYLOAD: u64 = 256 << 20;
 
@@ -22,66 +25,156 @@ const MAX_PAYLOAD: u64 = 256 << 20;
 #[derive(Debug, Args)]
 #[group(id = "selection")]
 pub(crate) struct SelectionArgs {
-    /// The topic of the messages. It may have wildcards. The archive knows only the topic at the source
-    #[arg(value_name = "TOPIC")]
-    topic: Option<TopicFilter>,
+    /// A topic, which may have wildcards, or ids of entries such as telemetry~cloud~4711. For dead
+    /// letters and the archive, the topic is the one at the source
+    #[arg(value_name = "TOPIC|ENTRY", help_heading = HEADING)]
+    subjects: Vec<Subject>,
     /// Only messages whose payload, headers or topic contain this text, in capital or small letters
-    #[arg(long, value_name = "TEXT", allow_hyphen_values = true, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "TEXT", allow_hyphen_values = true, value_parser = NonEmptyStringValueParser::new(), help_heading = HEADING)]
     text: Option<String>,
     /// Only messages for which this jq expression is true, such as '.order == 4711'
-    #[arg(long = "where", value_name = "EXPRESSION", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long = "where", value_name = "EXPRESSION", value_parser = NonEmptyStringValueParser::new(), help_heading = HEADING)]
     condition: Option<String>,
-    /// Only messages whose topic contains this text, in capital or small letters
-    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
-    contains: Option<String>,
     /// Only the message with this id, and the messages that were made from it
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", help_heading = HEADING)]
     id: Option<MessageId>,
     /// Only messages with this key, such as ORDER-4711. `trail_key` of a route says where its
     /// messages have their key
-    #[arg(long, value_name = "KEY", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "KEY", value_parser = NonEmptyStringValueParser::new(), help_heading = HEADING)]
     key: Option<String>,
     /// Only messages whose payload is exactly the content of this file; `-` is standard input. Only
     /// its digest is sent to the bridge
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
     payload_file: Option<PathBuf>,
     /// Only at bindings of this route
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", help_heading = HEADING)]
     route: Option<Name>,
     /// Only at bindings with this name, or only at one binding, such as telemetry/cloud
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", help_heading = HEADING)]
     binding: Option<BindingSelector>,
-    /// Only messages received at this time or later: a time such as 2026-11-30T08:00:00Z, or how
-    /// long ago, such as 90s, 15m, 2h or 7d
-    #[arg(long, value_name = "WHEN")]
-    since: Option<TimeSpec>,
-    /// Only messages received before this time, in the same format
-    #[arg(long, value_name = "WHEN")]
-    until: Option<TimeSpec>,
+    /// Only messages received at this time or later; for `dead-letters`, given up. A local time
+    /// such as 03:00 or '2026-11-30 03:00', a time with its zone such as 2026-11-30T08:00:00Z, or
+    /// how long ago, such as 15m, 2h or 7d
+    #[arg(long, value_name = "WHEN", help_heading = HEADING)]
+    since: Option<TimeArg>,
+    /// Only messages before this time, in the same format
+    #[arg(long, value_name = "WHEN", help_heading = HEADING)]
+    until: Option<TimeArg>,
     /// Only messages in this state: `queued`, `deferred`, `dead_letter`, `delivered`, `merged`,
     /// `dropped` or `in_progress`
-    #[arg(long, value_name = "STATE", value_parser = MessageState::parse)]
+    #[arg(long, value_name = "STATE", value_parser = MessageState::parse, help_heading = HEADING)]
     state: Option<MessageState>,
+    /// Only dead letters with this reason, such as `not_authorized`
+    #[arg(long, value_name = "REASON", help_heading = HEADING)]
+    reason: Option<Reason>,
+    #[command(flatten)]
+    _removed: RemovedArgs,
+}
+
+/// The options of 0.1.0 that others have replaced. Each one is refused with its successor.
+#[derive(Debug, Args)]
+struct RemovedArgs {
+    #[arg(long, hide = true, value_parser = removed("use --text, which also searches topics"))]
+    contains: Option<String>,
+    #[arg(long, hide = true, value_parser = removed("write the topic without --topic"))]
+    topic: Option<String>,
+    #[arg(long, hide = true, value_parser = removed("use --id"))]
+    message_id: Option<String>,
+    #[arg(long, hide = true, value_parser = removed("write the id without --dead-letter"))]
+    dead_letter: Option<String>,
+}
+
+/// An argument without an option.
+#[derive(Debug, Clone)]
+enum Subject {
+    Topic(TopicFilter),
+    Entry(EntryId),
+}
+
+/// The value of `--binding`: the name of bindings, or `route/name` for one binding.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct BindingSelector {
+    route: Option<Name>,
+    name: Name,
+}
+
+fn removed(remedy: &'static str) -> impl Fn(&str) -> Result<String, InvalidArgument> + Clone {
+    move |_| Err(InvalidArgument::Removed(remedy))
+}
+
+impl FromStr for Subject {
+    type Err = InvalidArgument;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        // A mistyped id must not become a topic that matches nothing.
+        if text.contains('~') && !text.contains('/') {
+            return Ok(Self::Entry(text.parse()?));
+        }
+        if Path::new(text).join("journal").is_dir() {
+            return Err(InvalidArgument::FolderAsTopic);
+        }
+        Ok(Self::Topic(TopicFilter::parse(text)?))
+    }
+}
+
+impl FromStr for BindingSelector {
+    type Err = InvalidName;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let (route, name) = match text.split_once('/') {
+            Some((route, name)) => (Some(Name::parse(route)?), name),
+            None => (None, text),
+        };
+        let name = Name::parse_binding(name)?;
+        Ok(Self { route, name })
+    }
 }
 
 impl SelectionArgs {
-    /// The selection for the admin API, with fixed times.
+    /// The selection for the admin API. Its times are fixed, so it means the same in each request. Call
+    /// this once: it may read standard input, and it prints the meaning of local times.
     pub(crate) fn query(&self) -> anyhow::Result<MessageQuery> {
-        let (route, binding) = route_and_binding(self.route.as_ref(), self.binding.as_ref())?;
-        let now = SystemClock::new().wall();
+        let of_binding = self.binding.as_ref().and_then(|it| it.route.as_ref());
+        if self.route.is_some() && of_binding.is_some() {
+            let error = "--route and --binding both name a route: leave out one of them";
+            return Err(UsageError(error.to_owned()).into());
+        }
+        if let (Some(first), Some(second)) = (self.topics().next(), self.topics().nth(1)) {
+            let error = format!("{first} and {second} are two topics: use one, with wildcards");
+            return Err(UsageError(error).into());
+        }
+        let entries: Vec<_> = self.entries().map(ToString::to_string).collect();
+        let [since, until] = time::period(self.since, self.until)?;
         Ok(MessageQuery {
-            topic: self.topic.as_ref().map(ToString::to_string),
-            contains: self.contains.clone(),
+            topic: self.topics().next().map(ToString::to_string),
+            entry: (!entries.is_empty()).then(|| entries.join(",")),
             text: self.text.clone(),
             condition: self.condition.clone(),
             id: self.id.map(|id| id.to_string()),
             key: self.key.clone(),
             digest: self.digest()?.map(|digest| digest.to_string()),
-            route,
-            binding,
-            since: self.since.map(|time| time.resolve(now).to_string()),
-            until: self.until.map(|time| time.resolve(now).to_string()),
+            route: self.route.as_ref().or(of_binding).map(Name::to_string),
+            binding: self.binding.as_ref().map(|it| it.name.to_string()),
+            since,
+            until,
             state: self.state.map(|state| state.as_str().to_owned()),
+            reason: self.reason.map(|reason| reason.to_string()),
+            ..MessageQuery::default()
+        })
+    }
+
+    /// The entries that are named by their ids.
+    pub(crate) fn entries(&self) -> impl Iterator<Item = &EntryId> {
+        self.subjects.iter().filter_map(|subject| match subject {
+            Subject::Entry(id) => Some(id),
+            Subject::Topic(_) => None,
+        })
+    }
+
+    fn topics(&self) -> impl Iterator<Item = &TopicFilter> {
+        self.subjects.iter().filter_map(|subject| match subject {
+            Subject::Topic(topic) => Some(topic),
+            Subject::Entry(_) => None,
         })
     }
 
@@ -105,13 +198,68 @@ impl SelectionArgs {
     }
 
     /// A hint for a user who knows only a part of the topic, or has given a text in its place.
-    pub(crate) fn contains_hint(&self) -> Option<String> {
-        let topic = self.topic.as_ref()?.as_str();
+    pub(crate) fn text_hint(&self) -> Option<String> {
+        let topic = self.topics().next()?.as_str();
         let last = topic.rsplit('/').find(|level| level.len() > 2)?;
-        let may_be_text = !topic.contains('/') && self.key.is_none();
-        let text = may_be_text.then(|| format!("; --text {topic} searches the payloads"));
-        let text = text.unwrap_or_default();
         (!topic.contains(['+', '#']))
-            .then(|| format!("--contains {last} finds all topics that contain {last}{text}"))
+            .then(|| format!("--text {last} searches all topics and payloads for {last}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        selection: SelectionArgs,
+    }
+
+    /// The parameters of the request, or the error.
+    fn parameters(line: &str) -> String {
+        let parsed = Line::try_parse_from(["x"].into_iter().chain(line.split(' ')));
+        let query = parsed
+            .map_err(Into::into)
+            .and_then(|it| it.selection.query());
+        query.map_or_else(
+            |error| error.to_string(),
+            |query| bridge_dlq_admin::client::export(&query).path,
+        )
+    }
+
+    #[test]
+    fn options_become_parameters_and_a_mistake_says_what_to_write() {
+        for (line, expected) in [
+            (
+                "--binding telemetry/cloud",
+                "?binding=cloud&route=telemetry",
+            ),
+            (
+                "--route telemetry --binding cloud",
+                "?binding=cloud&route=telemetry",
+            ),
+            ("a~b~1 a~b~2", "?entry=a%7Eb%7E1%2Ca%7Eb%7E2"),
+            (
+                "a~b/# --reason expired",
+                "?reason=expired&topic=a%7Eb%2F%23",
+            ),
+            ("--route a --binding a/b", "both name a route"),
+            ("--binding a/b/c", "invalid value"),
+            ("a~b", "route~binding~number"),
+            ("a b", "two topics"),
+            ("--contains a", "no longer exists: use --text"),
+            ("--topic a", "no longer exists: write the topic"),
+            ("--message-id a", "no longer exists: use --id"),
+            ("--dead-letter a~b~1", "no longer exists: write the id"),
+        ] {
+            assert!(
+                parameters(line).contains(expected),
+                "{line}: {}",
+                parameters(line)
+            );
+        }
     }
 }

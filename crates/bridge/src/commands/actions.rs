@@ -3,14 +3,14 @@
 use std::process::ExitCode;
 
 use bridge_control::EntryId;
-use bridge_core::quantity::TimeSpec;
-use bridge_core::{Clock as _, MessageId, SystemClock};
+use bridge_core::MessageId;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{ActionPage, ActionQuery, ActionView};
 use clap::Args;
 use serde_json::json;
 
 use crate::args::SourceArgs;
+use crate::args::time::{self, TimeArg};
 use crate::client::{AdminClient, local};
 use crate::output::{self, Column, Text};
 
@@ -50,13 +50,13 @@ pub(crate) struct ActionsArgs {
     /// Only the action with this id, which --json prints, with all its entries
     #[arg(long, value_name = "ID")]
     id: Option<MessageId>,
-    /// Only actions at this time or later: a time such as 2026-11-30T08:00:00Z, or how long ago,
+    /// Only actions at this time or later: a time such as 03:00 or 2026-11-30T08:00:00Z, or how long ago,
     /// such as 90s, 15m, 2h or 7d
     #[arg(long, value_name = "WHEN")]
-    since: Option<TimeSpec>,
+    since: Option<TimeArg>,
     /// Only actions before this time, in the same format
     #[arg(long, value_name = "WHEN")]
-    until: Option<TimeSpec>,
+    until: Option<TimeArg>,
     /// Show at most this many actions
     #[arg(long, value_name = "COUNT", default_value_t = 50)]
     limit: usize,
@@ -69,14 +69,14 @@ pub(crate) struct ActionsArgs {
 
 /// Runs the command.
 pub(super) fn run(args: &ActionsArgs) -> anyhow::Result<ExitCode> {
-    let now = SystemClock::new().wall();
+    let [since, until] = time::period(args.since, args.until)?;
     let query = ActionQuery {
         who: args.who.clone(),
         action: args.action.clone(),
         entry: args.entry.as_ref().map(ToString::to_string),
         id: args.id.map(|id| id.to_string()),
-        since: args.since.map(|time| time.resolve(now).to_string()),
-        until: args.until.map(|time| time.resolve(now).to_string()),
+        since,
+        until,
     };
     local::read_or_ask(&args.source, async |client: &AdminClient| {
         let mut all = client.call(api::actions(&query, args.limit, None)).await?;
@@ -109,7 +109,7 @@ fn render(page: &ActionPage) -> Text {
         text.line("there are more: use --limit or --until");
     }
     for gap in &page.gaps {
-        text.line(gap);
+        text.sentence(gap);
     }
     text
 }
@@ -118,7 +118,7 @@ fn row(action: &ActionView) -> [String; 5] {
     let offline = if action.offline { " (offline)" } else { "" };
     let unknown = "unknown: it still runs, or the process died during it";
     [
-        action.at.clone(),
+        output::local_times(&action.at),
         format!("{}{offline}", action.who),
         action.action.clone(),
         action.what.clone(),

@@ -9,7 +9,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use bridge_config::ColorMode;
-use bridge_core::quantity::{TimeSpec, show_duration, show_size};
+use bridge_core::quantity::{show_duration, show_size};
 use bridge_core::{
     Clock as _, Message, Name, SystemClock, Template, TemplateContext, TemplateValue, Timestamp,
     Topic, TopicFilter,
@@ -25,6 +25,7 @@ use serde_json::{Value, json};
 
 use self::steps::{ExplainedStep, SingleTrial};
 use crate::args::ConfigArgs;
+use crate::args::time::TimeArg;
 use crate::{exit, output};
 
 /// The arguments of `mqtt-bridge explain`.
@@ -54,7 +55,7 @@ pub(super) struct ExplainArgs {
     header: Vec<(String, String)>,
     /// Try the messages that the archive has since this time, such as 15m or 1h. Nothing is sent
     #[arg(long, value_name = "WHEN", conflicts_with_all = ["message", "session"])]
-    since: Option<TimeSpec>,
+    since: Option<TimeArg>,
     /// With --since: a changed copy of the configuration file. Shows what it would send differently; exit
     /// status 1 if there is a difference
     #[arg(long, value_name = "FILE", requires = "since")]

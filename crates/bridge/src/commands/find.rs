@@ -39,7 +39,7 @@ pub(crate) struct FindArgs {
 pub(super) fn run(args: &FindArgs) -> anyhow::Result<ExitCode> {
     let query = args.selection.query()?;
     let search = async |client: &AdminClient| {
-        if query.text.is_some() || query.condition.is_some() {
+        if query.reads_content() {
             content::find(client, args, &query).await
         } else {
             find(client, args, &query).await
@@ -104,14 +104,14 @@ async fn find(
             if query.digest.is_some() {
                 hints.push("the file must have exactly the bytes of the payload: a line break at its end makes a difference".to_owned());
             }
-            hints.extend(args.selection.contains_hint());
+            hints.extend(args.selection.text_hint());
         } else if more {
             text.line(
                 "there are more: narrow the search, for example with --since, or raise --limit",
             );
         }
         for line in gaps.iter().chain(&hints) {
-            text.line(line);
+            text.sentence(line);
         }
         output::print(text)?;
     }
@@ -122,7 +122,7 @@ fn row(message: &MessageView) -> [String; 7] {
     let binding = message.route.as_ref().zip(message.binding.as_ref());
     let binding = binding.map(|(route, binding)| format!("{route}/{binding}"));
     [
-        message.received.clone(),
+        output::local_times(&message.received),
         format::or_dash(binding.as_ref()),
         format::or_dash(message.entry.as_ref()),
         message.key.clone().unwrap_or_default(),
@@ -134,7 +134,7 @@ fn row(message: &MessageView) -> [String; 7] {
 
 fn whereabouts(message: &MessageView) -> String {
     let resent = if message.resent { "resent: " } else { "" };
-    format!("{resent}{}", message.whereabouts)
+    format!("{resent}{}", output::local_times(&message.whereabouts))
 }
 
 /// Adds the sentences that are not there yet.

@@ -113,7 +113,7 @@ async fn list(client: &AdminClient, json: bool) -> anyhow::Result<ExitCode> {
             job.state,
             done,
             failed,
-            job.started,
+            output::local_times(&job.started),
             job.about,
         ]
     });
@@ -280,8 +280,11 @@ fn details(job: &JobView) -> Text {
     let mut text = Text::default();
     text.field("id", &job.id);
     text.field("looked at", format!("{} of {}", job.looked_at, job.among));
-    text.field("started", &job.started);
-    text.field("ended", format::or_dash(job.ended.as_ref()));
+    text.field("started", output::local_times(&job.started));
+    text.field(
+        "ended",
+        output::local_times(&format::or_dash(job.ended.as_ref())),
+    );
     for held in &job.held_up {
         let binding = format!("{}/{}", held.route, held.binding);
         text.field(
@@ -327,7 +330,7 @@ fn add_results(text: &mut Text, job: &JobView) {
     if outcomes.refused > 0 {
         text.line(format!("the refused ones are new dead letters: `mqtt-bridge dead-letters list --since {}` says why", job.started));
     }
-    job.notes.iter().for_each(|note| text.line(note));
+    job.notes.iter().for_each(|note| text.sentence(note));
 }
 
 #[cfg(test)]

@@ -2,10 +2,9 @@
 
 use std::process::ExitCode;
 
-use bridge_control::EntryId;
-use bridge_core::{BindingKey, Reason};
+use bridge_core::BindingKey;
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{DeadLetterQuery, JobView, MessageQuery, ResendRequest};
+use bridge_dlq_admin::types::{JobView, MessageQuery, ResendRequest};
 use clap::Args;
 
 use super::{confirm, jobs};
@@ -23,16 +22,10 @@ pub(super) const SPLIT_WARNING: &str =
 
 /// The arguments of `mqtt-bridge resend`.
 #[derive(Debug, Args)]
-#[command(mut_arg("binding", |arg| arg.required(true).help("The binding that gets the messages, such as telemetry/cloud")))]
+#[command(mut_arg("binding", |arg| arg.help("The binding that gets the messages, such as telemetry/cloud. The id of a dead letter names it too")))]
 pub(crate) struct ResendArgs {
     #[command(flatten)]
     selection: SelectionArgs,
-    /// Only the originals of the dead letters with this reason
-    #[arg(long, value_name = "REASON")]
-    reason: Option<Reason>,
-    /// Only the original of this dead letter, such as telemetry~cloud~4711; may be repeated
-    #[arg(long, value_name = "ID", conflicts_with = "reason")]
-    dead_letter: Vec<EntryId>,
     /// All archived messages that the route of the binding takes
     #[arg(long)]
     all: bool,
@@ -60,27 +53,30 @@ fn parse_rate(text: &str) -> Result<u32, InvalidArgument> {
 /// Starts the job, and follows it.
 pub(super) fn run(args: &ResendArgs) -> anyhow::Result<ExitCode> {
     let mut filter = args.selection.query()?;
-    let (route, binding) = (
-        filter.route.take(),
-        filter.binding.take().unwrap_or_default(),
-    );
-    let ids: Vec<_> = args.dead_letter.iter().map(ToString::to_string).collect();
-    let of_dead_letters =
-        args.reason.is_some() || !ids.is_empty() || filter.state.as_deref() == Some("dead_letter");
-    if filter == MessageQuery::default() && !of_dead_letters && !args.all {
+    let (route, binding) = match (filter.binding.take(), args.selection.entries().next()) {
+        (Some(binding), _) => (filter.route.take(), binding),
+        (None, Some(id)) => (
+            Some(id.binding.route.to_string()),
+            id.binding.binding.to_string(),
+        ),
+        (None, None) => {
+            let wrong = "which binding gets the messages? Use --binding, such as telemetry/cloud";
+            return Err(UsageError(wrong.to_owned()).into());
+        }
+    };
+    let of_dead_letters = filter.reason.is_some()
+        || filter.entry.is_some()
+        || filter.state.as_deref() == Some("dead_letter");
+    if filter == MessageQuery::default() && !args.all {
         let wrong = "which messages? Use a selection such as --since 1h, or --all";
         return Err(UsageError(wrong.to_owned()).into());
     }
     let request = ResendRequest {
         filter,
-        dead_letters: args.reason.map(|reason| DeadLetterQuery {
-            reason: Some(reason.to_string()),
-            ..DeadLetterQuery::default()
-        }),
-        dead_letter_ids: (!ids.is_empty()).then_some(ids),
         rate: args.rate,
         dry_run: args.dry_run,
         confirm: args.all,
+        ..ResendRequest::default()
     };
     remote::connect(&args.remote.connection, async |client| {
         let key = only_binding(client, route.as_ref(), &binding).await?;
@@ -133,20 +129,19 @@ async fn is_confirmed(
 
 /// Says how to delete the dead letters whose originals `job` has resent.
 fn delete_advice(key: &BindingKey, request: &ResendRequest, job: &JobView) -> String {
-    let only_state = MessageQuery {
-        state: request.filter.state.clone(),
+    let filter = &request.filter;
+    let only_letters = MessageQuery {
+        state: filter.state.clone(),
+        reason: filter.reason.clone(),
+        entry: filter.entry.clone(),
         ..MessageQuery::default()
     };
-    let reason = request
-        .dead_letters
-        .as_ref()
-        .and_then(|it| it.reason.as_ref());
-    let reason = reason
-        .map(|reason| format!(" --reason {reason}"))
-        .unwrap_or_default();
-    let selection = match &request.dead_letter_ids {
-        _ if request.filter != only_state => None,
-        Some(ids) => Some(ids.join(" ")),
+    let reason = filter.reason.as_ref().map(|it| format!(" --reason {it}"));
+    let reason = reason.unwrap_or_default();
+    // With other options, `resend` looks at the originals, and `delete` at the results of the steps.
+    let selection = match &filter.entry {
+        _ if *filter != only_letters => None,
+        Some(ids) => Some(ids.replace(',', " ") + &reason),
         None => Some(format!("--binding {key}{reason} --until {}", job.started)),
     };
     let command = selection.map(|it| format!(":\n  mqtt-bridge dead-letters delete {it}"));

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{
-    BindingView, BridgeView, ConnectionView, DeadLetterGroupList, DeadLetterQuery, ReplicaRole,
+    BindingView, BridgeView, ConnectionView, DeadLetterGroupList, MessageQuery, ReplicaRole,
     ReplicaView, RouteView, SessionView,
 };
 use bridge_queue::JournalSnapshot;
@@ -106,7 +106,7 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
     let lists_all = !json && bridge.replica.is_some();
     let replicas = client.call(api::replicas(lists_all)).await?.items;
     // The rest of the status is needed most when the store fails, so this does not wait for it.
-    let groups = client.call(api::dead_letter_groups(&DeadLetterQuery::default()));
+    let groups = client.call(api::dead_letter_groups(&MessageQuery::default()));
     let groups = timeout(GROUPS_TIMEOUT, groups)
         .await
         .ok()

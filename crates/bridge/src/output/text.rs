@@ -15,6 +15,11 @@ impl Text {
         self.raw(escape(line.as_ref()) + "\n");
     }
 
+    /// Adds a sentence of the bridge, with its times in the local zone.
+    pub(crate) fn sentence(&mut self, sentence: impl AsRef<str>) {
+        self.line(super::local_times(sentence.as_ref()));
+    }
+
     /// Adds a line with a name and its value. The values of all such lines are aligned.
     pub(crate) fn field(&mut self, name: &str, value: impl std::fmt::Display) {
         self.line(format!("{:<18} {value}", format!("{name}:")));
@@ -46,7 +51,7 @@ impl Text {
                 "warning" => paint.yellow(&severity),
                 _ => severity,
             });
-            self.line(format!(": {}", condition.text));
+            self.sentence(format!(": {}", condition.text));
             if condition.severity != "info" {
                 self.line(format!(
                     "  {} (runbook {})",

@@ -36,7 +36,7 @@ async fn the_night_call_from_the_command_line() {
     assert_eq!(listed.code, 0, "{}", listed.all());
     assert!(listed.out.contains("not_authorized"), "{}", listed.out);
     assert!(listed.out.contains(r"worse/\u{202e}x"), "{}", listed.out);
-    let one = site.ask("dead-letters list --topic bad/# --limit 1").await;
+    let one = site.ask("dead-letters list bad/# --limit 1").await;
     assert!(
         one.out.ends_with("1 of 2; more with --limit or --all\n"),
         "{}",
@@ -55,12 +55,10 @@ async fn the_night_call_from_the_command_line() {
     assert_eq!(raw.out, "21.5");
 
     site.destination.reload(GRANTING).await;
-    let dry = site
-        .ask("dead-letters redrive --topic bad/# --dry-run")
-        .await;
+    let dry = site.ask("dead-letters redrive bad/# --dry-run").await;
     assert!(dry.out.ends_with("2 of 2 would move\n"), "{}", dry.all());
     let redriven = site
-        .ask("dead-letters redrive --topic bad/# --yes --wait 20s")
+        .ask("dead-letters redrive bad/# --yes --wait 20s")
         .await;
     assert_eq!(redriven.code, 0, "{}", redriven.all());
     assert!(

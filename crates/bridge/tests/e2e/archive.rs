@@ -1,6 +1,7 @@
 //! The archive: a search by content, and what it says about the messages that it cannot read.
 
 mod resend;
+mod selection;
 
 use std::fs;
 

@@ -147,7 +147,7 @@ async fn the_commands_tell_the_whole_story_of_what_was_refused() {
             assert!(text.contains(fact), "{fact} is not in\n{text}");
         }
         assert!(text.contains(&format!("(0x{code:02x})")), "{text}");
-        let command = format!("dead-letters list DATA --reason {reason} --topic {topic}");
+        let command = format!("dead-letters list DATA --reason {reason} {topic}");
         let listed = said(&judged.installation, &command).await;
         assert_eq!(listed.matches(entry).count(), 1, "{listed}");
         let command = format!("dead-letters show DATA {entry}");

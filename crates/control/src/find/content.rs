@@ -238,8 +238,8 @@ impl Control {
                         binding: filter.which.binding.clone(),
                         ..TrailQuery::default()
                     },
-                    state: filter.state,
                     content: ContentFilter::default(),
+                    ..filter.clone()
                 };
                 let mut page = locate(&outcomes, &from)?;
                 name_originals(&mut page.messages);

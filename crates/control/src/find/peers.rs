@@ -88,7 +88,8 @@ impl ControlShared {
                     continue;
                 };
                 let sent_to = self.sent_to(&binding, stored);
-                if !self.matches(filter, &binding, stored, sent_to.as_ref()) {
+                let facts = Some(super::facts_of(&entry));
+                if !self.matches(filter, &binding, (stored, facts), sent_to.as_ref()) {
                     continue;
                 }
                 let seq = entry.seq;

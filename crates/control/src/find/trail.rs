@@ -10,7 +10,9 @@ use tokio::time::{sleep, timeout};
 
 use super::SearchGap;
 use super::cursor::{FindCursor, LateRecords, SearchProgress};
-use super::{FoundMessage, MessageFilter, MessageLocation, MessageState, SearchBatch, TIME_BUDGET};
+use super::{
+    FoundMessage, MessageFilter, MessageLocation, MessageState, SearchBatch, TIME_BUDGET, facts_of,
+};
 use crate::{ControlError, ControlShared, EntryId};
 
 /// How long a search waits until the latest records are written.
@@ -48,7 +50,7 @@ impl ControlShared {
     ) -> Result<SearchBatch<TrailPosition>, ControlError> {
         let mut batch = SearchBatch::empty();
         let end = filter.state.map(MessageState::end);
-        if from.left == SearchProgress::End || end == Some(None) {
+        if from.left == SearchProgress::End || end == Some(None) || !filter.entries.is_empty() {
             let reading = self.runtime.trail.clone();
             trail.begins = spawn_blocking(move || reading.begins())
                 .await
@@ -170,7 +172,7 @@ impl ControlShared {
     ) -> Result<Option<FoundMessage>, ControlError> {
         let (entry, mut found) = (record.entry, left(record));
         let Some((seq, binding)) = entry.zip(found.binding.clone()) else {
-            return Ok(Some(found));
+            return Ok((!filter.names_entries()).then_some(found));
         };
         let id = EntryId { binding, seq };
         let answer = match trail.store_problem.take() {
@@ -187,15 +189,19 @@ impl ControlShared {
                 if let MessageLocation::Left { dead_letter, .. } = &mut found.place {
                     *dead_letter = None;
                 }
-                return Ok(Some(found));
+                return Ok((!filter.names_entries()).then_some(found));
             }
         };
         if let Some(stored_entry) = dead_letter {
+            let facts = Some(facts_of(&stored_entry));
+            if !filter.matches_entry(&id.binding, facts) {
+                return Ok(None);
+            }
             if let Ok(stored) = &stored_entry.message
                 && self.matches(
                     filter,
                     &id.binding,
-                    stored,
+                    (stored, facts),
                     self.sent_to(&id.binding, stored).as_ref(),
                 )
             {
@@ -204,7 +210,7 @@ impl ControlShared {
             // The search of the store does not find this dead letter: only the trail knows its
             // topic at the destination, its key, or its earlier id.
             found.place = self.location_of(stored_entry, id, None, None);
-        } else if filter.state == Some(MessageState::DeadLetter) {
+        } else if filter.state == Some(MessageState::DeadLetter) || filter.names_entries() {
             // It was redriven or deleted later.
             return Ok(None);
         }

@@ -124,9 +124,7 @@ impl JobWorker {
         progress: &mut BindingProgress,
     ) -> Result<Option<Duration>, StoreError> {
         if progress.pending.is_empty() && !progress.reader.is_at_end {
-            let read = progress
-                .reader
-                .read(&*self.shared.runtime.store, &self.filter);
+            let read = progress.reader.read(&self.shared, &self.filter);
             let found = match self.cancelled.run_until_cancelled(read).await {
                 None => return Ok(None),
                 Some(Ok(found)) => found,

@@ -8,8 +8,8 @@ use axum::extract::State;
 use bridge_core::Timestamp;
 use bridge_trail::{GapCause, OperatorAction, Trail};
 
-use super::dead_letters::filter::read;
 use super::messages::hints;
+use super::selection::read;
 use crate::app::AppState;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails};

@@ -2,7 +2,6 @@
 
 pub(crate) mod change;
 pub(crate) mod export;
-pub(crate) mod filter;
 pub(crate) mod import;
 mod view;
 
@@ -18,8 +17,8 @@ use crate::problem::{Problem, ProblemDetails};
 use crate::request::InvalidValue;
 use crate::request::{Json, Path, Query, count};
 use crate::types::{
-    DeadLetterDetail, DeadLetterGroupList, DeadLetterPage, DeadLetterQuery, DeadLetterTotal,
-    MAX_PAGE_SIZE,
+    DeadLetterDetail, DeadLetterGroupList, DeadLetterPage, DeadLetterTotal, MAX_PAGE_SIZE,
+    MessageQuery,
 };
 
 /// The default size of a page.
@@ -32,7 +31,7 @@ const COUNT_TIMEOUT: Duration = Duration::from_secs(20);
 #[utoipa::path(
     get, path = "/api/v1/dead-letters", tag = "dead letters", operation_id = "list",
     params(
-        DeadLetterQuery,
+        MessageQuery,
         ("limit" = Option<u64>, Query, minimum = 1, maximum = 1000,
          description = "The largest number of entries on the page; 100 by default"),
         ("cursor" = Option<String>, Query,
@@ -46,10 +45,11 @@ const COUNT_TIMEOUT: Duration = Duration::from_secs(20);
 )]
 pub(crate) async fn list(
     State(app): State<Arc<AppState>>,
-    _: Principal,
+    who: Principal,
     mut query: Query,
 ) -> Result<Json<DeadLetterPage>, Problem> {
-    let filter = DeadLetterQuery::take(&mut query)?.validate(app.clock.wall())?;
+    let asked = MessageQuery::take(&mut query)?;
+    let filter = asked.search_dead_letters(&app, &who).await?;
     let limit = query
         .take("limit", count(1, MAX_PAGE_SIZE))?
         .unwrap_or(DEFAULT_PAGE_SIZE);
@@ -67,7 +67,7 @@ pub(crate) async fn list(
 /// messages and this takes longer than 20 seconds.
 #[utoipa::path(
     get, path = "/api/v1/dead-letters/total", tag = "dead letters", operation_id = "total",
-    params(DeadLetterQuery),
+    params(MessageQuery),
     responses(
         (status = 200, description = "The number", body = DeadLetterTotal),
         (status = "default", description = "An error", body = ProblemDetails,
@@ -76,10 +76,11 @@ pub(crate) async fn list(
 )]
 pub(crate) async fn total(
     State(app): State<Arc<AppState>>,
-    _: Principal,
+    who: Principal,
     mut query: Query,
 ) -> Result<Json<DeadLetterTotal>, Problem> {
-    let filter = DeadLetterQuery::take(&mut query)?.validate(app.clock.wall())?;
+    let asked = MessageQuery::take(&mut query)?;
+    let filter = asked.search_dead_letters(&app, &who).await?;
     query.end()?;
     let total = app.control.total(&filter, COUNT_TIMEOUT).await;
     Ok(Json(total?.into()))
@@ -88,7 +89,7 @@ pub(crate) async fn total(
 /// Count the dead letters that match a filter by binding and reason, each with its most frequent topics.
 #[utoipa::path(
     get, path = "/api/v1/dead-letters/groups", tag = "dead letters", operation_id = "groups",
-    params(DeadLetterQuery),
+    params(MessageQuery),
     responses(
         (status = 200, description = "The groups", body = DeadLetterGroupList),
         (status = "default", description = "An error", body = ProblemDetails,
@@ -97,10 +98,11 @@ pub(crate) async fn total(
 )]
 pub(crate) async fn groups(
     State(app): State<Arc<AppState>>,
-    _: Principal,
+    who: Principal,
     mut query: Query,
 ) -> Result<Json<DeadLetterGroupList>, Problem> {
-    let filter = DeadLetterQuery::take(&mut query)?.validate(app.clock.wall())?;
+    let asked = MessageQuery::take(&mut query)?;
+    let filter = asked.search_dead_letters(&app, &who).await?;
     query.end()?;
     let groups = app.control.groups(&filter).await?;
     Ok(Json(DeadLetterGroupList::of(groups, &app)))

@@ -14,7 +14,7 @@ use bridge_control::{
 use parking_lot::{Mutex, MutexGuard};
 use tracing::error;
 
-use super::dead_letters::filter::FilterDisplay;
+use crate::api::selection::FilterDisplay;
 use crate::app::AppState;
 use crate::audit::{AuditGuard, AuditRecord};
 use crate::auth::Principal;

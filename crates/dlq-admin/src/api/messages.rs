@@ -11,103 +11,18 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use bridge_control::{
-    ContentFilter, Control, EntryId, EntryOutcome, FindCursor, FoundPage, MessageFilter,
-    MessageState, RedriveVerdict,
-};
-use bridge_core::escape::escape;
-use bridge_core::{MessageId, Timestamp};
-use bridge_runtime::{PayloadDigest, TextSearch, TrailQuery};
-use serde_json::json;
+use bridge_control::{EntryId, EntryOutcome, FindCursor, FoundPage, RedriveVerdict};
 
-use super::dead_letters::filter::{read, topics};
 use crate::app::AppState;
-use crate::auth::{AccessRole, Principal};
+use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
-use crate::request::InvalidValue;
-use crate::request::{self, Json, Path, Query, batch_status, count, instant, name};
+use crate::request::{self, Json, Path, Query, batch_status, count};
 use crate::types::{
     GiveUpResponse, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, TryResponse,
 };
 
 /// The default size of a page.
 const DEFAULT_PAGE_SIZE: u64 = 100;
-impl MessageQuery {
-    fn take(query: &mut Query) -> Result<Self, Problem> {
-        let mut text = |name| query.take(name, str::parse::<String>);
-        Ok(Self {
-            topic: text("topic")?,
-            contains: text("contains")?,
-            text: text("text")?,
-            condition: text("where")?,
-            id: text("id")?,
-            key: text("key")?,
-            digest: text("digest")?,
-            route: text("route")?,
-            binding: text("binding")?,
-            since: text("since")?,
-            until: text("until")?,
-            state: text("state")?,
-        })
-    }
-
-    /// The selection in words, such as `messages with topic="a/#"`. What may be a part of a payload is
-    /// quoted as `“…”`, so that a viewer does not see it.
-    pub(super) fn describe(&self, things: &str) -> String {
-        let fields = json!(self);
-        let fields = fields.as_object().into_iter().flatten();
-        let given = fields.filter(|(_, value)| !value.is_null());
-        let (content, others): (Vec<_>, Vec<_>) = given
-            .partition(|(name, _)| matches!(name.as_str(), "text" | "where" | "key" | "digest"));
-        let others = others
-            .into_iter()
-            .map(|(name, value)| format!(" {name}={value}"));
-        let content = (content.into_iter()).map(|(name, value)| {
-            format!(" {name}=“{}”", escape(value.as_str().unwrap_or_default()))
-        });
-        match others.chain(content).collect::<String>() {
-            parts if parts.is_empty() => format!("all {things}"),
-            parts => format!("{things} with{parts}"),
-        }
-    }
-
-    /// Checks every text. Ages count back from `now`.
-    pub(super) fn validate(
-        &self,
-        now: Timestamp,
-        control: &Control,
-    ) -> Result<MessageFilter, Problem> {
-        let text = read("text", self.text.as_ref(), |text| match text {
-            "" => Err(InvalidValue::Empty),
-            text => Ok(TextSearch::new(text)),
-        })?;
-        let condition = read("where", self.condition.as_ref(), |text| {
-            control
-                .compile_filter(text)
-                .map_err(InvalidValue::Expression)
-        })?;
-        Ok(MessageFilter {
-            which: TrailQuery {
-                topics: topics(self.topic.as_ref(), self.contains.as_ref())?,
-                ids: read("id", self.id.as_ref(), str::parse::<MessageId>)?
-                    .into_iter()
-                    .collect(),
-                key: read("key", self.key.as_ref(), |text| match text {
-                    "" => Err(InvalidValue::Empty),
-                    key => Ok(key.to_owned()),
-                })?,
-                digest: read("digest", self.digest.as_ref(), str::parse::<PayloadDigest>)?,
-                route: read("route", self.route.as_ref(), name)?,
-                binding: read("binding", self.binding.as_ref(), name)?,
-                since: read("since", self.since.as_ref(), |text| instant(text, now))?,
-                until: read("until", self.until.as_ref(), |text| instant(text, now))?,
-                ..TrailQuery::default()
-            },
-            state: read("state", self.state.as_ref(), MessageState::parse)?,
-            content: ContentFilter::new(text, condition),
-        })
-    }
-}
 
 /// Find messages at each of their bindings. The waiting messages come first, and then those that
 /// have left the bridge, the latest first.
@@ -135,11 +50,8 @@ pub(crate) async fn list(
     mut query: Query,
 ) -> Result<Json<MessagePage>, Problem> {
     let asked = MessageQuery::take(&mut query)?;
-    let reads_content = asked.text.is_some() || asked.condition.is_some();
-    if reads_content || asked.key.is_some() || asked.digest.is_some() {
-        // Whether a message is found would confirm a guess about its content.
-        who.require(AccessRole::Reader, "a search by key or by payload")?;
-    }
+    let reads_content = asked.reads_content();
+    asked.authorize(&who)?;
     let filter = asked.validate(app.clock.wall(), &app.control)?;
     let limit = query
         .take("limit", count(1, MAX_PAGE_SIZE))?

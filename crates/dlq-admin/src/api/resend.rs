@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use axum::extract::{Request, State};
 use axum::response::Response;
-use bridge_control::{Control, EntryId, InterruptedResend, MessageState, Resend, Selection};
+use bridge_control::{Control, EntryId, InterruptedResend, Resend, Selection};
 use bridge_core::{BindingKey, Clock, Timestamp};
 use bridge_trail::Actor;
 use serde::{Deserialize, Serialize};
@@ -15,8 +15,8 @@ use serde_json::json;
 use tokio::time::sleep;
 use tracing::warn;
 
-use super::dead_letters::filter::FilterDisplay;
 use super::jobs::{JobAudit, accepted};
+use super::selection::{FilterDisplay, invalid, require_dead_letters};
 use crate::app::AppState;
 use crate::audit::Auditor;
 use crate::auth::Principal;
@@ -138,13 +138,9 @@ impl RecordedRequest {
         {
             return Err(invalid("since", "it must be earlier than `until`"));
         }
-        let dead_letters = self.dead_letters(&binding, now)?;
-        if dead_letters.is_some()
-            && filter
-                .state
-                .is_some_and(|it| it != MessageState::DeadLetter)
-        {
-            return Err(invalid("state", "dead letters have no other state"));
+        let dead_letters = self.dead_letters(&binding, now, control)?;
+        if dead_letters.is_some() {
+            require_dead_letters(filter.state)?;
         }
         let selection = MessageQuery {
             route: None,
@@ -193,15 +189,23 @@ impl RecordedRequest {
         &self,
         binding: &BindingKey,
         now: Timestamp,
+        control: &Control,
     ) -> Result<Option<Selection>, Problem> {
-        match (&self.request.dead_letters, &self.request.dead_letter_ids) {
+        let request = &self.request;
+        let entries = (request.filter.entry.as_ref())
+            .filter(|_| request.dead_letters.is_none())
+            .map(|ids| ids.split(',').map(str::to_owned).collect());
+        match (
+            &request.dead_letters,
+            request.dead_letter_ids.clone().or(entries),
+        ) {
             (None, None) => Ok(None),
             (Some(_), Some(_)) => Err(invalid(
                 "dead_letter_ids",
                 "use either this or `dead_letters`",
             )),
             (Some(query), None) => {
-                let (filter, limit) = (query.validate(now)?, usize::MAX);
+                let (filter, limit) = (query.dead_letters(now, control)?, usize::MAX);
                 if !filter.matches_binding(binding) {
                     return Err(invalid(
                         "dead_letters",
@@ -231,8 +235,4 @@ impl RecordedRequest {
             }
         }
     }
-}
-
-fn invalid(field: &'static str, detail: &str) -> Problem {
-    Problem::new(ProblemKind::Invalid, detail).field(field)
 }

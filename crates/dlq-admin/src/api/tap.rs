@@ -15,7 +15,7 @@ use bytes::Bytes;
 use futures_util::stream;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::dead_letters::filter::topics;
+use super::selection::topics;
 use crate::app::AppState;
 use crate::audit::AuditGuard;
 use crate::auth::{AccessRole, Auth, Principal};

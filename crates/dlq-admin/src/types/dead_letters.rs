@@ -2,41 +2,9 @@
 
 use bridge_core::MessageStage;
 use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 
-use super::messages::PropertiesView;
-
-/// Selects dead letters. Each field narrows the selection. Without any field, it selects all of
-/// them.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub struct DeadLetterQuery {
-    /// The name of the route.
-    #[schema(example = "telemetry")]
-    pub route: Option<String>,
-    /// The name of the binding.
-    #[schema(example = "cloud")]
-    pub binding: Option<String>,
-    /// The reason why the message was given up.
-    #[schema(example = "not_authorized")]
-    pub reason: Option<String>,
-    /// A topic filter that matches the topic at the source.
-    #[schema(example = "sensors/+/temperature")]
-    pub topic: Option<String>,
-    /// A text that the topic at the source contains.
-    #[schema(example = "boiler")]
-    pub contains: Option<String>,
-    /// Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`.
-    #[schema(example = "2h")]
-    pub since: Option<String>,
-    /// Given up before this time, or longer ago than this age.
-    #[schema(example = "2026-11-30T08:00:00Z")]
-    pub until: Option<String>,
-    /// The id of the message. Each binding that has given it up has its own dead letter.
-    #[schema(example = "019ad4a2-5614-7707-8707-070707070707")]
-    pub message_id: Option<String>,
-}
+use super::messages::{MessageQuery, PropertiesView};
 
 /// One dead letter without its payload.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
@@ -225,7 +193,7 @@ pub struct RedriveRequest {
     #[schema(max_items = 10000)]
     pub ids: Option<Vec<String>>,
     /// Selects the dead letters that match, the oldest first.
-    pub filter: Option<DeadLetterQuery>,
+    pub filter: Option<MessageQuery>,
     /// With `filter`: the largest number of dead letters; 10,000 by default.
     #[schema(minimum = 1, maximum = 10000)]
     pub limit: Option<u64>,
@@ -285,7 +253,7 @@ pub struct DeleteRequest {
     #[schema(max_items = 10000)]
     pub ids: Option<Vec<String>>,
     /// Selects the dead letters that match, the oldest first.
-    pub filter: Option<DeadLetterQuery>,
+    pub filter: Option<MessageQuery>,
     /// With `filter`: the largest number of dead letters; 10,000 by default.
     #[schema(minimum = 1, maximum = 10000)]
     pub limit: Option<u64>,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{DeadLetterQuery, MessageQuery};
+use super::MessageQuery;
 
 /// The messages of the archive to resend.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
@@ -15,7 +15,7 @@ pub struct ResendRequest {
     /// originals of the messages that have this state at the binding.
     pub filter: MessageQuery,
     /// Only the originals of the dead letters of the binding that match. The dead letters stay.
-    pub dead_letters: Option<DeadLetterQuery>,
+    pub dead_letters: Option<MessageQuery>,
     /// Only the originals of these dead letters.
     #[schema(max_items = 1000)]
     pub dead_letter_ids: Option<Vec<String>>,

@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// Selects messages. Each field narrows the search.
+/// Selects messages, in every call. Each field narrows the selection. For dead letters, topics are those
+/// at the source, payloads are those after the steps, and times say when they were given up.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -40,6 +41,14 @@ pub struct MessageQuery {
     pub until: Option<String>,
     /// `in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`.
     pub state: Option<String>,
+    /// Only dead letters with this reason.
+    #[param(example = "not_authorized")]
+    pub reason: Option<String>,
+    /// Only these dead letters or waiting messages, with commas between their ids.
+    #[param(example = "telemetry~cloud~4711")]
+    pub entry: Option<String>,
+    /// Like `id`. Among dead letters, it leaves out those that were made from the message.
+    pub message_id: Option<String>,
 }
 
 /// One message at one binding.

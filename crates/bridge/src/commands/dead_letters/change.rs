@@ -1,24 +1,20 @@
 //! Redrives and deletes dead letters, of a running bridge or in the data folder of a stopped one.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::bail;
-use bridge_control::{EntryId, MAX_PER_CALL};
-use bridge_core::{Clock as _, SystemClock};
+use bridge_control::MAX_PER_CALL;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{
-    DeadLetterQuery, DeadLetterTotal, DeleteRequest, DeleteResponse, RedriveRequest,
-    RedriveResponse,
+    DeadLetterTotal, DeleteRequest, DeleteResponse, MessageQuery, RedriveRequest, RedriveResponse,
 };
 use clap::Args;
 use serde_json::json;
 
 use super::originals;
-use crate::args::error::InvalidArgument;
-use crate::args::filter::FilterArgs;
+use crate::args::selection::SelectionArgs;
 use crate::args::{ConnectionArgs, HEADING, parse_wait};
 use crate::client::{AdminClient, ClientError, local, remote};
 use crate::commands::{confirm, jobs};
@@ -36,13 +32,10 @@ const MAX_FULL_LISTING: usize = 100;
 /// The arguments that `redrive` and `delete` have in common.
 #[derive(Debug, Args)]
 struct ChangeArgs {
-    /// The ids of the dead letters, as `list` shows them, instead of a filter
-    #[arg(value_name = "ID", value_parser = parse_id, conflicts_with_all = ["filter", "all", "limit"])]
-    ids: Vec<EntryId>,
     #[command(flatten)]
-    filter: FilterArgs,
+    selection: SelectionArgs,
     /// All dead letters
-    #[arg(long, conflicts_with = "filter")]
+    #[arg(long, conflicts_with = "selection")]
     all: bool,
     /// At most this many of the matching dead letters, the oldest ones
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..=10_000))]
@@ -88,15 +81,8 @@ pub(crate) struct DeleteArgs {
     #[command(flatten)]
     common: ChangeArgs,
     /// Only show how many dead letters would be deleted; `list` with the same filter shows them
-    #[arg(long, conflicts_with = "ids")]
+    #[arg(long)]
     dry_run: bool,
-}
-
-fn parse_id(text: &str) -> Result<EntryId, InvalidArgument> {
-    if Path::new(text).is_dir() {
-        return Err(InvalidArgument::FolderAsId);
-    }
-    Ok(text.parse()?)
 }
 
 /// Redrives the chosen dead letters, in one call or as a job.
@@ -159,6 +145,10 @@ pub(super) fn redrive(args: &RedriveArgs) -> anyhow::Result<ExitCode> {
 pub(super) fn delete(args: &DeleteArgs) -> anyhow::Result<ExitCode> {
     let common = &args.common;
     let request = common.request()?;
+    if args.dry_run && request.ids.is_some() {
+        let wrong = "--dry-run counts what a filter matches; `list` with these ids shows them";
+        return Err(UsageError(wrong.to_owned()).into());
+    }
     common.connect(async |client| {
         let total = common.count(client, request.filter.as_ref()).await?;
         let (letters, target) = (describe(total), client.target());
@@ -184,16 +174,20 @@ pub(super) fn delete(args: &DeleteArgs) -> anyhow::Result<ExitCode> {
 
 impl ChangeArgs {
     /// The chosen dead letters. A redrive chooses them with the same fields.
-    fn request(&self) -> Result<DeleteRequest, UsageError> {
-        let mut request = DeleteRequest::default();
-        if !self.ids.is_empty() {
-            request.ids = Some(self.ids.iter().map(ToString::to_string).collect());
+    fn request(&self) -> anyhow::Result<DeleteRequest> {
+        let (mut request, filter) = (DeleteRequest::default(), self.selection.query()?);
+        let only_ids = MessageQuery {
+            entry: filter.entry.clone(),
+            ..MessageQuery::default()
+        };
+        // Then each id gets a result, also if there is no such dead letter.
+        if filter.entry.is_some() && filter == only_ids && self.limit.is_none() {
+            request.ids = Some(self.selection.entries().map(ToString::to_string).collect());
             return Ok(request);
         }
-        let filter = self.filter.query(SystemClock::new().wall())?;
-        if filter == DeadLetterQuery::default() && !self.all {
+        if filter == MessageQuery::default() && !self.all {
             let wrong = "which dead letters? Use ids, a filter such as --binding, or --all";
-            return Err(UsageError(wrong.to_owned()));
+            return Err(UsageError(wrong.to_owned()).into());
         }
         (request.filter, request.limit, request.confirm) = (Some(filter), self.limit, self.all);
         Ok(request)
@@ -218,14 +212,14 @@ impl ChangeArgs {
     async fn count(
         &self,
         client: &AdminClient,
-        filter: Option<&DeadLetterQuery>,
+        filter: Option<&MessageQuery>,
     ) -> Result<DeadLetterTotal, ClientError> {
         let exactly = |total| DeadLetterTotal {
             total,
             total_is_exact: true,
         };
         let Some(filter) = filter else {
-            return Ok(exactly(self.ids.len() as u64));
+            return Ok(exactly(self.selection.entries().count() as u64));
         };
         let matching = client.call(api::dead_letter_total(filter)).await?;
         let limit = self.limit.filter(|limit| matching.total >= *limit);
@@ -233,22 +227,28 @@ impl ChangeArgs {
     }
 
     /// What to do instead if the dead letters are results of steps.
-    async fn advice(&self, client: &AdminClient, filter: Option<&DeadLetterQuery>) -> Text {
+    async fn advice(&self, client: &AdminClient, filter: Option<&MessageQuery>) -> Text {
         if let Some(filter) = filter {
             return originals::advise_on_filter(client, filter).await;
         }
         let mut letters = Vec::new();
-        for id in self.ids.iter().take(MAX_ADVISED) {
+        for id in self.selection.entries().take(MAX_ADVISED) {
             let page = client.call(api::dead_letter_row(id)).await;
             letters.extend(page.into_iter().flat_map(|page| page.items));
         }
-        letters.retain(|letter| self.ids.iter().any(|id| id.to_string() == letter.id));
+        letters.retain(|letter| {
+            self.selection
+                .entries()
+                .any(|id| id.to_string() == letter.id)
+        });
         originals::advise_on_letters(&letters)
     }
 
     /// Whether these are too many for one call. Ids and a filter with a limit always fit.
     fn needs_job(&self, total: DeadLetterTotal) -> bool {
-        self.ids.is_empty() && self.limit.is_none() && may_exceed(total, JOB_THRESHOLD)
+        self.selection.entries().next().is_none()
+            && self.limit.is_none()
+            && may_exceed(total, JOB_THRESHOLD)
     }
 }
 

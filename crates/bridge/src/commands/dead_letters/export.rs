@@ -3,14 +3,12 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use bridge_core::Clock as _;
-use bridge_core::SystemClock;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::UnreadableEntry;
 use clap::Args;
 
 use crate::args::SourceArgs;
-use crate::args::filter::FilterArgs;
+use crate::args::selection::SelectionArgs;
 use crate::client::local;
 use crate::exit;
 use crate::output::{self, ExportWriter, format};
@@ -21,7 +19,7 @@ pub(crate) struct ExportArgs {
     #[command(flatten)]
     source: SourceArgs,
     #[command(flatten)]
-    filter: FilterArgs,
+    selection: SelectionArgs,
     /// Write to this file, which appears only when the export is complete. The default is standard
     /// output
     #[arg(long, short, value_name = "FILE")]
@@ -30,7 +28,7 @@ pub(crate) struct ExportArgs {
 
 /// Exports complete dead letters. The exit status is 1 if some cannot be read.
 pub(super) fn run(args: &ExportArgs) -> anyhow::Result<ExitCode> {
-    let call = api::export(&args.filter.query(SystemClock::new().wall())?);
+    let call = api::export(&args.selection.query()?);
     local::read_or_connect(&args.source, async |client| {
         let mut writer = ExportWriter::open(args.output.as_deref())?;
         let (mut written, mut unreadable) = (0, 0);

@@ -2,14 +2,13 @@
 
 use std::process::ExitCode;
 
-use bridge_core::{Clock as _, SystemClock};
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{DeadLetterQuery, DeadLetterTotal, DeadLetterView};
+use bridge_dlq_admin::types::{DeadLetterTotal, DeadLetterView, MessageQuery};
 use clap::Args;
 use serde_json::json;
 
 use crate::args::SourceArgs;
-use crate::args::filter::FilterArgs;
+use crate::args::selection::SelectionArgs;
 use crate::client::{AdminClient, local};
 use crate::output::{self, Column, Table, Text, format};
 
@@ -19,7 +18,7 @@ pub(crate) struct ListArgs {
     #[command(flatten)]
     source: SourceArgs,
     #[command(flatten)]
-    filter: FilterArgs,
+    selection: SelectionArgs,
     /// Show at most this many
     #[arg(long, value_name = "COUNT", default_value_t = 50)]
     limit: usize,
@@ -33,7 +32,7 @@ pub(crate) struct ListArgs {
 
 /// Lists dead letters page by page, the newest first.
 pub(super) fn run(args: &ListArgs) -> anyhow::Result<ExitCode> {
-    let query = args.filter.query(SystemClock::new().wall())?;
+    let query = args.selection.query()?;
     local::read_or_connect(&args.source, async |client| {
         list(client, args, &query).await
     })
@@ -42,7 +41,7 @@ pub(super) fn run(args: &ListArgs) -> anyhow::Result<ExitCode> {
 async fn list(
     client: &AdminClient,
     args: &ListArgs,
-    query: &DeadLetterQuery,
+    query: &MessageQuery,
 ) -> anyhow::Result<ExitCode> {
     let mut table = Table::new([
         Column::Left("id"),
@@ -129,7 +128,7 @@ pub(super) async fn mention_other_replica(client: &AdminClient) -> anyhow::Resul
 fn row(letter: &DeadLetterView) -> [String; 6] {
     [
         letter.id.clone(),
-        letter.last_refusal.clone(),
+        output::local_times(&letter.last_refusal),
         letter.reason.clone(),
         letter.attempts.to_string(),
         format::size(letter.payload_bytes),
@@ -139,7 +138,7 @@ fn row(letter: &DeadLetterView) -> [String; 6] {
 
 /// The lines below a list.
 fn footer(
-    query: &DeadLetterQuery,
+    query: &MessageQuery,
     shown: usize,
     total: DeadLetterTotal,
     unreadable: &[String],

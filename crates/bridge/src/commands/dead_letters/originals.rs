@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{DeadLetterQuery, DeadLetterView};
+use bridge_dlq_admin::types::{DeadLetterView, MessageQuery};
 
 use crate::client::AdminClient;
 use crate::commands::resend::SPLIT_WARNING;
@@ -16,17 +16,17 @@ const MAX_OFFERS: usize = 5;
 
 /// The advice for the dead letters that match `filter`. It is empty if none is a result of steps, or
 /// if the bridge cannot say.
-pub(super) async fn advise_on_filter(client: &AdminClient, filter: &DeadLetterQuery) -> Text {
-    // `resend` has no option for these, and must not take more dead letters than the filter.
-    if [
-        &filter.since,
-        &filter.until,
-        &filter.contains,
-        &filter.message_id,
-    ]
-    .iter()
-    .any(|it| it.is_some())
-    {
+pub(super) async fn advise_on_filter(client: &AdminClient, filter: &MessageQuery) -> Text {
+    // The offer for a group has only these options, and must not take more dead letters than the filter.
+    let rest = MessageQuery {
+        route: None,
+        binding: None,
+        reason: None,
+        topic: None,
+        state: None,
+        ..filter.clone()
+    };
+    if rest != MessageQuery::default() {
         let page = client
             .call(api::dead_letters(filter, MAX_OFFERS, None))
             .await;
@@ -40,17 +40,18 @@ pub(super) async fn advise_on_filter(client: &AdminClient, filter: &DeadLetterQu
         .map(|topic| format!(" '{topic}'"))
         .unwrap_or_default();
     advise(groups.filter_map(|it| {
-        let selection = format!("{}/{} --reason {}{topic}", it.route, it.binding, it.reason);
+        let selection = format!(
+            "--binding {}/{} --reason {}{topic}",
+            it.route, it.binding, it.reason
+        );
         Some((it.originals?, selection))
     }))
 }
 
 /// The same for single dead letters.
 pub(super) fn advise_on_letters<'a>(letters: impl IntoIterator<Item = &'a DeadLetterView>) -> Text {
-    advise(letters.into_iter().filter_map(|it| {
-        let selection = format!("{}/{} --dead-letter {}", it.route, it.binding, it.id);
-        Some((it.original.clone()?, selection))
-    }))
+    let letters = letters.into_iter();
+    advise(letters.filter_map(|it| Some((it.original.clone()?, it.id.clone()))))
 }
 
 /// `groups` has the state of the originals, and the options that select them.
@@ -72,7 +73,7 @@ fn advise(groups: impl Iterator<Item = (String, String)>) -> Text {
             "  to run the present steps on the originals ({SPLIT_WARNING}):"
         ));
         for selection in selections.iter().take(MAX_OFFERS) {
-            text.line(format!("    mqtt-bridge resend --binding {selection}"));
+            text.line(format!("    mqtt-bridge resend {selection}"));
         }
     }
     if by_state.contains_key(&false) {

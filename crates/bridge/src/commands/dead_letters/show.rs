@@ -8,13 +8,12 @@ use base64::engine::general_purpose::STANDARD;
 use bridge_control::EntryId;
 use bridge_core::MessageId;
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{DeadLetterDetail, DeadLetterQuery, DeadLetterView, PropertiesView};
+use bridge_dlq_admin::types::{DeadLetterDetail, DeadLetterView, MessageQuery, PropertiesView};
 use clap::Args;
 use serde_json::json;
 
 use super::originals;
 use crate::args::SourceArgs;
-use crate::args::filter::DeadLetterId;
 use crate::client::{AdminClient, local};
 use crate::output::{self, FolderStatus, Text, format};
 
@@ -34,6 +33,39 @@ pub(crate) struct ShowArgs {
     /// Answer in JSON
     #[arg(long)]
     json: bool,
+}
+
+/// The id of one dead letter, or of a message, which can have a dead letter at several bindings.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum DeadLetterId {
+    /// One dead letter.
+    Entry(EntryId),
+    /// All dead letters of this message.
+    Message(MessageId),
+}
+
+impl std::str::FromStr for DeadLetterId {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        if text.contains('~') {
+            let id = text.parse().map(Self::Entry);
+            return id.map_err(|error: bridge_control::InvalidEntryId| error.to_string());
+        }
+        let id = text.parse().map(Self::Message);
+        id.map_err(|error: bridge_core::InvalidMessageId| {
+            format!("{error}; the id of a dead letter is like telemetry~cloud~4711")
+        })
+    }
+}
+
+impl std::fmt::Display for DeadLetterId {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Entry(id) => id.fmt(f),
+            Self::Message(id) => id.fmt(f),
+        }
+    }
 }
 
 /// Shows one dead letter, or all dead letters of one message.
@@ -105,9 +137,9 @@ async fn fetch(client: &AdminClient, args: &ShowArgs) -> anyhow::Result<Vec<Dead
 
 /// The ids of all dead letters of one message. Each binding can have one.
 async fn ids_of_message(client: &AdminClient, id: MessageId) -> anyhow::Result<Vec<EntryId>> {
-    let query = DeadLetterQuery {
+    let query = MessageQuery {
         message_id: Some(id.to_string()),
-        ..DeadLetterQuery::default()
+        ..MessageQuery::default()
     };
     let (mut ids, mut cursor) = (Vec::new(), None);
     loop {
@@ -141,8 +173,11 @@ fn add_refusal(text: &mut Text, letter: &DeadLetterView) {
         letter.reason.clone() + &code.unwrap_or_default(),
     );
     text.optional("  details", letter.reason_string.as_ref());
-    text.field("  first refusal", &letter.first_refusal);
-    text.field("  last refusal", &letter.last_refusal);
+    text.field(
+        "  first refusal",
+        output::local_times(&letter.first_refusal),
+    );
+    text.field("  last refusal", output::local_times(&letter.last_refusal));
     text.field("  attempts", letter.attempts);
     text.optional("  replica", letter.replica.as_ref());
     text.optional("  topic there", letter.destination_topic.as_ref());
@@ -152,7 +187,11 @@ fn add_refusal(text: &mut Text, letter: &DeadLetterView) {
 fn add_message(text: &mut Text, letter: &DeadLetterView, properties: &PropertiesView) {
     text.field(
         "received",
-        format!("{} from {}", letter.received, letter.session),
+        format!(
+            "{} from {}",
+            output::local_times(&letter.received),
+            letter.session
+        ),
     );
     text.field("topic", &letter.topic);
     text.field("QoS", letter.qos);
@@ -172,4 +211,22 @@ fn add_message(text: &mut Text, letter: &DeadLetterView, properties: &Properties
         text.field("user property", format!("{name} = {value}"));
     }
     text.field("payload", format::size(letter.payload_bytes));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_id_names_a_dead_letter_or_a_message() {
+        let entry: DeadLetterId = "telemetry~cloud~4711".parse().unwrap();
+        assert_eq!(entry.to_string(), "telemetry~cloud~4711");
+        let text = "019ad4a2-5614-7707-8707-070707070707";
+        let message: DeadLetterId = text.parse().unwrap();
+        assert!(matches!(message, DeadLetterId::Message(_)));
+        assert_eq!(message.to_string(), text);
+        for wrong in ["", "1", "a~b", "a~b~0", "/var/lib/bridge"] {
+            assert!(wrong.parse::<DeadLetterId>().is_err(), "{wrong}");
+        }
+    }
 }

@@ -10,7 +10,6 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bridge_config::SourceFile;
 use bridge_control::MessageState;
-use bridge_core::quantity::TimeSpec;
 use bridge_core::{
     BindingKey, Clock as _, Message, MessageId, QoS, Reason, StoredMessage, SystemClock, Timestamp,
     Topic,
@@ -25,6 +24,7 @@ use serde_json::json;
 use super::ExplainArgs;
 use super::steps::FOR_EVER;
 use crate::args::SourceArgs;
+use crate::args::time::{self, TimeArg};
 use crate::client::{AdminClient, local};
 use crate::exit;
 use crate::output::{self, Text, format};
@@ -86,7 +86,7 @@ struct DifferenceExample {
 pub(super) fn run(
     args: &ExplainArgs,
     current: &Config,
-    since: TimeSpec,
+    since: TimeArg,
 ) -> anyhow::Result<ExitCode> {
     // The changed file is going to replace the current one, so its relative paths begin there.
     let load = |path| registry().load_for(SourceFile::read(path)?, &args.config.path());
@@ -96,10 +96,11 @@ pub(super) fn run(
         .map(load)
         .transpose()?
         .map(|(config, _)| config);
+    let [since, _] = time::period(Some(since), None)?;
     let query = MessageQuery {
         topic: args.topic.clone(),
         condition: Some("true".to_owned()),
-        since: Some(since.resolve(SystemClock::new().wall()).to_string()),
+        since,
         // What became of the originals is not needed, and few messages have this state.
         state: Some(MessageState::InProgress.as_str().to_owned()),
         ..MessageQuery::default()

@@ -41,14 +41,19 @@ pub(super) async fn find(
 ) -> anyhow::Result<ExitCode> {
     let (limit, began) = (args.limit.max(1), Instant::now());
     let (mut results, mut cursor, mut progress) = (Results::default(), None, None);
-    let more = loop {
+    let mut more = loop {
         let left = limit.saturating_sub(results.originals.len());
         // The outcomes of the last originals need pages too.
         let size = if left == 0 { limit } else { left };
-        let page = client
-            .call(api::messages(query, size, cursor.as_deref()))
-            .await
-            .map_err(as_usage)?;
+        let page = client.call(api::messages(query, size, cursor.as_deref()));
+        let page = match page.await {
+            Err(error) if error.status() == Some(403) && query.condition.is_none() => {
+                let gap = "only topics were searched, because payloads need the role reader";
+                results.gaps.push(gap.to_owned());
+                break false;
+            }
+            page => page.map_err(as_usage)?,
+        };
         if let Some(step) = page.progress {
             let complete = results.complete(query);
             if !args.json && !complete.as_ref().is_empty() {
@@ -78,12 +83,13 @@ pub(super) async fn find(
         }
     };
     drop(progress);
+    more = more || results.add_topics(client, query, limit).await?;
     let mut text = results.complete(query);
     let found = !(results.originals.is_empty() && results.messages.is_empty());
     if found {
         results.hints.clear();
     }
-    if results.originals.is_empty() && (query.topic.is_some() || query.contains.is_some()) {
+    if results.originals.is_empty() && query.topic.is_some() {
         results.hints.push(
             "the archive knows only the topic at the source, not the one at the destination"
                 .to_owned(),
@@ -107,7 +113,9 @@ pub(super) async fn find(
     for message in results.without_original() {
         text.line(format!(
             "{}  {}  {}",
-            message.received, message.topic, message.id
+            output::local_times(&message.received),
+            message.topic,
+            message.id
         ));
         text.line(outcome(message));
     }
@@ -127,7 +135,7 @@ pub(super) async fn find(
         );
     }
     for line in results.gaps.iter().chain(&results.hints) {
-        text.line(line);
+        text.sentence(line);
     }
     output::print(text)?;
     Ok(exit::status(found))
@@ -144,6 +152,39 @@ impl Results {
         add_new(&mut self.hints, page.hints);
     }
 
+    /// Adds the messages whose topic contains the text. The archive may be off, reaches less far back than
+    /// the trail, and has no topics of destinations. Returns whether there are more than `limit`.
+    async fn add_topics(
+        &mut self,
+        client: &AdminClient,
+        query: &MessageQuery,
+        limit: usize,
+    ) -> anyhow::Result<bool> {
+        if query.condition.is_some() {
+            return Ok(false);
+        }
+        let by_topic = MessageQuery {
+            contains: query.text.clone(),
+            text: None,
+            ..query.clone()
+        };
+        let mut cursor = None;
+        loop {
+            let left = limit.saturating_sub(self.originals.len() + self.without_original().count());
+            if left == 0 {
+                return Ok(true);
+            }
+            let call = api::messages(&by_topic, left, cursor.as_deref());
+            let mut page = client.call(call).await?;
+            cursor = page.next.take();
+            page.hints.clear();
+            self.add(page);
+            if cursor.is_none() {
+                return Ok(false);
+            }
+        }
+    }
+
     /// Describes the originals that were found since the last call. With a state in the query, it
     /// removes those that have this state at no binding.
     fn complete(&mut self, query: &MessageQuery) -> Text {
@@ -154,13 +195,17 @@ impl Results {
                 .iter()
                 .filter(|it| *original_of(it) == original.id);
             let mut outcomes: Vec<_> = outcomes.collect();
-            if outcomes.is_empty() && query.state.is_some() {
+            if outcomes.is_empty()
+                && (query.state.is_some() || query.reason.is_some() || query.entry.is_some())
+            {
                 continue;
             }
             outcomes.sort_by_key(|it| (&it.route, &it.binding, &it.id));
             text.line(format!(
                 "{}  {}  {}",
-                original.received, original.topic, original.id
+                output::local_times(&original.received),
+                original.topic,
+                original.id
             ));
             let how = if original.replay {
                 " as a retained value, for a subscription"
@@ -180,7 +225,7 @@ impl Results {
         text
     }
 
-    /// The waiting messages that match by themselves.
+    /// The messages that match by themselves.
     fn without_original(&self) -> impl Iterator<Item = &MessageView> {
         let known: HashSet<_> = self.originals.iter().map(|it| &it.id).collect();
         self.messages

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use bridge_core::{BindingKey, QueueId};
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::DeadLetterQuery;
+use bridge_dlq_admin::types::MessageQuery;
 use bridge_runtime::ConditionType;
 use clap::Args;
 
@@ -118,10 +118,10 @@ impl UnboundArgs {
             anyhow::bail!("{target} has no orphaned queue {key}: see `mqtt-bridge status`");
         };
         // With a shared queue, this includes the dead letters of the other replicas.
-        let filter = DeadLetterQuery {
+        let filter = MessageQuery {
             route: Some(removed.route.clone()),
             binding: Some(removed.binding.clone()),
-            ..DeadLetterQuery::default()
+            ..MessageQuery::default()
         };
         let dead = client.call(api::dead_letter_total(&filter)).await?.total;
         confirm::ask(&format!(

@@ -21,7 +21,7 @@ async fn a_waiting_message_is_found_shown_tried_and_given_up() {
     let messages = ["good/1", "good/2"].map(|topic| RawPublish::new(topic, "21.5"));
     publish(site.source.port(), messages).await;
     let one = entry(&site, "good/1").await;
-    let found = site.ask("find --contains GOOD").await;
+    let found = site.ask("find good/#").await;
     let lines: Vec<&str> = found.out.lines().collect();
     assert!(
         lines[1].contains("queued, the next one to be sent; destination cloud"),

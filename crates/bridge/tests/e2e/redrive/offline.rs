@@ -43,7 +43,7 @@ async fn i21_what_was_redriven_while_no_bridge_ran_is_sent_once_when_one_runs_an
     destination.reload("topic readwrite #\n").await;
     let file = installation.config_path();
     let redrive = format!(
-        "dead-letters redrive --offline --config {} --topic mended/# --yes",
+        "dead-letters redrive --offline --config {} mended/# --yes",
         file.display()
     );
     let told = said(&installation, &redrive).await;

@@ -25,7 +25,7 @@ const IDS_PER_SEARCH: usize = 200;
 struct OriginalIds<'a> {
     control: Control,
     binding: &'a BindingKey,
-    which: &'a TrailQuery,
+    selection: &'a MessageFilter,
     /// Later messages are results of the job itself.
     started: Timestamp,
     originals: BTreeSet<MessageId>,
@@ -45,12 +45,15 @@ pub(super) async fn originals(
     let mut ids = OriginalIds {
         control: Control::of(shared),
         binding,
-        which: &resend.filter.which,
+        selection: &resend.filter,
         started,
         originals: BTreeSet::new(),
         redriven: BTreeSet::new(),
     };
-    let all = DeadLetterFilter::default();
+    let all = DeadLetterFilter {
+        reason: resend.filter.reason,
+        ..DeadLetterFilter::default()
+    };
     let filter = match (&resend.dead_letters, resend.filter.state) {
         (Some(Selection::Matching { filter, .. }), _) => Some(filter),
         (None, Some(MessageState::DeadLetter)) => Some(&all),
@@ -71,7 +74,7 @@ pub(super) async fn originals(
     };
     let mut reader = DeadLetterReader::new(ReadOrder::OldestFirst, binding.clone());
     while let Some(filter) = filter.filter(|_| !reader.is_at_end) {
-        for entry in reader.read(&*shared.runtime.store, filter).await? {
+        for entry in reader.read(shared, filter).await? {
             match entry.letter {
                 Ok(Some(letter)) => ids.add_letter(&letter)?,
                 // Somebody has just redriven or deleted it.
@@ -86,6 +89,10 @@ pub(super) async fn originals(
 
 impl OriginalIds<'_> {
     fn add_letter(&mut self, letter: &DeadLetter) -> Result<(), ControlError> {
+        let facts = Some((letter.id.seq, Some(letter.info.reason)));
+        if !self.selection.matches_entry(self.binding, facts) {
+            return Ok(());
+        }
         let stored = &letter.stored;
         let cause = stored.cause.map(|cause| cause.id);
         let original = stored
@@ -111,7 +118,11 @@ impl OriginalIds<'_> {
     }
 
     fn add_original(&mut self, id: MessageId) {
-        if self.which.matches_message(id, id.created_at(), [None; 2]) {
+        if self
+            .selection
+            .which
+            .matches_message(id, id.created_at(), [None; 2])
+        {
             self.originals.insert(id);
         }
     }
@@ -122,7 +133,7 @@ impl OriginalIds<'_> {
         report: &mut ResendBatch,
     ) -> Result<(), ControlError> {
         let mut filter = self.filter(Vec::new());
-        (filter.which.since, filter.state) = (self.which.since, Some(state));
+        (filter.which.since, filter.state) = (self.selection.which.since, Some(state));
         let mut cursor = None;
         loop {
             let page = self.page(&filter, cursor.as_ref()).await?;

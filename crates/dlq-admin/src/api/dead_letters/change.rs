@@ -8,11 +8,10 @@ use bridge_control::{
     DeadLetterFilter, EntryId, EntryOutcome, EntryResult, JobKind, MAX_PER_CALL, RedriveOptions,
     Selection,
 };
-use bridge_core::Timestamp;
 
-use super::filter::FilterDisplay;
 use crate::api::delivery::{is_failure, why};
 use crate::api::jobs;
+use crate::api::selection::FilterDisplay;
 use crate::app::AppState;
 use crate::audit::AuditRecord;
 use crate::auth::Principal;
@@ -64,10 +63,10 @@ pub(crate) async fn redrive(
             let detail = "a job has neither `dry_run` nor `wait`";
             return Err(Problem::new(ProblemKind::Invalid, detail).field(field));
         }
-        let filter = chosen.job_filter(app.clock.wall())?;
+        let filter = chosen.job_filter(&app)?;
         return jobs::begin(&app, &who, JobKind::Redrive, filter).await;
     }
-    let selection = chosen.validate(app.clock.wall())?;
+    let selection = chosen.validate(&app)?;
     let record = if dry_run {
         record(&app, &who, "redrive, dry run", &selection).log_only()
     } else {
@@ -128,10 +127,10 @@ pub(crate) async fn delete(
     query.end()?;
     let chosen: DeleteRequest = request::json(request).await?;
     if chosen.job {
-        let filter = chosen.job_filter(app.clock.wall())?;
+        let filter = chosen.job_filter(&app)?;
         return jobs::begin(&app, &who, JobKind::Delete, filter).await;
     }
-    let selection = chosen.validate(app.clock.wall())?;
+    let selection = chosen.validate(&app)?;
     let record = record(&app, &who, "delete", &selection);
     let control = app.control.clone();
     let deleted = app.spawn_change(async move {
@@ -159,12 +158,12 @@ pub(crate) async fn delete(
 
 impl DeleteRequest {
     /// The filter of a job, which takes all dead letters that match.
-    fn job_filter(self, now: Timestamp) -> Result<DeadLetterFilter, Problem> {
+    fn job_filter(self, app: &AppState) -> Result<DeadLetterFilter, Problem> {
         if self.limit.is_some() {
             let detail = "a job has no limit: it takes all dead letters that match the filter";
             return Err(Problem::new(ProblemKind::Invalid, detail).field("limit"));
         }
-        match self.validate(now)? {
+        match self.validate(app)? {
             Selection::Matching { filter, .. } => Ok(filter),
             Selection::Ids(_) => Err(Problem::new(
                 ProblemKind::Invalid,
@@ -175,7 +174,7 @@ impl DeleteRequest {
     }
 
     /// Checks the selection.
-    pub(crate) fn validate(self, now: Timestamp) -> Result<Selection, Problem> {
+    pub(crate) fn validate(self, app: &AppState) -> Result<Selection, Problem> {
         let invalid =
             |field: &str, detail: &str| Problem::new(ProblemKind::Invalid, detail).field(field);
         match (self.ids, self.filter) {
@@ -201,7 +200,7 @@ impl DeleteRequest {
                 Ok(Selection::Ids(parsed.collect::<Result<_, _>>()?))
             }
             (None, Some(input)) => {
-                let filter = input.validate(now)?;
+                let filter = input.dead_letters(app.clock.wall(), &app.control)?;
                 if filter.is_empty() && !self.confirm {
                     return Err(Problem::new(
                         ProblemKind::ConfirmationNeeded,

@@ -14,13 +14,13 @@ use futures_util::stream;
 use serde::Serialize;
 use tracing::error;
 
-use super::filter::FilterDisplay;
+use crate::api::selection::FilterDisplay;
 use crate::app::AppState;
 use crate::audit::AuditGuard;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::Query;
-use crate::types::{DeadLetterDetail, DeadLetterQuery, UnreadableEntry};
+use crate::types::{DeadLetterDetail, MessageQuery, UnreadableEntry};
 
 /// The rest of an export. If it is dropped before its end, the client has disconnected, and the
 /// audit log says so.
@@ -40,7 +40,7 @@ struct ExportStream {
 /// If the answer ends without its last HTTP chunk, the export was cut off.
 #[utoipa::path(
     get, path = "/api/v1/dead-letters/export", tag = "dead letters", operation_id = "export",
-    params(DeadLetterQuery),
+    params(MessageQuery),
     responses(
         (status = 200, description = "One line for each", body = String,
          content_type = "application/x-ndjson"),
@@ -53,9 +53,9 @@ pub(crate) async fn export(
     who: Principal,
     mut query: Query,
 ) -> Result<Response, Problem> {
-    let input = DeadLetterQuery::take(&mut query)?;
+    let input = MessageQuery::take(&mut query)?;
     query.end()?;
-    let filter = input.validate(app.clock.wall())?;
+    let filter = input.dead_letters(app.clock.wall(), &app.control)?;
     let act = app.audit(&who, "export", FilterDisplay(&filter));
     let act = act.begin().await?;
     let mut left = ExportStream {

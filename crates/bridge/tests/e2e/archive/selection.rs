@@ -1,0 +1,123 @@
+//! The same options choose the same messages in every command.
+
+use bridge_testkit::{Mosquitto, RawPublish};
+use serde_json::Value;
+
+use super::{ARCHIVE, assert_says, command, output};
+use crate::admin_cli::site::run;
+use crate::setup::{Line, until};
+
+/// The ids in a list of a JSON answer, sorted.
+fn ids(list: &Value, field: &str) -> Vec<String> {
+    let ids = list.as_array().unwrap().iter();
+    let mut ids: Vec<_> = ids
+        .map(|it| it[field].as_str().unwrap().to_owned())
+        .collect();
+    ids.sort();
+    ids
+}
+
+#[tokio::test]
+async fn find_list_redrive_and_resend_choose_the_same_dead_letters() {
+    let destination = Mosquitto::builder()
+        .acl("topic readwrite big/#\n")
+        .config_line("max_packet_size 200");
+    let (source, destination) = tokio::join!(Mosquitto::start(), destination.start());
+    let line = Line::between(source, destination, |config| {
+        let config = config.top(ARCHIVE).route("trail_key: .order");
+        config.binding("deferred: { window: 1s, retry_interval: 1s }")
+    })
+    .await;
+    let order = |topic, number: u32, length| {
+        let note = "x".repeat(length);
+        RawPublish::new(topic, format!(r#"{{"order":{number},"note":"{note}"}}"#))
+    };
+    let refused = [
+        ("big/a", 4711, 300),
+        ("big/b", 4712, 300),
+        ("denied/a", 4713, 1),
+    ];
+    line.publish(refused.map(|(topic, number, length)| order(topic, number, length)))
+        .await;
+    line.publish([order("big/a", 9, 1)]).await;
+    until(&line.bridge, "three are refused", |it| {
+        it.dead_letters == 3 && it.delivered == 1
+    })
+    .await;
+    let json = async |words: String| {
+        let words: Vec<_> = words.split(' ').chain(["--json"]).collect();
+        command(&line.installation, &words).await.json()
+    };
+    let all = json("dead-letters list".to_owned()).await;
+    let letter = |topic: &str, field: &str| {
+        let mut letters = all["dead_letters"].as_array().unwrap().iter();
+        let letter = letters.find(|it| it["topic"] == topic).unwrap();
+        letter[field].as_str().unwrap().to_owned()
+    };
+    let by_id = format!("--id {}", letter("big/b", "message_id"));
+    let by_entries = format!("{} {}", letter("big/a", "id"), letter("denied/a", "id"));
+
+    for (selection, topics) in [
+        ("+/a --state dead_letter", &["big/a", "denied/a"][..]),
+        ("--reason packet_too_large", &["big/a", "big/b"]),
+        ("--text 4712", &["big/b"]),
+        ("--where .order>4711 --reason not_authorized", &["denied/a"]),
+        ("--key 4711", &["big/a"]),
+        (&by_id, &["big/b"]),
+        (&by_entries, &["big/a", "denied/a"]),
+    ] {
+        let mut expected: Vec<_> = topics.iter().map(|it| letter(it, "id")).collect();
+        expected.sort();
+        let found = json(format!("find {selection}")).await;
+        assert_eq!(
+            ids(&found["messages"], "entry"),
+            expected,
+            "find {selection}"
+        );
+        let listed = json(format!("dead-letters list {selection}")).await;
+        assert_eq!(
+            ids(&listed["dead_letters"], "id"),
+            expected,
+            "list {selection}"
+        );
+        let redriven = json(format!("dead-letters redrive {selection} --dry-run")).await;
+        assert_eq!(
+            ids(&redriven["results"], "id"),
+            expected,
+            "redrive {selection}"
+        );
+        let resent = json(format!("resend --binding out {selection} --dry-run")).await;
+        assert_eq!(resent["matched"], expected.len(), "resend {selection}");
+    }
+}
+
+#[tokio::test]
+async fn a_local_time_is_read_and_shown_in_the_zone_of_the_user() {
+    let line = Line::start(|config| config.binding("add_prefix: plant-7/")).await;
+    line.publish([RawPublish::new("t", "1")]).await;
+    line.drained(1).await;
+    let found = command(&line.installation, &["find", "t", "--json"]).await;
+    let received = found.json()["messages"][0]["received"].clone();
+    let received: jiff::Timestamp = received.as_str().unwrap().parse().unwrap();
+    // India is five and a half hours ahead, all year.
+    let clock = received + jiff::SignedDuration::from_mins(330);
+    let minute = clock.strftime("%H:%M").to_string();
+    let config = line.installation.config_path();
+    let variables = [
+        ("BRIDGE_CONFIG", config.to_str().unwrap()),
+        ("TZ", "Asia/Kolkata"),
+    ];
+
+    let since = run(&["find", "t", "--since", &minute], &variables, b"").await;
+    let shown = |format| clock.strftime(format).to_string();
+    assert_says(&since.err, &[&shown("since %FT%H:%M:00.000+05:30")]);
+    assert_says(&since.out, &[&shown("%FT%T%.3f+05:30"), "delivered"]);
+    let until = run(&["find", "t", "--until", &minute], &variables, b"").await;
+    assert_eq!(until.code, 1, "{}", until.all());
+
+    // Without an archive, a text is still found in the topic at the destination.
+    assert_says(
+        &output(&line.installation, "find --text PLANT-7").await,
+        &["delivered"],
+    );
+}
