@@ -19,6 +19,8 @@ pub(crate) enum InvalidArgument {
          runs, use --offline with --config"
     )]
     FolderAsTopic,
+    #[error("this is the id of a message, not a topic: use --id")]
+    MessageIdAsTopic,
     #[error("this option no longer exists: {0}")]
     Removed(&'static str),
     #[error(

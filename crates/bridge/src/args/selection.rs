@@ -67,21 +67,15 @@ pub(crate) struct SelectionArgs {
     /// Only dead letters with this reason, such as `not_authorized`
     #[arg(long, value_name = "REASON", help_heading = HEADING)]
     reason: Option<Reason>,
-    #[command(flatten)]
-    _removed: RemovedArgs,
-}
-
-/// The options of 0.1.0 that others have replaced. Each one is refused with its successor.
-#[derive(Debug, Args)]
-struct RemovedArgs {
-    #[arg(long, hide = true, value_parser = removed("use --text, which also searches topics"))]
-    contains: Option<String>,
-    #[arg(long, hide = true, value_parser = removed("write the topic without --topic"))]
-    topic: Option<String>,
-    #[arg(long, hide = true, value_parser = removed("use --id"))]
-    message_id: Option<String>,
-    #[arg(long, hide = true, value_parser = removed("write the id without --dead-letter"))]
-    dead_letter: Option<String>,
+    // The options of 0.1.0 that others have replaced. Each one is refused with its successor.
+    #[arg(long = "contains", value_name = "VALUE", hide = true, value_parser = removed("use --text, which also searches topics"))]
+    _contains: Option<String>,
+    #[arg(long = "topic", value_name = "VALUE", hide = true, value_parser = removed("write the topic without --topic"))]
+    _topic: Option<String>,
+    #[arg(long = "message-id", value_name = "VALUE", hide = true, value_parser = removed("use --id"))]
+    _message_id: Option<String>,
+    #[arg(long = "dead-letter", value_name = "VALUE", hide = true, value_parser = removed("write the id without --dead-letter"))]
+    _dead_letter: Option<String>,
 }
 
 /// An argument without an option.
@@ -109,6 +103,9 @@ impl FromStr for Subject {
         // A mistyped id must not become a topic that matches nothing.
         if text.contains('~') && !text.contains('/') {
             return Ok(Self::Entry(text.parse()?));
+        }
+        if text.parse::<MessageId>().is_ok() {
+            return Err(InvalidArgument::MessageIdAsTopic);
         }
         if Path::new(text).join("journal").is_dir() {
             return Err(InvalidArgument::FolderAsTopic);
@@ -250,6 +247,7 @@ mod tests {
             ("--binding a/b/c", "invalid value"),
             ("a~b", "route~binding~number"),
             ("a b", "two topics"),
+            ("019ad4a2-5614-7707-8707-070707070707", "use --id"),
             ("--contains a", "no longer exists: use --text"),
             ("--topic a", "no longer exists: write the topic"),
             ("--message-id a", "no longer exists: use --id"),
