@@ -146,7 +146,8 @@ paths:
         the oldest first.
       description: |-
         The job takes only messages that the route takes, and reaches no other binding. It replaces no
-        newer retained value, and continues after a restart; then a few messages may come twice.
+        newer retained value, and continues after a restart; then a few messages may come twice. It is refused with
+        409 while the configuration file differs from what runs.
       operationId: resend
       parameters:
       - name: route
@@ -318,6 +319,63 @@ paths:
         payloads.
       operationId: list
       parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: >-
+          The id of the message. This also finds the messages that steps, a redrive or a
+          resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
       - name: route
         in: query
         description: The name of the route.
@@ -330,41 +388,43 @@ paths:
         required: false
         schema:
           type: string
-      - name: reason
-        in: query
-        description: The reason why the message was given up.
-        required: false
-        schema:
-          type: string
-      - name: topic
-        in: query
-        description: A topic filter that matches the topic at the source.
-        required: false
-        schema:
-          type: string
-      - name: contains
-        in: query
-        description: A text that the topic at the source contains.
-        required: false
-        schema:
-          type: string
       - name: since
         in: query
-        description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
         required: false
         schema:
           type: string
       - name: until
         in: query
-        description: Given up before this time, or longer ago than this age.
+        description: Received before this time, or longer ago than this age.
         required: false
         schema:
           type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
       - name: message_id
         in: query
         description: >-
-          The id of the message. Each binding that has given it up has its own dead
-          letter.
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
         required: false
         schema:
           type: string
@@ -444,6 +504,63 @@ paths:
       description: If the answer ends without its last HTTP chunk, the export was cut off.
       operationId: export
       parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: >-
+          The id of the message. This also finds the messages that steps, a redrive or a
+          resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
       - name: route
         in: query
         description: The name of the route.
@@ -456,41 +573,43 @@ paths:
         required: false
         schema:
           type: string
-      - name: reason
-        in: query
-        description: The reason why the message was given up.
-        required: false
-        schema:
-          type: string
-      - name: topic
-        in: query
-        description: A topic filter that matches the topic at the source.
-        required: false
-        schema:
-          type: string
-      - name: contains
-        in: query
-        description: A text that the topic at the source contains.
-        required: false
-        schema:
-          type: string
       - name: since
         in: query
-        description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
         required: false
         schema:
           type: string
       - name: until
         in: query
-        description: Given up before this time, or longer ago than this age.
+        description: Received before this time, or longer ago than this age.
         required: false
         schema:
           type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
       - name: message_id
         in: query
         description: >-
-          The id of the message. Each binding that has given it up has its own dead
-          letter.
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
         required: false
         schema:
           type: string
@@ -516,6 +635,63 @@ paths:
         most frequent topics.
       operationId: groups
       parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: >-
+          The id of the message. This also finds the messages that steps, a redrive or a
+          resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
       - name: route
         in: query
         description: The name of the route.
@@ -528,41 +704,43 @@ paths:
         required: false
         schema:
           type: string
-      - name: reason
-        in: query
-        description: The reason why the message was given up.
-        required: false
-        schema:
-          type: string
-      - name: topic
-        in: query
-        description: A topic filter that matches the topic at the source.
-        required: false
-        schema:
-          type: string
-      - name: contains
-        in: query
-        description: A text that the topic at the source contains.
-        required: false
-        schema:
-          type: string
       - name: since
         in: query
-        description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
         required: false
         schema:
           type: string
       - name: until
         in: query
-        description: Given up before this time, or longer ago than this age.
+        description: Received before this time, or longer ago than this age.
         required: false
         schema:
           type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
       - name: message_id
         in: query
         description: >-
-          The id of the message. Each binding that has given it up has its own dead
-          letter.
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
         required: false
         schema:
           type: string
@@ -626,7 +804,8 @@ paths:
         has given it up.
       description: |-
         The status is 200 if all of them have moved. It is 207 if one has not moved, or was refused
-        again during `wait`. The redrive continues if the client disconnects.
+        again during `wait`. The redrive continues if the client disconnects. It is refused with 409 while the
+        configuration file differs from what runs.
       operationId: redrive
       parameters:
       - name: wait
@@ -676,6 +855,63 @@ paths:
         messages and this takes longer than 20 seconds.
       operationId: total
       parameters:
+      - name: topic
+        in: query
+        description: A topic filter that matches the topic at the source or at the destination.
+        required: false
+        schema:
+          type: string
+        example: sensors/+/temperature
+      - name: contains
+        in: query
+        description: A text that the topic at the source or at the destination contains.
+        required: false
+        schema:
+          type: string
+      - name: text
+        in: query
+        description: |-
+          A text that the payload, a header or the topic contains; ASCII letters match in both cases.
+          This searches the archive, the queues and the dead letters.
+        required: false
+        schema:
+          type: string
+        example: "4711"
+      - name: where
+        in: query
+        description: |-
+          A jq expression that is `true` for the message, as in the step `filter`. It searches the same
+          places as `text`.
+        required: false
+        schema:
+          type: string
+        example: .order == 4711
+      - name: id
+        in: query
+        description: >-
+          The id of the message. This also finds the messages that steps, a redrive or a
+          resend have made from it.
+        required: false
+        schema:
+          type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
       - name: route
         in: query
         description: The name of the route.
@@ -688,41 +924,43 @@ paths:
         required: false
         schema:
           type: string
-      - name: reason
-        in: query
-        description: The reason why the message was given up.
-        required: false
-        schema:
-          type: string
-      - name: topic
-        in: query
-        description: A topic filter that matches the topic at the source.
-        required: false
-        schema:
-          type: string
-      - name: contains
-        in: query
-        description: A text that the topic at the source contains.
-        required: false
-        schema:
-          type: string
       - name: since
         in: query
-        description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        description: "Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
         required: false
         schema:
           type: string
       - name: until
         in: query
-        description: Given up before this time, or longer ago than this age.
+        description: Received before this time, or longer ago than this age.
         required: false
         schema:
           type: string
+      - name: state
+        in: query
+        description: "`in_progress`, `queued`, `deferred`, `dead_letter`, `delivered`, `merged` or `dropped`."
+        required: false
+        schema:
+          type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
       - name: message_id
         in: query
         description: >-
-          The id of the message. Each binding that has given it up has its own dead
-          letter.
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
         required: false
         schema:
           type: string
@@ -1013,6 +1251,28 @@ paths:
         required: false
         schema:
           type: string
+      - name: reason
+        in: query
+        description: Only dead letters with this reason.
+        required: false
+        schema:
+          type: string
+        example: not_authorized
+      - name: entry
+        in: query
+        description: Only these dead letters or waiting messages, with commas between their ids.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
+      - name: message_id
+        in: query
+        description: >-
+          Like `id`. Among dead letters, it leaves out those that were made from the
+          message.
+        required: false
+        schema:
+          type: string
       - name: limit
         in: query
         description: The largest number of entries on the page; 100 by default
@@ -1028,6 +1288,12 @@ paths:
         required: false
         schema:
           type: string
+      - name: steps
+        in: query
+        description: "With `text` or `where`: also run the present steps on each original"
+        required: false
+        schema:
+          type: boolean
       responses:
         "200":
           description: One page
@@ -2140,63 +2406,6 @@ components:
           description: |-
             The ids of entries that cannot be read, because the disk has lost them. They can be deleted.
             Each one counts as an entry of the page.
-    DeadLetterQuery:
-      type: object
-      description: |-
-        Selects dead letters. Each field narrows the selection. Without any field, it selects all of
-        them.
-      properties:
-        binding:
-          type:
-          - string
-          - "null"
-          description: The name of the binding.
-          example: cloud
-        contains:
-          type:
-          - string
-          - "null"
-          description: A text that the topic at the source contains.
-          example: boiler
-        message_id:
-          type:
-          - string
-          - "null"
-          description: >-
-            The id of the message. Each binding that has given it up has its own dead
-            letter.
-          example: 019ad4a2-5614-7707-8707-070707070707
-        reason:
-          type:
-          - string
-          - "null"
-          description: The reason why the message was given up.
-          example: not_authorized
-        route:
-          type:
-          - string
-          - "null"
-          description: The name of the route.
-          example: telemetry
-        since:
-          type:
-          - string
-          - "null"
-          description: "Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
-          example: 2h
-        topic:
-          type:
-          - string
-          - "null"
-          description: A topic filter that matches the topic at the source.
-          example: sensors/+/temperature
-        until:
-          type:
-          - string
-          - "null"
-          description: Given up before this time, or longer ago than this age.
-          example: "2026-11-30T08:00:00Z"
-      additionalProperties: false
     DeadLetterTotal:
       type: object
       description: How many dead letters match a filter.
@@ -2340,7 +2549,7 @@ components:
         filter:
           oneOf:
           - type: "null"
-          - $ref: "#/components/schemas/DeadLetterQuery"
+          - $ref: "#/components/schemas/MessageQuery"
             description: Selects the dead letters that match, the oldest first.
         ids:
           type:
@@ -2690,7 +2899,9 @@ components:
           description: When it ended; absent while it runs.
         failed:
           type: object
-          description: How many of the matching ones have failed, by outcome.
+          description: |-
+            How many of the matching ones have failed, by outcome. For a resend, `gaps` counts the periods in which
+            messages may be missing; `notes` names them.
           additionalProperties:
             type: integer
             format: int64
@@ -3041,7 +3252,9 @@ components:
                 description: When it ended; absent while it runs.
               failed:
                 type: object
-                description: How many of the matching ones have failed, by outcome.
+                description: |-
+                  How many of the matching ones have failed, by outcome. For a resend, `gaps` counts the periods in which
+                  messages may be missing; `notes` names them.
                 additionalProperties:
                   type: integer
                   format: int64
@@ -3376,7 +3589,9 @@ components:
           description: When the trail begins; absent if there is none.
     MessageQuery:
       type: object
-      description: Selects messages. Each field narrows the search.
+      description: |-
+        Selects messages, in every call. Each field narrows the selection. For dead letters, topics are those
+        at the source, payloads are those after the steps, and times say when they were given up.
       properties:
         binding:
           type:
@@ -3395,6 +3610,11 @@ components:
           description: >-
             The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
             compared.
+        entry:
+          type:
+          - string
+          - "null"
+          description: Only these dead letters or waiting messages, with commas between their ids.
         id:
           type:
           - string
@@ -3409,6 +3629,18 @@ components:
           description: >-
             The value that the `trail_key` of the route names. Its first 128 bytes are
             compared.
+        message_id:
+          type:
+          - string
+          - "null"
+          description: >-
+            Like `id`. Among dead letters, it leaves out those that were made from the
+            message.
+        reason:
+          type:
+          - string
+          - "null"
+          description: Only dead letters with this reason.
         route:
           type:
           - string
@@ -3635,12 +3867,20 @@ components:
       - payload
       - properties
       properties:
+        bindings:
+          type: array
+          items:
+            $ref: "#/components/schemas/StepPreviewView"
+          description: "With `steps`: what the present steps make of it, at each binding that takes it."
         id:
           type: string
           description: Its id. The messages that were made from it have this `id` or `original_id`.
         payload:
           type: string
           description: The payload in base64.
+        payload_b3sum_start:
+          type: string
+          description: The first 16 digits that `b3sum` prints for its payload.
         payload_text:
           type:
           - string
@@ -4029,7 +4269,7 @@ components:
         filter:
           oneOf:
           - type: "null"
-          - $ref: "#/components/schemas/DeadLetterQuery"
+          - $ref: "#/components/schemas/MessageQuery"
             description: Selects the dead letters that match, the oldest first.
         ids:
           type:
@@ -4265,7 +4505,7 @@ components:
         dead_letters:
           oneOf:
           - type: "null"
-          - $ref: "#/components/schemas/DeadLetterQuery"
+          - $ref: "#/components/schemas/MessageQuery"
             description: >-
               Only the originals of the dead letters of the binding that match. The dead
               letters stay.
@@ -4284,8 +4524,11 @@ components:
             binding: null
             contains: null
             digest: null
+            entry: null
             id: null
             key: null
+            message_id: null
+            reason: null
             route: null
             since: null
             state: null
@@ -4455,6 +4698,64 @@ components:
         transport:
           type: string
           description: "`MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport."
+    StepPreviewView:
+      type: object
+      description: |-
+        What the present steps of one binding make of an original. A message of this binding with the
+        `payload_b3sum_start` of a result had that payload.
+      required:
+      - route
+      - binding
+      - changed_by
+      - results
+      - is_exact
+      properties:
+        binding:
+          type: string
+          description: The name of the binding.
+        changed_by:
+          type: array
+          items:
+            type: string
+          description: The steps that change the message.
+          example:
+          - route.1.transform
+        error:
+          type:
+          - string
+          - "null"
+          description: The error of the step that fails.
+        is_exact:
+          type: boolean
+          description: |-
+            If `true`, a message with another digest shows that the steps have changed since. It is `false` if
+            a step depends on earlier messages, or if the page had no time or room for all results.
+        results:
+          type: array
+          items:
+            $ref: "#/components/schemas/StepResultView"
+          description: The results. There is none if a step drops the message.
+        route:
+          type: string
+          description: The name of the route.
+    StepResultView:
+      type: object
+      description: One result of the steps.
+      required:
+      - payload
+      - payload_b3sum_start
+      properties:
+        payload:
+          type: string
+          description: The payload in base64.
+        payload_b3sum_start:
+          type: string
+          description: The first 16 digits that `b3sum` prints for the payload.
+        payload_text:
+          type:
+          - string
+          - "null"
+          description: The payload as text, if it is UTF-8.
     StepView:
       type: object
       description: What one step has done with the messages for a binding, since the start.

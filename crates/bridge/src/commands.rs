@@ -117,7 +117,7 @@ enum Command {
     #[command(subcommand)]
     DeadLetters(Box<dead_letters::DeadLettersCommand>),
     /// Send messages of the archive to one binding again, through its present steps
-    #[command(after_help = format!("{}\n\n{}", help::RESEND, exit::HELP))]
+    #[command(after_help = format!("{}\n\n{} A gap in the archive gives 1.", help::RESEND, exit::HELP))]
     Resend(Box<resend::ResendArgs>),
     /// Show or cancel jobs, which resend messages, or redrive or delete many dead letters
     #[command(subcommand)]

@@ -7,6 +7,7 @@ mod content;
 mod cursor;
 mod location;
 mod peers;
+mod steps;
 mod trail;
 
 use std::collections::{BTreeMap, HashSet};
@@ -26,6 +27,7 @@ pub use self::content::{ArchiveSearch, ContentFilter};
 pub use self::cursor::{FindCursor, InvalidCursor};
 use self::cursor::{LateRecords, SearchProgress, StorePosition, WaitingPosition};
 pub use self::location::{MessageLocation, MessageState, UnknownState};
+pub use self::steps::{StepPreview, first_steps};
 use self::trail::TrailState;
 use crate::list::MAX_TOPIC_BYTES;
 use crate::{Control, ControlError, ControlShared, EntryId};
@@ -82,6 +84,8 @@ pub struct FoundMessage {
     pub key: Option<String>,
     /// The length of the payload in bytes.
     pub size: u64,
+    /// The digest of the payload; `None` if the bridge never had it, or if the message waits for its steps.
+    pub digest: Option<PayloadDigest>,
     /// Where the message is.
     pub place: MessageLocation,
 }
@@ -432,6 +436,7 @@ impl ControlShared {
             sent_to,
             key: self.key(binding, stored),
             size: stored.message.payload.len() as u64,
+            digest: (stored.stage.is_ready()).then(|| PayloadDigest::of(&stored.message.payload)),
             place,
         }
     }

@@ -43,7 +43,7 @@ pub use self::export::{DeadLetterExport, Exported};
 pub use self::filter::{DeadLetterFilter, DeadLetterSearch};
 pub use self::find::{
     ArchiveSearch, ContentFilter, FindCursor, FoundMessage, FoundPage, InvalidCursor,
-    MessageFilter, MessageLocation, MessageState, UnknownState,
+    MessageFilter, MessageLocation, MessageState, StepPreview, UnknownState, first_steps,
 };
 pub use self::groups::{DeadLetterGroup, DeadLetterGroups};
 use self::import::RecentImports;

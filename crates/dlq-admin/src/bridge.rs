@@ -56,6 +56,10 @@ pub trait ManagedBridge: Send + Sync + 'static {
     fn configured(&self) -> Option<Timestamp> {
         None
     }
+    /// Whether the configuration file now differs from the one that is in use.
+    fn has_unapplied_file(&self) -> BoxFuture<'_, bool> {
+        Box::pin(ready(false))
+    }
     /// The tokens of the configuration that is in use; `None` if they never change.
     fn tokens(&self) -> Option<Vec<NamedToken>> {
         None

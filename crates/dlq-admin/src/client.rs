@@ -231,6 +231,15 @@ pub fn messages(query: &MessageQuery, limit: usize, cursor: Option<&str>) -> Cal
         .page(limit, cursor)
 }
 
+/// Like [`messages`], with what the present steps make of each original.
+pub fn messages_with_steps(
+    query: &MessageQuery,
+    limit: usize,
+    cursor: Option<&str>,
+) -> Call<MessagePage> {
+    messages(query, limit, cursor).query(&json!({ "steps": true }))
+}
+
 /// Shows a waiting message with its payload.
 pub fn message(entry: &EntryId) -> Call<MessageDetail> {
     Call::get(format!("messages/{entry}"))

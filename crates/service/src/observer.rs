@@ -362,6 +362,15 @@ impl ManagedBridge for Observer {
         self.file.as_ref().map(ConfigFile::applied_at)
     }
 
+    fn has_unapplied_file(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async {
+            match &self.file {
+                Some(file) => file.differs().await,
+                None => false,
+            }
+        })
+    }
+
     fn plan(&self, text: Vec<u8>) -> BoxFuture<'_, Result<ReloadPlan, ReloadError>> {
         Box::pin(async {
             let file = self.file.as_ref().ok_or(ReloadError::NoFile)?;

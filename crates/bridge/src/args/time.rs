@@ -63,6 +63,11 @@ pub(crate) fn period(
     Ok(times)
 }
 
+/// Ends a period at `end`, unless it ends earlier. Both times have the one format of the bridge.
+pub(crate) fn end_at(until: &mut Option<String>, end: String) {
+    *until = until.take().into_iter().chain([end]).min();
+}
+
 fn resolve(
     since: Option<TimeArg>,
     until: Option<TimeArg>,

@@ -24,6 +24,9 @@ the command line is wrong, 3 if neither the bridge nor its data folder could be 
 pub(crate) struct FindArgs {
     #[command(flatten)]
     selection: SelectionArgs,
+    /// Show what was received and what was sent, as --text and --where do. This needs the archive
+    #[arg(long)]
+    payload: bool,
     /// Show at most this many messages
     #[arg(long, value_name = "COUNT", default_value_t = 50)]
     limit: usize,
@@ -37,7 +40,10 @@ pub(crate) struct FindArgs {
 /// Asks the bridge. If the bridge does not run, reads its data folder or the
 /// database of its shared queue instead.
 pub(super) fn run(args: &FindArgs) -> anyhow::Result<ExitCode> {
-    let query = args.selection.query()?;
+    let mut query = args.selection.query()?;
+    if args.payload && !query.reads_content() {
+        query.condition = Some("true".to_owned());
+    }
     let search = async |client: &AdminClient| {
         if query.reads_content() {
             content::find(client, args, &query).await

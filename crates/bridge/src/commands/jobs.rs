@@ -257,14 +257,14 @@ fn summary(job: &JobView) -> String {
     if kind == "resend" && filtered > 0 {
         text = format!("{text}, {filtered} dropped or merged by steps");
     }
-    if job.failed.is_empty() {
-        return text;
+    let mut failed = job.failed.clone();
+    let gaps = failed.remove("gaps");
+    if !failed.is_empty() {
+        let count: u64 = failed.values().sum();
+        text = format!("{text}, {count} not: {}", format::counts(&failed));
     }
-    format!(
-        "{text}, {} not: {}",
-        failures(job),
-        format::counts(&job.failed)
-    )
+    text.extend(gaps.map(|it| format!("; more may be missing in {}", format::count(it, "gap"))));
+    text
 }
 
 fn print_details(job: &JobView, json: bool) -> anyhow::Result<ExitCode> {

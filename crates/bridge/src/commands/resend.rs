@@ -1,16 +1,18 @@
 //! `mqtt-bridge resend`: sends messages of the archive to one binding again.
 
 use std::process::ExitCode;
+use std::time::Duration;
 
-use bridge_core::BindingKey;
+use bridge_core::{BindingKey, MessageId};
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{JobView, MessageQuery, ResendRequest};
+use bridge_dlq_admin::types::{MessageQuery, ResendRequest};
 use clap::Args;
 
 use super::{confirm, jobs};
 use crate::args::RemoteArgs;
 use crate::args::error::InvalidArgument;
 use crate::args::selection::SelectionArgs;
+use crate::args::time;
 use crate::client::{AdminClient, as_usage, remote};
 use crate::exit::UsageError;
 use crate::output::format;
@@ -83,10 +85,19 @@ pub(super) fn run(args: &ResendArgs) -> anyhow::Result<ExitCode> {
         if of_dead_letters {
             output::eprint(format!("note: {SPLIT_WARNING}\n"))?;
         }
-        if !args.dry_run && !args.yes && !is_confirmed(client, &key, &request).await? {
-            return confirm::nothing_done();
+        let (mut counted, mut counted_at) = (request.clone(), None);
+        if !args.dry_run && !args.yes {
+            let Some(end) = count_and_ask(client, &key, &request).await? else {
+                return confirm::nothing_done();
+            };
+            // What arrives or is given up while the operator reads the question was not counted.
+            time::end_at(&mut counted.filter.until, end.clone());
+            if of_dead_letters && request.filter.entry.is_none() {
+                counted.dead_letters.get_or_insert_default().until = Some(end.clone());
+            }
+            counted_at = Some(end);
         }
-        let call = api::resend(&key, &request);
+        let call = api::resend(&key, &counted);
         if args.detach {
             return jobs::start(client, call, true, args.remote.json).await;
         }
@@ -96,18 +107,19 @@ pub(super) fn run(args: &ResendArgs) -> anyhow::Result<ExitCode> {
             .as_ref()
             .filter(|it| of_dead_letters && !it.dry_run && jobs::is_complete(it))
         {
-            output::eprint(delete_advice(&key, &request, job))?;
+            let until = counted_at.as_ref().unwrap_or(&job.started);
+            output::eprint(delete_advice(&key, &request.filter, until))?;
         }
         Ok(job.as_ref().map_or(exit::status(false), jobs::exit_status))
     })
 }
 
-/// Shows a dry run, and asks whether to send its messages.
-async fn is_confirmed(
+/// Shows a dry run, and asks whether to send its messages. If so, returns the end of the period that it has read.
+async fn count_and_ask(
     client: &AdminClient,
     key: &BindingKey,
     request: &ResendRequest,
-) -> anyhow::Result<bool> {
+) -> anyhow::Result<Option<String>> {
     let dry_run = ResendRequest {
         dry_run: true,
         ..request.clone()
@@ -117,19 +129,22 @@ async fn is_confirmed(
         .await
         .map_err(as_usage)?;
     let job = jobs::follow_to_end(client, job, false).await?;
-    let Some(count) = job.map(|it| it.outcomes.queued).filter(|count| *count > 0) else {
-        return Ok(false);
+    // A count that was cancelled is too small.
+    let Some(job) = job.filter(|it| it.state == "done" && it.outcomes.queued > 0) else {
+        return Ok(None);
     };
-    confirm::ask(&format!(
-        "Send {} to {key} of {}",
-        format::count(count, "message"),
-        client.target()
-    ))
+    let end = job
+        .id
+        .parse::<MessageId>()?
+        .created_at()
+        .after(Duration::from_millis(1));
+    let messages = format::count(job.outcomes.queued, "message");
+    let is_confirmed = confirm::ask(&format!("Send {messages} to {key} of {}", client.target()))?;
+    Ok(is_confirmed.then(|| end.to_string()))
 }
 
-/// Says how to delete the dead letters whose originals `job` has resent.
-fn delete_advice(key: &BindingKey, request: &ResendRequest, job: &JobView) -> String {
-    let filter = &request.filter;
+/// Says how to delete the dead letters whose originals were resent. They were given up before `until`.
+fn delete_advice(key: &BindingKey, filter: &MessageQuery, until: &str) -> String {
     let only_letters = MessageQuery {
         state: filter.state.clone(),
         reason: filter.reason.clone(),
@@ -142,7 +157,7 @@ fn delete_advice(key: &BindingKey, request: &ResendRequest, job: &JobView) -> St
     let selection = match &filter.entry {
         _ if *filter != only_letters => None,
         Some(ids) => Some(ids.replace(',', " ") + &reason),
-        None => Some(format!("--binding {key}{reason} --until {}", job.started)),
+        None => Some(format!("--binding {key}{reason} --until {until}")),
     };
     let command = selection.map(|it| format!(":\n  mqtt-bridge dead-letters delete {it}"));
     output::escape_lines(&format!(

@@ -50,6 +50,7 @@ fn bridge(folder: &Path, args: &[&str]) -> Output {
         .args(args)
         .current_dir(folder)
         .env_clear()
+        .env("TZ", "UTC")
         .output()
         .unwrap()
 }

@@ -2,6 +2,7 @@
 
 mod resend;
 mod selection;
+mod surprises;
 
 use std::fs;
 
@@ -210,9 +211,26 @@ async fn a_viewer_cannot_search_payloads_and_sees_none_in_a_job() {
     assert_says(&dry_run, &["secret-4711"]);
 
     let viewer = Admin(port.port());
-    for path in ["/messages?text=secret", "/messages?where=true"] {
+    for path in [
+        "/messages?text=secret",
+        "/messages?where=true",
+        "/dead-letters?text=secret",
+        "/dead-letters/total?key=4711",
+        "/dead-letters/groups?where=true",
+    ] {
         assert_eq!(viewer.ask("GET", path, "").await.status, 403, "{path}");
     }
+    let topics = format!(
+        "find --text t --url http://127.0.0.1:{} --token-file {}",
+        port.port(),
+        installation.config_path().with_file_name("token").display()
+    );
+    let topics = run(&topics.split(' ').collect::<Vec<_>>(), &[], b"")
+        .await
+        .all();
+    assert_says(&topics, &["delivered", "only topics were searched"]);
+    assert!(!topics.contains("secret"), "{topics}");
+    output(&installation, "dead-letters list --text secret").await;
     for path in ["/jobs", "/actions", "/messages"] {
         let answer: Value = viewer.get(path).await;
         assert_ne!(answer["items"], Value::Array(Vec::new()), "{path}");

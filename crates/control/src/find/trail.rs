@@ -4,7 +4,9 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use bridge_core::Timestamp;
-use bridge_trail::{SearchResult, Trail, TrailGap, TrailPosition, TrailQuery, TrailRecord};
+use bridge_trail::{
+    PayloadDigest, SearchResult, Trail, TrailGap, TrailPosition, TrailQuery, TrailRecord,
+};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
@@ -232,6 +234,7 @@ fn left(record: TrailRecord) -> FoundMessage {
         sent_to: record.message_path.sent_to,
         key: record.key,
         size: record.size,
+        digest: Some(record.digest).filter(|it| *it != PayloadDigest::default()),
         place: MessageLocation::Left {
             ended: record.ended,
             took: record.took,

@@ -25,6 +25,16 @@ fn problem(why: &ReloadError) -> Problem {
     }
 }
 
+/// Refuses to send messages again with other steps or addresses than the operator sees in the file.
+pub(super) async fn require_applied_file(app: &AppState) -> Result<(), Problem> {
+    if app.bridge.has_unapplied_file().await {
+        let detail = "the configuration file differs from what runs, so the messages would get the old \
+                      steps and addresses; nothing was sent. Run `mqtt-bridge reload`, or undo the edit";
+        return Err(Problem::new(ProblemKind::FileNotApplied, detail));
+    }
+    Ok(())
+}
+
 /// Read the configuration file again and apply the changes. Sessions and bindings without a change
 /// continue as before. A file with an error changes nothing.
 #[utoipa::path(

@@ -37,6 +37,8 @@ const DEFAULT_PAGE_SIZE: u64 = 100;
          description = "The largest number of entries on the page; 100 by default"),
         ("cursor" = Option<String>, Query,
          description = "The `next` of the previous page"),
+        ("steps" = Option<bool>, Query,
+         description = "With `text` or `where`: also run the present steps on each original"),
     ),
     responses(
         (status = 200, description = "One page", body = MessagePage),
@@ -60,6 +62,7 @@ pub(crate) async fn list(
         let cursor = text.parse::<FindCursor>();
         cursor.map_err(|error| error.to_string())
     })?;
+    let shows_steps = query.take("steps", request::boolean)? == Some(true);
     query.end()?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let mut act = None;
@@ -83,7 +86,15 @@ pub(crate) async fn list(
         Vec::new()
     };
     let attributed = attribution::whereabouts(&app, &page.messages).await;
+    let mut previews = Vec::new();
+    if let Some(archive) = page.archive.as_ref().filter(|_| shows_steps) {
+        let originals = archive.originals.clone();
+        previews = app.control.preview_steps(&filter, originals).await?;
+    }
     let mut page = MessagePage::of(page, hints);
+    for (original, previews) in page.originals.iter_mut().zip(previews) {
+        original.bindings = previews.into_iter().map(Into::into).collect();
+    }
     if attributed.is_none() {
         let gap = "the trail cannot say now who has redriven, deleted or given up a message";
         page.gaps.push(gap.to_owned());

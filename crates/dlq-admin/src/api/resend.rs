@@ -15,6 +15,7 @@ use serde_json::json;
 use tokio::time::sleep;
 use tracing::warn;
 
+use super::configuration::require_applied_file;
 use super::jobs::{JobAudit, accepted};
 use super::selection::{FilterDisplay, invalid, require_dead_letters};
 use crate::app::AppState;
@@ -42,7 +43,8 @@ struct RecordedRequest {
 /// Send messages of the archive to this binding again, through its present steps, the oldest first.
 ///
 /// The job takes only messages that the route takes, and reaches no other binding. It replaces no
-/// newer retained value, and continues after a restart; then a few messages may come twice.
+/// newer retained value, and continues after a restart; then a few messages may come twice. It is refused with
+/// 409 while the configuration file differs from what runs.
 #[utoipa::path(
     post, path = "/api/v1/bindings/{route}/{binding}/resend", tag = "jobs", operation_id = "resend",
     params(
@@ -70,6 +72,7 @@ pub(crate) async fn resend(
         request: request::json(request).await?,
     };
     let resend = recorded.validate(&app.control)?;
+    require_applied_file(&app).await?;
     // A dry run says which messages match, so it is a search.
     let action = if resend.dry_run { "search" } else { "resend" };
     let (record, control) = (app.audit(&who, action, &resend.about), app.control.clone());

@@ -70,7 +70,8 @@ pub struct JobView {
     /// How many of the matching ones it has moved, deleted or resent. The steps of a resend have dropped
     /// those that are neither here nor in `failed`.
     pub done: u64,
-    /// How many of the matching ones have failed, by outcome.
+    /// How many of the matching ones have failed, by outcome. For a resend, `gaps` counts the periods in which
+    /// messages may be missing; `notes` names them.
     pub failed: BTreeMap<String, u64>,
     /// What became of its messages.
     #[serde(default)]

@@ -177,6 +177,45 @@ pub struct OriginalView {
     pub payload_text: Option<String>,
     /// The MQTT 5 properties.
     pub properties: PropertiesView,
+    /// The first 16 digits that `b3sum` prints for its payload.
+    #[serde(default)]
+    pub payload_b3sum_start: String,
+    /// With `steps`: what the present steps make of it, at each binding that takes it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub bindings: Vec<StepPreviewView>,
+}
+
+/// What the present steps of one binding make of an original. A message of this binding with the
+/// `payload_b3sum_start` of a result had that payload.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct StepPreviewView {
+    /// The name of the route.
+    pub route: String,
+    /// The name of the binding.
+    pub binding: String,
+    /// The steps that change the message.
+    #[schema(example = json!(["route.1.transform"]))]
+    pub changed_by: Vec<String>,
+    /// The results. There is none if a step drops the message.
+    pub results: Vec<StepResultView>,
+    /// The error of the step that fails.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+    /// If `true`, a message with another digest shows that the steps have changed since. It is `false` if
+    /// a step depends on earlier messages, or if the page had no time or room for all results.
+    pub is_exact: bool,
+}
+
+/// One result of the steps.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct StepResultView {
+    /// The payload in base64.
+    pub payload: String,
+    /// The payload as text, if it is UTF-8.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub payload_text: Option<String>,
+    /// The first 16 digits that `b3sum` prints for the payload.
+    pub payload_b3sum_start: String,
 }
 
 /// A waiting message with its payload.

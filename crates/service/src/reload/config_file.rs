@@ -127,6 +127,8 @@ struct ConfigStatus {
     is_watched: bool,
     /// The file was written in place, and waits for a reload.
     is_waiting: bool,
+    /// The text of the configuration that is in use.
+    in_use: Option<SourceFile>,
 }
 
 impl ConfigFile {
@@ -139,6 +141,7 @@ impl ConfigFile {
             retry_at: None,
             is_watched: false,
             is_waiting: false,
+            in_use: None,
         };
         Self {
             path,
@@ -184,7 +187,18 @@ impl ConfigFile {
 
     /// The content that was last read is in use, as `config`.
     pub(crate) fn set_in_use(&self, config: &Config) {
-        self.lock().is_watched = config.reload.watch;
+        let text = self.content().clone().and_then(|it| it.text.ok());
+        let mut status = self.lock();
+        (status.is_watched, status.in_use) = (config.reload.watch, text);
+    }
+
+    /// Whether the file has another text than the one in use. This reads the file, because the watcher may
+    /// be off, and notices an edit only after a second. A file that cannot be read holds no edit.
+    pub(crate) async fn differs(&self) -> bool {
+        let path = self.path.clone();
+        let now = tokio::task::spawn_blocking(move || SourceFile::read_regular(&path)).await;
+        let Ok(Ok(now)) = now else { return false };
+        self.lock().in_use.as_ref().is_some_and(|it| *it != now)
     }
 
     /// A retry was refused too, after a check that `took` so long.

@@ -15,7 +15,7 @@ use serde_json::json;
 
 use super::originals;
 use crate::args::selection::SelectionArgs;
-use crate::args::{ConnectionArgs, HEADING, parse_wait};
+use crate::args::{ConnectionArgs, HEADING, parse_wait, time};
 use crate::client::{AdminClient, ClientError, local, remote};
 use crate::commands::{confirm, jobs};
 use crate::exit::UsageError;
@@ -96,7 +96,7 @@ pub(super) fn redrive(args: &RedriveArgs) -> anyhow::Result<ExitCode> {
         job,
     } = common.request()?;
     let dry_run = args.dry_run;
-    let request = RedriveRequest {
+    let mut request = RedriveRequest {
         ids,
         filter,
         limit,
@@ -113,6 +113,14 @@ pub(super) fn redrive(args: &RedriveArgs) -> anyhow::Result<ExitCode> {
             return client
                 .print(api::redrive(&request, None), common.json, render)
                 .await;
+        }
+        if let Some(filter) = request
+            .filter
+            .as_mut()
+            .filter(|_| !common.yes && !common.offline)
+        {
+            // What is given up while the operator reads the question is not counted, so it stays.
+            time::end_at(&mut filter.until, client.call(api::bridge()).await?.now);
         }
         let total = common.count(client, request.filter.as_ref()).await?;
         let (letters, target) = (describe(total), client.target());

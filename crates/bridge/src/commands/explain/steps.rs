@@ -45,18 +45,13 @@ impl SingleTrial {
         count: usize,
         (message, now): &(Message, Timestamp),
     ) -> Self {
-        let (mut route, mut binding) = (route.clone(), binding.clone());
-        binding
-            .steps
-            .truncate(count.saturating_sub(route.steps.len()));
-        route.steps.truncate(count);
         let stored = StoredMessage::new(
             MessageId::new(*now, [0; 10]),
             route.source.clone(),
             *now,
             message.clone(),
         );
-        let mut trial = StepTrial::new(&route, &binding);
+        let mut trial = bridge_control::first_steps(route, binding, count);
         let results = [
             trial.advance_to(*now),
             trial.receive(stored),

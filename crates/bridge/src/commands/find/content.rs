@@ -7,7 +7,9 @@ use std::time::{Duration, Instant};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{MessagePage, MessageQuery, MessageView, OriginalView};
+use bridge_dlq_admin::types::{
+    MessagePage, MessageQuery, MessageView, OriginalView, StepResultView,
+};
 use serde_json::json;
 
 use super::{FindArgs, add_new, whereabouts};
@@ -45,7 +47,7 @@ pub(super) async fn find(
         let left = limit.saturating_sub(results.originals.len());
         // The outcomes of the last originals need pages too.
         let size = if left == 0 { limit } else { left };
-        let page = client.call(api::messages(query, size, cursor.as_deref()));
+        let page = client.call(api::messages_with_steps(query, size, cursor.as_deref()));
         let page = match page.await {
             Err(error) if error.status() == Some(403) && query.condition.is_none() => {
                 let gap = "only topics were searched, because payloads need the role reader";
@@ -212,12 +214,16 @@ impl Results {
             } else {
                 ""
             };
-            text.line(format!("  received{how}: {}", payload(&original)));
+            let received = payload(&original.payload, original.payload_text.as_ref());
+            text.line(format!("  received{how}: {received}"));
             if outcomes.is_empty() {
                 text.line("  neither the trail nor a queue says what became of it");
             }
             for message in outcomes {
                 text.line(outcome(message));
+                for line in after_steps(&original, message) {
+                    text.line(format!("    {line}"));
+                }
             }
             self.originals.push(original);
         }
@@ -244,13 +250,71 @@ fn outcome(message: &MessageView) -> String {
         (Some(route), Some(binding), None) => format!("{route}/{binding}"),
         _ => "no binding".to_owned(),
     };
-    format!("  {place}: {}", whereabouts(message))
+    let entry = message.entry.as_ref().map(|id| format!(" ({id})"));
+    format!(
+        "  {place}{}: {}",
+        entry.unwrap_or_default(),
+        whereabouts(message)
+    )
 }
 
-/// The beginning of the payload, as text or in hexadecimal digits.
-fn payload(original: &OriginalView) -> String {
-    let bytes = STANDARD.decode(&original.payload).unwrap_or_default();
-    let text = original.payload_text.clone().unwrap_or_else(|| {
+/// What the steps have made of the original for this message. Only a payload with its digest is shown as sent.
+fn after_steps(original: &OriginalView, message: &MessageView) -> Vec<String> {
+    let has_result = !matches!(message.state.as_str(), "dropped" | "merged")
+        && message.reason.as_deref() != Some("step_failed");
+    let Some(digest) = message.payload_b3sum_start.as_ref().filter(|_| has_result) else {
+        return Vec::new();
+    };
+    let label = if message.state == "delivered" {
+        "sent"
+    } else {
+        "to send"
+    };
+    if *digest == original.payload_b3sum_start {
+        return vec![format!("{label}: the payload as it was received")];
+    }
+    let preview = original.bindings.iter().find(|it| {
+        message.route.as_ref() == Some(&it.route) && message.binding.as_ref() == Some(&it.binding)
+    });
+    let Some(preview) = preview else {
+        return vec![format!(
+            "{label}: not known, because no such binding takes this message now"
+        )];
+    };
+    let show = |it: &StepResultView| payload(&it.payload, it.payload_text.as_ref());
+    match preview
+        .results
+        .iter()
+        .find(|it| it.payload_b3sum_start == *digest)
+    {
+        Some(result) => vec![
+            format!("{label}: {}", show(result)),
+            format!(
+                "changed by {}; computed again, and confirmed by its digest",
+                preview.changed_by.join(", ")
+            ),
+        ],
+        None if preview.is_exact => vec![
+            format!("{label}: not known, because the steps have changed since"),
+            match (&preview.error, preview.results.as_slice()) {
+                (Some(error), _) => format!("now they fail: {error}"),
+                (None, []) => "now they drop the message".to_owned(),
+                (None, [only]) => format!("now they give: {}", show(only)),
+                (None, [first, rest @ ..]) => {
+                    format!("now they give: {} and {} more", show(first), rest.len())
+                }
+            },
+        ],
+        None => vec![format!(
+            "{label}: not known, because it depends on earlier messages, or is too much to compute again"
+        )],
+    }
+}
+
+/// The beginning of a payload, as text or in hexadecimal digits.
+fn payload(base64: &str, text: Option<&String>) -> String {
+    let bytes = STANDARD.decode(base64).unwrap_or_default();
+    let text = text.cloned().unwrap_or_else(|| {
         bytes
             .iter()
             .take(MAX_SHOWN)

@@ -139,6 +139,7 @@ pub(crate) async fn run(args: &[&str], environment: &[(&str, &str)], input: &[u8
     let mut child = tokio::process::Command::new(BRIDGE)
         .args(args)
         .env_clear()
+        .env("TZ", "UTC")
         .envs(environment.iter().copied())
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -160,6 +161,14 @@ pub(super) fn path(folder: &Path, name: &str) -> String {
 
 /// Runs a command on a terminal, and answers its question. Returns its exit status and its output.
 pub(super) fn on_a_terminal(args: &[&str], answer: &str) -> (Option<i32>, String) {
+    asked_on_a_terminal(args, || answer)
+}
+
+/// The same, but calls `answer` while the command waits for it.
+pub(crate) fn asked_on_a_terminal<'a>(
+    args: &[&str],
+    answer: impl FnOnce() -> &'a str,
+) -> (Option<i32>, String) {
     let (mut terminal, end) = open_terminal(24, 80).unwrap();
     let mut command = std::process::Command::new(BRIDGE);
     command.stdin(end.try_clone().unwrap());
@@ -176,7 +185,7 @@ pub(super) fn on_a_terminal(args: &[&str], answer: &str) -> (Option<i32>, String
         assert_eq!(terminal.read(&mut byte).unwrap(), 1);
         shown.extend(byte);
     }
-    terminal.write_all(answer.as_bytes()).unwrap();
+    terminal.write_all(answer().as_bytes()).unwrap();
     // When the other end of a terminal is closed, Linux returns EIO instead of end of file.
     let _ = terminal.read_to_end(&mut shown);
     let code = child.wait().unwrap().code();

@@ -17,7 +17,8 @@ use crate::find::selects_original;
 use crate::{ControlError, ControlShared, MessageFilter};
 
 /// The names under which a job counts what it could not resend.
-pub(super) const FAILURES: [&str; 8] = [
+pub(super) const FAILURES: [&str; 9] = [
+    GAPS,
     INCOMPLETE,
     EXPIRED,
     STEP_FAILED,
@@ -27,6 +28,8 @@ pub(super) const FAILURES: [&str; 8] = [
     DAMAGED,
     DELETED,
 ];
+/// Periods in which selected messages may be missing. Nobody knows how many.
+pub(super) const GAPS: &str = "gaps";
 pub(super) const EXPIRED: &str = "expired";
 pub(super) const STEP_FAILED: &str = "step_failed";
 pub(super) const TOO_LARGE: &str = "too_large";
@@ -107,12 +110,19 @@ impl ResendBatch {
         }
     }
 
-    fn add_gap(&mut self, gap: &TrailGap) {
+    /// Says why selected messages may be missing. The job then is no success.
+    pub(super) fn add_doubt(&mut self, why: String) {
+        self.failed.push((GAPS, 1));
+        self.notes.push(why);
+    }
+
+    /// `is_doubt` says whether the gap may hide selected messages that the job counts in no other way.
+    fn add_gap(&mut self, gap: &TrailGap, is_doubt: bool) {
         self.failed.extend(match gap.cause {
             GapCause::Damaged(_) => Some((DAMAGED, 1)),
             GapCause::Deleted(_) => Some((DELETED, 1)),
             GapCause::Lost(count) => Some((NOT_ARCHIVED, count)),
-            _ => None,
+            _ => is_doubt.then_some((GAPS, 1)),
         });
         self.notes.push(gap.in_archive());
     }
@@ -127,8 +137,8 @@ impl OriginalReader {
         let (is_resumed, resumed_after) = (query.after.is_some(), query.after);
         // The first run has counted these.
         if !is_resumed {
-            for gap in archive.coverage(&query).map_err(unreadable)?.1 {
-                batch.add_gap(&gap);
+            for gap in self.gaps(&query).map_err(unreadable)? {
+                batch.add_gap(&gap, self.is_doubt(&gap));
             }
         }
         // Durable steps need all originals, or their results would lack those that are not selected.
@@ -141,7 +151,7 @@ impl OriginalReader {
                 oldest_first: true,
                 ..ArchiveQuery::default()
             };
-            gaps = self.all_gaps(&query).map_err(unreadable)?;
+            gaps = self.gaps(&query).map_err(unreadable)?;
         }
         // The steps get a state of their own, so that they thin out the messages as they did live.
         let mut trial: Option<(RouteSpec, ResendTrial)> = None;
@@ -165,7 +175,7 @@ impl OriginalReader {
                 batch
                     .failed
                     .extend((gap.cause == GapCause::Retention).then_some((DELETED, 1)));
-                batch.add_gap(gap);
+                batch.add_gap(gap, false);
             }
             let topology = shared.runtime.topology.current();
             let mut bindings = topology
@@ -228,7 +238,7 @@ impl OriginalReader {
         // After a restart, the originals before the position were not looked for.
         match self.wanted.map_or(0, |missing| missing.len() as u64) {
             0 => {}
-            _ if is_resumed => batch.notes.push(
+            _ if is_resumed => batch.add_doubt(
                 "the job was interrupted, so it cannot say whether the archive had every original"
                     .to_owned(),
             ),
@@ -244,18 +254,30 @@ impl OriginalReader {
             .map_err(|_| ControlError::Stopping)
     }
 
-    /// The gaps of the whole archive.
-    fn all_gaps(&self, query: &ArchiveQuery) -> io::Result<Vec<TrailGap>> {
+    fn is_doubt(&self, gap: &TrailGap) -> bool {
+        let which = &self.filter.which;
+        // Without `since`, the operator asks for what the archive has.
+        let is_beginning = matches!(gap.cause, GapCause::Retention | GapCause::BeforeBeginning);
+        // An original that is wanted by its id is either found, or counted as missing.
+        self.wanted.is_none() && which.ids.is_empty() && (which.since.is_some() || !is_beginning)
+    }
+
+    /// The gaps of the archive in the period of `query`.
+    fn gaps(&self, query: &ArchiveQuery) -> io::Result<Vec<TrailGap>> {
         let trail = &self.shared.runtime.trail;
         let (begins, mut gaps) = trail.archive().coverage(query)?;
         // Nothing is missing before the beginning only if the trail shows that no message has come before it.
         let before = TrailQuery {
+            since: query.since,
             until: begins,
             ..TrailQuery::default()
         };
         let covers_it =
             (trail.begins().zip(begins)).is_some_and(|(ran, kept)| ran.since(kept) < SAME_START);
-        if covers_it && trail.search(&before, 1)?.records.is_empty() {
+        let is_early = gaps
+            .iter()
+            .any(|gap| gap.cause == GapCause::BeforeBeginning);
+        if is_early && covers_it && trail.search(&before, 1)?.records.is_empty() {
             gaps.retain(|gap| gap.cause != GapCause::BeforeBeginning);
         }
         Ok(gaps)

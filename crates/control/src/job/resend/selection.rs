@@ -140,12 +140,16 @@ impl OriginalIds<'_> {
             let is_loss = |gap: &&TrailGap| {
                 !matches!(gap.cause, GapCause::Stopped | GapCause::BeforeBeginning)
             };
-            report.notes.extend(
-                page.trail_gaps
-                    .iter()
-                    .filter(is_loss)
-                    .map(TrailGap::to_string),
-            );
+            for gap in page.trail_gaps.iter().filter(is_loss) {
+                // Each page names the gaps again, and old records are always deleted.
+                match gap.to_string() {
+                    why if report.notes.contains(&why) => {}
+                    why if gap.cause == GapCause::Retention && filter.which.since.is_none() => {
+                        report.notes.push(why);
+                    }
+                    why => report.add_doubt(why),
+                }
+            }
             for found in page.messages {
                 self.add(found.id, found.original, found.cause)?;
             }

@@ -110,14 +110,14 @@ impl ResendWorker {
         let (shared, started) = (self.shared.clone(), self.id.created_at());
         let (binding, mut report) = (self.binding()?.key(), ResendBatch::default());
         let wanted = selection::originals(&shared, &binding, &resend, started, &mut report).await?;
+        // After a restart, the messages up to the start of the job have long been written.
+        if !shared.flush_archive().await {
+            let why =
+                "the messages of the last seconds may be missing, because the archive is slow";
+            report.add_doubt(why.to_owned());
+        }
         if after.is_none() {
             self.resend_batch(report, keeper).await?;
-        }
-        if !shared.flush_archive().await {
-            self.note(vec![
-                "the messages of the last seconds may be missing, because the archive is slow"
-                    .to_owned(),
-            ]);
         }
         let mut query = ArchiveQuery {
             oldest_first: true,

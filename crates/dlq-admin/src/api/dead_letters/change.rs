@@ -9,6 +9,7 @@ use bridge_control::{
     Selection,
 };
 
+use crate::api::configuration::require_applied_file;
 use crate::api::delivery::{is_failure, why};
 use crate::api::jobs;
 use crate::api::selection::FilterDisplay;
@@ -25,7 +26,8 @@ use crate::types::{
 /// Redrive dead letters. Each one goes to the end of the queue of the binding that has given it up.
 ///
 /// The status is 200 if all of them have moved. It is 207 if one has not moved, or was refused
-/// again during `wait`. The redrive continues if the client disconnects.
+/// again during `wait`. The redrive continues if the client disconnects. It is refused with 409 while the
+/// configuration file differs from what runs.
 #[utoipa::path(
     post, path = "/api/v1/dead-letters/redrive", tag = "dead letters", operation_id = "redrive",
     request_body = RedriveRequest,
@@ -49,6 +51,7 @@ pub(crate) async fn redrive(
     let wait = query.take("wait", request::wait)?;
     query.end()?;
     let input: RedriveRequest = request::json(request).await?;
+    require_applied_file(&app).await?;
     let dry_run = input.dry_run;
     let chosen = DeleteRequest {
         ids: input.ids,

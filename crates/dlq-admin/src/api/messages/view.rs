@@ -2,7 +2,9 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use bridge_control::{EntryId, FoundMessage, FoundPage, MessageLocation, RedriveVerdict};
+use bridge_control::{
+    EntryId, FoundMessage, FoundPage, MessageLocation, RedriveVerdict, StepPreview,
+};
 use bridge_core::StoredMessage;
 use bridge_runtime::{ArchivedMessage, MessageOutcome, PayloadDigest};
 use bridge_trail::ReceiveKind;
@@ -11,7 +13,7 @@ use super::hints::gaps;
 use crate::api::delivery::why;
 use crate::types::{
     MessageDetail, MessagePage, MessageView, OriginalView, PropertiesView, SearchProgressView,
-    TryResponse,
+    StepPreviewView, StepResultView, TryResponse,
 };
 
 impl MessagePage {
@@ -34,12 +36,7 @@ impl From<FoundMessage> for MessageView {
     fn from(found: FoundMessage) -> Self {
         let place = &found.place;
         let left = match place {
-            MessageLocation::Left {
-                ended,
-                took,
-                digest,
-                ..
-            } => Some((ended, took, digest)),
+            MessageLocation::Left { ended, took, .. } => Some((ended, took)),
             _ => None,
         };
         let micros =
@@ -67,11 +64,9 @@ impl From<FoundMessage> for MessageView {
             whereabouts: place.to_string(),
             entry: place.entry().map(ToString::to_string),
             reason: reason(place),
-            ended: left.map(|(ended, ..)| ended.to_string()),
-            took_microseconds: left.map(|(_, took, _)| micros(took)),
-            payload_b3sum_start: left
-                .filter(|(.., digest)| **digest != PayloadDigest::default())
-                .map(|(.., digest)| digest.to_string()),
+            ended: left.map(|(ended, _)| ended.to_string()),
+            took_microseconds: left.map(|(_, took)| micros(took)),
+            payload_b3sum_start: found.digest.map(|digest| digest.to_string()),
         }
     }
 }
@@ -90,6 +85,26 @@ impl From<ArchivedMessage> for OriginalView {
             payload: STANDARD.encode(&message.payload),
             payload_text: str::from_utf8(&message.payload).ok().map(str::to_owned),
             properties: PropertiesView::of(&message.properties),
+            payload_b3sum_start: PayloadDigest::of(&message.payload).to_string(),
+            bindings: Vec::new(),
+        }
+    }
+}
+
+impl From<StepPreview> for StepPreviewView {
+    fn from(preview: StepPreview) -> Self {
+        let results = preview.payloads.iter().map(|payload| StepResultView {
+            payload: STANDARD.encode(payload),
+            payload_text: str::from_utf8(payload).ok().map(str::to_owned),
+            payload_b3sum_start: PayloadDigest::of(payload).to_string(),
+        });
+        Self {
+            route: preview.binding.route.to_string(),
+            binding: preview.binding.binding.to_string(),
+            changed_by: preview.changed_by.iter().map(ToString::to_string).collect(),
+            results: results.collect(),
+            error: preview.failure.map(|it| it.to_string()),
+            is_exact: preview.is_exact,
         }
     }
 }
