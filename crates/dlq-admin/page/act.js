@@ -1,12 +1,12 @@
-// The dialog that redrives or deletes dead letters. It asks for confirmation, and then shows the
-// result for each of them.
+// "Send again" for dead letters, which chooses between a redrive and a resend, and the dialog that redrives
+// or deletes them. It asks for confirmation, and then shows the result for each of them.
 
-import { post, query } from './api.js';
+import { get, post, query } from './api.js';
 import { announce, field, h, pill, say, select, table } from './dom.js';
 import { local, localTimes, many, number, visible, words } from './format.js';
 import { startJob } from './jobs.js';
 import { groups, nameOf } from './model.js';
-import { offer } from './resend.js';
+import { askResend, resultOf } from './resend.js';
 
 /** More dead letters than this become a job, and the page does not wait for them. */
 const AT_ONCE = 1000;
@@ -33,10 +33,60 @@ const OUTCOMES = {
   unanswered: ['bad', 'no answer', 'the bridge stopped before the change was confirmed: check again when it has started'],
 };
 
+/** Of this many groups of dead letters, the newest one is compared with the present steps. */
+const SAMPLES = 5;
+const NOT_KEPT = 'A step has made some of them, and the archive does not have their originals. So a corrected step cannot change them.';
+let isChoosing = false;
+
+/** Sends dead letters again. A redrive would repeat the result of an old step, so this is a resend of the
+    originals if the present steps give another result. `meant` and the result are as in `ask`. */
+export async function sendAgain(given) {
+  if (isChoosing) return false;
+  isChoosing = true;
+  const meant = { ...given };
+  const letters = meant.letters ?? [];
+  const archived = letters.filter((letter) => letter.original === 'archived');
+  let changed;
+  let why = letters.some((letter) => letter.original === 'not_kept') ? NOT_KEPT : '';
+  try {
+    for (const [letter] of [...groups(archived, (one) => `${nameOf(one)} ${one.reason}`).values()].slice(0, SAMPLES)) {
+      if (!changed && await stepsHaveChanged(letter)) changed = letter;
+    }
+    if (meant.exact === false) {
+      const { total, total_is_exact: exact } = await get(`/api/v1/dead-letters/total${query(meant.filter)}`, { within: 30 });
+      Object.assign(meant, { total, exact });
+    }
+  } catch (problem) {
+    why = `The page could not check them first. ${problem.message}`;
+  }
+  isChoosing = false;
+  const resend = (letter, because) => {
+    const { route, binding } = letter;
+    const own = letters.filter((one) => nameOf(one) === nameOf(letter));
+    const request = meant.filter ? { dead_letters: { ...meant.filter, route, binding } } : { dead_letter_ids: own.map((one) => one.id) };
+    const others = own.length < letters.length ? ' The dead letters of other bindings are not sent: select them separately.' : '';
+    return askResend([nameOf(letter)], request, { why: because + others, instead: redrive });
+  };
+  const redrive = () => ask('redrive', meant, { why, instead: archived.length > 0 && (() => resend(changed ?? archived[0], '')) });
+  return changed ? resend(changed, 'The steps have changed since, and a redrive would send their old result again.') : redrive();
+}
+
+async function stepsHaveChanged({ id, route, binding, original_id: originalId }) {
+  let [original, cursor] = [];
+  do {
+    const page = await get(`/api/v1/messages${query({ id: originalId, route, binding, state: 'dead_letter', where: 'true', steps: true, cursor })}`, { within: 60 });
+    original ??= page.originals?.[0];
+    const message = page.items.find((item) => item.entry === id);
+    if (message) return Boolean(original && resultOf(original, message)?.hasChanged);
+    cursor = page.next;
+  } while (cursor);
+  return false;
+}
+
 /** Asks for confirmation, makes the change and shows the results. Returns true if something was
-    done. `meant` has `ids`, or `filter` with `total`. It also has `letters` and their `groups`, as
-    far as they are known. */
-export function ask(what, meant) {
+    done. `meant` has `ids`, or `filter` with `total`. It also has `letters`, as far as they are
+    known. `choice` says `why` this is a redrive, and opens a resend `instead`. */
+export function ask(what, meant, choice = {}) {
   return new Promise((resolve) => {
     let done = false;
     const close = () => dialog.close();
@@ -44,7 +94,10 @@ export function ask(what, meant) {
       dialog.remove();
       resolve(done);
     } });
-    const { form, wait, sure, said, buttons } = question(what, meant, close);
+    const { form, wait, sure, said, buttons } = question(what, meant, close, {
+      why: choice.why,
+      instead: choice.instead && (() => { close(); resolve(choice.instead()); }),
+    });
     form.addEventListener('submit', async (event) => {
       event.preventDefault();
       if (sure && !sure.checked) return sure.focus();
@@ -65,6 +118,8 @@ export function ask(what, meant) {
         say(said, problem.status === 0 ? `${problem.message}. The change may have been made anyway: check again.` : problem.message);
         done = problem.status === 0;
         for (const button of buttons) button.disabled = false;
+        // After a reload, a redrive may no longer be the right choice.
+        buttons[0].disabled = problem.status === 409;
       }
     });
     dialog.append(form);
@@ -73,7 +128,7 @@ export function ask(what, meant) {
   });
 }
 
-function question(what, meant, close) {
+function question(what, meant, close, { why, instead }) {
   const redrives = what === 'redrive';
   const count = meant.ids?.length ?? meant.total;
   const text = `${meant.exact === false ? 'at least ' : ''}${many(count, 'dead letter')}`;
@@ -85,30 +140,16 @@ function question(what, meant, close) {
   const cancel = h('button', { type: 'button', click: close }, 'Cancel');
   const form = h('form', { method: 'dialog' }, title,
     h('p', {}, redrives
-      ? 'Each dead letter goes back to the end of the queue of its binding. Other bindings do not get it again.'
+      ? `Each dead letter goes back to the end of the queue of its binding, as it is. Other bindings do not get it again. ${why ?? ''}`
       : 'Deleted dead letters cannot be restored. To keep a copy, export them first: mqtt-bridge dead-letters export.'),
     which(meant),
-    redrives && offers(meant, close),
+    instead && h('p', {}, h('button', { type: 'button', class: 'link', click: instead }, 'Resend the originals through the steps instead')),
     wait && field('Wait for the results', wait),
     sure && h('p', { class: 'check' }, sure, h('label', { for: 'ask-sure' }, `Yes, delete ${text} for good`)),
     asJob(meant) && h('p', { class: 'hint' }, 'This runs as a job, which continues when you close this page.'),
     said, h('div', { class: 'buttons' }, cancel, act));
   return { form, wait, sure, said, buttons: [act, cancel] };
 }
-
-/** Offers a resend for each binding at which some of the dead letters are results of steps. */
-function offers(meant, close) {
-  if (meant.filter) return (meant.groups ?? []).map((group) => groupOffer(group, meant.filter, close));
-  const results = groups((meant.letters ?? []).filter((letter) => letter.original), nameOf);
-  return [...results].map(([binding, letters]) => {
-    const kept = letters.filter((letter) => letter.original === 'archived').map((letter) => letter.id);
-    const originals = kept.length === 0 ? 'not_kept' : kept.length < letters.length ? 'partly_archived' : 'archived';
-    return offer(originals, binding, { dead_letter_ids: kept }, close);
-  });
-}
-
-/** The offer for those dead letters of a group that match `filter`. */
-export const groupOffer = (group, filter, before) => offer(group.originals, nameOf(group), { dead_letters: { ...filter, reason: group.reason } }, before);
 
 const asJob = (meant) => meant.filter !== undefined && (meant.exact === false || meant.total > AT_ONCE);
 

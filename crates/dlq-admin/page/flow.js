@@ -1,4 +1,4 @@
-// The picture of the flow: sources, routes and destinations, with their rates. Its size does not
+// The picture of the flow: sources, routes with their steps, and destinations, with their rates. Its size does not
 // depend on the number of routes, because similar routes are one box, and each column has a limit.
 
 import { h, keyed, mark, say, svg } from './dom.js';
@@ -7,6 +7,8 @@ import { groups, isTrouble, kindOf, rank, sessionWords, sums, total, worse, wors
 
 /** The largest number of boxes in a column. */
 const BOXES = 5;
+/** The largest number of steps in a box. */
+const STEPS = 5;
 const TITLES = ['Sources', 'Routes', 'Destinations'];
 
 /** `select(label, routes)` shows these routes in the list of routes. */
@@ -62,7 +64,7 @@ function layout({ routes, bindings, ofSource, ofDestination }) {
   const middle = routeBoxes(routes, from, to).map((box) => {
     const { received, queued } = sums(box.members.flatMap((route) => route.bindings));
     const names = box.members.map((route) => route.name);
-    return { ...box, title: names.length === 1 ? names[0] : many(names.length, 'route'), routes: names, rate: received, queued, isStack: names.length > 1, height: mean(box.members, height) };
+    return { ...box, title: names.length === 1 ? names[0] : many(names.length, 'route'), routes: names, rate: received, queued, steps: stepsOf(box.members), isStack: names.length > 1, height: mean(box.members, height) };
   }).sort((one, other) => one.height - other.height);
 
   const placed = middle.flatMap((box, place) => box.members.map((route) => ({ route, place })));
@@ -73,6 +75,23 @@ function layout({ routes, bindings, ofSource, ofDestination }) {
     output: lines(placed.flatMap(({ route, place }) => route.bindings.map((binding) => (
       { from: place, to: destination.get(binding.session), rate: binding.rates?.delivered, condition: binding.condition })))),
   };
+}
+
+/** The steps of one route in their order, and then those of its bindings. A box with several routes only
+    says how many of them have steps. */
+function stepsOf(routes) {
+  const names = ({ bindings }) => {
+    const steps = bindings.flatMap(({ binding, steps: own = [] }) => own.map(({ step }) => {
+      const [owner, , kind] = step.split('.');
+      return owner === 'route' ? [step, kind] : [`${binding} ${step}`, `${binding}: ${kind}`];
+    }));
+    return [...new Map(steps).values()];
+  };
+  const all = routes.map(names).filter((steps) => steps.length > 0);
+  if (all.length === 0) return [];
+  if (routes.length > 1) return [`${number(all.length)} with steps`];
+  const [steps] = all;
+  return steps.length > STEPS ? [...steps.slice(0, STEPS - 1), `${steps.length - STEPS + 1} more`] : steps;
 }
 
 const mean = (items, pick) => total(items, pick) / Math.max(1, items.length);
@@ -113,11 +132,11 @@ function lines(parts) {
 }
 
 function makeBox() {
-  return h('li', {}, h('button', { type: 'button' }, h('b', {}), h('span', { class: 'rate' }), h('span', { class: 'about' }), h('span', { class: 'queued' })));
+  return h('li', {}, h('button', { type: 'button' }, h('b', {}), h('span', { class: 'rate' }), h('span', { class: 'about' }), h('span', { class: 'queued' }), h('span', { class: 'chain' })));
 }
 
 function showBox({ firstChild: button }, box, select) {
-  const [title, speed, about, queued] = button.children;
+  const [title, speed, about, queued, chain] = button.children;
   const { condition } = box;
   button.className = ['node', condition && `is-${kindOf(condition)}`, box.isStack && 'stack'].filter(Boolean).join(' ');
   button.title = box.title;
@@ -126,6 +145,7 @@ function showBox({ firstChild: button }, box, select) {
   say(speed, box.rate === undefined ? '–' : `${rate(box.rate)}/s`);
   say(about, condition ? `${box.isMixed ? 'some: ' : ''}${box.isSession ? sessionWords(condition) : words(condition.type)}` : '');
   say(queued, box.queued > 0 ? `${number(box.queued)} queued` : '');
+  keyed(chain, [...(box.steps ?? []).entries()], ([place]) => `step ${place}`, () => h('i', {}), (element, [, name]) => say(element, name));
 }
 
 /** The width of a line shows its rate, compared with the `most` of all lines. */

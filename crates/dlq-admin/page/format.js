@@ -36,12 +36,17 @@ export function duration(seconds) {
 
 const pad = (value) => String(value).padStart(2, '0');
 
-/** Local time, as `30 Nov 14:03:07`; with the year if it is not the current one. */
+const ZONE = new Intl.DateTimeFormat('en-GB', { timeZoneName: 'short' });
+
+/** The name of the local zone at a time, as `CET` or `GMT-5`. */
+export const zone = (at = new Date()) => ZONE.formatToParts(at).find((part) => part.type === 'timeZoneName').value;
+
+/** Local time, as `30 Nov 14:03:07 CET`; with the year if it is not the current one. */
 export function local(text) {
   const at = new Date(text);
   const month = at.toLocaleString('en-GB', { month: 'short' });
   const year = at.getFullYear() === new Date().getFullYear() ? '' : ` ${at.getFullYear()}`;
-  return `${at.getDate()} ${month}${year} ${pad(at.getHours())}:${pad(at.getMinutes())}:${pad(at.getSeconds())}`;
+  return `${at.getDate()} ${month}${year} ${pad(at.getHours())}:${pad(at.getMinutes())}:${pad(at.getSeconds())} ${Number.isNaN(at.getTime()) ? '' : zone(at)}`;
 }
 
 /** The local time of day, as `14:03:07.120`. */

@@ -1,12 +1,10 @@
 // Shows one dead letter with its payload. The audit log of the bridge records each read.
 
-import { ask } from './act.js';
+import { ask, sendAgain } from './act.js';
 import { get } from './api.js';
 import { announce, h, pill, say } from './dom.js';
 import { ago, bytes, fromBase64, hex, local, many, number, visible, visibleLines } from './format.js';
 import { latestList, listedLetter } from './letters.js';
-import { nameOf } from './model.js';
-import { offer } from './resend.js';
 
 /** A payload may have megabytes. Only this many bytes are shown at first. */
 const SHOWN = 16 * 1024;
@@ -40,18 +38,18 @@ export function letter(escaped) {
 
 function parts(whole) {
   const act = async (what) => {
-    if (await ask(what, { ids: [whole.id], letters: [whole] }) && location.hash.endsWith(encodeURIComponent(whole.id))) location.hash = latestList();
+    const meant = { ids: [whole.id], letters: [whole] };
+    if (await (what === 'redrive' ? sendAgain(meant) : ask(what, meant)) && location.hash.endsWith(encodeURIComponent(whole.id))) location.hash = latestList();
   };
-  const redrive = h('button', { type: 'button', class: 'main needs-operator', disabled: !whole.configured, click: () => act('redrive') }, 'Redrive');
+  const redrive = h('button', { type: 'button', class: 'main needs-operator', disabled: !whole.configured, click: () => act('redrive') }, 'Send again');
   const remove = h('button', { type: 'button', class: 'danger needs-admin', click: () => act('delete') }, 'Delete');
   return [
     h('div', { class: 'verdict' },
       h('p', {}, pill(whole.code === undefined ? 'calm' : 'bad', whole.reason), ' at ', h('b', {}, `${whole.route}/${whole.binding}`),
         whole.code !== undefined && h('span', { class: 'muted' }, ` · code 0x${whole.code.toString(16).padStart(2, '0')}`)),
       whole.reason_string && h('blockquote', {}, h('span', { class: 'muted' }, 'Details: '), visible(whole.reason_string)),
-      !whole.configured && h('p', { class: 'notice bad' }, 'The configuration no longer has this binding. You can export or delete this dead letter, but not redrive it.'),
+      !whole.configured && h('p', { class: 'notice bad' }, 'The configuration no longer has this binding. You can export or delete this dead letter, but not send it again.'),
       h('div', { class: 'buttons' }, redrive, remove)),
-    offer(whole.original, nameOf(whole), { dead_letter_ids: [whole.id] }) ?? '',
     h('div', { class: 'split' }, whole.payload === undefined ? h('p', { class: 'empty' }, `Your role does not show payloads. This one has ${bytes(whole.payload_bytes)}.`) : payload(whole), facts(whole)),
   ];
 }

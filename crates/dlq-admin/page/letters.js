@@ -1,15 +1,15 @@
-// The list of dead letters: search, selection, and the buttons to redrive and to delete.
+// The list of dead letters: search, selection, and the buttons to send again and to delete.
 
 import { get, query } from './api.js';
-import { ask, groupOffer } from './act.js';
-import { announce, cell, field, h, pill, say, select, table } from './dom.js';
+import { ask, sendAgain } from './act.js';
+import { announce, cell, field, h, pill, say, table } from './dom.js';
 import { ago, bytes, local, many, number, visible } from './format.js';
 import { searched } from './messages.js';
+import { earlier, period, periodFields } from './period.js';
 
 const PAGE = 50;
 /** How many of the largest groups are shown. */
 const GROUPS = 5;
-const TIMES = [['', 'any time'], ['15m', 'the last 15 min'], ['1h', 'the last hour'], ['24h', 'the last 24 hours'], ['7d', 'the last 7 days'], ['between', 'between …']];
 /** The reasons of the bridge itself, and the most frequent ones of brokers. Any other reason can be
     typed. */
 const REASONS = [
@@ -49,7 +49,7 @@ export function letters(hash) {
       const { now, dead_letters: known } = await get('/api/v1/bridge');
       const asked = kept ?? filterOf(wanted, now);
       const page = await get(`/api/v1/dead-letters${query({ ...asked, limit: PAGE, cursor })}`);
-      Object.assign(here, { cursor, page, asked, known, until: asked.until ?? now });
+      Object.assign(here, { cursor, page, asked, known, until: earlier(asked.until, now) });
       listed = page.items;
       newer.hidden = true;
       chosen.clear();
@@ -107,12 +107,10 @@ export function letters(hash) {
 
   /** Counting may take a second, so the list does not wait for it. */
   async function loadGroups(asked) {
-    here.groups = [];
     try {
       const { items } = await get(`/api/v1/dead-letters/groups${query(asked)}`);
       if (here.asked !== asked) return;
-      here.groups = items.slice(0, GROUPS);
-      summary.replaceChildren(...here.groups.map(group));
+      summary.replaceChildren(...items.slice(0, GROUPS).map(group));
     } catch (problem) {
       summary.replaceChildren(h('li', { class: 'muted' }, `Cannot count by reason. ${problem.message}`));
     }
@@ -123,8 +121,7 @@ export function letters(hash) {
     const narrowed = `#/dead-letters${query({ ...wanted, route: found.route, binding: found.binding, reason: found.reason })}`;
     const topics = found.topics.map(({ topic, count }) => `${visible(topic)} (${number(count)})`).join(', ');
     return h('li', {}, h('a', { href: narrowed }, `${number(found.count)} × ${found.reason}`), ` at ${found.route}/${found.binding}`,
-      h('span', { class: 'sub' }, found.read < found.count ? `of the newest ${number(found.read)}: ` : '', topics),
-      groupOffer(found, { ...here.asked, until: here.until }));
+      h('span', { class: 'sub' }, found.read < found.count ? `of the newest ${number(found.read)}: ` : '', topics));
   }
 
   function rows(page) {
@@ -176,7 +173,7 @@ export function letters(hash) {
       tools.root.hidden = page.total === 0 && page.items.length === 0;
       say(about, some > 0 ? `${number(some)} selected` : '');
       const which = some > 0 ? ' selected' : page.total_is_exact ? ` all ${number(page.total)}` : ' all that match';
-      say(redrive, `Redrive${which}`);
+      say(redrive, `Send${which} again`);
       say(remove, `Delete${which}`);
       // The button is highlighted only for a selection, not for all dead letters.
       redrive.classList.toggle('main', some > 0);
@@ -216,8 +213,8 @@ export function letters(hash) {
   async function act(what, selection) {
     const meant = selection ?? (chosen.size > 0
       ? { ids: [...chosen.keys()], letters: [...chosen.values()] }
-      : { filter: { ...here.asked, until: here.until }, total: here.page.total, exact: here.page.total_is_exact, letters: here.page.items, groups: here.groups });
-    if (await ask(what, meant)) await again();
+      : { filter: { ...here.asked, until: here.until }, total: here.page.total, exact: here.page.total_is_exact, letters: here.page.items });
+    if (await (what === 'redrive' ? sendAgain(meant) : ask(what, meant))) await again();
   }
 
   /** Does not change the list while somebody selects entries. It only shows that there is a change.
@@ -233,31 +230,20 @@ export function letters(hash) {
   return { root, title: 'Dead letters', refresh };
 }
 
-/** The filter for the API. An age becomes a fixed time once, so that it means the same in later
-    calls. */
-function filterOf({ search = '', route, binding, reason, when = '', since, until }, now) {
-  const { id, ...topics } = searched(search);
-  const filter = { route, binding, reason, message_id: id, ...topics };
-  const utc = (local) => local && new Date(local).toISOString();
-  if (when === 'between') Object.assign(filter, { since: utc(since), until: utc(until) });
-  else if (when !== '') filter.since = new Date(new Date(now) - age(when)).toISOString();
+/** The filter for the API. */
+function filterOf(wanted, now) {
+  const { search = '', route, binding, reason } = wanted;
+  const filter = { route, binding, reason, ...searched(search), ...period(wanted, now) };
   return Object.fromEntries(Object.entries(filter).filter(([, value]) => value));
 }
-
-const age = (text) => Number.parseInt(text, 10) * { m: 60_000, h: 3_600_000, d: 86_400_000 }[text.at(-1)];
 
 function filterForm(wanted) {
   const route = h('input', { name: 'route', list: 'routes', value: wanted.route ?? '', size: 10 });
   const binding = h('input', { name: 'binding', list: 'bindings', value: wanted.binding ?? '', size: 10 });
-  const between = h('div', { class: 'between', hidden: wanted.when !== 'between' },
-    field('From', h('input', { type: 'datetime-local', name: 'since', step: 1, value: wanted.since ?? '' })),
-    field('Until', h('input', { type: 'datetime-local', name: 'until', step: 1, value: wanted.until ?? '' })));
-  const when = select('when', TIMES, wanted.when ?? '', { change: () => { between.hidden = when.value !== 'between'; } });
   const submit = (event) => {
     event.preventDefault();
     const set = [...new FormData(event.target)].map(([name, value]) => [name, value.trim()]).filter(([, value]) => value !== '');
-    const kept = set.filter(([name]) => when.value === 'between' || (name !== 'since' && name !== 'until'));
-    const text = new URLSearchParams(kept).toString();
+    const text = new URLSearchParams(set).toString();
     const next = text === '' ? '#/dead-letters' : `#/dead-letters?${text}`;
     // A search that has not changed loads the list again.
     if (next === location.hash) dispatchEvent(new Event('hashchange'));
@@ -267,7 +253,7 @@ function filterForm(wanted) {
     h('div', { class: 'wide' }, field('Topic, a part of it, or message id', h('input', { type: 'search', name: 'search', value: wanted.search ?? '', placeholder: 'sensors/+/temperature, or the id of a message', autocapitalize: 'none', spellcheck: 'false' }))),
     field('Route', route), field('Binding', binding),
     field('Reason', h('input', { name: 'reason', list: 'reasons', value: wanted.reason ?? '', size: 16 })),
-    field('Given up', when), between,
+    periodFields('Given up', wanted),
     h('div', { class: 'go' }, h('button', { class: 'main' }, 'Search'), Object.keys(wanted).length > 0 && h('a', { href: '#/dead-letters' }, 'Clear')),
     h('datalist', { id: 'reasons' }, REASONS.map((reason) => h('option', { value: reason }))),
     h('datalist', { id: 'routes' }), h('datalist', { id: 'bindings' }));

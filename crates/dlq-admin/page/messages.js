@@ -1,17 +1,18 @@
 // Finds messages and shows where they are, like `mqtt-bridge find`.
 
+import { sendAgain } from './act.js';
 import { get, post, query } from './api.js';
 import { announce, cell, field, h, pill, say, select, table } from './dom.js';
 import { bytes, fromBase64, hex, local, localTimes, many, number, visible, visibleLines, words } from './format.js';
 import { nameOf } from './model.js';
-import { askResend } from './resend.js';
+import { period, periodFields } from './period.js';
+import { askResend, resultOf } from './resend.js';
 
 const PAGE = 50;
 /** How many characters of a payload are shown. */
 const SHOWN = 2000;
 const MESSAGE_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 const DIGEST = /^[0-9a-f]{64}$/i;
-const TIMES = [['', 'any time'], ['10m', 'the last 10 min'], ['1h', 'the last hour'], ['24h', 'the last 24 hours'], ['7d', 'the last 7 days']];
 const STATES = ['queued', 'deferred', 'dead_letter', 'delivered', 'merged', 'dropped', 'in_progress'];
 const KINDS = { delivered: 'good', merged: 'good', queued: 'busy', in_progress: 'busy', deferred: 'warn', dead_letter: 'bad', dropped: 'bad' };
 const COLUMNS = [['Topic'], ['Where it is'], ['Binding'], ['Received'], ['Actions', 'unseen']];
@@ -36,18 +37,18 @@ function subjects(text) {
 export function messages(hash) {
   const wanted = Object.fromEntries(new URLSearchParams(hash ?? ''));
   const text = (wanted.search ?? '').trim();
-  const narrowed = { key: wanted.key, since: wanted.since, state: wanted.state };
+  const narrowed = { key: wanted.key, state: wanted.state };
   const said = h('p', { class: 'found', role: 'status' });
   const bar = h('progress', { 'aria-label': 'Progress of the search', max: 100, hidden: true });
   const cancel = h('button', { type: 'button', class: 'small', hidden: true, click: () => { isCancelled = true; } }, 'Cancel');
-  const all = h('button', { type: 'button', class: 'needs-operator', hidden: true, click: () => askResend(undefined, { filter: { ...subjects(text)[0], ...narrowed } }) }, 'Resend all that match');
+  const all = h('button', { type: 'button', class: 'needs-operator', hidden: true, click: () => askResend(undefined, { filter: { ...subjects(text)[0], ...narrowed } }) }, 'Send all that match again');
   const unsearched = h('div', { class: 'notice warn', role: 'status', hidden: true }, h('b', {}, 'This result may be incomplete:'), h('ul', {}));
   const list = h('div', {});
   const more = h('button', { type: 'button', hidden: true, click: () => find() }, 'Continue the search');
   const root = h('section', { left: () => { isCancelled = true; } }, h('h1', {}, 'Messages'), form(wanted),
     h('div', { class: 'list-head' }, said, bar, cancel, h('div', { class: 'tools' }, all)), unsearched, list, h('p', { class: 'paging' }, more));
   const [gaps, hints, seen] = [new Set(), new Set(), new Set()];
-  /** The part of the table for each original, by its id. */
+  /** Each original with its part of the table, by its id. */
   const originals = new Map();
   /** The searches that are not finished. `cursor` belongs to the first one. */
   let left;
@@ -62,7 +63,7 @@ export function messages(hash) {
     try {
       let isComplete = true;
       while (left.length > 0 && !isCancelled && (count < limit || !isComplete)) {
-        const page = await get(`/api/v1/messages${query({ ...left[0], ...narrowed, limit: Math.max(0, limit - count) || PAGE, cursor })}`, { within: 60 });
+        const page = await get(`/api/v1/messages${query({ ...left[0], ...narrowed, steps: true, limit: Math.max(0, limit - count) || PAGE, cursor })}`, { within: 60 });
         // These are more originals than were asked for, so the outcomes of the earlier ones are all there.
         if (page.progress && count >= limit) break;
         show(page);
@@ -89,16 +90,16 @@ export function messages(hash) {
       say(said, `Searching … ${many(archived, 'archived message')} so far`);
     }
     for (const original of page.originals ?? []) {
-      originals.set(original.id, h('tbody', {}, originalRow(original)));
+      originals.set(original.id, { original, body: h('tbody', {}, originalRow(original)) });
       // With a state, an original is shown only when it has that state at a binding.
-      if (!wanted.state) append(originals.get(original.id));
+      if (!wanted.state) append(originals.get(original.id).body);
     }
     for (const message of page.items) {
       const name = `${message.id} ${nameOf(message)}`;
       if (seen.has(name)) continue;
       seen.add(name);
-      const body = originals.get(message.original_id ?? message.id) ?? h('tbody', {});
-      body.append(row(message));
+      const { original, body = h('tbody', {}) } = originals.get(message.original_id ?? message.id) ?? {};
+      body.append(row(message, original));
       if (!body.parentNode) append(body);
     }
   }
@@ -121,15 +122,12 @@ export function messages(hash) {
   }
 
   function originalRow(original) {
-    const data = fromBase64(original.payload);
-    const shown = original.payload_text === undefined ? hex(data.subarray(0, SHOWN / 4)) : visibleLines(original.payload_text.slice(0, SHOWN));
-    const isCut = original.payload_text === undefined ? data.length > SHOWN / 4 : original.payload_text.length > SHOWN;
     return h('tr', { class: 'original' }, h('th', { scope: 'rowgroup', colspan: COLUMNS.length },
-      h('span', { class: 'sub' }, `Received on ${visible(original.topic)} at ${local(original.received)} · ${bytes(data.length)}${original.replay ? ' · a retained value, for a subscription' : ''}`),
-      h('code', {}, shown, isCut && ' …')));
+      h('span', { class: 'sub' }, `Received on ${visible(original.topic)} at ${local(original.received)} · ${bytes(fromBase64(original.payload).length)}${original.replay ? ' · a retained value, for a subscription' : ''}`),
+      payload(original)));
   }
 
-  function row(message) {
+  function row(message, original) {
     // The coloured label already shows the state, so it is left out here.
     const state = words(message.state);
     const where = message.whereabouts.startsWith(`${state} `) ? message.whereabouts.slice(state.length + 1) : message.whereabouts;
@@ -138,18 +136,23 @@ export function messages(hash) {
     const element = h('tr', {},
       h('th', { scope: 'row', class: 'topic' }, visible(message.topic), other && h('span', { class: 'sub' }, `→ ${visible(message.destination_topic)}`),
         message.key !== undefined && h('span', { class: 'sub' }, 'key ', h('code', {}, visible(message.key)))),
-      cell('Where it is', 'place', pill(KINDS[message.state] ?? 'calm', state), ' ', place, message.resent && h('span', { class: 'sub' }, 'resent from the archive')),
+      cell('Where it is', 'place', pill(KINDS[message.state] ?? 'calm', state), ' ', place, message.resent && h('span', { class: 'sub' }, 'resent from the archive'),
+        original && afterSteps(original, message)),
       cell('Binding', '', message.binding ? `${message.route}/${message.binding}` : h('span', { class: 'nothing' }, 'none'),
         message.replica && h('span', { class: 'sub' }, `at replica ${visible(message.replica)}`)),
       cell('Received', 'when', h('time', { datetime: message.received, title: `${message.received} (UTC), message ${message.id}` }, local(message.received))),
-      cell('Actions', 'acts', actions(message, place), ' ', resendButton(message)));
+      cell('Actions', 'acts', actions(message, place), ' ', message.binding && (original ? againButton(message, original) : payloadLink(message))));
     return element;
   }
 
-  function resendButton(message) {
-    const id = message.original_id ?? message.id;
-    const click = () => askResend([nameOf(message)], message.state === 'dead_letter' && message.entry ? { dead_letter_ids: [message.entry] } : { filter: { id } });
-    return originals.has(id) && message.binding && h('button', { type: 'button', class: 'small needs-operator', click }, 'Resend');
+  function againButton(message, { id }) {
+    const letter = { ...message, id: message.entry, original_id: id, original: message.reason === 'step_failed' ? undefined : 'archived' };
+    const click = () => (message.state === 'dead_letter' && message.entry ? sendAgain({ ids: [letter.id], letters: [letter] }) : askResend([nameOf(message)], { filter: { id } }));
+    return h('button', { type: 'button', class: 'small needs-operator', click }, 'Send again');
+  }
+
+  function payloadLink(message) {
+    return !wanted.payload && h('a', { class: 'needs-reader', href: `#/messages${query({ search: message.original_id ?? message.id, payload: 1 })}` }, 'Payload');
   }
 
   function actions(message, place) {
@@ -172,13 +175,38 @@ export function messages(hash) {
     ];
   }
 
-  async function refresh() {
+  async function refresh(bridge) {
     // Load only once, so that the list does not move while somebody reads it.
     if (left) return;
     left = subjects(text);
+    if (wanted.payload) left.unshift({ ...left[0], where: 'true' });
+    Object.assign(narrowed, period(wanted, bridge.now));
     await find();
   }
   return { root, title: 'Messages', refresh };
+}
+
+/** The beginning of a payload, as text or as a hex dump. */
+function payload({ payload: base64, payload_text: text }) {
+  const data = fromBase64(base64);
+  const isCut = text === undefined ? data.length > SHOWN / 4 : text.length > SHOWN;
+  return h('code', {}, text === undefined ? hex(data.subarray(0, SHOWN / 4)) : visibleLines(text.slice(0, SHOWN)), isCut && ' …');
+}
+
+/** What the steps have made of the original for this message. Only a payload with its digest is shown as sent. */
+function afterSteps(original, message) {
+  const found = resultOf(original, message);
+  if (!found) return undefined;
+  const { preview, result, hasChanged } = found;
+  const block = (text, ...more) => h('div', { class: 'sent' }, h('span', { class: 'sub' }, `${message.state === 'delivered' ? 'Sent' : 'To send'}: ${text}`), more);
+  if (result === original) return block('the payload as it was received');
+  if (result) return block(`changed by ${preview.changed_by.join(', ')}; computed again, and confirmed by its digest`, payload(result));
+  if (!preview) return block('not known, because no such binding takes this message now');
+  if (!hasChanged) return block('not known, because it depends on earlier messages, or is too much to compute again');
+  const [first, ...rest] = preview.results;
+  const changed = 'not known, because the steps have changed since. Now they';
+  if (preview.error) return block(`${changed} fail: ${visible(preview.error)}`);
+  return first ? block(`${changed} give this${rest.length > 0 ? ` and ${number(rest.length)} more` : ''}:`, payload(first)) : block(`${changed} drop the message.`);
 }
 
 function form(wanted) {
@@ -190,7 +218,7 @@ function form(wanted) {
   return h('form', { class: 'filters', role: 'search', 'aria-label': 'Messages', submit },
     h('div', { class: 'wide' }, field('A text in the message, its topic, or its id', h('input', { type: 'search', name: 'search', value: wanted.search ?? '', placeholder: '4711, sensors/+/temperature, or .order == 4711', autocapitalize: 'none', spellcheck: 'false' }))),
     h('div', { class: 'needs-reader' }, field('Key', h('input', { name: 'key', value: wanted.key ?? '', placeholder: 'ORDER-4711', autocapitalize: 'none', spellcheck: 'false' }))),
-    field('Received', select('since', TIMES, wanted.since ?? '')),
+    periodFields('Received', wanted),
     field('State', select('state', states, wanted.state ?? '')),
     h('div', { class: 'go' }, h('button', { class: 'main' }, 'Search')));
 }

@@ -1,85 +1,122 @@
-// The dialog that sends messages of the archive to one binding again, and the offer to do so for
-// dead letters.
+// The dialog that sends messages of the archive to one binding again. It counts them first, and sends only
+// those that it has counted.
 
 import { get, post } from './api.js';
-import { announce, field, h, select } from './dom.js';
+import { announce, field, h, say, select } from './dom.js';
 import { localTimes, many, number, visible, words } from './format.js';
 import { outcomes } from './jobs.js';
 import { nameOf } from './model.js';
+import { earlier } from './period.js';
 
 /** How often the dialog asks for the progress of its job, in milliseconds. */
 const PACE = 500;
-const SAME_AGAIN = 'A redrive sends the same result again, also if the steps are corrected.';
-const SPLIT = 'If a step splits a message, the parts that were delivered come again. The dead letters stay: delete them afterwards, or a redrive sends them again.';
+const SPLIT = 'If a step splits a message, the parts that were delivered come again. The dead letters stay: delete them afterwards, or they can be sent once more.';
 
-/** The advice for dead letters that are results of steps. `originals` is `archived`,
-    `partly_archived` or `not_kept`; the other arguments are those of `askResend`. */
-export function offer(originals, binding, request, before = () => {}) {
-  if (!originals) return undefined;
-  if (originals === 'not_kept') return h('p', { class: 'hint' }, `${SAME_AGAIN} No original was kept, or the archive has deleted it; `, h('code', {}, 'archive: { keep: 24h }'), ' keeps originals for a day.');
-  const click = () => {
-    before();
-    askResend([binding], request);
-  };
-  return h('p', { class: 'hint' }, `${SAME_AGAIN} ${originals === 'archived' ? '' : 'The archive has only the newer originals. '}`,
-    h('button', { type: 'button', class: 'small needs-operator', click }, 'Resend the originals'));
+/** What the steps have made of an original for one of its messages; undefined if the message has no result.
+    `result` is set only if its digest is that of the message. `hasChanged` says that the present steps give
+    something else, and `preview` is what they give. */
+export function resultOf(original, message) {
+  const digest = message.payload_b3sum_start;
+  if (!digest || ['dropped', 'merged'].includes(message.state) || message.reason === 'step_failed') return undefined;
+  const preview = original.bindings?.find((one) => nameOf(one) === nameOf(message));
+  const same = preview?.results.find((one) => one.payload_b3sum_start === digest);
+  return { preview, result: digest === original.payload_b3sum_start ? original : same, hasChanged: Boolean(preview?.is_exact && !same) };
 }
 
-/** Asks for confirmation, starts the job and follows it. `bindings` has the names from which the user
-    chooses; without it, these are all bindings. `request` selects the messages. */
-export async function askResend(bindings, request) {
+/** Counts, asks for confirmation, starts the job and follows it. Returns false when it is closed, because a
+    resend removes no dead letter. `bindings` has the names from which the user chooses; without it, these
+    are all bindings. `request` selects the messages. `why` says why this is a resend, and `instead` opens a redrive. */
+export function askResend(bindings, request, { why = '', instead } = {}) {
+  let resolve;
+  const promise = new Promise((given) => { resolve = given; });
   const close = () => dialog.close();
-  const dialog = h('dialog', { 'aria-labelledby': 'ask-title', class: 'ask', close: () => dialog.remove() });
-  const binding = select('resend-binding', bindings?.map((name) => [name, name]) ?? [['', 'choose one']]);
-  binding.required = true;
+  const dialog = h('dialog', { 'aria-labelledby': 'ask-title', class: 'ask', close: () => {
+    dialog.remove();
+    resolve(false);
+  } });
+  const binding = select('resend-binding', bindings?.map((name) => [name, name]) ?? [['', 'choose one']], undefined, { change: count });
   const rate = h('input', { type: 'number', name: 'resend-rate', min: 1, max: 1_000_000, placeholder: 'no limit' });
   const said = h('div', { class: 'notice', role: 'status', hidden: true });
-  const buttons = [h('button', { value: 'dry' }, 'Dry run'), h('button', { class: 'main' }, 'Resend')];
+  const again = h('button', { type: 'button', hidden: true, click: count }, 'Count again');
+  const send = h('button', { class: 'main', disabled: true }, 'Resend');
+  const other = instead && h('p', {}, h('button', { type: 'button', class: 'link', click: () => { close(); resolve(instead()); } }, 'Redrive them as they are instead'));
+  /** The request that selects the counted messages, and no later ones. */
+  let counted;
   const tell = (kind, ...lines) => {
     Object.assign(said, { className: `notice ${kind}`, hidden: false });
     if (said.textContent !== lines.join('')) said.replaceChildren(...lines.map((line) => h('p', {}, visible(localTimes(line)))));
   };
 
+  /** Starts a job, and returns it when it has ended or the dialog is closed. */
+  async function run(body, ...hints) {
+    [send.disabled, binding.disabled, again.hidden] = [true, true, true];
+    let job = await post(`/api/v1/bindings/${binding.value}/resend`, { ...body, confirm: true }, { within: 60 });
+    while (job.state === 'running' && dialog.isConnected) {
+      tell('', progress(job), ...hints);
+      await new Promise((wake) => { setTimeout(wake, PACE); });
+      job = await get(`/api/v1/jobs/${encodeURIComponent(job.id)}`);
+    }
+    const isBad = job.state !== 'done' || job.outcomes.refused > 0 || Object.keys(job.failed).length > 0;
+    tell(isBad ? 'bad' : '', progress(job), ...job.notes);
+    if (dialog.isConnected) announce(progress(job));
+    return job;
+  }
+
+  async function count() {
+    send.disabled = true;
+    say(send, 'Resend');
+    if (binding.value === '') return;
+    try {
+      const job = await run({ ...request, dry_run: true });
+      if (job.state === 'running') await post(`/api/v1/jobs/${encodeURIComponent(job.id)}/cancel`);
+      if (job.state === 'done' && job.outcomes.queued > 0) {
+        // The job has read up to the end of the millisecond in which it began.
+        const end = new Date(new Date(job.started).getTime() + 1).toISOString();
+        counted = { ...request, filter: { ...request.filter, until: earlier(request.filter?.until, end) } };
+        if (request.filter?.state === 'dead_letter') counted.dead_letters = { until: end };
+        say(send, `Resend ${many(job.outcomes.queued, 'message')}`);
+        send.disabled = false;
+      }
+    } catch (problem) {
+      tell('bad', problem.message);
+    }
+    [binding.disabled, again.hidden] = [false, !send.disabled];
+  }
+
+  /** The button stays disabled, so that a second click does not send the messages a second time. */
   async function submit(event) {
     event.preventDefault();
-    const isDry = event.submitter?.value === 'dry';
-    for (const button of buttons) button.disabled = true;
-    let job;
-    let mayRun = false;
+    if (other) other.hidden = true;
     try {
-      const body = { ...request, rate: Number(rate.value) || undefined, dry_run: isDry, confirm: true };
-      job = await post(`/api/v1/bindings/${binding.value}/resend`, body, { within: 60 });
-      while (job.state === 'running' && dialog.isConnected) {
-        tell('', progress(job), 'The job continues when you close this. The view Jobs can cancel it.');
-        await new Promise((resolve) => { setTimeout(resolve, PACE); });
-        job = await get(`/api/v1/jobs/${encodeURIComponent(job.id)}`);
-      }
-      const isBad = job.state !== 'done' || job.outcomes.refused > 0 || Object.keys(job.failed).length > 0;
-      tell(isBad ? 'bad' : '', progress(job), ...job.notes);
-      announce(progress(job));
+      await run({ ...counted, rate: Number(rate.value) || undefined }, 'The job continues when you close this. The view Jobs can cancel it.');
     } catch (problem) {
-      mayRun = problem.status === 0;
-      tell('bad', mayRun ? `${problem.message}. The job may run anyway: see the view Jobs.` : problem.message);
+      const isRefused = [409, 422, 429].includes(problem.status);
+      tell('bad', isRefused ? problem.message : `${problem.message}. The job may run anyway: see the view Jobs.`);
+      again.hidden = !isRefused;
     }
-    // A second click must not send the messages a second time.
-    if (isDry || !(job || mayRun)) for (const button of buttons) button.disabled = false;
+  }
+
+  async function offerBindings() {
+    try {
+      const { items } = await get('/api/v1/bindings');
+      binding.append(...items.map(nameOf).map((name) => h('option', { value: name, selected: items.length === 1 }, name)));
+      await count();
+    } catch (problem) {
+      tell('bad', problem.message);
+    }
   }
 
   const ofLetters = request.dead_letters || request.dead_letter_ids || request.filter?.state === 'dead_letter';
   dialog.append(h('form', { method: 'dialog', submit }, h('h2', { id: 'ask-title' }, 'Resend from the archive?'),
-    h('p', {}, 'The originals go through the present steps, and only to this binding. A newer retained value is not replaced.'),
+    h('p', {}, `${why} The originals go through the present steps, and only to this binding. A newer retained value is not replaced.`),
     which(request), ofLetters && h('p', { class: 'notice warn' }, SPLIT),
-    field('Binding', binding), field('Messages per second', rate), said,
-    h('div', { class: 'buttons' }, h('button', { type: 'button', click: close }, 'Close'), buttons)));
+    field('Binding', binding), field('Messages per second', rate), said, other,
+    h('div', { class: 'buttons' }, h('button', { type: 'button', click: close }, 'Close'), again, send)));
   document.body.append(dialog);
   dialog.showModal();
-  if (bindings) return;
-  try {
-    const { items } = await get('/api/v1/bindings');
-    binding.append(...items.map(nameOf).map((name) => h('option', { value: name }, name)));
-  } catch (problem) {
-    tell('bad', problem.message);
-  }
+  if (bindings) count();
+  else offerBindings();
+  return promise;
 }
 
 function which({ filter, dead_letters: letters, dead_letter_ids: ids }) {
@@ -89,8 +126,9 @@ function which({ filter, dead_letters: letters, dead_letter_ids: ids }) {
 }
 
 function progress(job) {
-  const failed = Object.entries(job.failed).map(([why, count]) => `, ${number(count)} ${words(why)}`).join('');
-  const state = { running: 'So far', done: 'Done' }[job.state] ?? `The job is ${job.state}`;
+  const { gaps, ...others } = job.failed;
+  const failed = Object.entries(others).map(([why, count]) => `, ${number(count)} ${words(why)}`).join('');
+  const state = { running: job.dry_run ? 'Counting' : 'So far', done: job.dry_run ? 'Counted' : 'Done' }[job.state] ?? `The job is ${job.state}`;
   const result = job.dry_run ? `${many(job.outcomes.queued, 'message')} would be sent` : outcomes(job) || 'nothing was sent';
-  return `${state}: ${many(job.matched, 'original')} found; ${result}${failed}.`;
+  return `${state}: ${many(job.matched, 'original')} found; ${result}${failed}.${gaps ? ` More may be missing in ${many(gaps, 'gap')}.` : ''}`;
 }

@@ -2,7 +2,7 @@
 
 import { get } from './api.js';
 import { h, say, svg } from './dom.js';
-import { bytes, duration, number, rate, secondsSince } from './format.js';
+import { bytes, clock, duration, number, rate, secondsSince, zone } from './format.js';
 import { sums, total } from './model.js';
 
 /** How often the bridge has a new point, in milliseconds. */
@@ -18,8 +18,8 @@ const TILES = [
 
 export function totals() {
   const tiles = TILES.map(([title]) => h('div', {}, h('dt', {}, title), h('dd', {}, h('b', {}), h('span', {}),
-    svg('svg', { class: 'spark', viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img', 'aria-label': `${title}: no curve yet` },
-      svg('title'), svg('path', { class: 'area' }), svg('path', { class: 'line' })))));
+    h('div', { class: 'graph' }, ['most', 'zero', 'first', 'last'].map((label) => h('small', { class: label, 'aria-hidden': 'true' })), svg('svg', { class: 'spark', viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img', 'aria-label': `${title}: no curve yet` },
+      svg('title'), svg('path', { class: 'area' }), svg('path', { class: 'line' }))))));
   const note = h('p', {});
   const root = h('div', { class: 'card totals' }, h('dl', {}, tiles), note);
   const notes = { replicas: '', curves: '' };
@@ -42,19 +42,25 @@ export function totals() {
     asked = Date.now();
     root.classList.toggle('has-curves', points.length > 1);
     if (points.length < 2) return;
-    notes.curves = `Curves: the last ${duration(secondsSince(points[0].at))}`;
+    notes.curves = `Curves: the last ${duration(secondsSince(points[0].at))}, times in ${zone()}`;
     sayNote();
-    tiles.forEach((tile, place) => draw(tile.querySelector('svg'), points, TILES[place]));
+    tiles.forEach((tile, place) => draw(tile.querySelector('.graph'), points, TILES[place]));
   }
   return { root, show, refresh };
 }
 
-function draw(element, points, [name, , pick, text]) {
+/** The upper end of the vertical axis is the largest value. */
+function draw(graph, points, [name, , pick, text]) {
   const values = points.map(pick);
   const most = Math.max(...values);
   const step = WIDTH / (points.length - 1);
-  const places = values.map((value, place) => `${(place * step).toFixed(1)} ${(HEIGHT - 1 - (value / Math.max(1, most)) * (HEIGHT - 4)).toFixed(1)}`);
+  const places = values.map((value, place) => `${(place * step).toFixed(1)} ${(HEIGHT * (1 - value / (most || 1))).toFixed(1)}`);
   const line = `M${places.join('L')}`;
+  const [top, zero, first, last, element] = graph.children;
+  say(top, text(most || 1));
+  say(zero, 0);
+  say(first, clock(points[0].at).slice(0, 5));
+  say(last, clock(points.at(-1).at).slice(0, 5));
   const [title, area, stroke] = element.children;
   stroke.setAttribute('d', line);
   area.setAttribute('d', `${line}L${WIDTH} ${HEIGHT}L0 ${HEIGHT}Z`);

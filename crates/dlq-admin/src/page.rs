@@ -44,7 +44,7 @@ macro_rules! script {
     };
 }
 
-const ASSETS: [Asset; 26] = [
+const ASSETS: [Asset; 27] = [
     asset!("/", "index.html", "text/html; charset=utf-8"),
     asset!("/page/style.css", "style.css", "text/css; charset=utf-8"),
     asset!("/page/icon.svg", "icon.svg", "image/svg+xml"),
@@ -64,6 +64,7 @@ const ASSETS: [Asset; 26] = [
     script!("messages.js"),
     script!("model.js"),
     script!("overview.js"),
+    script!("period.js"),
     script!("replicas.js"),
     script!("resend.js"),
     script!("routes.js"),

@@ -149,13 +149,13 @@ async fn every_view_has_names_contrast_and_structure_and_fits_a_narrow_window() 
     desk.click("a", "sensors/kiln").await;
     desk.browser.sees("\"value\": 1").await;
     checked(&desk, "dead letter").await;
-    for what in ["Redrive", "Delete"] {
-        desk.click("button", what).await;
+    for (button, what) in [("Send again", "Redrive"), ("Delete", "Delete")] {
+        desk.click("button", button).await;
         desk.browser.sees(&format!("{what} 1 dead letter?")).await;
         checked(&desk, what).await;
         desk.click("button", "Cancel").await;
     }
-    desk.click("button", "Redrive").await;
+    desk.click("button", "Send again").await;
     desk.browser.sees("Redrive 1 dead letter?").await;
     desk.click("button", "Redrive").await;
     desk.browser.sees("1 deferred").await;

@@ -28,12 +28,12 @@ async fn what_was_not_counted_to_its_end_is_told_as_that_and_counted_whole_when_
     browser.run(CUT_OFF, json!([])).await;
     desk.go("#/dead-letters?search=sensors/boiler").await;
     browser.sees("at least 1 dead letter found").await;
-    browser.sees("Redrive all that match").await;
+    browser.sees("Send all that match again").await;
 
     desk.click("button", "Count all").await;
     browser.sees("3 dead letters found").await;
     let text = browser.text().await;
-    assert!(text.contains("Redrive all 3"), "{text}");
+    assert!(text.contains("Send all 3 again"), "{text}");
     for gone in ["at least", "Count all"] {
         assert!(!text.contains(gone), "{gone}: {text}");
     }

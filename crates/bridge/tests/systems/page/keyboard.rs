@@ -70,12 +70,12 @@ async fn the_night_call_needs_no_mouse() {
     browser.sees("1 selected").await;
 
     // Escape closes a dialog, and the focus returns to the button.
-    reach(&desk, SHIFT_TAB, "Redrive selected").await;
+    reach(&desk, SHIFT_TAB, "Send selected again").await;
     browser.press(ENTER).await;
     browser.sees("Redrive 1 dead letter?").await;
     browser.press(ESCAPE).await;
     browser.until("!document.querySelector('dialog')").await;
-    assert_eq!(desk.focused().await, "Redrive selected");
+    assert_eq!(desk.focused().await, "Send selected again");
     browser.press(ENTER).await;
     browser.sees("Redrive 1 dead letter?").await;
     // The focus does not leave the dialog.

@@ -40,7 +40,7 @@ async fn the_night_call_finds_reads_mends_and_redrives_what_an_acl_denied() {
 
     stage.mend().await;
     desk.click("a", "← Dead letters").await;
-    desk.click("button", "Redrive all 3").await;
+    desk.click("button", "Send all 3 again").await;
     browser.sees("Redrive 3 dead letters?").await;
     desk.click("button", "Redrive").await;
     browser.sees("3 delivered").await;
@@ -135,7 +135,7 @@ async fn what_is_refused_again_and_what_somebody_else_moved_is_told_for_each() {
         desk.browser.find(&path).await.click().await;
     }
     desk.browser.sees("3 selected").await;
-    desk.click("button", "Redrive selected").await;
+    desk.click("button", "Send selected again").await;
     desk.browser.sees("Redrive 3 dead letters?").await;
     desk.click("button", "Redrive").await;
     desk.browser.sees("not found").await;
@@ -171,7 +171,7 @@ async fn what_is_refused_again_is_told_with_its_reason_and_the_new_dead_letter()
     desk.click("button", "Show all of it").await;
     browser.until(&format!("{length} === {TOO_LARGE}")).await;
 
-    desk.click("button", "Redrive").await;
+    desk.click("button", "Send again").await;
     browser.sees("Redrive 1 dead letter?").await;
     desk.click("button", "Redrive").await;
     browser.sees("1 refused again").await;

@@ -84,7 +84,7 @@ async fn very_many_become_a_job_that_tells_how_far_it_is() {
     browser.sees("page 1").await;
     assert!(browser.is(&format!("{first} === {newest}")).await);
 
-    desk.click("button", "Redrive all 1,200").await;
+    desk.click("button", "Send all 1,200 again").await;
     browser.sees("as a job").await;
     desk.click("button", "Redrive").await;
     browser.sees("The job has started").await;

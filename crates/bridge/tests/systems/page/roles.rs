@@ -15,7 +15,7 @@ async fn each_role_sees_its_name_and_only_the_controls_that_it_may_use() {
     stage.dead_letters(1).await;
     let desk = Desk::at(&stage).await;
     let browser = &desk.browser;
-    let all = ["top-secret", "Pause", "Redrive", "Delete", "Test message"];
+    let all = ["top-secret", "Pause", " again", "Delete", "Test message"];
     for (token, name, allowed) in [
         (VIEWER, "victor viewer", 0),
         (READ_ONLY, "read-only reader", 1),

@@ -115,7 +115,7 @@ async fn screenshots() {
     // Redrive one dead letter. It is refused again, and is now deferred.
     desk.go("#/dead-letters?search=sensors/kiln/zone-1").await;
     browser.sees("1 dead letter found").await;
-    desk.click("button", "Redrive all 1").await;
+    desk.click("button", "Send all 1 again").await;
     desk.click("button", "Redrive").await;
     browser.sees("1 deferred").await;
     desk.click("button", "Close").await;
@@ -137,7 +137,7 @@ async fn screenshots() {
     picture_of(&desk, "tail", &[LIGHT], (1280, 620)).await;
 
     desk.go("#/messages?search=kiln/zone").await;
-    browser.sees("Resend all that match").await;
+    browser.sees("Send all that match again").await;
     picture(&desk, "messages", &[LIGHT]).await;
 
     desk.go("#/dead-letters").await;
@@ -154,7 +154,7 @@ async fn screenshots() {
     stage.cloud.reload(MENDED).await;
     desk.click("a", "← Dead letters").await;
     browser.sees("5 dead letters").await;
-    desk.click("button", "Redrive all 5").await;
+    desk.click("button", "Send all 5 again").await;
     desk.click("button", "Redrive").await;
     browser.sees("3 delivered").await;
     picture(&desk, "redriven", &[LIGHT]).await;

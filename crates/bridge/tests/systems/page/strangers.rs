@@ -47,7 +47,7 @@ async fn a_topic_and_a_payload_that_are_markup_stay_text() {
         assert!(browser.is(OWN).await, "{view}");
     }
     browser.sees(MARKUP).await;
-    desk.click("button", "Redrive").await;
+    desk.click("button", "Send again").await;
     browser.sees("Redrive 1 dead letter?").await;
     assert!(browser.is(OWN).await);
     desk.click("button", "Redrive").await;
