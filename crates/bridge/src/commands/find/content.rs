@@ -250,7 +250,9 @@ fn outcome(message: &MessageView) -> String {
         (Some(route), Some(binding), None) => format!("{route}/{binding}"),
         _ => "no binding".to_owned(),
     };
-    let entry = message.entry.as_ref().map(|id| format!(" ({id})"));
+    let entry = message.entry.as_ref();
+    let entry = entry.filter(|id| !message.whereabouts.contains(*id));
+    let entry = entry.map(|id| format!(" ({id})"));
     format!(
         "  {place}{}: {}",
         entry.unwrap_or_default(),
