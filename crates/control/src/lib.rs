@@ -40,10 +40,10 @@ use tokio::sync::Semaphore;
 pub use self::change::{JobKind, MAX_PER_CALL, RedriveOptions, Selection};
 pub use self::dead_letter::{DeadLetter, DeadLetterSummary, EntryId, InvalidEntryId};
 pub use self::export::{DeadLetterExport, Exported};
-pub use self::filter::DeadLetterFilter;
+pub use self::filter::{DeadLetterFilter, DeadLetterSearch};
 pub use self::find::{
     ArchiveSearch, ContentFilter, FindCursor, FoundMessage, FoundPage, InvalidCursor,
-    MessageFilter, MessageLocation, MessageState, UnknownState,
+    MessageFilter, MessageLocation, MessageState, StepPreview, UnknownState, first_steps,
 };
 pub use self::groups::{DeadLetterGroup, DeadLetterGroups};
 use self::import::RecentImports;
@@ -60,6 +60,8 @@ pub use self::outcome::{EntryOutcome, EntryResult, RedriveVerdict};
 
 /// How many entries all running calls together may have selected.
 const MAX_SELECTED: usize = 1_000_000;
+/// A page ends early when its topics have this many bytes (I34).
+const MAX_TOPIC_BYTES: usize = 1 << 20;
 /// How many test messages may be unsettled.
 const MAX_INJECTED: usize = 64;
 

@@ -113,7 +113,7 @@ async fn list(client: &AdminClient, json: bool) -> anyhow::Result<ExitCode> {
             job.state,
             done,
             failed,
-            job.started,
+            output::local_times(&job.started),
             job.about,
         ]
     });
@@ -257,14 +257,14 @@ fn summary(job: &JobView) -> String {
     if kind == "resend" && filtered > 0 {
         text = format!("{text}, {filtered} dropped or merged by steps");
     }
-    if job.failed.is_empty() {
-        return text;
+    let mut failed = job.failed.clone();
+    let gaps = failed.remove("gaps");
+    if !failed.is_empty() {
+        let count: u64 = failed.values().sum();
+        text = format!("{text}, {count} not: {}", format::counts(&failed));
     }
-    format!(
-        "{text}, {} not: {}",
-        failures(job),
-        format::counts(&job.failed)
-    )
+    text.extend(gaps.map(|it| format!("; more may be missing in {}", format::count(it, "gap"))));
+    text
 }
 
 fn print_details(job: &JobView, json: bool) -> anyhow::Result<ExitCode> {
@@ -280,8 +280,11 @@ fn details(job: &JobView) -> Text {
     let mut text = Text::default();
     text.field("id", &job.id);
     text.field("looked at", format!("{} of {}", job.looked_at, job.among));
-    text.field("started", &job.started);
-    text.field("ended", format::or_dash(job.ended.as_ref()));
+    text.field("started", output::local_times(&job.started));
+    text.field(
+        "ended",
+        output::local_times(&format::or_dash(job.ended.as_ref())),
+    );
     for held in &job.held_up {
         let binding = format!("{}/{}", held.route, held.binding);
         text.field(
@@ -327,7 +330,7 @@ fn add_results(text: &mut Text, job: &JobView) {
     if outcomes.refused > 0 {
         text.line(format!("the refused ones are new dead letters: `mqtt-bridge dead-letters list --since {}` says why", job.started));
     }
-    job.notes.iter().for_each(|note| text.line(note));
+    job.notes.iter().for_each(|note| text.sentence(note));
 }
 
 #[cfg(test)]

@@ -1,17 +1,18 @@
 //! `mqtt-bridge resend`: sends messages of the archive to one binding again.
 
 use std::process::ExitCode;
+use std::time::Duration;
 
-use bridge_control::EntryId;
-use bridge_core::{BindingKey, Reason};
+use bridge_core::{BindingKey, MessageId};
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{DeadLetterQuery, JobView, MessageQuery, ResendRequest};
+use bridge_dlq_admin::types::{MessageQuery, ResendRequest};
 use clap::Args;
 
 use super::{confirm, jobs};
 use crate::args::RemoteArgs;
 use crate::args::error::InvalidArgument;
 use crate::args::selection::SelectionArgs;
+use crate::args::time;
 use crate::client::{AdminClient, as_usage, remote};
 use crate::exit::UsageError;
 use crate::output::format;
@@ -23,16 +24,10 @@ pub(super) const SPLIT_WARNING: &str =
 
 /// The arguments of `mqtt-bridge resend`.
 #[derive(Debug, Args)]
-#[command(mut_arg("binding", |arg| arg.required(true).help("The binding that gets the messages, such as telemetry/cloud")))]
+#[command(mut_arg("binding", |arg| arg.help("The binding that gets the messages, such as telemetry/cloud. The id of a dead letter names it too")))]
 pub(crate) struct ResendArgs {
     #[command(flatten)]
     selection: SelectionArgs,
-    /// Only the originals of the dead letters with this reason
-    #[arg(long, value_name = "REASON")]
-    reason: Option<Reason>,
-    /// Only the original of this dead letter, such as telemetry~cloud~4711; may be repeated
-    #[arg(long, value_name = "ID", conflicts_with = "reason")]
-    dead_letter: Vec<EntryId>,
     /// All archived messages that the route of the binding takes
     #[arg(long)]
     all: bool,
@@ -60,37 +55,49 @@ fn parse_rate(text: &str) -> Result<u32, InvalidArgument> {
 /// Starts the job, and follows it.
 pub(super) fn run(args: &ResendArgs) -> anyhow::Result<ExitCode> {
     let mut filter = args.selection.query()?;
-    let (route, binding) = (
-        filter.route.take(),
-        filter.binding.take().unwrap_or_default(),
-    );
-    let ids: Vec<_> = args.dead_letter.iter().map(ToString::to_string).collect();
-    let of_dead_letters =
-        args.reason.is_some() || !ids.is_empty() || filter.state.as_deref() == Some("dead_letter");
-    if filter == MessageQuery::default() && !of_dead_letters && !args.all {
+    let (route, binding) = match (filter.binding.take(), args.selection.entries().next()) {
+        (Some(binding), _) => (filter.route.take(), binding),
+        (None, Some(id)) => (
+            Some(id.binding.route.to_string()),
+            id.binding.binding.to_string(),
+        ),
+        (None, None) => {
+            let wrong = "which binding gets the messages? Use --binding, such as telemetry/cloud";
+            return Err(UsageError(wrong.to_owned()).into());
+        }
+    };
+    let of_dead_letters = filter.reason.is_some()
+        || filter.entry.is_some()
+        || filter.state.as_deref() == Some("dead_letter");
+    if filter == MessageQuery::default() && !args.all {
         let wrong = "which messages? Use a selection such as --since 1h, or --all";
         return Err(UsageError(wrong.to_owned()).into());
     }
     let request = ResendRequest {
         filter,
-        dead_letters: args.reason.map(|reason| DeadLetterQuery {
-            reason: Some(reason.to_string()),
-            ..DeadLetterQuery::default()
-        }),
-        dead_letter_ids: (!ids.is_empty()).then_some(ids),
         rate: args.rate,
         dry_run: args.dry_run,
         confirm: args.all,
+        ..ResendRequest::default()
     };
     remote::connect(&args.remote.connection, async |client| {
         let key = only_binding(client, route.as_ref(), &binding).await?;
         if of_dead_letters {
             output::eprint(format!("note: {SPLIT_WARNING}\n"))?;
         }
-        if !args.dry_run && !args.yes && !is_confirmed(client, &key, &request).await? {
-            return confirm::nothing_done();
+        let (mut counted, mut counted_at) = (request.clone(), None);
+        if !args.dry_run && !args.yes {
+            let Some(end) = count_and_ask(client, &key, &request).await? else {
+                return confirm::nothing_done();
+            };
+            // What arrives or is given up while the operator reads the question was not counted.
+            time::end_at(&mut counted.filter.until, end.clone());
+            if of_dead_letters && request.filter.entry.is_none() {
+                counted.dead_letters.get_or_insert_default().until = Some(end.clone());
+            }
+            counted_at = Some(end);
         }
-        let call = api::resend(&key, &request);
+        let call = api::resend(&key, &counted);
         if args.detach {
             return jobs::start(client, call, true, args.remote.json).await;
         }
@@ -100,18 +107,19 @@ pub(super) fn run(args: &ResendArgs) -> anyhow::Result<ExitCode> {
             .as_ref()
             .filter(|it| of_dead_letters && !it.dry_run && jobs::is_complete(it))
         {
-            output::eprint(delete_advice(&key, &request, job))?;
+            let until = counted_at.as_ref().unwrap_or(&job.started);
+            output::eprint(delete_advice(&key, &request.filter, until))?;
         }
         Ok(job.as_ref().map_or(exit::status(false), jobs::exit_status))
     })
 }
 
-/// Shows a dry run, and asks whether to send its messages.
-async fn is_confirmed(
+/// Shows a dry run, and asks whether to send its messages. If so, returns the end of the period that it has read.
+async fn count_and_ask(
     client: &AdminClient,
     key: &BindingKey,
     request: &ResendRequest,
-) -> anyhow::Result<bool> {
+) -> anyhow::Result<Option<String>> {
     let dry_run = ResendRequest {
         dry_run: true,
         ..request.clone()
@@ -121,33 +129,35 @@ async fn is_confirmed(
         .await
         .map_err(as_usage)?;
     let job = jobs::follow_to_end(client, job, false).await?;
-    let Some(count) = job.map(|it| it.outcomes.queued).filter(|count| *count > 0) else {
-        return Ok(false);
+    // A count that was cancelled is too small.
+    let Some(job) = job.filter(|it| it.state == "done" && it.outcomes.queued > 0) else {
+        return Ok(None);
     };
-    confirm::ask(&format!(
-        "Send {} to {key} of {}",
-        format::count(count, "message"),
-        client.target()
-    ))
+    let end = job
+        .id
+        .parse::<MessageId>()?
+        .created_at()
+        .after(Duration::from_millis(1));
+    let messages = format::count(job.outcomes.queued, "message");
+    let is_confirmed = confirm::ask(&format!("Send {messages} to {key} of {}", client.target()))?;
+    Ok(is_confirmed.then(|| end.to_string()))
 }
 
-/// Says how to delete the dead letters whose originals `job` has resent.
-fn delete_advice(key: &BindingKey, request: &ResendRequest, job: &JobView) -> String {
-    let only_state = MessageQuery {
-        state: request.filter.state.clone(),
+/// Says how to delete the dead letters whose originals were resent. They were given up before `until`.
+fn delete_advice(key: &BindingKey, filter: &MessageQuery, until: &str) -> String {
+    let only_letters = MessageQuery {
+        state: filter.state.clone(),
+        reason: filter.reason.clone(),
+        entry: filter.entry.clone(),
         ..MessageQuery::default()
     };
-    let reason = request
-        .dead_letters
-        .as_ref()
-        .and_then(|it| it.reason.as_ref());
-    let reason = reason
-        .map(|reason| format!(" --reason {reason}"))
-        .unwrap_or_default();
-    let selection = match &request.dead_letter_ids {
-        _ if request.filter != only_state => None,
-        Some(ids) => Some(ids.join(" ")),
-        None => Some(format!("--binding {key}{reason} --until {}", job.started)),
+    let reason = filter.reason.as_ref().map(|it| format!(" --reason {it}"));
+    let reason = reason.unwrap_or_default();
+    // With other options, `resend` looks at the originals, and `delete` at the results of the steps.
+    let selection = match &filter.entry {
+        _ if *filter != only_letters => None,
+        Some(ids) => Some(ids.replace(',', " ") + &reason),
+        None => Some(format!("--binding {key}{reason} --until {until}")),
     };
     let command = selection.map(|it| format!(":\n  mqtt-bridge dead-letters delete {it}"));
     output::escape_lines(&format!(

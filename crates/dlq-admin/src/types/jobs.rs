@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{DeadLetterQuery, MessageQuery};
+use super::MessageQuery;
 
 /// The messages of the archive to resend.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
@@ -15,7 +15,7 @@ pub struct ResendRequest {
     /// originals of the messages that have this state at the binding.
     pub filter: MessageQuery,
     /// Only the originals of the dead letters of the binding that match. The dead letters stay.
-    pub dead_letters: Option<DeadLetterQuery>,
+    pub dead_letters: Option<MessageQuery>,
     /// Only the originals of these dead letters.
     #[schema(max_items = 1000)]
     pub dead_letter_ids: Option<Vec<String>>,
@@ -70,7 +70,8 @@ pub struct JobView {
     /// How many of the matching ones it has moved, deleted or resent. The steps of a resend have dropped
     /// those that are neither here nor in `failed`.
     pub done: u64,
-    /// How many of the matching ones have failed, by outcome.
+    /// How many of the matching ones have failed, by outcome. For a resend, `gaps` counts the periods in which
+    /// messages may be missing; `notes` names them.
     pub failed: BTreeMap<String, u64>,
     /// What became of its messages.
     #[serde(default)]

@@ -7,7 +7,9 @@ use std::time::{Duration, Instant};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{MessagePage, MessageQuery, MessageView, OriginalView};
+use bridge_dlq_admin::types::{
+    MessagePage, MessageQuery, MessageView, OriginalView, StepResultView,
+};
 use serde_json::json;
 
 use super::{FindArgs, add_new, whereabouts};
@@ -41,14 +43,19 @@ pub(super) async fn find(
 ) -> anyhow::Result<ExitCode> {
     let (limit, began) = (args.limit.max(1), Instant::now());
     let (mut results, mut cursor, mut progress) = (Results::default(), None, None);
-    let more = loop {
+    let mut more = loop {
         let left = limit.saturating_sub(results.originals.len());
         // The outcomes of the last originals need pages too.
         let size = if left == 0 { limit } else { left };
-        let page = client
-            .call(api::messages(query, size, cursor.as_deref()))
-            .await
-            .map_err(as_usage)?;
+        let page = client.call(api::messages_with_steps(query, size, cursor.as_deref()));
+        let page = match page.await {
+            Err(error) if error.status() == Some(403) && query.condition.is_none() => {
+                let gap = "only topics were searched, because payloads need the role reader";
+                results.gaps.push(gap.to_owned());
+                break false;
+            }
+            page => page.map_err(as_usage)?,
+        };
         if let Some(step) = page.progress {
             let complete = results.complete(query);
             if !args.json && !complete.as_ref().is_empty() {
@@ -78,12 +85,13 @@ pub(super) async fn find(
         }
     };
     drop(progress);
+    more = more || results.add_topics(client, query, limit).await?;
     let mut text = results.complete(query);
     let found = !(results.originals.is_empty() && results.messages.is_empty());
     if found {
         results.hints.clear();
     }
-    if results.originals.is_empty() && (query.topic.is_some() || query.contains.is_some()) {
+    if results.originals.is_empty() && query.topic.is_some() {
         results.hints.push(
             "the archive knows only the topic at the source, not the one at the destination"
                 .to_owned(),
@@ -107,7 +115,9 @@ pub(super) async fn find(
     for message in results.without_original() {
         text.line(format!(
             "{}  {}  {}",
-            message.received, message.topic, message.id
+            output::local_times(&message.received),
+            message.topic,
+            message.id
         ));
         text.line(outcome(message));
     }
@@ -127,7 +137,7 @@ pub(super) async fn find(
         );
     }
     for line in results.gaps.iter().chain(&results.hints) {
-        text.line(line);
+        text.sentence(line);
     }
     output::print(text)?;
     Ok(exit::status(found))
@@ -144,6 +154,39 @@ impl Results {
         add_new(&mut self.hints, page.hints);
     }
 
+    /// Adds the messages whose topic contains the text. The archive may be off, reaches less far back than
+    /// the trail, and has no topics of destinations. Returns whether there are more than `limit`.
+    async fn add_topics(
+        &mut self,
+        client: &AdminClient,
+        query: &MessageQuery,
+        limit: usize,
+    ) -> anyhow::Result<bool> {
+        if query.condition.is_some() {
+            return Ok(false);
+        }
+        let by_topic = MessageQuery {
+            contains: query.text.clone(),
+            text: None,
+            ..query.clone()
+        };
+        let mut cursor = None;
+        loop {
+            let left = limit.saturating_sub(self.originals.len() + self.without_original().count());
+            if left == 0 {
+                return Ok(true);
+            }
+            let call = api::messages(&by_topic, left, cursor.as_deref());
+            let mut page = client.call(call).await?;
+            cursor = page.next.take();
+            page.hints.clear();
+            self.add(page);
+            if cursor.is_none() {
+                return Ok(false);
+            }
+        }
+    }
+
     /// Describes the originals that were found since the last call. With a state in the query, it
     /// removes those that have this state at no binding.
     fn complete(&mut self, query: &MessageQuery) -> Text {
@@ -154,25 +197,33 @@ impl Results {
                 .iter()
                 .filter(|it| *original_of(it) == original.id);
             let mut outcomes: Vec<_> = outcomes.collect();
-            if outcomes.is_empty() && query.state.is_some() {
+            if outcomes.is_empty()
+                && (query.state.is_some() || query.reason.is_some() || query.entry.is_some())
+            {
                 continue;
             }
             outcomes.sort_by_key(|it| (&it.route, &it.binding, &it.id));
             text.line(format!(
                 "{}  {}  {}",
-                original.received, original.topic, original.id
+                output::local_times(&original.received),
+                original.topic,
+                original.id
             ));
             let how = if original.replay {
                 " as a retained value, for a subscription"
             } else {
                 ""
             };
-            text.line(format!("  received{how}: {}", payload(&original)));
+            let received = payload(&original.payload, original.payload_text.as_ref());
+            text.line(format!("  received{how}: {received}"));
             if outcomes.is_empty() {
                 text.line("  neither the trail nor a queue says what became of it");
             }
             for message in outcomes {
                 text.line(outcome(message));
+                for line in after_steps(&original, message) {
+                    text.line(format!("    {line}"));
+                }
             }
             self.originals.push(original);
         }
@@ -180,7 +231,7 @@ impl Results {
         text
     }
 
-    /// The waiting messages that match by themselves.
+    /// The messages that match by themselves.
     fn without_original(&self) -> impl Iterator<Item = &MessageView> {
         let known: HashSet<_> = self.originals.iter().map(|it| &it.id).collect();
         self.messages
@@ -199,13 +250,73 @@ fn outcome(message: &MessageView) -> String {
         (Some(route), Some(binding), None) => format!("{route}/{binding}"),
         _ => "no binding".to_owned(),
     };
-    format!("  {place}: {}", whereabouts(message))
+    let entry = message.entry.as_ref();
+    let entry = entry.filter(|id| !message.whereabouts.contains(*id));
+    let entry = entry.map(|id| format!(" ({id})"));
+    format!(
+        "  {place}{}: {}",
+        entry.unwrap_or_default(),
+        whereabouts(message)
+    )
 }
 
-/// The beginning of the payload, as text or in hexadecimal digits.
-fn payload(original: &OriginalView) -> String {
-    let bytes = STANDARD.decode(&original.payload).unwrap_or_default();
-    let text = original.payload_text.clone().unwrap_or_else(|| {
+/// What the steps have made of the original for this message. Only a payload with its digest is shown as sent.
+fn after_steps(original: &OriginalView, message: &MessageView) -> Vec<String> {
+    let has_result = !matches!(message.state.as_str(), "dropped" | "merged")
+        && message.reason.as_deref() != Some("step_failed");
+    let Some(digest) = message.payload_b3sum_start.as_ref().filter(|_| has_result) else {
+        return Vec::new();
+    };
+    let label = if message.state == "delivered" {
+        "sent"
+    } else {
+        "to send"
+    };
+    if *digest == original.payload_b3sum_start {
+        return vec![format!("{label}: the payload as it was received")];
+    }
+    let preview = original.bindings.iter().find(|it| {
+        message.route.as_ref() == Some(&it.route) && message.binding.as_ref() == Some(&it.binding)
+    });
+    let Some(preview) = preview else {
+        return vec![format!(
+            "{label}: not known, because no such binding takes this message now"
+        )];
+    };
+    let show = |it: &StepResultView| payload(&it.payload, it.payload_text.as_ref());
+    match preview
+        .results
+        .iter()
+        .find(|it| it.payload_b3sum_start == *digest)
+    {
+        Some(result) => vec![
+            format!("{label}: {}", show(result)),
+            format!(
+                "changed by {}; computed again, and confirmed by its digest",
+                preview.changed_by.join(", ")
+            ),
+        ],
+        None if preview.is_exact => vec![
+            format!("{label}: not known, because the steps have changed since"),
+            match (&preview.error, preview.results.as_slice()) {
+                (Some(error), _) => format!("now they fail: {error}"),
+                (None, []) => "now they drop the message".to_owned(),
+                (None, [only]) => format!("now they give: {}", show(only)),
+                (None, [first, rest @ ..]) => {
+                    format!("now they give: {} and {} more", show(first), rest.len())
+                }
+            },
+        ],
+        None => vec![format!(
+            "{label}: not known, because it depends on earlier messages, or is too much to compute again"
+        )],
+    }
+}
+
+/// The beginning of a payload, as text or in hexadecimal digits.
+fn payload(base64: &str, text: Option<&String>) -> String {
+    let bytes = STANDARD.decode(base64).unwrap_or_default();
+    let text = text.cloned().unwrap_or_else(|| {
         bytes
             .iter()
             .take(MAX_SHOWN)

@@ -8,11 +8,11 @@ use bridge_control::{
     DeadLetterFilter, EntryId, EntryOutcome, EntryResult, JobKind, MAX_PER_CALL, RedriveOptions,
     Selection,
 };
-use bridge_core::Timestamp;
 
-use super::filter::FilterDisplay;
+use crate::api::configuration::require_applied_file;
 use crate::api::delivery::{is_failure, why};
 use crate::api::jobs;
+use crate::api::selection::FilterDisplay;
 use crate::app::AppState;
 use crate::audit::AuditRecord;
 use crate::auth::Principal;
@@ -26,7 +26,8 @@ use crate::types::{
 /// Redrive dead letters. Each one goes to the end of the queue of the binding that has given it up.
 ///
 /// The status is 200 if all of them have moved. It is 207 if one has not moved, or was refused
-/// again during `wait`. The redrive continues if the client disconnects.
+/// again during `wait`. The redrive continues if the client disconnects. It is refused with 409 while the
+/// configuration file differs from what runs.
 #[utoipa::path(
     post, path = "/api/v1/dead-letters/redrive", tag = "dead letters", operation_id = "redrive",
     request_body = RedriveRequest,
@@ -50,6 +51,7 @@ pub(crate) async fn redrive(
     let wait = query.take("wait", request::wait)?;
     query.end()?;
     let input: RedriveRequest = request::json(request).await?;
+    require_applied_file(&app).await?;
     let dry_run = input.dry_run;
     let chosen = DeleteRequest {
         ids: input.ids,
@@ -64,10 +66,10 @@ pub(crate) async fn redrive(
             let detail = "a job has neither `dry_run` nor `wait`";
             return Err(Problem::new(ProblemKind::Invalid, detail).field(field));
         }
-        let filter = chosen.job_filter(app.clock.wall())?;
+        let filter = chosen.job_filter(&app)?;
         return jobs::begin(&app, &who, JobKind::Redrive, filter).await;
     }
-    let selection = chosen.validate(app.clock.wall())?;
+    let selection = chosen.validate(&app)?;
     let record = if dry_run {
         record(&app, &who, "redrive, dry run", &selection).log_only()
     } else {
@@ -128,10 +130,10 @@ pub(crate) async fn delete(
     query.end()?;
     let chosen: DeleteRequest = request::json(request).await?;
     if chosen.job {
-        let filter = chosen.job_filter(app.clock.wall())?;
+        let filter = chosen.job_filter(&app)?;
         return jobs::begin(&app, &who, JobKind::Delete, filter).await;
     }
-    let selection = chosen.validate(app.clock.wall())?;
+    let selection = chosen.validate(&app)?;
     let record = record(&app, &who, "delete", &selection);
     let control = app.control.clone();
     let deleted = app.spawn_change(async move {
@@ -159,12 +161,12 @@ pub(crate) async fn delete(
 
 impl DeleteRequest {
     /// The filter of a job, which takes all dead letters that match.
-    fn job_filter(self, now: Timestamp) -> Result<DeadLetterFilter, Problem> {
+    fn job_filter(self, app: &AppState) -> Result<DeadLetterFilter, Problem> {
         if self.limit.is_some() {
             let detail = "a job has no limit: it takes all dead letters that match the filter";
             return Err(Problem::new(ProblemKind::Invalid, detail).field("limit"));
         }
-        match self.validate(now)? {
+        match self.validate(app)? {
             Selection::Matching { filter, .. } => Ok(filter),
             Selection::Ids(_) => Err(Problem::new(
                 ProblemKind::Invalid,
@@ -175,7 +177,7 @@ impl DeleteRequest {
     }
 
     /// Checks the selection.
-    pub(crate) fn validate(self, now: Timestamp) -> Result<Selection, Problem> {
+    pub(crate) fn validate(self, app: &AppState) -> Result<Selection, Problem> {
         let invalid =
             |field: &str, detail: &str| Problem::new(ProblemKind::Invalid, detail).field(field);
         match (self.ids, self.filter) {
@@ -201,7 +203,7 @@ impl DeleteRequest {
                 Ok(Selection::Ids(parsed.collect::<Result<_, _>>()?))
             }
             (None, Some(input)) => {
-                let filter = input.validate(now)?;
+                let filter = input.dead_letters(app.clock.wall(), &app.control)?;
                 if filter.is_empty() && !self.confirm {
                     return Err(Problem::new(
                         ProblemKind::ConfirmationNeeded,
